@@ -251,10 +251,14 @@ async fn a_rolling_update_fails_no_request_and_stalls_no_job_where_one_without_u
         "ten restarts failed no request or stalled no job"
     );
 
+    // The kernel remembers for two minutes that a failed connection went to a pod that is gone. A new connection from the
+    // same address and port would go there too. So the second half needs visitors with another address.
+    stage.kubectl(&["delete", "pod", "load"]).await;
     stage.apply(&shop_manifest(&json!({}))).await;
     await_injection(&stage, "\"sleep\"").await;
     rolled_out(&stage).await;
     stage.condition("Ready", "True", "", ROLLOUT).await;
+    load::start(&stage).await;
 
     let (seen, jobs) = restart(&stage).await;
     assert!(seen.failures.is_empty(), "{seen:?}");
