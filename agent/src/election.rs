@@ -1,7 +1,6 @@
 //! Runs the election. Owns the tasks, connections, timers and random numbers around [`cabloy_redlock::core`].
 //! [`ledger`] stores the records of all runs on the same masters.
 
-mod clock_check;
 pub mod ledger;
 pub(crate) mod requests;
 mod status;
@@ -26,7 +25,6 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, trace, warn};
 
-use self::clock_check::ClockCheck;
 use self::requests::{ElectorRequest, PendingRequest};
 pub use self::status::{ElectionStatus, NodeStatus};
 pub use self::term::Term;
@@ -133,7 +131,6 @@ impl Elector {
             last_op: 0,
             waiting: HashMap::new(),
             resigning: Vec::new(),
-            clock_check: ClockCheck::now(),
         };
         driver.set_masters(masters.into());
         driver.publish();
@@ -288,7 +285,6 @@ struct Driver {
     waiting: HashMap<OpId, PendingRequest>,
     /// Callers that wait until the lease is released.
     resigning: Vec<oneshot::Sender<()>>,
-    clock_check: ClockCheck,
 }
 
 impl MasterSet {
@@ -485,7 +481,6 @@ impl Driver {
     }
 
     fn step(&mut self, epoch: Epoch, event: Event) {
-        self.check_clock();
         let traced = tracing::enabled!(tracing::Level::TRACE).then(|| format!("{event:?}"));
         let actions = self.election.step(SystemClock.now(), epoch, event);
         trace!(event = traced, ?actions);
@@ -494,21 +489,10 @@ impl Driver {
 
     /// Handles an event that concerns no specific set.
     fn request(&mut self, event: Event) {
-        self.check_clock();
         let traced = tracing::enabled!(tracing::Level::TRACE).then(|| format!("{event:?}"));
         let actions = self.election.request(SystemClock.now(), event);
         trace!(event = traced, ?actions);
         self.follow(actions);
-    }
-
-    fn check_clock(&mut self) {
-        if self.clock_check.has_jumped() {
-            warn!("a clock of this machine has jumped, so the lease no longer counts");
-            let actions = self
-                .election
-                .request(SystemClock.now(), Event::ClockAnomaly);
-            self.follow(actions);
-        }
     }
 
     /// Returns [`Core::time_offset`](cabloy_redlock::core::Core::time_offset) as a value for an atomic.

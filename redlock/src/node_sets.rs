@@ -298,7 +298,7 @@ impl NodeSets {
                 self.config.timing = *timing;
                 true
             }
-            Event::ClockAnomaly | Event::TokenFloor(_) => true,
+            Event::TokenFloor(_) => true,
             _ => false,
         };
         let others = self.others.keys().filter(|_| to_all);

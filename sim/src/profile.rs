@@ -187,8 +187,6 @@ pub(crate) struct Plan {
     pub(crate) fault_interval: u64,
     /// Mean time between two requests to the ledger, in thousandths of the ttl.
     pub(crate) request_interval: u64,
-    /// True if drivers notice a pause of their machine.
-    pub(crate) detects_pauses: bool,
     /// Number of runs that are in use at a time.
     pub(crate) runs: usize,
     /// Seed amnesiac nodes without a quarantine. The quarantine only protects leases, so it is useless if clocks are
@@ -248,7 +246,6 @@ impl Plan {
             skewed_node: far,
             fault_interval: rng.one_of(&[30, 100, 300, 1000]),
             request_interval: rng.one_of(&[5, 20, 100, 300]),
-            detects_pauses: rng.chance(300),
             runs: rng.one_of(&[1, 1, 2, 4]),
             no_quarantine: clocks == Clocks::Loose && rng.chance(500),
             script: None,
@@ -421,12 +418,7 @@ impl Plan {
                 (self.nodes, self.clocks, self.data_loss, self.skewed_node) =
                     (3, Clocks::Jump, DataLoss::None, None);
                 self.expect(&[(Fault::Cut, 8), (Fault::Jump, 2), (Fault::PauseMachine, 1)]);
-                (
-                    self.seeded,
-                    self.no_quarantine,
-                    self.detects_pauses,
-                    self.request_interval,
-                ) = (true, false, false, 20);
+                (self.seeded, self.no_quarantine, self.request_interval) = (true, false, 20);
                 (self.loss, self.slow, self.fault_interval) = (0, 0, 100);
             }
             // All data is lost while a leader does not notice it.

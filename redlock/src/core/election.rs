@@ -5,7 +5,6 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::clocks::Clock;
 use super::seed::Seeding;
 use super::{
     Action, Call, Core, ElectionUpdate, LastUpdate, MAX_JITTER, NodeId, Phase, Purpose, Timer,
@@ -185,14 +184,6 @@ impl Core {
         if self.term_token().is_some_and(|mine| mine < token) {
             self.resign();
         }
-    }
-
-    /// Discards all leases and clock readings, and resigns.
-    pub(super) fn on_clock_anomaly(&mut self) {
-        for node in &mut self.nodes {
-            (node.lease, node.clock) = (None, Clock::default());
-        }
-        self.resign();
     }
 
     pub(super) fn on_node_connected(&mut self, id: NodeId) {

@@ -108,8 +108,6 @@ pub enum Event {
         /// Whether nodes without state must prepare for a seed. If this succeeds, they accept writes.
         prepare: bool,
     },
-    /// The agent's clock may have stopped or jumped. No lease is valid any more.
-    ClockAnomaly,
     /// A node is connected, so commands can be sent.
     NodeConnected {
         /// The connected node.
@@ -454,7 +452,6 @@ impl Core {
             }
             Event::SetInitialState(state) => self.initial_state = state,
             Event::Inspect { node, prepare } => self.inspect(node, prepare),
-            Event::ClockAnomaly => self.on_clock_anomaly(),
             Event::NodeConnected {
                 node,
                 durable,

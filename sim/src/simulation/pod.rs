@@ -387,8 +387,7 @@ impl Simulation {
             return Ok(());
         }
         agent.stopped = false;
-        let frozen = agent.clock.is_stopped();
-        if frozen {
+        if agent.clock.is_stopped() {
             agent.clock.go_on(self.now);
             agent.resumed = self.now;
         }
@@ -403,9 +402,6 @@ impl Simulation {
                 let other = self.rng.index(last + 1);
                 backlog.swap(last, other);
             }
-        }
-        if frozen && self.plan.detects_pauses && self.pods[id].alive {
-            self.step(id, Event::ClockAnomaly)?;
         }
         if self.with_engine {
             self.read_files(id)?;
