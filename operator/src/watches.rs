@@ -3,13 +3,15 @@
 //! The operator adds a label to pod templates. `ReplicaSets`, `ControllerRevisions` and pods inherit it, so the
 //! operator watches only those with the label.
 
-use std::{fmt::Debug, hash::Hash, sync::Arc};
+mod packed_store;
+
+use std::{fmt::Debug, sync::Arc};
 
 use cabloy_crds::{
     CabloyCluster,
     names::{AGENT_CONTAINER, PRELOAD_FILE},
 };
-use futures::{Stream, StreamExt as _};
+use futures::{StreamExt as _, TryStreamExt as _};
 use k8s_openapi::{
     NamespaceResourceScope,
     api::{
@@ -29,10 +31,11 @@ use kube::{
         watcher,
     },
 };
-use serde::de::DeserializeOwned;
+use serde::{Serialize, de::DeserializeOwned};
 use serde_json::json;
 use tokio::sync::watch::error::RecvError;
 
+pub use self::packed_store::PackedStore;
 use crate::names::{
     BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, REDIS_INPUTS,
     WORKLOAD_INPUTS, boot_prefix, prefix,
@@ -43,6 +46,12 @@ pub type GuardedCluster = DeserializeGuard<CabloyCluster>;
 
 /// Annotation with the revision number that a Deployment gives its `ReplicaSets`.
 pub const DEPLOYMENT_REVISION: &str = "deployment.kubernetes.io/revision";
+
+/// Maximum number of objects in one page of a list. Until it is pruned, an object needs up to 100 KB.
+const PAGE_SIZE: u32 = 50;
+
+/// Annotation in which `kubectl apply` keeps a copy of the object.
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Stores with the watched objects.
 #[derive(Clone)]
@@ -56,11 +65,11 @@ pub struct Stores {
     /// `DaemonSets`, with the operator's annotations only.
     pub daemon_sets: Store<PartialObjectMeta<DaemonSet>>,
     /// `ReplicaSets` with injected fields: containers, images, and the name of the boot `ConfigMap`.
-    pub replica_sets: Store<ReplicaSet>,
+    pub replica_sets: PackedStore<ReplicaSet>,
     /// `ControllerRevisions` with injected fields: containers, images, and the name of the boot `ConfigMap`.
-    pub controller_revisions: Store<ControllerRevision>,
+    pub controller_revisions: PackedStore<ControllerRevision>,
     /// `ConfigMaps` of the operator, without the preload script.
-    pub config_maps: Store<ConfigMap>,
+    pub config_maps: PackedStore<ConfigMap>,
     /// Pods with injected fields.
     pub pods: Store<Pod>,
     /// Number of lists that have not been read yet.
@@ -121,7 +130,7 @@ pub fn watch(client: &Client, namespace: Option<&str>) -> (Stores, Watches) {
         api(client, namespace),
         all(),
         &reading,
-        |_: &mut GuardedCluster| {},
+        |cluster: &mut GuardedCluster| _ = cluster.annotations_mut().remove(LAST_APPLIED),
     );
     let (deployments, deployments_events) =
         reflect(api(client, namespace), all(), &reading, prune_workload);
@@ -130,15 +139,15 @@ pub fn watch(client: &Client, namespace: Option<&str>) -> (Stores, Watches) {
     let (daemon_sets, daemon_sets_events) =
         reflect(api(client, namespace), all(), &reading, prune_workload);
     let (replica_sets, replica_sets_events) =
-        reflect(api(client, namespace), ours(), &reading, prune_replica_set);
-    let (controller_revisions, controller_revisions_events) = reflect(
+        reflect_packed(api(client, namespace), ours(), &reading, prune_replica_set);
+    let (controller_revisions, controller_revisions_events) = reflect_packed(
         api(client, namespace),
         ours(),
         &reading,
         prune_controller_revision,
     );
     let (config_maps, config_maps_events) =
-        reflect(api(client, namespace), managed, &reading, prune_config_map);
+        reflect_packed(api(client, namespace), managed, &reading, prune_config_map);
     let (pods, pods_events) = reflect(api(client, namespace), ours(), &reading, prune_pod);
     (
         Stores {
@@ -175,26 +184,58 @@ where
     }
 }
 
+/// Number of lists that have not been read yet.
+type PendingLists = Arc<tokio::sync::watch::Sender<usize>>;
+
 fn reflect<K>(
     api: Api<K>,
     config: watcher::Config,
-    reading: &Arc<tokio::sync::watch::Sender<usize>>,
-    prune: impl Fn(&mut K) + Send + 'static,
+    reading: &PendingLists,
+    prune: fn(&mut K),
 ) -> (Store<K>, Events<K>)
 where
-    K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
-    K::DynamicType: Eq + Hash + Clone + Default + Send + Sync,
+    K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
 {
-    let (reader, writer) = reflector::store();
+    let (store, mut writer) = reflector::store();
+    let write = move |event: &_| writer.apply_watcher_event(event);
+    (store, events(api, config, reading, prune, write))
+}
+
+fn reflect_packed<K>(
+    api: Api<K>,
+    config: watcher::Config,
+    reading: &PendingLists,
+    prune: fn(&mut K),
+) -> (PackedStore<K>, Events<K>)
+where
+    K: Resource<DynamicType = ()> + Clone + Debug + Default + Send + 'static,
+    K: Serialize + DeserializeOwned,
+{
+    let store = PackedStore::default();
+    let write = store.writer();
+    (store, events(api, config, reading, prune, write))
+}
+
+/// Watches objects, and returns each change after `write` has stored it.
+fn events<K>(
+    api: Api<K>,
+    config: watcher::Config,
+    reading: &PendingLists,
+    prune: fn(&mut K),
+    write: impl FnMut(&watcher::Event<K>) + Send + 'static,
+) -> Events<K>
+where
+    K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned + Send + 'static,
+{
     reading.send_modify(|unread| *unread += 1);
     let mut reading = Some(reading.clone());
-    let events = watcher(api, config)
+    watcher(api, config.page_size(PAGE_SIZE))
         .default_backoff()
         .modify(move |object| {
             object.meta_mut().managed_fields = None;
             prune(object);
         })
-        .reflect(writer)
+        .inspect_ok(write)
         .inspect(move |event| {
             if let Err(
                 error
@@ -202,7 +243,7 @@ where
             ) = event
             {
                 // The operator is not ready until it has read the list. It retries.
-                let kind = K::kind(&K::DynamicType::default()).into_owned();
+                let kind = K::kind(&()).into_owned();
                 tracing::warn!(kind, %error, "cannot be watched");
             }
             // The store contains the first list now.
@@ -212,12 +253,8 @@ where
                 reading.send_modify(|unread| *unread -= 1);
             }
         })
-        .touched_objects();
-    (reader, boxed(events))
-}
-
-fn boxed<K>(events: impl Stream<Item = WatchItem<K>> + Send + 'static) -> Events<K> {
-    events.boxed()
+        .touched_objects()
+        .boxed()
 }
 
 fn prune_workload<K>(workload: &mut PartialObjectMeta<K>) {

@@ -14,7 +14,7 @@ use cabloy_crds::{
     CabloyCluster,
     resource::{DeletionPolicy, WorkloadKind},
 };
-use k8s_openapi::{api::core::v1::ObjectReference, apimachinery::pkg::apis::meta::v1::ObjectMeta};
+use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{
     Api, Client, Resource, ResourceExt as _,
     api::{ApiResource, DynamicObject, Patch, PatchParams},
@@ -277,64 +277,32 @@ fn names(cluster: &GuardedCluster, workload: &WorkloadRef) -> bool {
 ///
 /// While a revision exists, somebody may roll back to it.
 fn unused_config_maps(stores: &Stores) -> Vec<(ClusterRef, String)> {
-    let key = |metadata: &ObjectMeta| {
-        let labels = metadata.labels.as_ref()?;
-        Some((
-            metadata.namespace.clone()?,
-            labels.get(CLUSTER_LABEL)?.clone(),
-        ))
-    };
-    let clusters = stores.clusters.state();
-    let mut used: HashSet<_> = clusters
-        .iter()
-        .filter_map(|cluster| {
-            Some((
-                cluster.meta().namespace.clone()?,
-                cluster.meta().name.clone()?,
-            ))
-        })
-        .collect();
-    let config_maps = stores.config_maps.state();
-    let mut left: Vec<_> = config_maps
-        .iter()
-        .filter_map(|map| Some((key(&map.metadata)?, map.name_any())))
-        .collect();
-    left.retain(|(cluster, _)| !used.contains(cluster));
-    if left.is_empty() {
+    let mut unused = stores.config_maps.clusters();
+    for cluster in stores.clusters.state() {
+        unused.remove(&(cluster.namespace().unwrap_or_default(), cluster.name_any()));
+    }
+    if unused.is_empty() {
         return Vec::new();
     }
-    used.extend(
-        stores
-            .replica_sets
-            .state()
-            .iter()
-            .filter_map(|set| key(&set.metadata)),
-    );
-    used.extend(
-        stores
-            .controller_revisions
-            .state()
-            .iter()
-            .filter_map(|revision| key(&revision.metadata)),
-    );
-    used.extend(
-        stores
-            .pods
-            .state()
-            .iter()
-            .filter_map(|pod| key(&pod.metadata)),
-    );
-    left.retain(|(cluster, _)| !used.contains(cluster));
-    left.into_iter()
-        .map(|((namespace, name), config_map)| {
-            (
-                ClusterRef {
-                    namespace,
-                    name,
-                    ..ClusterRef::default()
-                },
-                config_map,
-            )
-        })
-        .collect()
+    let pods = stores.pods.state();
+    let of_pods = pods
+        .iter()
+        .filter_map(|pod| Some((pod.namespace()?, pod.labels().get(CLUSTER_LABEL)?.clone())));
+    let used = of_pods
+        .chain(stores.replica_sets.clusters())
+        .chain(stores.controller_revisions.clusters());
+    for cluster in used {
+        unused.remove(&cluster);
+    }
+    let mut found = Vec::new();
+    for (namespace, name) in unused {
+        let maps = stores.config_maps.of_cluster(&namespace, &name);
+        let cluster = ClusterRef {
+            namespace,
+            name,
+            ..ClusterRef::default()
+        };
+        found.extend(maps.iter().map(|map| (cluster.clone(), map.name_any())));
+    }
+    found
 }

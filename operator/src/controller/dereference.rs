@@ -86,7 +86,7 @@ pub struct ObservedState {
     pub workloads: BTreeMap<WorkloadRef, Option<LiveWorkload>>,
     /// Workloads that the resource has claimed.
     pub claimed: BTreeSet<WorkloadRef>,
-    /// Names of the other resources in the namespace, by UID.
+    /// Names of other resources that have claimed one of the workloads, by UID.
     pub others: BTreeMap<String, String>,
     /// Revisions of the workloads.
     pub revisions: Vec<ObservedRevision>,
@@ -190,7 +190,7 @@ pub async fn dereference(
     let ended = terminated_pods(client, &identity.namespace, awaited.collect()).await;
     Ok(ObservedState {
         claimed,
-        others: other_clusters(stores, identity),
+        others: other_clusters(stores, identity, workloads.values().flatten()),
         revisions: revisions(stores, identity, &owners),
         config_maps,
         agent_file,
@@ -293,23 +293,31 @@ fn claimed_in<K>(
     }));
 }
 
-fn other_clusters(stores: &Stores, identity: &ClusterRef) -> BTreeMap<String, String> {
-    stores
-        .clusters
-        .state()
-        .iter()
-        .filter(|other| other.meta().namespace.as_deref() == Some(&identity.namespace))
-        .filter_map(|other| Some((other.meta().uid.clone()?, other.meta().name.clone()?)))
-        .filter(|(uid, _)| *uid != identity.uid)
+fn other_clusters<'a>(
+    stores: &Stores,
+    identity: &ClusterRef,
+    workloads: impl Iterator<Item = &'a LiveWorkload>,
+) -> BTreeMap<String, String> {
+    let with_name = |uid: &str| {
+        let other = stores.clusters.find(|other| {
+            other.meta().uid.as_deref() == Some(uid)
+                && other.meta().namespace.as_deref() == Some(&identity.namespace)
+        });
+        Some((uid.to_owned(), other?.name_any()))
+    };
+    workloads
+        .filter_map(LiveWorkload::claimed_by)
+        .filter(|uid| *uid != identity.uid)
+        .filter_map(with_name)
         .collect()
 }
 
 fn config_maps(stores: &Stores, identity: &ClusterRef) -> BTreeMap<String, ConfigMap> {
     stores
         .config_maps
-        .state_filter(|map| belongs(map, identity))
-        .iter()
-        .map(|map| (map.name_any(), (**map).clone()))
+        .of_cluster(&identity.namespace, &identity.name)
+        .into_iter()
+        .map(|map| (map.name_any(), map))
         .collect()
 }
 
@@ -338,18 +346,14 @@ fn revisions(
 ) -> Vec<ObservedRevision> {
     let sets = stores
         .replica_sets
-        .state_filter(|set| belongs(set, identity));
+        .of_cluster(&identity.namespace, &identity.name);
     let controller_revisions = stores
         .controller_revisions
-        .state_filter(|revision| belongs(revision, identity));
+        .of_cluster(&identity.namespace, &identity.name);
     let mut revisions: Vec<_> = sets
         .iter()
-        .filter_map(|set| replica_set(set))
-        .chain(
-            controller_revisions
-                .iter()
-                .filter_map(|revision| controller_revision(revision)),
-        )
+        .filter_map(replica_set)
+        .chain(controller_revisions.iter().filter_map(controller_revision))
         .filter(|revision| owners.contains(&revision.owner))
         .collect();
     revisions.sort_by(|one, other| (&one.owner, one.number).cmp(&(&other.owner, other.number)));
