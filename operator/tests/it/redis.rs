@@ -534,3 +534,26 @@ async fn jobs_follow_an_edit_and_the_old_password_stays_readable() {
     );
     agent.abort();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_edit_removes_keys_of_the_operator_and_keeps_those_of_people() {
+    let stage = Stage::set("keys").await;
+    stage.apply(&deployment("web")).await;
+    stage.apply(&shop(&json!({}))).await;
+    stage.await_agent("deployment", "web").await;
+    let note = r#"--patch={"data":{"note":"mine"}}"#;
+    stage
+        .kubectl(&["patch", "configmap", "shop-redis-queue", note])
+        .await;
+    let secret =
+        json!({ "host": null, "secretRef": { "name": "redis", "keys": { "url": "url" } } });
+    stage
+        .edit(&json!({ "redis": { "connections": { "default": secret } } }))
+        .await;
+    let data = until("the host to go", SOON, async || {
+        let data = stage.get("configmap", "shop-redis-queue").await["data"].take();
+        data["host"].is_null().then_some(data)
+    })
+    .await;
+    assert_eq!(data["note"], "mine");
+}

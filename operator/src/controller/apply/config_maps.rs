@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::names::CLIENT_FILE;
 use futures::{StreamExt as _, TryStreamExt as _};
 use k8s_openapi::api::{
     apps::v1::{ControllerRevision, ReplicaSet},
@@ -11,14 +12,14 @@ use k8s_openapi::api::{
 };
 use kube::{
     Api, Client, ResourceExt as _,
-    api::{DeleteParams, ListParams, ObjectMeta, Patch, PatchParams, PostParams, Preconditions},
-    core::PartialObjectMeta,
+    api::{DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions},
 };
+use serde_json::{Value, json};
 
 use super::{Error, WRITE_CONCURRENCY, WorkloadOutcome, refusal};
 use crate::{
     controller::{
-        build::Blocked,
+        build::{Blocked, FLAT_KEYS},
         dereference::{self, ObservedState},
         validate::ClusterRef,
     },
@@ -92,6 +93,7 @@ fn is_up_to_date(present: &ConfigMap, wanted: &ConfigMap) -> bool {
             .flatten()
             .all(|(key, value)| present.and_then(|map| map.get(key)) == Some(value))
     };
+    let has_key = |key| present.data.as_ref().is_some_and(|it| it.contains_key(key));
     contains(
         present.metadata.labels.as_ref(),
         wanted.metadata.labels.as_ref(),
@@ -99,8 +101,18 @@ fn is_up_to_date(present: &ConfigMap, wanted: &ConfigMap) -> bool {
         present.metadata.annotations.as_ref(),
         wanted.metadata.annotations.as_ref(),
     ) && present.immutable == wanted.immutable
-        && (wanted.immutable == Some(true) || present.data == wanted.data)
+        && (wanted.immutable == Some(true) || contains(present.data.as_ref(), wanted.data.as_ref()))
+        && !unwanted_keys(wanted).any(has_key)
         && present.metadata.deletion_timestamp.is_none()
+}
+
+/// Returns the keys that the operator may have written earlier, and that must go. Keys that people have added stay.
+fn unwanted_keys(wanted: &ConfigMap) -> impl Iterator<Item = &'static str> {
+    let has_key = |key| wanted.data.as_ref().is_some_and(|it| it.contains_key(key));
+    let is_role = has_key(CLIENT_FILE);
+    FLAT_KEYS
+        .into_iter()
+        .filter(move |key| is_role && !has_key(key))
 }
 
 /// Writes a `ConfigMap`. The inner error concerns only this `ConfigMap`, and the others can still be written.
@@ -120,48 +132,59 @@ async fn write(
             source: Box::new(error),
         }),
     };
-    if !is_known {
-        match create(&api, &wanted).await {
-            Ok(true) => {}
-            Ok(false) => return Ok(Err(Unwritten::Taken(name.clone()))),
-            Err(error) => return failed(error),
+    tracing::info!(config_map = name, "writes a ConfigMap");
+    let written = if is_known {
+        match update(&api, &wanted).await {
+            // The watch has not reported the deletion yet.
+            Err(kube::Error::Api(status)) if status.is_not_found() => create(&api, &wanted).await,
+            updated => updated.map(Some),
         }
+    } else {
+        create(&api, &wanted).await
+    };
+    match written {
+        Ok(Some(written)) => Ok(Ok(written)),
+        Ok(None) => Ok(Err(Unwritten::Taken(name))),
+        Err(error) => failed(error),
     }
-    tracing::info!(config_map = name, "applies a ConfigMap");
-    // Overwrites manual edits.
-    let parameters = PatchParams::apply(FIELD_MANAGER).force();
-    let applied = api.patch(&name, &parameters, &Patch::Apply(&wanted)).await;
-    applied.map_or_else(failed, |applied| Ok(Ok(applied)))
 }
 
-/// Creates a `ConfigMap` with labels only, so that the server-side apply owns all other fields.
-///
-/// Returns whether the existing `ConfigMap` belongs to the resource.
-async fn create(api: &Api<ConfigMap>, wanted: &ConfigMap) -> kube::Result<bool> {
-    let labelled = ConfigMap {
-        metadata: ObjectMeta {
-            name: wanted.metadata.name.clone(),
-            labels: wanted.metadata.labels.clone(),
-            ..ObjectMeta::default()
-        },
-        ..ConfigMap::default()
-    };
+/// Creates a `ConfigMap`. Returns `None` if somebody else has one with this name, which a server-side apply would
+/// overwrite.
+async fn create(api: &Api<ConfigMap>, wanted: &ConfigMap) -> kube::Result<Option<ConfigMap>> {
+    let mut new = wanted.clone();
+    new.metadata.resource_version = None;
     let parameters = PostParams {
         field_manager: Some(FIELD_MANAGER.to_owned()),
         ..PostParams::default()
     };
-    match api.create(&parameters, &labelled).await {
-        Ok(_) => Ok(true),
+    match api.create(&parameters, &new).await {
         Err(kube::Error::Api(status)) if status.is_already_exists() => {
-            let present = api.get_metadata_opt(&wanted.name_any()).await?;
-            let is_ours = |present: PartialObjectMeta<ConfigMap>| {
-                let mut labels = wanted.labels().iter();
-                labels.all(|(name, value)| present.labels().get(name) == Some(value))
-            };
-            Ok(present.is_none_or(is_ours))
+            let present = api.get_metadata(&wanted.name_any()).await?;
+            let mut labels = wanted.labels().iter();
+            if labels.all(|(name, value)| present.labels().get(name) == Some(value)) {
+                // The watch has not reported an earlier write yet.
+                update(api, wanted).await.map(Some)
+            } else {
+                Ok(None)
+            }
         }
-        Err(error) => Err(error),
+        created => created.map(Some),
     }
+}
+
+/// Updates a `ConfigMap` of the operator. Overwrites manual edits of its keys.
+async fn update(api: &Api<ConfigMap>, wanted: &ConfigMap) -> kube::Result<ConfigMap> {
+    let mut patch = json!(wanted);
+    for key in unwanted_keys(wanted) {
+        patch["data"][key] = Value::Null;
+    }
+    let parameters = PatchParams {
+        field_manager: Some(FIELD_MANAGER.to_owned()),
+        ..PatchParams::default()
+    };
+    api.patch(&wanted.name_any(), &parameters, &Patch::Merge(patch))
+        .await
 }
 
 /// Deletes the `ConfigMaps` that are not used any more.

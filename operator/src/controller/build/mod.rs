@@ -25,6 +25,7 @@ use serde_json::Value;
 pub use boot::BootConfig;
 pub use injection::{Blocked, WorkloadNotice};
 pub use role_moves::{MoveNotice, RoleMoves, progress};
+pub use roles::FLAT_KEYS;
 
 use crate::{
     controller::{

@@ -9,6 +9,9 @@ use cabloy_crds::{
 
 use crate::controller::validate::ResolvedRole;
 
+/// Keys beside `client.json`. Each role has only some of them.
+pub const FLAT_KEYS: [&str; 5] = ["masters", "host", "port", "db", "keyPrefix"];
+
 /// Returns `client.json` for JavaScript programs, and flat keys for all others.
 pub(super) fn files(role: &ResolvedRole) -> serde_json::Result<BTreeMap<String, String>> {
     let mut files = BTreeMap::from([(CLIENT_FILE.to_owned(), to_text(&role.file)?)]);
