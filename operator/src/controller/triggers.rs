@@ -20,8 +20,8 @@ use crate::watches::{GuardedCluster, Stores, Watches};
 /// Interval in which triggers for the same resource are combined.
 pub(super) const TRIGGER_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Delay in which kube combines events for the same resource, because events come in bursts.
-pub(super) const DEBOUNCE: Duration = Duration::from_millis(50);
+/// Delay in which kube combines events for the same resource. Each edit waits so long.
+pub(super) const DEBOUNCE: Duration = Duration::from_millis(10);
 
 pub(super) fn controller(
     shared: &OperatorContext,
@@ -92,9 +92,9 @@ pub(super) fn controller(
                 object.labels(),
             )
         })
-        .watches_stream(replica_sets, |object| of_label(&object))
-        .watches_stream(controller_revisions, |object| of_label(&object))
-        .watches_stream(config_maps, |object| of_label(&object))
+        .watches_stream(replica_sets, trigger.by_label())
+        .watches_stream(controller_revisions, trigger.by_label())
+        .watches_stream(config_maps, trigger.by_label())
         .watches_stream(pods, move |object| {
             agents.wake();
             trigger.send(of_label(&object))
@@ -106,6 +106,12 @@ pub(super) fn controller(
 pub(super) struct Trigger(pub(super) mpsc::UnboundedSender<ObjectRef<GuardedCluster>>);
 
 impl Trigger {
+    /// Returns a function that triggers the resource that the label of an object names.
+    fn by_label<K: Resource>(&self) -> impl Fn(K) -> Option<ObjectRef<GuardedCluster>> + use<K> {
+        let trigger = self.clone();
+        move |object| trigger.send(of_label(&object))
+    }
+
     /// Triggers the reconciliation of `clusters`.
     ///
     /// Always returns `None`, so that kube does not debounce these triggers. Its debounce would never end while pods
