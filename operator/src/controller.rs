@@ -13,6 +13,7 @@ pub mod build;
 pub mod cleanup;
 pub mod dereference;
 pub mod events;
+mod pause;
 pub mod removal_tracker;
 pub mod status;
 mod triggers;
@@ -381,11 +382,9 @@ async fn reconcile_steps(
             .await;
         }
     };
-    if resource
-        .annotations()
-        .get(PAUSED)
-        .is_some_and(|value| value == "true")
-    {
+    let is_paused = pause::is_paused(resource);
+    pause::mark_workloads(client, &scope.stores, identity, is_paused).await;
+    if is_paused {
         let message =
             format!("nothing is changed while annotation {PAUSED} is \"true\": remove it to go on");
         return report_not_reconciled(resource, identity, Hold::Paused, "Paused", &message, scope)

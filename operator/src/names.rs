@@ -37,7 +37,7 @@ pub const CLAIMED_BY: &str = "cabloy.io/claimed-by";
 /// Annotation of a workload: `"false"` forbids resources to change it.
 pub const INJECT: &str = "cabloy.io/inject";
 
-/// Annotation of a workload: `"Orphan"` if it keeps the injected fields after its resource is deleted.
+/// Annotation of a workload that keeps the injected fields after its resource is deleted.
 pub const ON_DELETION: &str = "cabloy.io/on-deletion";
 
 /// Annotation of a pod template: name of the boot `ConfigMap`.

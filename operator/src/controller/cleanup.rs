@@ -30,10 +30,10 @@ use crate::{
     controller::{
         apply::{self, config_maps, remove_injection},
         dereference::workload_api,
-        events,
+        events, pause,
         validate::ClusterRef,
     },
-    names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION, PAUSED},
+    names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION},
     watches::{GuardedCluster, Stores},
     workload::WorkloadRef,
 };
@@ -57,8 +57,7 @@ impl DeletionPolicies {
 
     /// Records the policy of a resource. The watch also shows the last state of a deleted resource.
     pub fn observe(&self, cluster: &GuardedCluster) {
-        let paused = cluster.annotations().get(PAUSED);
-        let is_paused = paused.is_some_and(|value| value == "true");
+        let is_paused = pause::is_paused(cluster);
         let spec = cluster.0.as_ref().ok().map(|cluster| &cluster.spec);
         let policy = spec.and_then(|spec| spec.deletion_policy);
         let uid = cluster.meta().uid.clone().unwrap_or_default();

@@ -113,6 +113,39 @@ async fn deletion_of_a_paused_resource_changes_no_pod() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_paused_resource_that_is_deleted_without_an_operator_changes_no_pod() {
+    let mut stage = Stage::set("paused-alone").await;
+    stage.apply(&deployment("web")).await;
+    stage.apply(&shop(&json!({}))).await;
+    let before = stage.await_agent("deployment", "web").await["spec"].take();
+    for (edit, is_paused) in [("=true", true), ("-", false), ("=true", true)] {
+        let edit = format!("cabloy.io/paused{edit}");
+        stage
+            .kubectl(&["annotate", "cabloycluster", "shop", &edit])
+            .await;
+        until(
+            &format!("the workload to record {edit}"),
+            SOON,
+            async || {
+                let web = stage.get("deployment", "web").await;
+                web["metadata"]["annotations"]["cabloy.io/on-deletion"].is_string() == is_paused
+            },
+        )
+        .await;
+    }
+    stage.operator.process.kill();
+    stage.kubectl(&["delete", "cabloycluster", "shop"]).await;
+    stage.operator = Operator::start(stage.cluster, &stage.namespace, "1.0.0").await;
+    let after = until("the workload to be released", SOON, async || {
+        let web = stage.get("deployment", "web").await;
+        let claim = &web["metadata"]["labels"]["cabloy.io/claimed-by"];
+        claim.is_null().then_some(web)
+    })
+    .await;
+    assert_eq!(after["spec"], before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_orphaned_workload_stays_as_it_is() {
     let stage = Stage::set("orphan").await;
     stage.apply(&deployment("web")).await;

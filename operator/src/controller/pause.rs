@@ -1,0 +1,74 @@
+//! Records on workloads that their resource is paused.
+//!
+//! The deletion of a paused resource changes no pod. If no operator runs at that time, only the workloads can tell the
+//! next one.
+
+use cabloy_crds::resource::WorkloadKind;
+use kube::api::{ObjectMeta, Patch, PatchParams};
+use kube::runtime::reflector::ObjectRef;
+use kube::{Client, ResourceExt as _};
+use serde_json::json;
+
+use super::dereference::{claimed, workload_api};
+use super::validate::ClusterRef;
+use crate::names::{ON_DELETION, PAUSED};
+use crate::watches::{GuardedCluster, Stores};
+use crate::workload::WorkloadRef;
+
+/// Value of the annotation [`ON_DELETION`] during a pause.
+const MARK: &str = "OrphanWhilePaused";
+
+pub(super) fn is_paused(resource: &GuardedCluster) -> bool {
+    let value = resource.annotations().get(PAUSED);
+    value.is_some_and(|value| value == "true")
+}
+
+/// Marks the workloads of a paused resource, and removes the mark afterwards. No pod restarts.
+///
+/// A failure is not critical, because a running operator knows of the pause. The next reconciliation tries again.
+pub(super) async fn mark_workloads(
+    client: &Client,
+    stores: &Stores,
+    identity: &ClusterRef,
+    is_paused: bool,
+) {
+    for workload in claimed(stores, identity) {
+        let Some(metadata) = metadata(stores, &identity.namespace, &workload) else {
+            continue;
+        };
+        let annotations = metadata.annotations.unwrap_or_default();
+        let mark = match annotations.get(ON_DELETION).map(String::as_str) {
+            None if is_paused => Some(MARK),
+            Some(MARK) if !is_paused => None,
+            _ => continue,
+        };
+        let patch = Patch::Merge(json!({ "metadata": {
+            "resourceVersion": metadata.resource_version,
+            "annotations": { ON_DELETION: mark },
+        } }));
+        let marked = workload_api(client, &identity.namespace, workload.kind)
+            .patch_metadata(&workload.name, &PatchParams::default(), &patch)
+            .await;
+        if let Err(error) = marked {
+            tracing::warn!(%workload, %error, "the workload cannot be annotated");
+        }
+    }
+}
+
+fn metadata(stores: &Stores, namespace: &str, workload: &WorkloadRef) -> Option<ObjectMeta> {
+    let name = &workload.name;
+    Some(match workload.kind {
+        WorkloadKind::Deployment => {
+            let key = ObjectRef::new(name).within(namespace);
+            stores.deployments.get(&key)?.metadata.clone()
+        }
+        WorkloadKind::StatefulSet => {
+            let key = ObjectRef::new(name).within(namespace);
+            stores.stateful_sets.get(&key)?.metadata.clone()
+        }
+        WorkloadKind::DaemonSet => {
+            let key = ObjectRef::new(name).within(namespace);
+            stores.daemon_sets.get(&key)?.metadata.clone()
+        }
+    })
+}
