@@ -12,10 +12,11 @@ use crate::supervisor::check_node;
 use crate::tools::Tools;
 
 /// Folders in `tests` that have npm packages.
-const PACKAGES: [&str; 7] = [
+const PACKAGES: [&str; 8] = [
     "cabloyjs",
     "cabloy-v4",
     "cron-parser",
+    "dashboard",
     "preload",
     "redlock",
     "vona",
