@@ -4,8 +4,11 @@ use std::fmt::Display;
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Interval between two polls.
+/// Minimum interval between two polls.
 const INTERVAL: Duration = Duration::from_millis(50);
+
+/// Maximum interval between two polls.
+const MAX_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Result of a poll: a `bool`, an `Option`, or a `Result` whose error says what is missing.
 pub trait Probe {
@@ -79,20 +82,23 @@ where
     let deadline = tokio::time::Instant::now() + timeout;
     let mut last = "nothing: the first look did not return".to_owned();
     loop {
+        let started = Instant::now();
         let looked = tokio::time::timeout_at(deadline, look()).await;
         match looked.map(Probe::seen) {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(missing)) => last = missing,
             Err(_) => {}
         }
-        if tokio::time::Instant::now() + INTERVAL >= deadline {
+        // An expensive poll, such as kubectl, must not take the processor from the programs that the test waits for.
+        let interval = (2 * started.elapsed()).clamp(INTERVAL, MAX_INTERVAL);
+        if tokio::time::Instant::now() + interval >= deadline {
             return Err(TimedOut {
                 what: what.to_owned(),
                 timeout,
                 last,
             });
         }
-        tokio::time::sleep(INTERVAL).await;
+        tokio::time::sleep(interval).await;
     }
 }
 

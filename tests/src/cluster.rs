@@ -288,6 +288,8 @@ impl Cluster {
             .args(args)
             .env("PATH", format!("{}:{path}", self.info.bin.display()))
             .env("KUBECONFIG", &self.info.kubeconfig)
+            // Most commands end before they need to collect garbage.
+            .env("GOGC", "800")
             .env("HOME", &self.info.dir);
         if let Some(socket) = &self.info.containerd {
             command

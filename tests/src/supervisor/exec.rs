@@ -58,6 +58,8 @@ impl ExecContext {
             }
         };
         command.env(MARKER, &self.id);
+        // Go collects garbage less often. Tests lack CPU time, not memory.
+        command.env("GOGC", "300");
         command
     }
 }
