@@ -86,13 +86,11 @@ impl Keys {
 
     fn put(&self, token: u64, entries: &[Entry]) -> Cmd {
         let mut call = self.call(&PUT);
-        call.arg(token);
-        for Entry { record, claim } in entries {
-            call.arg(&record.id)
-                .arg(u8::from(*claim))
-                .arg(record.seq)
-                .arg(&record.nonce)
-                .arg(record.encode());
+        let digit = |entry: &Entry| if entry.claim { '1' } else { '0' };
+        call.arg(token)
+            .arg(entries.iter().map(digit).collect::<String>());
+        for Entry { record, claim: _ } in entries {
+            call.arg(&record.id).arg(record.encode());
         }
         call
     }
@@ -398,21 +396,19 @@ fn records(body: Value) -> RedisResult<Vec<Record>> {
 }
 
 fn verdicts(entries: &[Entry], body: Value) -> RedisResult<Vec<PutVerdict>> {
-    let values = Vec::<Value>::from_redis_value(body)?;
-    if values.len() != entries.len() {
-        return Err(unexpected("not one verdict a record"));
+    let mut verdicts = vec![PutVerdict::Stored; entries.len()];
+    for refused in Vec::<Value>::from_redis_value(body)? {
+        let (index, stored) = <(usize, String)>::from_redis_value(refused)?;
+        let entry = entries
+            .get(index)
+            .ok_or_else(|| unexpected("a verdict without a record"))?;
+        verdicts[index] = if stored.is_empty() {
+            PutVerdict::Superseded
+        } else {
+            PutVerdict::Done(decode(&entry.record.id, &stored)?)
+        };
     }
-    entries
-        .iter()
-        .zip(values)
-        .map(|(entry, value)| match value {
-            Value::Int(1) => Ok(PutVerdict::Stored),
-            Value::Int(_) => Ok(PutVerdict::Superseded),
-            stored => {
-                decode(&entry.record.id, &String::from_redis_value(stored)?).map(PutVerdict::Done)
-            }
-        })
-        .collect()
+    Ok(verdicts)
 }
 
 fn decode(id: &str, stored: &str) -> RedisResult<Record> {

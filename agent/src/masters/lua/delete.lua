@@ -3,13 +3,21 @@ if not intact or promised ~= tonumber(ARGV[2]) then
     return answer(false)
 end
 local token, seq = promised, tonumber(ARGV[3])
-for i = 4, #ARGV do
-    local stored = redis.call('HGET', KEYS[3], ARGV[i])
-    if stored then
-        local newest, newest_seq = numbers(stored)
-        if newest < token or (newest == token and newest_seq <= seq) then
-            redis.call('HDEL', KEYS[3], ARGV[i])
+-- Lua limits the number of arguments of a call.
+local batch = 1000
+for first = 4, #ARGV, batch do
+    local older = {}
+    local records = redis.call('HMGET', KEYS[3], unpack(ARGV, first, math.min(first + batch - 1, #ARGV)))
+    for index = 1, #records do
+        if records[index] then
+            local newest, newest_seq = numbers(records[index])
+            if newest < token or (newest == token and newest_seq <= seq) then
+                older[#older + 1] = ARGV[first + index - 1]
+            end
         end
+    end
+    if #older > 0 then
+        redis.call('HDEL', KEYS[3], unpack(older))
     end
 end
 return answer(true)
