@@ -82,6 +82,7 @@ MEASURED = $(if $(WHAT),$(measured-$(WHAT)),cabloy-agent cabloy-bench-elector ca
 measured-ticks = cabloy-agent
 measured-election = cabloy-bench-elector
 measured-operator = cabloy-operator
+measured-fleet = cabloy-agent cabloy-operator
 bench: setup
 	cargo build --workspace --locked --bin cabloy-bench --bin cabloy-test-cluster
 	@set -e; for package in $(MEASURED); do cargo build --release --locked -p $$package; done

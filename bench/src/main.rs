@@ -4,6 +4,7 @@
 
 mod chart;
 mod election;
+mod fleet;
 mod machine;
 mod operator;
 mod program;
@@ -47,6 +48,8 @@ enum Part {
     Election,
     /// Many resources, beside a plain client of the API server
     Operator,
+    /// One resource with 10,000 pods
+    Fleet,
 }
 
 /// Settings that all parts share.
@@ -83,6 +86,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Ticks => ticks::run(&settings).await?,
             Part::Election => election::run(&settings)?,
             Part::Operator => operator::run(&settings).await?,
+            Part::Fleet => fleet::run(&settings).await?,
         };
         println!("\n{section}");
         sections.push(section);

@@ -25,7 +25,7 @@ use crate::program::{cpu, go, memory, output};
 use crate::report::{OURS, Section, number};
 
 /// Number of requests that create resources at the same time.
-const CREATE_CONCURRENCY: usize = 16;
+pub const CREATE_CONCURRENCY: usize = 16;
 
 /// Number of edits of a resource, one after another.
 const EDITS: i32 = 30;
@@ -46,17 +46,8 @@ const EDIT: &str = "an edit reaches its ConfigMap beside them, ms";
 /// Runs all rounds. Each has its own namespace and a new operator.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let mut section = Section::new("Operator");
-    let cluster = Cluster::control_plane();
+    let cluster = control_plane().await?;
     let client = cluster.client().await;
-    let crd = std::fs::read_to_string(checkout().join("crds/cabloyclusters.yaml"))?;
-    let install = ["apply", "--server-side", "--filename=-"];
-    let _ = cluster.kubectl_with(&install, &crd).await.success();
-    let wait = [
-        "wait",
-        "--for=condition=Established",
-        "crd/cabloyclusters.cabloy.io",
-    ];
-    let _ = cluster.kubectl(&wait).await.success();
 
     let each = settings.resources / settings.rounds;
     let (mut last, mut used) = (None, String::new());
@@ -65,11 +56,17 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         create(&client, &namespace, each).await?;
         let begun = Instant::now();
         let operator = Operator::start(settings, cluster, Some(&namespace))?;
+        // Lists of all resources would take much of the API server's time.
+        let has_reported = async || {
+            let writes = operator.status_writes().await;
+            writes.is_ok_and(|writes| writes >= f64::from(each))
+        };
+        try_until("a status for each resource", TIMEOUT, has_reported).await?;
         applied(&client, &namespace)
             .await
             .with_context(|| operator.process.log_tail(5))?;
         let writes = operator.metric("writes_total").await?;
-        let (seconds, busy) = (begun.elapsed().as_secs_f64(), cpu(operator.process.pid())?);
+        let (seconds, busy) = (begun.elapsed().as_secs_f64(), cpu(operator.pid())?);
         section.record(WRITES, OURS, writes / seconds);
         section.record(CPU, OURS, busy * 1e3 / f64::from(each));
         used = format!(
@@ -94,7 +91,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     });
     done.await?;
     section.record(RESTART, OURS, operator.metric("writes_total").await?);
-    section.record(MEMORY, OURS, memory(operator.process.pid())?);
+    section.record(MEMORY, OURS, memory(operator.pid())?);
     for port in 0..EDITS {
         section.record(EDIT, OURS, edit(&client, &namespace, 8_000 + port).await?);
     }
@@ -130,8 +127,23 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     Ok(section)
 }
 
+/// Returns an API server with the CRD.
+pub async fn control_plane() -> anyhow::Result<&'static Cluster> {
+    let cluster = Cluster::control_plane();
+    let crd = std::fs::read_to_string(checkout().join("crds/cabloyclusters.yaml"))?;
+    let install = ["apply", "--server-side", "--filename=-"];
+    let _ = cluster.kubectl_with(&install, &crd).await.success();
+    let wait = [
+        "wait",
+        "--for=condition=Established",
+        "crd/cabloyclusters.cabloy.io",
+    ];
+    let _ = cluster.kubectl(&wait).await.success();
+    Ok(cluster)
+}
+
 /// Creates resources like `examples/shop.yaml`, each with a Deployment without pods.
-async fn create(client: &Client, namespace: &str, count: u32) -> anyhow::Result<()> {
+pub async fn create(client: &Client, namespace: &str, count: u32) -> anyhow::Result<()> {
     let example = std::fs::read_to_string(checkout().join("examples/shop.yaml"))?;
     let example: CabloyCluster = serde_yaml::from_str(&example)?;
     let deployments = Api::<Deployment>::namespaced(client.clone(), namespace);
@@ -168,7 +180,7 @@ async fn create(client: &Client, namespace: &str, count: u32) -> anyhow::Result<
 }
 
 /// Waits until the operator has applied all resources of a namespace.
-async fn applied(client: &Client, namespace: &str) -> anyhow::Result<()> {
+pub async fn applied(client: &Client, namespace: &str) -> anyhow::Result<()> {
     let resources = Api::<CabloyCluster>::namespaced(client.clone(), namespace);
     let begun = Instant::now();
     loop {
@@ -222,7 +234,7 @@ async fn edit(client: &Client, namespace: &str, port: i32) -> anyhow::Result<f64
 
 /// A running operator.
 #[derive(Debug)]
-struct Operator {
+pub struct Operator {
     process: Process,
     address: SocketAddr,
     _dir: TempDir,
@@ -230,7 +242,7 @@ struct Operator {
 
 impl Operator {
     /// Starts an operator for one namespace, or for all of them.
-    fn start(
+    pub fn start(
         settings: &Settings,
         cluster: &Cluster,
         namespace: Option<&str>,
@@ -253,6 +265,16 @@ impl Operator {
             address,
             _dir: dir,
         })
+    }
+
+    /// Returns the ID of the process.
+    pub fn pid(&self) -> u32 {
+        self.process.pid()
+    }
+
+    /// Returns how often the operator has written the status of a resource.
+    pub async fn status_writes(&self) -> anyhow::Result<f64> {
+        self.metric(r#"writes_total{kind="status"}"#).await
     }
 
     /// Waits until the operator writes no more.
