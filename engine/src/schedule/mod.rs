@@ -67,7 +67,8 @@ pub struct ActiveSchedule {
     state: ScheduleState,
     /// Whether the state has changed since it was last saved.
     unsaved: bool,
-    open: BTreeMap<RunKey, OpenRun>,
+    /// Open runs. They are boxed, because the map reserves room for eleven.
+    open: BTreeMap<RunKey, Box<OpenRun>>,
     next: Option<Timestamp>,
     /// Start of this leader's work. Ticks that were due earlier are never skipped because of an open run.
     leading_since: Timestamp,
@@ -166,7 +167,7 @@ impl ActiveSchedule {
             let run = Run::from_record(&record).with_rules(rules);
             open.insert(
                 run_key,
-                OpenRun::new(run, claimed.map_or(now, |claimed| claimed.at)),
+                Box::new(OpenRun::new(run, claimed.map_or(now, |claimed| claimed.at))),
             );
         }
         // Ticks that were about to be claimed, but have no record, must still run.
@@ -287,7 +288,7 @@ impl ActiveSchedule {
 
     fn open_run(&mut self, run_key: RunKey, now: Timestamp) {
         let run = Run::new(run_id(&self.schedule.name, &run_key)).with_rules(self.rules);
-        self.open.insert(run_key, OpenRun::new(run, now));
+        self.open.insert(run_key, Box::new(OpenRun::new(run, now)));
     }
 
     /// Claims the attempts of open runs that are due.
@@ -420,7 +421,7 @@ impl ActiveSchedule {
     fn ticks(&self) -> impl DoubleEndedIterator<Item = (Timestamp, &OpenRun)> {
         self.open
             .iter()
-            .filter_map(|(run_key, open)| Some((run_key.tick()?, open)))
+            .filter_map(|(run_key, open)| Some((run_key.tick()?, &**open)))
     }
 
     /// Returns all open runs.
