@@ -15,6 +15,9 @@ use crate::report::{OURS, Section, number};
 /// Lease of all elections, in milliseconds. A Lease of Kubernetes has whole seconds.
 const LEASE_MS: u32 = 2_000;
 
+/// Maximum delay of a campaign for each further candidate, as in the election.
+const STAGGER_MS: u32 = 2;
+
 /// Figures of a number of candidates.
 struct Size {
     candidates: u32,
@@ -94,7 +97,11 @@ pub fn run(settings: &Settings) -> anyhow::Result<Section> {
     for size in &SIZES {
         let [p50, p99, crash] =
             [size.p50, size.p99, size.crash].map(|what| section.median(what, OURS));
-        let reason = format!("the median is {} ms", number(p50));
+        let reason = format!(
+            "the median is {} ms. A random delay of up to {} ms prevents split votes",
+            number(p50),
+            (size.candidates - 2) * STAGGER_MS
+        );
         section.below(size.hand_over_goal, p99, 5.0, reason);
         section.below(
             size.crash_goal,

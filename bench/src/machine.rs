@@ -38,3 +38,12 @@ pub fn load() -> anyhow::Result<String> {
     let load = fs::read_to_string("/proc/loadavg")?;
     Ok(load.split(' ').next().unwrap_or_default().to_owned())
 }
+
+/// Returns the CPU time of all processes since the machine started, in seconds.
+pub fn cpu() -> anyhow::Result<f64> {
+    // The first three numbers are the user, nice and system time, in hundredths of a second.
+    let stat = fs::read_to_string("/proc/stat")?;
+    let times = stat.split_whitespace().skip(1).take(3);
+    let total: Result<f64, _> = times.map(str::parse::<f64>).sum();
+    Ok(total? / 100.0)
+}

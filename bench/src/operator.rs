@@ -20,9 +20,9 @@ use serde_json::json;
 use tempfile::TempDir;
 use tokio::time::sleep;
 
-use crate::Settings;
 use crate::program::{cpu, go, memory, output};
 use crate::report::{OURS, Section, number};
+use crate::{Settings, machine};
 
 /// Number of requests that create resources at the same time.
 pub const CREATE_CONCURRENCY: usize = 16;
@@ -54,7 +54,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     for _ in 0..settings.rounds {
         let namespace = cluster.namespace("bench").await;
         create(&client, &namespace, each).await?;
-        let begun = Instant::now();
+        let (begun, machine_before) = (Instant::now(), machine::cpu()?);
         let operator = Operator::start(settings, cluster, Some(&namespace))?;
         // Lists of all resources would take much of the API server's time.
         let has_reported = async || {
@@ -69,9 +69,11 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         let (seconds, busy) = (begun.elapsed().as_secs_f64(), cpu(operator.pid())?);
         section.record(WRITES, OURS, writes / seconds);
         section.record(CPU, OURS, busy * 1e3 / f64::from(each));
+        let control_plane = machine::cpu()? - machine_before - busy;
         used = format!(
-            "the operator uses {:.0} % of a core",
-            busy / seconds * 100.0
+            "CPU time of a resource: operator {:.0} ms, control plane {:.0} ms. The plain client writes only ConfigMaps",
+            busy * 1e3 / f64::from(each),
+            control_plane * 1e3 / f64::from(each)
         );
         operator.settled().await?;
         drop(operator);

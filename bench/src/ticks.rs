@@ -81,7 +81,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         section.record(THROUGHPUT, OURS, runs.per_second);
         section.record(COST, OURS, runs.cost());
         section.record(MEMORY_MANY, OURS, resident);
-        used = runs.cores();
+        used = runs.describe_tick();
 
         let measure = async |interval: u32| {
             let peer = BullMq::start(MANY, &interval.to_string()).await?;
@@ -96,7 +96,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         let (runs, _) =
             throughput(async |interval| with_target(interval, &broadcast).await).await?;
         section.record(BROADCASTS, OURS, runs.per_second);
-        used_by_broadcasts = runs.cores();
+        used_by_broadcasts = runs.describe_tick();
 
         let cron = "* * * * * *";
         let together = schedules(TOGETHER, "cron", &json!(cron), &http);
@@ -104,7 +104,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         let runs = agent.measure(settings.span).await?;
         section.record(LATE_P50, OURS, runs.p50);
         section.record(LATE_P99, OURS, runs.p99);
-        used_by_500 = runs.cores();
+        used_by_500 = runs.describe_burst();
         drop(agent);
 
         let peer = BullMq::start(TOGETHER, cron).await?;
@@ -113,6 +113,8 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         section.record(LATE_P99, &bullmq, runs.p99);
     }
     let ratio = section.ratio(THROUGHPUT, &bullmq);
+    let budget = section.median(COST, &bullmq) / 3.0;
+    let used = format!("{used}. The goal allows {budget:.0} µs in all");
     section.at_least("3 × the ticks per second of BullMQ", ratio, 3.0, used);
     let broadcasts = section.median(BROADCASTS, OURS);
     section.at_least(
@@ -141,7 +143,10 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         "below 40 MB with 5,000 schedules",
         many,
         40.0,
-        format!("{} KB for each schedule", number(each)),
+        format!(
+            "{} KB for each schedule, with ten results and an open run",
+            number(each)
+        ),
     );
     let first = section.median(FIRST_LEADER, OURS);
     section.below(
@@ -323,13 +328,24 @@ impl Runs {
         cores / self.per_second * 1e6
     }
 
-    /// Describes how busy the processes were.
-    fn cores(&self) -> String {
+    /// Describes the CPU time of one tick.
+    fn describe_tick(&self) -> String {
+        format!("CPU time of a tick: {}", self.by_process(1e6, "µs"))
+    }
+
+    /// Describes the CPU time of all ticks that are due at the same second.
+    fn describe_burst(&self) -> String {
+        let times = self.by_process(f64::from(TOGETHER) * 1e3, "ms");
+        format!("CPU time of {TOGETHER} ticks: {times}")
+    }
+
+    /// Lists each process with its CPU seconds per tick, multiplied by `factor`.
+    fn by_process(&self, factor: f64, unit: &str) -> String {
         let shares = self.cores.iter();
-        let shares: Vec<_> = shares
-            .map(|(name, cores)| format!("{name} {:.0} %", cores * 100.0))
+        let times: Vec<_> = shares
+            .map(|(name, cores)| format!("{name} {:.0} {unit}", cores / self.per_second * factor))
             .collect();
-        format!("of a core: {}", shares.join(", "))
+        times.join(", ")
     }
 }
 
