@@ -13,7 +13,7 @@ use super::startups::Startup;
 use super::{Action, CallRequest, Core, EngineUpdate, Kind, OpId, WakeKey};
 use crate::runs::{Attempt, ClaimData, Run, elapsed, saturating_add, truncate_to_ms};
 use crate::safeguards::Rule;
-use crate::schedule::{ActiveSchedule, RunKey, parse_id, state_id};
+use crate::schedule::{RunKey, parse_id, state_id};
 
 /// Two agents' clocks drift apart by at most this part of a time span. Leases use the same limit.
 const CLOCK_DRIFT_DIVISOR: u32 = 100;
@@ -165,7 +165,7 @@ impl Core {
             let Some(state) = self
                 .schedules
                 .get_mut(&name)
-                .and_then(ActiveSchedule::take_unsaved)
+                .and_then(|active| active.take_unsaved())
             else {
                 continue;
             };
@@ -336,7 +336,7 @@ impl Core {
         let runs = self
             .schedules
             .values()
-            .flat_map(ActiveSchedule::runs)
+            .flat_map(|active| active.runs())
             .map(|(_, run)| run);
         let running = runs.filter(|run| !run.runs_elsewhere() && run.claim_in_flight().is_none());
         let running: Vec<_> = running

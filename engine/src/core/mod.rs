@@ -254,7 +254,8 @@ pub struct Core {
     config: Config,
     file: Arc<AgentFile>,
     plan: StartupPlan,
-    schedules: BTreeMap<Arc<str>, ActiveSchedule>,
+    /// Schedules by name. They are boxed, because the nodes of the map are only half full.
+    schedules: BTreeMap<Arc<str>, Box<ActiveSchedule>>,
     startups: BTreeMap<Arc<str>, Startup>,
     done: BTreeSet<String>,
     /// Whether schedules run. This starts when the gate opens.
@@ -360,7 +361,7 @@ impl Core {
 
     /// Returns the pods for whose attempts schedules wait.
     pub fn awaited_pods(&self) -> impl Iterator<Item = &AwaitedPod> {
-        let runs = self.schedules.values().flat_map(ActiveSchedule::runs);
+        let runs = self.schedules.values().flat_map(|active| active.runs());
         runs.filter_map(|(_, run)| run.awaited_pod())
     }
 

@@ -27,7 +27,7 @@ impl Core {
 
     /// Executes the actions of a schedule.
     fn execute(&mut self, name: &Arc<str>, actions: Vec<schedule::Action>, now: Timestamp) {
-        let Some(timeout) = self.schedules.get(name).map(ActiveSchedule::timeout) else {
+        let Some(timeout) = self.schedules.get(name).map(|active| active.timeout()) else {
             return;
         };
         let schedule = || Arc::clone(name);
@@ -153,7 +153,7 @@ impl Core {
                                 _ => None,
                             });
                             self.saves.add_finished(&name, finished);
-                            self.schedules.insert(Arc::clone(&name), active);
+                            self.schedules.insert(Arc::clone(&name), Box::new(active));
                         })
                 }
             };
