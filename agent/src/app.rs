@@ -332,22 +332,23 @@ impl AppClient {
         signing: &watch::Receiver<SigningKeys>,
         connections: &Arc<ConnectionPool>,
     ) -> Result<Response, CallError> {
-        let body = target
-            .body
-            .as_ref()
-            .map(Value::to_string)
-            .unwrap_or_default();
-        let signature = signing
-            .borrow()
-            .headers(&call.id(), Timestamp::now(), body.as_bytes());
-        let mut request = self
-            .request(target.method, &target.path)
-            .body(Full::from(body))?;
-        request
-            .headers_mut()
-            .extend(header_map(headers(call, target))?);
-        request.headers_mut().extend(header_map(signature)?);
-        self.send_reusing(request, connections).await
+        let build = || {
+            let body = target
+                .body
+                .as_ref()
+                .map(Value::to_string)
+                .unwrap_or_default();
+            let signature = signing
+                .borrow()
+                .headers(&call.id(), Timestamp::now(), body.as_bytes());
+            let mut request = self
+                .request(target.method, &target.path)
+                .body(Full::from(body))?;
+            add_headers(request.headers_mut(), headers(call, target))?;
+            add_headers(request.headers_mut(), signature)?;
+            Ok(request)
+        };
+        self.send_reusing(build, connections).await
     }
 
     async fn poll(
@@ -357,10 +358,13 @@ impl AppClient {
         signing: &watch::Receiver<SigningKeys>,
         connections: &Arc<ConnectionPool>,
     ) -> Result<Response, CallError> {
-        let signature = signing.borrow().headers(&call.id(), Timestamp::now(), b"");
-        let mut request = self.request(Method::Get, location).body(Full::default())?;
-        request.headers_mut().extend(header_map(signature)?);
-        self.send_reusing(request, connections).await
+        let build = || {
+            let signature = signing.borrow().headers(&call.id(), Timestamp::now(), b"");
+            let mut request = self.request(Method::Get, location).body(Full::default())?;
+            add_headers(request.headers_mut(), signature)?;
+            Ok(request)
+        };
+        self.send_reusing(build, connections).await
     }
 
     fn request(&self, method: Method, path: &str) -> http::request::Builder {
@@ -424,15 +428,16 @@ impl AppClient {
     /// Sends a request on an idle connection, or on a new one.
     async fn send_reusing(
         &self,
-        request: Request<Full<Bytes>>,
+        build: impl Fn() -> Result<Request<Full<Bytes>>, http::Error>,
         connections: &Arc<ConnectionPool>,
     ) -> Result<Response, CallError> {
+        let mut request = build()?;
         while is_read_at_once(&request)
             && let Some(connection) = connections.take(self.port).await
         {
-            match exchange(connection, request.clone()).await {
+            match exchange(connection, request).await {
                 // The app closed the idle connection at the same moment.
-                Err(CallError::Unread(_)) => {}
+                Err(CallError::Unread(_)) => request = build()?,
                 done => return Ok(self.keep(done?, connections)),
             }
         }
@@ -581,11 +586,12 @@ fn headers(call: &Call, target: &HttpTarget) -> Vec<(&'static str, String)> {
     texts
 }
 
-fn header_map(texts: Vec<(&'static str, String)>) -> Result<HeaderMap, http::Error> {
-    texts
-        .into_iter()
-        .map(|(name, text)| Ok((HeaderName::from_static(name), HeaderValue::try_from(text)?)))
-        .collect()
+fn add_headers(map: &mut HeaderMap, texts: Vec<(&'static str, String)>) -> Result<(), http::Error> {
+    map.reserve(texts.len());
+    for (name, text) in texts {
+        map.insert(HeaderName::from_static(name), HeaderValue::try_from(text)?);
+    }
+    Ok(())
 }
 
 /// Returns the outcome of a call that never reached the app. The app is starting or stopping, so the run is retried and
@@ -633,6 +639,11 @@ mod tests {
 
     fn now() -> Timestamp {
         "2026-11-23T10:00:00Z".parse().unwrap()
+    }
+
+    fn header_map(texts: Vec<(&'static str, String)>) -> Result<HeaderMap, http::Error> {
+        let mut map = HeaderMap::new();
+        add_headers(&mut map, texts).map(|()| map)
     }
 
     #[test]
