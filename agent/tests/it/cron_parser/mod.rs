@@ -19,9 +19,6 @@ use meaning::Meaning;
 use rules::Rule;
 use serde_json::json;
 
-/// Number of cases.
-const CASES: usize = 10_000;
-
 /// Number of ticks to compare in each case, by version of cron-parser. Version 4 is much slower.
 const TICKS: [(u32, usize); 2] = [(4, 2), (5, 3)];
 
@@ -147,10 +144,24 @@ fn show(case: &Case, ticks: &Ticks) -> String {
 #[test]
 fn schedules_tick_as_under_cron_parser() {
     require!(npm::available());
+    compare(500);
+}
+
+#[test]
+#[ignore = "e2e"]
+fn each_listed_difference_from_cron_parser_occurs_and_is_rare() {
+    require!(npm::available());
+    let (different, rules) = compare(10_000);
+    assert!(different < 500, "{different} cases differ");
+    assert_eq!(rules, Rule::ALL.into());
+}
+
+/// Compares random cases. Returns how many differ, and the rules that explain them.
+fn compare(total: usize) -> (usize, BTreeSet<Rule>) {
     let began = std::time::Instant::now();
     let mut dice = Dice(SEED);
-    let cases: Vec<_> = (0..CASES).map(|_| case(&mut dice)).collect();
-    let (half, rest) = cases.split_at(CASES / 2);
+    let cases: Vec<_> = (0..total).map(|_| case(&mut dice)).collect();
+    let (half, rest) = cases.split_at(total / 2);
     let (four, five, ours) = std::thread::scope(|scope| {
         let four = [half, rest].map(|cases| scope.spawn(|| theirs(4, cases)));
         let five = scope.spawn(|| theirs(5, &cases));
@@ -213,7 +224,7 @@ fn schedules_tick_as_under_cron_parser() {
         }
     }
     println!(
-        "{CASES} cases, {TICKS:?} ticks by version, in two ways, {:?}: {same} the same, {never} that never come to pass",
+        "{total} cases, {TICKS:?} ticks by version, in two ways, {:?}: {same} the same, {never} that never come to pass",
         began.elapsed()
     );
     println!(
@@ -226,14 +237,8 @@ fn schedules_tick_as_under_cron_parser() {
         wrong.len(),
         wrong[..wrong.len().min(12)].join("\n")
     );
-    // Differences must be rare, and each listed rule must still explain at least one.
-    assert!(
-        different.len() * 20 < CASES,
-        "{} cases differ",
-        different.len()
-    );
-    let seen: BTreeSet<_> = figures.keys().map(|(rule, _)| *rule).collect();
-    assert_eq!(seen, Rule::ALL.into(), "{figures:?}");
+    let rules = figures.keys().map(|(rule, _)| *rule).collect();
+    (different.len(), rules)
 }
 
 /// Expressions that the agent and both versions accept with the same meaning.
