@@ -9,14 +9,13 @@ use cabloy_testkit::go::GoModule;
 const KUBERNETES: &str = "v1.35.4";
 
 /// Kubernetes programs that are links to one multi-call binary.
-const COMPONENTS: [&str; 7] = [
+const COMPONENTS: [&str; 6] = [
     "etcd",
     "kube-apiserver",
     "kube-controller-manager",
     "kube-scheduler",
     "kubelet",
     "kube-proxy",
-    "kubectl",
 ];
 
 /// Paths of the programs.
@@ -74,6 +73,7 @@ impl Tools {
             packages: &[
                 ".",
                 "./pod",
+                "k8s.io/kubernetes/cmd/kubectl",
                 "helm.sh/helm/v3/cmd/helm",
                 "github.com/yannh/kubeconform/cmd/kubeconform",
             ],
