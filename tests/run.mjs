@@ -35,8 +35,10 @@ const programs = build.stdout
 // Runs a program, and prints each test when it has ended. The rest of the output follows at the end if a test failed.
 const failed = [];
 const run = async ({ folder, source, executable }) => {
-  // Simulations only compute. They must not take the processor from tests that depend on time.
-  const command = basename(folder) === 'sim' ? ['nice', '-n', '19', executable] : [executable];
+  // Long simulations must not take the processor from tests that depend on time. Short ones keep their priority, because
+  // they would hardly advance on a busy machine.
+  const isLongSimulation = basename(folder) === 'sim' && args.includes('--ignored');
+  const command = isLongSimulation ? ['nice', '-n', '19', executable] : [executable];
   const [program, ...first] = [...command, ...args];
   const child = spawn(program, first, { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] });
   const status = new Promise((resolve, reject) => child.on('error', reject).on('close', resolve));
