@@ -149,8 +149,7 @@ async fn write(
     }
 }
 
-/// Creates a `ConfigMap`. Returns `None` if somebody else has one with this name, which a server-side apply would
-/// overwrite.
+/// Creates a `ConfigMap`. Returns `None` if the name belongs to a foreign one. A server-side apply would overwrite it.
 async fn create(api: &Api<ConfigMap>, wanted: &ConfigMap) -> kube::Result<Option<ConfigMap>> {
     let mut new = wanted.clone();
     new.metadata.resource_version = None;
