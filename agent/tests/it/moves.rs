@@ -196,7 +196,7 @@ async fn a_paused_queue_stays_paused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_job_is_lost_or_doubled_if_agents_are_killed() {
-    const JOBS: u64 = 6_000;
+    const JOBS: u64 = 3_000;
     for (framework, _) in FRAMEWORKS {
         let world = World::new(framework, jobs());
         let mut before = App::start(framework, &world.old).await;

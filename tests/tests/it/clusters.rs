@@ -214,12 +214,14 @@ spec:
 ";
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_killed_supervisor_leaves_no_process_and_what_else_it_leaves_is_swept() {
     let cluster = Cluster::start(Shape::ControlPlane).expect("a control plane");
     killed_supervisor(cluster.info()).await;
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_killed_supervisor_of_a_node_leaves_no_process_and_what_else_it_leaves_is_swept() {
     // The shared node shows whether this machine can run one. It keeps running next to the separate one.
     let _ = require_node!();
@@ -262,6 +264,7 @@ async fn killed_supervisor(info: &Info) {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_killed_test_takes_its_cluster_along() {
     let mut test = Command::new(std::env::current_exe().expect("this test"))
         .env("HOLD_CLUSTER", "1")

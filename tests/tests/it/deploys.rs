@@ -24,6 +24,7 @@ async fn migrations(stage: &Testbed) -> Vec<(String, String)> {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_new_version_is_deployed_while_the_resource_is_paused_or_invalid() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "paused", &SERVERS).await;

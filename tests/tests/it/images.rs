@@ -83,6 +83,7 @@ async fn images_of_the_dockerfile_need_no_rights() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn redis_stands_in_for_the_public_image() {
     let cluster = require_node!();
     cluster.import_image(&images::redis().unwrap()).await;
@@ -137,6 +138,7 @@ async fn redis_stands_in_for_the_public_image() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn node_stands_in_for_the_public_image() {
     let cluster = require_node!();
     cluster.import_image(&images::node().unwrap()).await;

@@ -45,6 +45,7 @@ async fn point_to(stage: &Testbed, server: &str) {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn the_host_of_the_smallest_resource_can_be_edited_while_schedules_run() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "host", &["redis-a", "redis-b"]).await;
@@ -60,6 +61,7 @@ async fn the_host_of_the_smallest_resource_can_be_edited_while_schedules_run() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn pods_follow_a_redis_that_fails_over_behind_a_stable_name() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "failover", &["redis-a", "redis-b"]).await;
