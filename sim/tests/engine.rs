@@ -34,7 +34,7 @@ const CONTROLS: &[Control<Rule>] = &[
     (Rule::RecordOnlyUncalled, 100, ALL, ATTEMPTS),
     (Rule::Deadline, 100, ALL, ATTEMPTS),
     (Rule::ReadBeforeGivingUp, 200, ALL, &[TrueVerdict]),
-    (Rule::MatchNonce, 1000, ALL, ATTEMPTS),
+    (Rule::MatchNonce, 10_000, ALL, ATTEMPTS),
     (Rule::RecordAlways, 100, ALL, &[TrueVerdict]),
     (Rule::ConfirmReads, 20, SCRIPT, &[FinishedStaysFinished]),
     (Rule::IgnoreStaleReads, 20, SCRIPT, ATTEMPTS),
