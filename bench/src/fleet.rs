@@ -53,12 +53,12 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     applied(&client, &namespace).await?;
 
     let mut changed = 0;
-    let mut changes = tokio::time::interval(CHANGE_INTERVAL);
+    let mut pace = tokio::time::interval(CHANGE_INTERVAL);
     for _ in 0..settings.rounds {
         let (busy, writes) = (cpu(operator.pid())?, operator.status_writes().await?);
         let started = Instant::now();
         while started.elapsed() < ROUND {
-            changes.tick().await;
+            pace.tick().await;
             set_status(&pods, changed % PODS, false).await?;
             changed += 1;
         }
