@@ -6,8 +6,8 @@ use cabloy_sim::check::control::{self, CONTROLS};
 use cabloy_sim::check::scenario::SCENARIOS;
 use cabloy_sim::check::{SearchOrder, explore};
 
-/// Time limit. Each scenario needs far less.
-const LIMIT: Duration = Duration::from_mins(2);
+/// Timeout of a scenario. Each needs seconds of CPU time, but gets only what other tests leave.
+const LIMIT: Duration = Duration::from_mins(20);
 
 /// Environment variables extend the search: `CHECK_LARGER=1` (or higher) raises the bounds, and `CHECK_SECONDS=3600`
 /// sets the time limit of each scenario.
