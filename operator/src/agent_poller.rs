@@ -51,6 +51,9 @@ const MIN_SELECT_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum interval between two selections, because an answer may name a new leader.
 const MAX_SELECT_INTERVAL: Duration = Duration::from_secs(5);
 
+/// Interval between two selections for each pod, so that large fleets take little CPU time.
+const SELECT_INTERVAL_PER_POD: Duration = Duration::from_micros(500);
+
 /// Maximum length of an answer.
 const MAX_RESPONSE_BYTES: usize = 64 << 10;
 
@@ -279,7 +282,8 @@ impl AgentPoller {
             }
             while polls.try_join_next().is_some() {}
             let wait = if pods_changed {
-                MIN_SELECT_INTERVAL
+                let count = u32::try_from(pods.len()).unwrap_or(u32::MAX);
+                (SELECT_INTERVAL_PER_POD * count).clamp(MIN_SELECT_INTERVAL, MAX_SELECT_INTERVAL)
             } else {
                 MAX_SELECT_INTERVAL
             };
