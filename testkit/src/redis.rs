@@ -27,6 +27,12 @@ use crate::wait;
 /// Maximum number of starts, because another program may take the port first.
 const ATTEMPTS: u32 = 5;
 
+/// Timeout of a command that must succeed. A busy machine can delay a long script by many seconds.
+const COMMAND_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// Timeout of a command to a server that may be down or paused.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Port of a server that has its own address.
 const PORT: u16 = 6379;
 
@@ -453,7 +459,7 @@ impl Redis {
     /// The server does not answer, or returns an error.
     #[must_use]
     pub fn run<T: redis::FromRedisValue>(&self, command: &[&str]) -> T {
-        match self.try_run(command) {
+        match run(&self.url(), command, COMMAND_TIMEOUT) {
             Ok(value) => value,
             Err(error) => panic!("redis {}: {command:?}: {error}", self.addr),
         }
@@ -464,7 +470,7 @@ impl Redis {
     /// # Errors
     /// The server does not answer, or returns an error.
     pub fn try_run<T: redis::FromRedisValue>(&self, command: &[&str]) -> redis::RedisResult<T> {
-        run(&self.url(), command)
+        run(&self.url(), command, PROBE_TIMEOUT)
     }
 
     /// Returns the number of commands since the server started, including this one.
@@ -503,8 +509,11 @@ fn escaped(text: &str) -> String {
     escaped
 }
 
-fn run<T: redis::FromRedisValue>(url: &str, command: &[&str]) -> redis::RedisResult<T> {
-    let timeout = Duration::from_secs(5);
+fn run<T: redis::FromRedisValue>(
+    url: &str,
+    command: &[&str],
+    timeout: Duration,
+) -> redis::RedisResult<T> {
     let mut connection = redis::Client::open(url)?.get_connection_with_timeout(timeout)?;
     connection.set_read_timeout(Some(timeout))?;
     let mut request = redis::Cmd::new();
@@ -576,10 +585,11 @@ fn launch(
         }
         if !builder.hidden.is_empty() {
             // Nobody else answers at the socket.
-            let pong: redis::RedisResult<String> = run(&url, &["PING"]);
+            let pong: redis::RedisResult<String> = run(&url, &["PING"], PROBE_TIMEOUT);
             return pong.map(|_| Ok(())).map_err(|error| error.to_string());
         }
-        let info: redis::InfoDict = run(&url, &["INFO"]).map_err(|error| error.to_string())?;
+        let info: redis::InfoDict =
+            run(&url, &["INFO"], PROBE_TIMEOUT).map_err(|error| error.to_string())?;
         let answered: String = info.get("process_id").unwrap_or_default();
         // A server answers `INFO` while it still loads its files, but rejects other commands.
         let loading: String = info.get("loading").unwrap_or_default();

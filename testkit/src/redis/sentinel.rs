@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use tempfile::TempDir;
 
-use super::{Redis, SOCKET, escaped, run};
+use super::{PROBE_TIMEOUT, Redis, SOCKET, escaped, run};
 use crate::port::free_port;
 use crate::process::{Process, child_command};
 use crate::wait;
@@ -61,8 +61,12 @@ impl Sentinels {
         let sentinels: Vec<_> = (0..3).map(start).collect::<anyhow::Result<_>>()?;
         for sentinel in &sentinels {
             wait::try_until_blocking("sentinels to know all", START_TIMEOUT, || {
-                let state: Vec<String> = run(&sentinel.url, &["SENTINEL", "MASTER", Self::MASTER])
-                    .map_err(|error| error.to_string())?;
+                let state: Vec<String> = run(
+                    &sentinel.url,
+                    &["SENTINEL", "MASTER", Self::MASTER],
+                    PROBE_TIMEOUT,
+                )
+                .map_err(|error| error.to_string())?;
                 let is = |field: &str, value: &str| state.chunks(2).any(|it| it == [field, value]);
                 if is("num-other-sentinels", "2") && is("num-slaves", "1") && is("flags", "master")
                 {
@@ -92,7 +96,7 @@ impl Sentinels {
         let command = ["SENTINEL", "FAILOVER", Self::MASTER];
         // It refuses until it has read the state of the replica.
         let started = wait::try_until_blocking("a failover", START_TIMEOUT, || {
-            run::<()>(&self.sentinels[0].url, &command)
+            run::<()>(&self.sentinels[0].url, &command, PROBE_TIMEOUT)
         });
         if let Err(error) = started {
             panic!("{error}");
