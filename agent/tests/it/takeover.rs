@@ -191,9 +191,8 @@ async fn a_takeover_puts_one_tick_at_risk() {
     old.agent.drain();
     old.pod.terminate();
     old.pod.exit().await;
-    let removed = || async {
-        let removed = new
-            .agent
+    let removed = async |agent: &Agent| {
+        let removed = agent
             .metric("cabloy_agent_native_schedules_removed_total")
             .await;
         removed.parse::<f64>().unwrap()
@@ -205,7 +204,8 @@ async fn a_takeover_puts_one_tick_at_risk() {
         .await;
     let undone = world.start("undone", &[]).await;
     wait::until("what it has added to be removed", SOON, async || {
-        let removed = removed().await;
+        // On a busy machine, the lease can pass to the other agent.
+        let removed = removed(&new.agent).await + removed(&undone.agent).await;
         let present = world.present();
         if removed >= 1.0 && present.is_empty() {
             Ok(())
