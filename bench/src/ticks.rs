@@ -144,7 +144,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         many,
         40.0,
         format!(
-            "{} KB for each schedule, with ten results and an open run",
+            "{} KB for each schedule, with its latest results and open run",
             number(each)
         ),
     );
