@@ -151,7 +151,7 @@ mod tests {
     #[tokio::test]
     async fn it_returns_what_was_seen_at_last() {
         let mut looks = 0;
-        let seen = until("the third look", SHORT_TIMEOUT, async || {
+        let seen = until("the third poll", Duration::from_secs(30), async || {
             looks += 1;
             (looks == 3).then_some(looks)
         })

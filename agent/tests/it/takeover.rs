@@ -15,6 +15,9 @@ use serde_json::json;
 /// Interval between two ticks, in milliseconds.
 const EVERY: i64 = 2_000;
 
+/// Interval of a native schedule that has no tick during the test, in milliseconds.
+const RARELY: i64 = 20 * 86_400_000;
+
 const NATIVE: &str = "fx-probe.night";
 
 const TENANTS: [&str; 2] = ["", "south"];
@@ -87,8 +90,8 @@ impl World {
         });
     }
 
-    /// Starts a pod with an agent, and waits until it is ready.
-    async fn start(&self, hash: &str, takes_over: &[&str]) -> Member {
+    /// Starts a pod with an agent, and waits until it is ready. `every` is the interval of its native schedule.
+    async fn start(&self, hash: &str, every: i64, takes_over: &[&str]) -> Member {
         let boot = self.stage.dir().join(format!("boot-{hash}"));
         std::fs::create_dir(&boot).unwrap();
         let file =
@@ -97,11 +100,11 @@ impl World {
         let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join("../operator/preload/preload.cjs");
         let config = json!({
             "modules": {
-                "fx-probe": {"schedules": {"night": {"bean": "report", "repeat": {"every": EVERY}}}},
+                "fx-probe": {"schedules": {"night": {"bean": "report", "repeat": {"every": every}}}},
                 "cabloy-agent": {"keyFile": self.key_file},
             },
             // With the default debounce, the second pod would skip adding its schedules.
-            "queue": {"startup": {"debounce": 1_000}},
+            "queue": {"startup": {"debounce": 1}},
         });
         let builder = self
             .project
@@ -155,7 +158,7 @@ async fn more(what: &str, count: usize, ticks: impl Fn() -> Vec<Tick>) {
 async fn a_takeover_puts_one_tick_at_risk() {
     require!(cabloy::available());
     let world = World::new().await;
-    let mut old = world.start("old", &[]).await;
+    let mut old = world.start("old", EVERY, &[]).await;
     more("the app to run its schedule", 2, || {
         ticks(&old.pod.events()).0
     })
@@ -185,7 +188,7 @@ async fn a_takeover_puts_one_tick_at_risk() {
 
     // New pods do not add the native schedule. An old pod adds it again, and the agent removes it.
     let new = world
-        .start("new", &[NATIVE, "fx-probe.nowhere", "nowhere.night"])
+        .start("new", EVERY, &[NATIVE, "fx-probe.nowhere", "nowhere.night"])
         .await;
     assert_eq!(world.present(), [""; 0]);
     old.agent.drain();
@@ -202,7 +205,8 @@ async fn a_takeover_puts_one_tick_at_risk() {
             status.election.as_ref().is_some_and(|it| it.leading)
         })
         .await;
-    let undone = world.start("undone", &[]).await;
+    // At a tick, the new pod would remove the native schedule itself, perhaps before the agent does.
+    let undone = world.start("undone", RARELY, &[]).await;
     wait::until("what it has added to be removed", SOON, async || {
         // On a busy machine, the lease can pass to the other agent.
         let removed = removed(&new.agent).await + removed(&undone.agent).await;
