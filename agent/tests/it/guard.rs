@@ -287,7 +287,7 @@ async fn no_schedule_is_lost_in_rolling_updates() {
 #[ignore = "e2e"]
 async fn without_the_guard_a_rolling_update_loses_schedules() {
     require!(cabloy::available());
-    let mut world = Rig::new(false, 1_000).await;
+    let mut world = Rig::new(false, 1).await;
     let old = world.roll(1, 2_000).await;
     world.all_run(&old).await;
     let new = world.roll(2, 3_000).await;

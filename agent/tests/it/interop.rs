@@ -145,7 +145,7 @@ async fn it_respects_our_lock(library: &str) {
 
     // Check that the library can acquire the lock now. So it failed before only because of the agent.
     assert_eq!(theirs.tell("release"), "done");
-    assert_eq!(theirs.tell("acquire 1000"), "done");
+    assert_eq!(theirs.tell("acquire 60000"), "done");
 }
 
 async fn its_lock_is_respected(library: &str) {

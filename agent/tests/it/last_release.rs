@@ -3,7 +3,7 @@
 use cabloy_testkit::{release, require};
 use serde_json::json;
 
-use crate::harness::{Call, Stage, leader, schedule, startup};
+use crate::harness::{Call, Stage, schedule, skipped, startup};
 use crate::leadership::{PERIOD_MS, assert_none_lost_or_doubled};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -33,7 +33,7 @@ async fn old_and_new_agents_take_over_from_each_other() {
             })
             .await;
     }
-    let skipped = leader(&agents).await.status().await.schedules[0].skipped;
+    let skipped = skipped(&agents).await;
     let (migrations, ticks): (Vec<_>, Vec<_>) = stage
         .calls()
         .into_iter()

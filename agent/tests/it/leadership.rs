@@ -7,7 +7,7 @@ use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::wait;
 use serde_json::json;
 
-use crate::harness::{Answer, Call, SOON, Stage, TTL_MS, schedule, ticks};
+use crate::harness::{Answer, Call, SOON, Stage, TTL_MS, schedule, skipped, ticks};
 use crate::startup_tasks::revisions;
 
 /// Interval of the schedules whose ticks are counted.
@@ -109,8 +109,7 @@ async fn after_a_crash_the_next_leads_and_no_tick_is_lost_or_doubled() {
             calls.iter().filter(next).count() >= 20
         })
         .await;
-    let status = crate::harness::leader(&agents).await.status().await;
-    assert_none_lost_or_doubled(&calls, status.schedules[0].skipped);
+    assert_none_lost_or_doubled(&calls, skipped(&agents).await);
     assert!(
         calls.len() <= ticks(&calls).len() + 1,
         "only the tick that the crash cut short is tried again: {calls:#?}"

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::harness::{Agent, SOON, Stage};
+use crate::harness::{Agent, RARELY_MS, SOON, Stage};
 use crate::targets::App;
 use cabloy_crds::role_move::RoleMoveProgress;
 use cabloy_testkit::port::free_port;
@@ -106,7 +106,7 @@ async fn waiting_jobs_of_each_state_run_once_on_the_new_server() {
             json!(["own", {"jobId": "own", "attempts": 3}]),
             json!(["soon", {"delay": 100}]),
             json!(["later", {"delay": 3_600_000, "jobId": "later"}]),
-            json!(["tick", {"repeat": {"every": 7_200_000}}]),
+            json!(["tick", {"repeat": {"every": RARELY_MS}}]),
         ] {
             before.tell(json!({ "add": job })).await;
         }

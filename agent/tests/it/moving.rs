@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::harness::{Agent, Call, SOON, Stage, schedule};
+use crate::harness::{Agent, Call, SOON, Stage, schedule, skipped};
 use cabloy_crds::agent_status::{AgentStatus, ElectionStatus};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::stalls::StallMonitor;
@@ -104,7 +104,8 @@ impl Moving {
     /// Asserts that each tick was called at most once, and that only skipped ticks are missing.
     async fn assert_none_lost_or_doubled(&self, epoch: u64) {
         let calls = self.stage.calls();
-        let skipped = self.leads_in(epoch).await.schedules[0].skipped;
+        self.leads_in(epoch).await;
+        let skipped = skipped(&self.agents).await;
         let keys: BTreeSet<_> = calls.iter().map(|call| &call.key).collect();
         assert_eq!(
             keys.len(),

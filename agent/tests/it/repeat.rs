@@ -214,8 +214,8 @@ async fn restored_jobs_match_bullmq() {
     require!(npm::available());
     let mut bench = Bench::new(CABLOY4).await;
     for repeat in [
-        r#"{"every":3600000}"#,
-        r#"{"cron":"0 3 * * *","tz":"Asia/Shanghai"}"#,
+        r#"{"every":1728000000}"#,
+        r#"{"cron":"0 3 1 1 *","tz":"Asia/Shanghai"}"#,
     ] {
         let id = bench.bullmq(&["add", ".shop.nightly", repeat]);
         let (id, listed) = (id.as_str().unwrap(), bench.bullmq(&["list"]));
@@ -266,9 +266,9 @@ async fn restored_jobs_match_the_bullmq_of_vona() {
     let mut bench = Bench::new(VONA).await;
     let name = ".shop.schedule.nightly";
     for repeat in [
-        r#"{"every":3600000}"#,
-        r#"{"pattern":"0 3 * * *","tz":"Asia/Shanghai"}"#,
-        r#"{"pattern":"0 3 * * *","limit":5,"endDate":"2100-01-01T00:00:00.000Z"}"#,
+        r#"{"every":1728000000}"#,
+        r#"{"pattern":"0 3 1 1 *","tz":"Asia/Shanghai"}"#,
+        r#"{"pattern":"0 3 1 1 *","limit":5,"endDate":"2100-01-01T00:00:00.000Z"}"#,
     ] {
         let id = bench.bullmq(&["add", name, repeat]);
         let (id, listed) = (id.as_str().unwrap(), bench.bullmq(&["list"]));
@@ -393,8 +393,8 @@ async fn an_idle_worker_runs_a_restored_schedule_at_its_ticks() {
 async fn it_is_put_back_once_and_only_by_the_newest_leader() {
     require!(npm::available());
     for (kind, name, repeat) in [
-        (CABLOY4, ".shop.nightly", r#"{"every":3600000}"#),
-        (VONA, ".shop.schedule.nightly", r#"{"pattern":"0 3 * * *"}"#),
+        (CABLOY4, ".shop.nightly", r#"{"every":1728000000}"#),
+        (VONA, ".shop.schedule.nightly", r#"{"pattern":"0 3 1 1 *"}"#),
     ] {
         let mut bench = Bench::new(kind).await;
         bench.bullmq(&["add", name, repeat]);
@@ -492,8 +492,8 @@ async fn old_jobs_are_removed_but_for_so_many() {
 async fn a_native_schedule_that_is_taken_over_is_removed_and_no_other() {
     require!(npm::available());
     for (kind, repeat) in [
-        (CABLOY4, r#"{"every":3600000}"#),
-        (VONA, r#"{"pattern":"0 3 * * *"}"#),
+        (CABLOY4, r#"{"every":1728000000}"#),
+        (VONA, r#"{"pattern":"0 3 1 1 *"}"#),
     ] {
         let mut bench = Bench::new(kind).await;
         let jobs = |name: &str| format!(".{}", kind.version().job_name(name));

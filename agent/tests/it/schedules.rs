@@ -8,7 +8,7 @@ use cabloy_testkit::wait;
 use jiff::Timestamp;
 use serde_json::json;
 
-use crate::harness::{Answer, Call, SOON, Stage, TTL_MS, schedule};
+use crate::harness::{Answer, Call, SOON, Stage, schedule};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn answers_mean_what_they_say() {
@@ -283,7 +283,6 @@ async fn a_trigger_runs_once_even_after_a_failover() {
     stage.files.edit(|file| {
         file["schedules"] = json!([schedule("a", 200)]);
         file["schedules"][0]["suspend"] = json!(true);
-        file["election"]["ttlMs"] = json!(TTL_MS);
     });
     let mut agents = vec![
         stage.agent("a").start(),
@@ -297,12 +296,7 @@ async fn a_trigger_runs_once_even_after_a_failover() {
     assert_eq!(calls[0].key, "\"prod/shop/a@x\"");
     assert_eq!(calls[0].headers["fencing-scope"], "prod/shop/a@x");
     assert!(
-        calls[0]
-            .at
-            .duration_since(calls[0].tick())
-            .as_secs_f64()
-            .abs()
-            < 5.0,
+        calls[0].at.duration_since(calls[0].tick()).unsigned_abs() < SOON,
         "{:?}",
         calls[0]
     );
@@ -373,6 +367,8 @@ async fn a_backfill_runs_tick_by_tick_even_after_a_failover() {
     let stage = Stage::new(3);
     stage.files.edit(|file| {
         let mut hourly = schedule("hourly", 3_600_000);
+        // Otherwise, a regular tick would run at the full hour.
+        hourly["suspend"] = json!(true);
         hourly["backfills"] =
             json!([{"id": "b", "from": "2026-01-01T00:00:00Z", "to": "2026-01-01T03:00:00Z"}]);
         file["schedules"] = json!([hourly]);

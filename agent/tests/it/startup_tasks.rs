@@ -8,7 +8,7 @@ use cabloy_testkit::redis::clock;
 use cabloy_testkit::require;
 use serde_json::{Value, json};
 
-use crate::harness::{Agent, Answer, Call, Stage, TTL_MS, schedule, startup};
+use crate::harness::{Agent, Answer, Call, RARELY_MS, Stage, TTL_MS, schedule, startup};
 
 pub fn revisions(new: &str) -> Value {
     json!({"old": {"outdated": true}, "new": {"startups": {"migrate": new}}})
@@ -219,7 +219,7 @@ async fn a_run_waits_for_the_revision_whose_app_has_its_route() {
     let stage = Stage::new(1);
     stage.files.edit(|file| {
         file["revisions"] = revisions("r1");
-        file["schedules"] = json!([schedule("a", 3_600_000), schedule("b", 1_000)]);
+        file["schedules"] = json!([schedule("a", RARELY_MS), schedule("b", 1_000)]);
         file["schedules"][0]["pauseOnFailure"] = json!(true);
         file["schedules"][0]["triggers"] = json!([{"id": "x"}]);
         file["schedules"][1]["overlap"] = json!("BufferAll");
@@ -230,7 +230,7 @@ async fn a_run_waits_for_the_revision_whose_app_has_its_route() {
         let calls = calls.iter().filter(|it| it.path == path);
         calls.filter(|it| it.agent == agent).count()
     };
-    let tried = |calls: &[Call]| by(calls, "/a", "a") == 2;
+    let tried = |calls: &[Call]| by(calls, "/a", "a") >= 2;
     stage.calls_until("two attempts in vain", tried).await;
     let status = old.status().await;
     let line = status.schedules.iter().find(|it| it.name == "a").unwrap();

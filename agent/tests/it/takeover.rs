@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::harness::{Agent, SOON, Stage, schedule};
+use crate::harness::{Agent, RARELY_MS, SOON, Stage, schedule};
 use cabloy_testkit::cabloy::{self, APP, Pod, Project};
 use cabloy_testkit::events::{Tick, ticks};
 use cabloy_testkit::mariadb::MariaDb;
@@ -14,9 +14,6 @@ use serde_json::json;
 
 /// Interval between two ticks, in milliseconds.
 const EVERY: i64 = 2_000;
-
-/// Interval of a native schedule that has no tick during the test, in milliseconds.
-const RARELY: i64 = 20 * 86_400_000;
 
 const NATIVE: &str = "fx-probe.night";
 
@@ -206,7 +203,7 @@ async fn a_takeover_puts_one_tick_at_risk() {
         })
         .await;
     // At a tick, the new pod would remove the native schedule itself, perhaps before the agent does.
-    let undone = world.start("undone", RARELY, &[]).await;
+    let undone = world.start("undone", RARELY_MS, &[]).await;
     wait::until("what it has added to be removed", SOON, async || {
         // On a busy machine, the lease can pass to the other agent.
         let removed = removed(&new.agent).await + removed(&undone.agent).await;

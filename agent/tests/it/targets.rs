@@ -852,12 +852,7 @@ async fn each_tick_of_a_schedule_is_one_job_though_the_leader_is_killed() {
         .collect();
     assert_eq!(ticks.len(), jobs.len(), "one was done twice: {jobs:?}");
     let span = (ticks.last().unwrap() - ticks.first().unwrap()) / PERIOD_MS + 1;
-    let skipped = crate::harness::leader(&agents)
-        .await
-        .status()
-        .await
-        .schedules[0]
-        .skipped;
+    let skipped = crate::harness::skipped(&agents).await;
     let absent = u64::try_from(span).unwrap() - ticks.len() as u64;
     assert!(
         absent <= skipped,

@@ -26,7 +26,7 @@ fn config() -> Value {
         "fx-probe": {"schedules": {"night": {"bean": "report", "repeat": {"every": EVERY}}}},
     });
     // With the default debounce, the second pod would skip adding its schedules.
-    config["queue"] = json!({"startup": {"debounce": 1_000}});
+    config["queue"] = json!({"startup": {"debounce": 1}});
     config
 }
 

@@ -31,6 +31,9 @@ pub const SOON: Duration = Duration::from_secs(30);
 /// Duration of a lease, in tests that wait until it expires.
 pub const TTL_MS: u64 = 1_500;
 
+/// Interval of a schedule that must not tick during a test. An hourly one would tick at the full hour.
+pub const RARELY_MS: i64 = 20 * 86_400_000;
+
 /// Returns a schedule that calls `/<name>` at an interval.
 pub fn schedule(name: &str, every_ms: i64) -> Value {
     json!({
@@ -668,6 +671,15 @@ pub async fn leader(agents: &[Agent]) -> &Agent {
             }
         }
         None
+    })
+    .await
+}
+
+/// Waits until the leader has loaded the first schedule, and returns the number of its skipped ticks.
+pub async fn skipped(agents: &[Agent]) -> u64 {
+    wait::until("a leader with a schedule", SOON, async || {
+        let status = leader(agents).await.status().await;
+        status.schedules.first().map(|it| it.skipped)
     })
     .await
 }
