@@ -87,11 +87,15 @@ impl GoModule<'_> {
         build
             .args(["build", "-v", "-trimpath", "-buildvcs=false", "-ldflags"])
             .arg(format!("-s -w {}", self.ldflags))
+            // The linker would drop the debug information anyway.
+            .arg("-gcflags=all=-dwarf=false")
             .arg("-o")
             .arg(aside.path())
             .args(self.packages)
             .current_dir(self.dir)
             .envs([("CGO_ENABLED", "0"), ("GOFLAGS", "-mod=readonly")])
+            // Most runs of the compiler end before they need to collect garbage.
+            .envs([("GOGC", "off"), ("GOMEMLIMIT", "1500MiB")])
             .stderr(Stdio::piped());
         let mut build = build.spawn().context("go")?;
         if let Some(said) = build.stderr.take() {
@@ -127,7 +131,13 @@ impl GoModule<'_> {
 
     fn fingerprint(&self) -> anyhow::Result<String> {
         let mut all = format!("{} {:?} {:?}", self.ldflags, self.packages, self.links).into_bytes();
-        for file in ["go.mod", "go.sum", "main.go", "pod/main.go"] {
+        for file in [
+            "go.mod",
+            "go.sum",
+            "main.go",
+            "coredns/main.go",
+            "pod/main.go",
+        ] {
             match fs::read(self.dir.join(file)) {
                 Ok(content) => all.extend(content),
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}

@@ -1,4 +1,4 @@
-//! Programs of the test clusters. They are built from the Go modules in `tests/kube` and kept in the cache.
+//! Programs of the test clusters. They are built from the Go module in `tests/kube` and kept in the cache.
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -72,20 +72,13 @@ impl Tools {
             ),
             packages: &[
                 ".",
+                "./coredns",
                 "./pod",
                 "k8s.io/kubernetes/cmd/kubectl",
                 "helm.sh/helm/v3/cmd/helm",
                 "github.com/yannh/kubeconform/cmd/kubeconform",
             ],
             links: &COMPONENTS,
-        }
-        .built()?;
-        let coredns = GoModule {
-            name: "coredns",
-            dir: &source.join("coredns"),
-            ldflags: String::new(),
-            packages: &["."],
-            links: &[],
         }
         .built()?;
 
@@ -104,7 +97,7 @@ impl Tools {
             kubectl: preferred("kubectl"),
             helm: kube.join("helm"),
             kubeconform: kube.join("kubeconform"),
-            coredns: coredns.join("coredns"),
+            coredns: kube.join("coredns"),
             pod: kube.join("pod"),
             kube,
         })
