@@ -121,11 +121,15 @@ impl Rig {
             "modules": {"fx-probe": {"schedules": schedules}},
             "queue": {"startup": {"debounce": self.debounce}},
         });
-        let pod = self
+        let mut pod = self
             .project
             .pod(&hash, &self.database, self.redis().addr())
             .workers(self.workers)
             .config(&config);
+        if self.guarded {
+            // Without the preload, SIGTERM interrupts a running job. BullMQ then runs it again in another pod.
+            pod = pod.preload(&json!({}));
+        }
         let mut pod = pod.spawn().unwrap();
         // Kubelet also starts the agent first.
         let agent = self
