@@ -57,7 +57,7 @@ elif [ -z "${CABLOY_NODE:-}" ] && kind version >/dev/null 2>&1 && docker info >/
     clean_up() { run kind delete cluster --name "$namespace"; }
 else
     make --no-print-directory setup
-    cargo build --workspace --locked --bins
+    cargo build --workspace --locked --bin cabloy-agent --bin cabloy-operator --bin cabloy-test-cluster
     cluster=$PWD/target/debug/cabloy-test-cluster
     node=${CABLOY_NODE:-$HOME/.cabloy-demo}
     PATH=$("$cluster" build):$PATH
@@ -86,10 +86,10 @@ trap 'exit 130' INT TERM
 run kubectl create namespace "$namespace"
 kubectl config set-context --current --namespace "$namespace" >/dev/null
 
-step "The operator, and a sample app without any code for it"
+step "A sample app, and the operator. The app has no code for it"
+run kubectl apply --filename examples/demo
 run helm install cabloy-operator charts/cabloy-operator --namespace "$namespace" --wait \
     --set "image.repository=$registry/cabloy-operator" --set "agent.image.repository=$registry/cabloy-agent"
-run kubectl apply --filename examples/demo
 run kubectl rollout status deployment/shop-web --timeout 5m
 
 step "One resource. It becomes a ConfigMap for each role, an agent in each pod, and one leader"
@@ -99,7 +99,7 @@ run kubectl wait cabloycluster/shop --for condition=Ready --timeout 5m
 run kubectl get cabloyclusters,configmaps,pods
 
 step "The startup task ran once, before the new pods took traffic. The schedule runs on the leader"
-app_log 5
+app_log 3
 
 step "The pod of the leader ends, and another pod continues"
 run kubectl delete --wait=false pod "$(kubectl get cabloycluster shop --output 'jsonpath={.status.leader.pod}')"

@@ -83,7 +83,7 @@ spec:
             httpGet:
               path: /readyz
               port: metrics
-            periodSeconds: 5
+            periodSeconds: 2
             timeoutSeconds: 3
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
