@@ -87,8 +87,9 @@ impl GoModule<'_> {
         build
             .args(["build", "-v", "-trimpath", "-buildvcs=false", "-ldflags"])
             .arg(format!("-s -w {}", self.ldflags))
-            // The linker would drop the debug information anyway.
-            .arg("-gcflags=all=-dwarf=false")
+            // The linker would drop the debug information anyway. Inlining takes a fifth of the build, so only the
+            // standard library has it.
+            .args(["-gcflags=all=-dwarf=false -l", "-gcflags=std=-dwarf=false"])
             .arg("-o")
             .arg(aside.path())
             .args(self.packages)

@@ -26,55 +26,52 @@ const PACKAGES: [&str; 8] = [
 /// Name and function of a task.
 type Task = (&'static str, fn() -> Result<()>);
 
-/// The tasks of a stage run in parallel. Downloads run during the slow Go build. The second stage needs the results of
-/// the first.
-const STAGES: [&[Task]; 2] = [
-    &[
-        ("Kubernetes", || Tools::build().map(drop)),
-        ("npm packages", || {
-            if npm::available().is_ok() {
-                for name in PACKAGES {
-                    drop(npm::modules(name));
-                }
+/// The tasks run in parallel. If two need the same folder of the cache, one waits for the other.
+const TASKS: &[Task] = &[
+    ("Go programs", || {
+        go::collector()?;
+        Tools::build().map(drop)
+    }),
+    ("npm packages", || {
+        if npm::available().is_ok() {
+            for name in PACKAGES {
+                drop(npm::modules(name));
             }
-            Ok(())
-        }),
-        ("Redis versions", || {
-            for version in Version::ALL {
-                if let Err(reason) = version.program() {
-                    cache::progress(&reason.reason);
-                }
+        }
+        Ok(())
+    }),
+    ("Redis versions", || {
+        for version in Version::ALL {
+            if let Err(reason) = version.program() {
+                cache::progress(&reason.reason);
             }
-            Ok(())
-        }),
-    ],
-    &[
-        ("the trace collector", || go::collector().map(drop)),
-        ("the agent of the last release", || {
-            // Before the first release, there is none.
-            _ = release::last_agent();
-            Ok(())
-        }),
-        ("apps and images", || {
-            if cabloy::available().is_err() {
-                return Ok(());
+        }
+        Ok(())
+    }),
+    ("the agent of the last release", || {
+        // Before the first release, there is none.
+        _ = release::last_agent();
+        Ok(())
+    }),
+    ("apps and images", || {
+        if cabloy::available().is_err() {
+            return Ok(());
+        }
+        drop(mariadb::MariaDb::start());
+        cabloy::initialized()?;
+        if check_node().is_ok() {
+            let made: [fn() -> Result<PathBuf>; 4] = [
+                images::redis,
+                images::node,
+                cabloy_v4::app,
+                cabloy_v4::database,
+            ];
+            for make in made {
+                make()?;
             }
-            drop(mariadb::MariaDb::start());
-            cabloy::initialized()?;
-            if check_node().is_ok() {
-                let made: [fn() -> Result<PathBuf>; 4] = [
-                    images::redis,
-                    images::node,
-                    cabloy_v4::app,
-                    cabloy_v4::database,
-                ];
-                for make in made {
-                    make()?;
-                }
-            }
-            Ok(())
-        }),
-    ],
+        }
+        Ok(())
+    }),
 ];
 
 /// Builds and downloads everything that is missing from the cache.
@@ -83,24 +80,22 @@ const STAGES: [&[Task]; 2] = [
 /// Fails if a task fails. Tasks that this machine does not support are skipped, and the tests that need them report
 /// that.
 pub fn prepare() -> Result<()> {
-    for stage in STAGES {
-        let failed: Vec<String> = thread::scope(|scope| {
-            let running: Vec<_> = stage
-                .iter()
-                .map(|(name, make)| (name, scope.spawn(make)))
-                .collect();
-            running
-                .into_iter()
-                .filter_map(|(name, thread)| match thread.join() {
-                    Ok(Ok(())) => None,
-                    Ok(Err(error)) => Some(format!("{name}: {error:#}")),
-                    Err(_) => Some(format!("{name}: see above")),
-                })
-                .collect()
-        });
-        if !failed.is_empty() {
-            bail!("{}", failed.join("; "));
-        }
+    let failed: Vec<String> = thread::scope(|scope| {
+        let running: Vec<_> = TASKS
+            .iter()
+            .map(|(name, make)| (name, scope.spawn(make)))
+            .collect();
+        running
+            .into_iter()
+            .filter_map(|(name, thread)| match thread.join() {
+                Ok(Ok(())) => None,
+                Ok(Err(error)) => Some(format!("{name}: {error:#}")),
+                Err(_) => Some(format!("{name}: see above")),
+            })
+            .collect()
+    });
+    if !failed.is_empty() {
+        bail!("{}", failed.join("; "));
     }
     Ok(())
 }
