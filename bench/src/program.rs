@@ -28,6 +28,7 @@ pub fn go(subcommand: &str) -> anyhow::Result<Command> {
         name: "bench",
         dir: &checkout().join("bench/go"),
         ldflags: String::new(),
+        inlines: true,
         packages: &["."],
         links: &[],
     };

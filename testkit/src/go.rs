@@ -27,6 +27,7 @@ pub fn collector() -> anyhow::Result<PathBuf> {
         name: "otlp",
         dir: &dir,
         ldflags: String::new(),
+        inlines: false,
         packages: &["."],
         links: &[],
     };
@@ -42,6 +43,8 @@ pub struct GoModule<'a> {
     pub dir: &'a Path,
     /// Flags for the linker.
     pub ldflags: String,
+    /// Whether the compiler inlines outside the standard library. It slows the build, but benchmarks need it.
+    pub inlines: bool,
     /// Packages to build.
     pub packages: &'a [&'a str],
     /// Further names of the first program.
@@ -87,9 +90,13 @@ impl GoModule<'_> {
         build
             .args(["build", "-v", "-trimpath", "-buildvcs=false", "-ldflags"])
             .arg(format!("-s -w {}", self.ldflags))
-            // The linker would drop the debug information anyway. Inlining takes a fifth of the build, so only the
-            // standard library has it.
-            .args(["-gcflags=all=-dwarf=false -l", "-gcflags=std=-dwarf=false"])
+            // The linker would drop the debug information anyway.
+            .arg(if self.inlines {
+                "-gcflags=all=-dwarf=false"
+            } else {
+                "-gcflags=all=-dwarf=false -l"
+            })
+            .arg("-gcflags=std=-dwarf=false")
             .arg("-o")
             .arg(aside.path())
             .args(self.packages)

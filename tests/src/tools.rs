@@ -70,6 +70,7 @@ impl Tools {
             ldflags: format!(
                 "{version}Version={KUBERNETES} {version}Major=1 {version}Minor={minor}"
             ),
+            inlines: false,
             packages: &[
                 ".",
                 "./coredns",
