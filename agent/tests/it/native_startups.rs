@@ -90,13 +90,15 @@ async fn startups_that_fail_or_die(guarded: bool) {
     })
     .await;
     assert_eq!((runs(&second, "early"), runs(&second, "once")), (0, again));
-    // A startup of a tenant fails, and so does the request that starts the tenant. The app may start the tenant again by
-    // itself.
-    let failed = runs(&second, "inst");
-    assert!(answer.status == 500 && failed > 0, "{answer:?}");
+    // A startup of a tenant fails. The request starts the tenant, and so does a native schedule. Without the guard,
+    // the later of the two skips the startup, so the request can succeed.
+    assert!(runs(&second, "inst") > 0, "{answer:?}");
+    if guarded {
+        assert_eq!(answer.status, 500, "{answer:?}");
+    }
     world.fail("");
     second.until_ready().await;
-    assert_eq!(runs(&second, "inst") > failed, guarded, "the next request");
+    assert_eq!(runs(&second, "inst") > 1, guarded, "another attempt");
 
     // A process dies during a startup, while another pod waits for that startup.
     let _: u64 = world.redis.run(&["DEL", &flag("once")]);
