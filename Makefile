@@ -88,7 +88,7 @@ bench: setup
 	@set -e; for package in $(MEASURED); do cargo build --release --locked -p $$package; done
 	@RUST_BACKTRACE=0 target/debug/cabloy-bench $(WHAT) $(BENCH)
 
-# The whole product on a real cluster: that of KUBECONFIG or CABLOY_NODE, one of kind, or else a node that is built here.
+# The whole product on a real cluster: that of KUBECONFIG or CABLOY_NODE, one of kind, or else a node on this machine.
 # KEEP=1 leaves it running.
 demo:
 	@examples/demo/run.sh

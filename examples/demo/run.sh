@@ -3,7 +3,7 @@
 #
 # - that of KUBECONFIG. REGISTRY=registry.example.com/team says where it finds the images.
 # - or a new one of kind, if kind and Docker are installed,
-# - or a node of the tests: that of CABLOY_NODE, or a new one. The first run builds Kubernetes, which takes minutes.
+# - or a node of the tests: that of CABLOY_NODE, or a new one. The first run downloads or compiles Kubernetes.
 #
 # KEEP=1 leaves everything running.
 set -eu

@@ -144,6 +144,7 @@ impl GoModule<'_> {
             "go.sum",
             "main.go",
             "coredns/main.go",
+            "etcd/main.go",
             "pod/main.go",
         ] {
             match fs::read(self.dir.join(file)) {

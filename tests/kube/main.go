@@ -1,4 +1,4 @@
-// One multi-call binary of etcd and the Kubernetes components, of which the harness makes real clusters.
+// One multi-call binary of the Kubernetes components, of which the harness makes real clusters.
 //
 // It is run by the name of a component, either as argv[0] (a symlink) or as the first argument.
 package main
@@ -11,7 +11,6 @@ import (
 	_ "time/tzdata" // time zones of CronJobs
 
 	"github.com/spf13/cobra"
-	"go.etcd.io/etcd/server/v3/etcdmain"
 	"k8s.io/component-base/cli"
 	_ "k8s.io/component-base/logs/json/register"
 	_ "k8s.io/component-base/metrics/prometheus/clientgo"
@@ -29,7 +28,6 @@ func serve(command func() *cobra.Command) func() {
 }
 
 var components = map[string]func(){
-	"etcd":                    func() { etcdmain.Main(os.Args) },
 	"kube-apiserver":          serve(apiserver.NewAPIServerCommand),
 	"kube-controller-manager": serve(controllermanager.NewControllerManagerCommand),
 	"kube-scheduler":          serve(func() *cobra.Command { return scheduler.NewSchedulerCommand() }),

@@ -1,16 +1,28 @@
-//! Programs of the test clusters. They are built from the Go module in `tests/kube` and kept in the cache.
+//! Programs of the test clusters, kept in the cache. Kubernetes, Helm and `CoreDNS` come ready-made from conda-forge.
+//! A machine without micromamba compiles them from the Go module in `tests/kube`.
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use anyhow::{Context as _, Result};
+use cabloy_testkit::cache::{self, checkout};
 use cabloy_testkit::go::GoModule;
+use cabloy_testkit::process::{child_command, succeed};
 
-/// Version of Kubernetes. `tests/kube/go.mod` must require the same version.
-const KUBERNETES: &str = "v1.35.4";
+/// Packages of conda-forge that contain the programs.
+const PACKAGES: [&str; 5] = [
+    "kubernetes-server==1.34.3",
+    "kubernetes-node==1.34.3",
+    "kubernetes-client==1.34.3",
+    "kubernetes-helm==3.19.0",
+    "coredns==1.8.4",
+];
 
-/// Kubernetes programs that are links to one multi-call binary.
-const COMPONENTS: [&str; 6] = [
-    "etcd",
+/// Version of the compiled Kubernetes. `tests/kube/go.mod` must require the same version.
+const COMPILED_VERSION: &str = "v1.35.4";
+
+/// Compiled programs that are links to one multi-call binary.
+const COMPONENTS: [&str; 5] = [
     "kube-apiserver",
     "kube-controller-manager",
     "kube-scheduler",
@@ -21,7 +33,7 @@ const COMPONENTS: [&str; 6] = [
 /// Paths of the programs.
 #[derive(Debug, Clone)]
 pub struct Tools {
-    /// Folder of etcd and the Kubernetes programs. It can also serve as `KUBEBUILDER_ASSETS`.
+    /// Folder of the Kubernetes programs and Helm.
     pub kube: PathBuf,
     /// etcd. Like the rest of the control plane, it comes from `KUBEBUILDER_ASSETS` if that folder contains it.
     pub etcd: PathBuf,
@@ -35,8 +47,6 @@ pub struct Tools {
     pub kubectl: PathBuf,
     /// Helm 3.
     pub helm: PathBuf,
-    /// kubeconform.
-    pub kubeconform: PathBuf,
     /// `CoreDNS`.
     pub coredns: PathBuf,
     /// Static program inside test images: `pause`, `serve ADDR`, `get URL`.
@@ -44,63 +54,109 @@ pub struct Tools {
 }
 
 impl Tools {
-    /// Returns the programs. The first call on a machine builds them, which takes six minutes.
+    /// Returns the programs. The first call on a machine downloads or compiles them.
     ///
     /// # Panics
-    /// Panics if the build fails.
+    /// Panics if that fails.
     pub fn get() -> &'static Self {
         static TOOLS: OnceLock<Tools> = OnceLock::new();
         TOOLS.get_or_init(|| match Self::build() {
             Ok(tools) => tools,
-            Err(error) => panic!("cannot build the programs of the test cluster: {error:#}"),
+            Err(error) => panic!("cannot get the programs of the test cluster: {error:#}"),
         })
     }
 
-    /// Builds the programs like [`get`](Self::get), but does not remember the result.
+    /// Returns the programs like [`get`](Self::get), but does not remember the result.
     ///
     /// # Errors
-    /// Fails if the build fails.
-    pub fn build() -> anyhow::Result<Self> {
-        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("kube");
-        let minor = KUBERNETES.split('.').nth(1).unwrap_or_default();
-        let version = "-X k8s.io/component-base/version.git";
-        let kube = GoModule {
-            name: "kube",
-            dir: &source,
-            ldflags: format!(
-                "{version}Version={KUBERNETES} {version}Major=1 {version}Minor={minor}"
-            ),
+    /// Fails if the download or the build fails.
+    pub fn build() -> Result<Self> {
+        let kube = if can_download() {
+            downloaded()?
+        } else {
+            compiled()?
+        };
+        // The etcd of conda-forge is too old. The API server could not serve consistent lists from its cache.
+        let own = GoModule {
+            name: "etcd",
+            dir: &checkout().join("tests/kube"),
+            ldflags: String::new(),
             inlines: false,
-            packages: &[
-                ".",
-                "./coredns",
-                "./pod",
-                "k8s.io/kubernetes/cmd/kubectl",
-                "helm.sh/helm/v3/cmd/helm",
-                "github.com/yannh/kubeconform/cmd/kubeconform",
-            ],
-            links: &COMPONENTS,
+            packages: &["./etcd", "./pod"],
+            links: &[],
         }
         .built()?;
 
         let assets = std::env::var_os("KUBEBUILDER_ASSETS").map(PathBuf::from);
-        let preferred = |name: &str| {
-            let given = assets.as_ref().map(|folder| folder.join(name));
+        let preferred = |folder: &Path, name: &str| {
+            let given = assets.as_ref().map(|assets| assets.join(name));
             given
                 .filter(|path| path.exists())
-                .unwrap_or_else(|| kube.join(name))
+                .unwrap_or_else(|| folder.join(name))
         };
         Ok(Self {
-            etcd: preferred("etcd"),
-            apiserver: preferred("kube-apiserver"),
-            controller_manager: preferred("kube-controller-manager"),
-            scheduler: preferred("kube-scheduler"),
-            kubectl: preferred("kubectl"),
+            etcd: preferred(&own, "etcd"),
+            apiserver: preferred(&kube, "kube-apiserver"),
+            controller_manager: preferred(&kube, "kube-controller-manager"),
+            scheduler: preferred(&kube, "kube-scheduler"),
+            kubectl: preferred(&kube, "kubectl"),
             helm: kube.join("helm"),
-            kubeconform: kube.join("kubeconform"),
             coredns: kube.join("coredns"),
-            pod: kube.join("pod"),
+            pod: own.join("pod"),
             kube,
         })
     }
+}
+
+/// Returns whether this machine has micromamba, and is of the only platform on which the packages are tested.
+fn can_download() -> bool {
+    cfg!(all(target_os = "linux", target_arch = "x86_64"))
+        && succeed(child_command("micromamba").arg("--version")).is_ok()
+}
+
+/// Returns the folder of the programs from conda-forge. Downloads them first if the cache does not have them.
+fn downloaded() -> Result<PathBuf> {
+    let digest = cache::sha256(PACKAGES.join(" ").as_bytes());
+    let folder = cache::made_once(&format!("kube-{}", &digest[..16]), |folder| {
+        cache::progress("downloading Kubernetes from conda-forge …");
+        // The root holds the archives, which are not needed afterwards.
+        let root = tempfile::tempdir_in(cache::cache_dir()?)?;
+        let mut create = child_command("micromamba");
+        create
+            .args(["create", "--yes", "--quiet", "--no-deps"])
+            .args(["--override-channels", "--channel", "conda-forge"])
+            .arg("--root-prefix")
+            .arg(root.path())
+            .arg("--prefix")
+            .arg(folder)
+            .args(PACKAGES)
+            .env("MAMBA_REGISTER_ENVS", "false");
+        succeed(&mut create).context(
+            "cannot download Kubernetes. To compile it instead, remove micromamba from PATH",
+        )
+    })?;
+    Ok(folder.join("bin"))
+}
+
+/// Returns the folder of the compiled programs. Compiles them first if the cache does not have them, which takes six
+/// minutes.
+fn compiled() -> Result<PathBuf> {
+    let minor = COMPILED_VERSION.split('.').nth(1).unwrap_or_default();
+    let version = "-X k8s.io/component-base/version.git";
+    let kube = GoModule {
+        name: "kube",
+        dir: &checkout().join("tests/kube"),
+        ldflags: format!(
+            "{version}Version={COMPILED_VERSION} {version}Major=1 {version}Minor={minor}"
+        ),
+        inlines: false,
+        packages: &[
+            ".",
+            "./coredns",
+            "k8s.io/kubernetes/cmd/kubectl",
+            "helm.sh/helm/v3/cmd/helm",
+        ],
+        links: &COMPONENTS,
+    };
+    kube.built()
 }

@@ -13,8 +13,8 @@ import (
 )
 
 func init() {
-	// The order in which the plugins see a query: what is not of the cluster gets to the last.
-	dnsserver.Directives = []string{"bind", "errors", "cache", "kubernetes", "template"}
+	// The order in which the plugins see a query, as in the official build.
+	dnsserver.Directives = []string{"bind", "errors", "cache", "template", "kubernetes"}
 }
 
 func main() { coremain.Run() }

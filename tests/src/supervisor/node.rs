@@ -393,14 +393,17 @@ disabled_plugins = [
             .control
             .component("coredns", "coredns", Some("system:masters"))?;
         Ok(format!(
-            ".:53 {{
+            "cluster.local:53 in-addr.arpa:53 {{
     bind {ADDRESS}
     errors
     cache 5
-    kubernetes cluster.local in-addr.arpa {{
+    kubernetes {{
         kubeconfig {}
         ttl 5
     }}
+}}
+.:53 {{
+    bind {ADDRESS}
     template ANY ANY . {{
         rcode NXDOMAIN
     }}
