@@ -138,7 +138,7 @@ fn downloaded() -> Result<PathBuf> {
     Ok(folder.join("bin"))
 }
 
-/// Returns the folder of the compiled programs. Compiles them first if the cache does not have them, which takes six
+/// Returns the folder of the compiled programs. Compiles them first if the cache does not have them, which takes five
 /// minutes.
 fn compiled() -> Result<PathBuf> {
     let minor = COMPILED_VERSION.split('.').nth(1).unwrap_or_default();
