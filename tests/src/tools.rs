@@ -123,7 +123,7 @@ fn downloaded() -> Result<PathBuf> {
         let root = tempfile::tempdir_in(cache::cache_dir()?)?;
         let mut create = child_command("micromamba");
         create
-            .args(["create", "--yes", "--quiet", "--no-deps"])
+            .args(["create", "--yes", "--no-deps"])
             .args(["--override-channels", "--channel", "conda-forge"])
             .arg("--root-prefix")
             .arg(root.path())
