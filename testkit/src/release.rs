@@ -9,31 +9,36 @@ use anyhow::Context as _;
 use crate::cache::{checkout, made_once, progress};
 use crate::skip::Unavailable;
 
-/// Variable with a tag or commit that counts as the last release.
+/// Commit of the last release.
+const LAST_RELEASE: &str = "f8ae3f4bee89084eea9327ae4fc76ea4d598d860";
+
+/// Variable with another tag or commit that counts as the last release.
 const VARIABLE: &str = "CABLOY_LAST_RELEASE";
 
 /// Returns the program. The first call for a release builds it, which takes some minutes.
 ///
 /// # Errors
-/// There is no release yet, or it does not build.
+/// The checkout lacks the commit, as a shallow clone does.
+///
+/// # Panics
+/// The release does not build.
 pub fn last_agent() -> Result<PathBuf, Unavailable> {
-    let release = std::env::var(VARIABLE)
-        .or_else(|_| git(&["describe", "--tags", "--abbrev=0", "--match=v*", "HEAD^"]))
-        .map_err(|_| {
-            Unavailable::new(format!(
-                "there is no release yet: name a commit in {VARIABLE}"
-            ))
-        })?;
-    built(&release).map_err(|error| Unavailable::new(format!("{release}: {error:#}")))
+    let release = std::env::var(VARIABLE).unwrap_or_else(|_| LAST_RELEASE.to_owned());
+    let commit = git(&["rev-parse", "--verify", &format!("{release}^{{commit}}")]);
+    let commit = commit.map_err(|_| {
+        Unavailable::new(format!(
+            "this checkout lacks {release}: run `git fetch --unshallow`"
+        ))
+    })?;
+    Ok(built(&commit).unwrap_or_else(|error| panic!("{release} does not build: {error:#}")))
 }
 
-fn built(release: &str) -> anyhow::Result<PathBuf> {
-    let commit = git(&["rev-parse", "--verify", &format!("{release}^{{commit}}")])?;
+fn built(commit: &str) -> anyhow::Result<PathBuf> {
     let folder = made_once(&format!("agent-{commit}"), |folder| {
-        progress(&format!("builds the agent of {release}"));
+        progress(&format!("builds the agent of {commit}"));
         let source = tempfile::tempdir()?;
         let archive = source.path().join("source.tar");
-        git(&["archive", "--output", &archive.to_string_lossy(), &commit])?;
+        git(&["archive", "--output", &archive.to_string_lossy(), commit])?;
         run(Command::new("tar")
             .current_dir(&source)
             .arg("-xf")

@@ -5,7 +5,7 @@ use std::thread;
 
 use anyhow::{Result, bail};
 use cabloy_testkit::redis::Version;
-use cabloy_testkit::{cabloy, cache, go, mariadb, npm, release};
+use cabloy_testkit::{cabloy, cache, go, mariadb, npm};
 
 use crate::images::{self, cabloy_v4};
 use crate::supervisor::check_node;
@@ -46,11 +46,6 @@ const TASKS: &[Task] = &[
                 cache::progress(&reason.reason);
             }
         }
-        Ok(())
-    }),
-    ("the agent of the last release", || {
-        // Before the first release, there is none.
-        _ = release::last_agent();
         Ok(())
     }),
     ("apps and images", || {

@@ -50,6 +50,8 @@ enum Task {
     Build,
     /// Fill the cache with everything that tests need, so that no test compiles or downloads.
     Prepare,
+    /// Build the agent of the last release, which only the long tests need.
+    PrepareRelease,
     /// Print what this machine lacks to run a Kubernetes node.
     Doctor,
     /// Connect each client of the listener on stdin with an address. Internal.
@@ -79,6 +81,11 @@ fn main() -> ExitCode {
         Task::Sweep => supervisor::sweep_all(),
         Task::Build => Tools::build().map(|tools| println!("{}", tools.kube.display())),
         Task::Prepare => cabloy_tests::prepare::prepare(),
+        Task::PrepareRelease => {
+            // The tests report a missing commit.
+            _ = cabloy_testkit::release::last_agent();
+            Ok(())
+        }
         Task::Doctor => supervisor::check_node()
             .map(|()| println!("a node can run here"))
             .map_err(Into::into),
