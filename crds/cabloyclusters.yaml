@@ -1482,6 +1482,11 @@ spec:
             description: Observed state of the `CabloyCluster`.
             nullable: true
             properties:
+              acceptedRequests:
+                description: Requests in annotations that were valid once. They are ignored if an edit makes them invalid.
+                items:
+                  type: string
+                type: array
               conditions:
                 description: Conditions. `Ready` summarizes the others.
                 items:
@@ -1649,34 +1654,8 @@ spec:
                 - message
                 - to
                 type: object
-              roles:
-                description: Redis servers of each role.
-                items:
-                  description: Redis servers of a role.
-                  properties:
-                    configMap:
-                      description: ConfigMap with host, port and database.
-                      type: string
-                    endpoints:
-                      description: Servers, as host:port/db.
-                      items:
-                        type: string
-                      type: array
-                    name:
-                      description: Name of the role.
-                      type: string
-                  required:
-                  - configMap
-                  - endpoints
-                  - name
-                  type: object
-                type: array
-              scheduleSummary:
-                description: Number of schedules whose last run succeeded, such as "11/12 ok".
-                nullable: true
-                type: string
-              schedules:
-                description: State of the schedules.
+              removedRuns:
+                description: Runs that finished in the last hour, after their schedule was renamed or removed.
                 items:
                   description: State of a schedule.
                   properties:
@@ -1687,8 +1666,8 @@ spec:
                       type: integer
                     lastResult:
                       description: |-
-                        Result of a run. `Done`: it succeeded. `Failed`: all attempts failed. `Unknown`: its deadline passed without a
-                        result.
+                        Result of a run. `Done`: it succeeded. `Failed`: all attempts failed. `Unknown`: there is no result, for
+                        example because its deadline passed.
                       enum:
                       - Done
                       - Failed
@@ -1719,6 +1698,128 @@ spec:
                       description: Whether the schedule is paused after a failure (`pauseOnFailure`).
                       nullable: true
                       type: boolean
+                    problem:
+                      description: Reason why the schedule needs attention. Absent if it needs none.
+                      nullable: true
+                      properties:
+                        message:
+                          description: Description of the problem.
+                          type: string
+                        reason:
+                          description: Kind of the problem, such as `TicksMissed`.
+                          type: string
+                        tick:
+                          description: Tick that was missed or has failed, in RFC 3339.
+                          nullable: true
+                          type: string
+                      required:
+                      - message
+                      - reason
+                      type: object
+                    state:
+                      description: |-
+                        `Ok`, `NotRunYet`, `Running`, `Failed`, `Unknown`, `Missed`, `Overdue`, `Suspended`, `Paused`, `Disabled` or
+                        `NoPod`.
+                      nullable: true
+                      type: string
+                  required:
+                  - name
+                  type: object
+                type: array
+              roles:
+                description: Redis servers of each role.
+                items:
+                  description: Redis servers of a role.
+                  properties:
+                    configMap:
+                      description: ConfigMap with host, port and database.
+                      type: string
+                    endpoints:
+                      description: Servers, as host:port/db.
+                      items:
+                        type: string
+                      type: array
+                    name:
+                      description: Name of the role.
+                      type: string
+                  required:
+                  - configMap
+                  - endpoints
+                  - name
+                  type: object
+                type: array
+              scheduleSummary:
+                description: Number of schedules in each state, such as "10/12 ok, 1 missed, 1 suspended".
+                nullable: true
+                type: string
+              schedules:
+                description: State of the schedules.
+                items:
+                  description: State of a schedule.
+                  properties:
+                    failed:
+                      description: Number of runs that failed.
+                      format: int64
+                      nullable: true
+                      type: integer
+                    lastResult:
+                      description: |-
+                        Result of a run. `Done`: it succeeded. `Failed`: all attempts failed. `Unknown`: there is no result, for
+                        example because its deadline passed.
+                      enum:
+                      - Done
+                      - Failed
+                      - Unknown
+                      nullable: true
+                      type: string
+                    lastTick:
+                      description: Last tick that ran, in RFC 3339.
+                      nullable: true
+                      type: string
+                    message:
+                      description: Error of that run.
+                      nullable: true
+                      type: string
+                    missed:
+                      description: Number of ticks that did not run.
+                      format: int64
+                      nullable: true
+                      type: integer
+                    name:
+                      description: Name of the schedule.
+                      type: string
+                    nextTick:
+                      description: Next tick, in RFC 3339.
+                      nullable: true
+                      type: string
+                    paused:
+                      description: Whether the schedule is paused after a failure (`pauseOnFailure`).
+                      nullable: true
+                      type: boolean
+                    problem:
+                      description: Reason why the schedule needs attention. Absent if it needs none.
+                      nullable: true
+                      properties:
+                        message:
+                          description: Description of the problem.
+                          type: string
+                        reason:
+                          description: Kind of the problem, such as `TicksMissed`.
+                          type: string
+                        tick:
+                          description: Tick that was missed or has failed, in RFC 3339.
+                          nullable: true
+                          type: string
+                      required:
+                      - message
+                      - reason
+                      type: object
+                    state:
+                      description: |-
+                        `Ok`, `NotRunYet`, `Running`, `Failed`, `Unknown`, `Missed`, `Overdue`, `Suspended`, `Paused`, `Disabled` or
+                        `NoPod`.
+                      nullable: true
+                      type: string
                   required:
                   - name
                   type: object

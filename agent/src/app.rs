@@ -6,6 +6,7 @@
 //! * [`signing`] signs calls, which use the connections of [`connection_pool`].
 //! * [`warm_up`] sends the first requests to the worker processes of `CabloyJS` 4, and [`keep_warm`] repeats them.
 
+mod body;
 pub mod connection_pool;
 pub mod health;
 pub mod keep_warm;
@@ -23,16 +24,18 @@ use cabloy_crds::agent_config::{self, Health, HttpTarget, Target};
 use cabloy_crds::agent_status::AppFailure;
 use cabloy_crds::enums::{Framework, Method};
 use cabloy_crds::names::ECHO_PATH;
+use cabloy_crds::request_path;
 use http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use http::{Request, StatusCode};
 use http_body_util::{BodyExt, Full};
-use hyper::body::{Body, Bytes};
+use hyper::body::{Body as _, Bytes};
 use hyper_util::rt::TokioIo;
 use jiff::Timestamp;
 use serde_json::Value;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::watch;
 
+use self::body::Body;
 use self::response::{
     POLL_INTERVAL, RequestKind, Response, ResponseAction, interpret_query_response,
     interpret_response, truncate,
@@ -46,9 +49,6 @@ use cabloy_engine::runs::{Outcome, OutcomeKind};
 /// reading only its head. Node.js reads 64 KiB at a time.
 const SINGLE_READ_BYTES: u64 = 16 * 1024;
 
-/// Maximum number of bytes that the agent reads from a response body.
-const BODY_LIMIT: usize = 64 * 1024;
-
 /// Delay before the next attempt if a call did not reach the app.
 const NOT_REACHED_PAUSE: Duration = Duration::from_millis(500);
 
@@ -57,6 +57,9 @@ const ONLY_IF_KNOWN: &str = "only-if-known";
 
 /// Reason of an attempt that the app answered with 404.
 pub(crate) const NOT_IN_THIS_VERSION: &str = "NotInThisVersion";
+
+/// Reason of an attempt whose connection broke before the response was complete.
+pub(crate) const CONNECTION_BROKE: &str = "ConnectionBroke";
 
 /// Timeout of a health check.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(2);
@@ -375,7 +378,7 @@ impl AppClient {
     fn request_to(host: &str, method: Method, path: &str) -> http::request::Builder {
         Request::builder()
             .method(method.as_str())
-            .uri(path)
+            .uri(request_path::encode(path))
             .header(header::HOST, host)
             .header(header::ACCEPT, "application/json")
             .header(
@@ -469,8 +472,14 @@ async fn exchange(
         mut sender,
         mut driver,
     }: AppConnection,
-    request: Request<Full<Bytes>>,
+    mut request: Request<Full<Bytes>>,
 ) -> Result<(Response, Option<AppConnection>), CallError> {
+    // Some servers answer 411 if such a request does not say that its body is empty.
+    if request.body().is_end_stream() && request.method() != http::Method::GET {
+        let zero = HeaderValue::from_static("0");
+        request.headers_mut().insert(header::CONTENT_LENGTH, zero);
+    }
+    let path = request.uri().to_string();
     let read_at_once = is_read_at_once(&request);
     let mut is_open = true;
     let response = {
@@ -480,20 +489,21 @@ async fn exchange(
                 .await
                 .map_err(CallError::Unread)?
                 .into_parts();
-            let mut read = Vec::new();
+            // The app may work until its last byte, and may stop if the agent hangs up.
+            let mut read = Body::default();
             while let Some(frame) = body.frame().await {
                 if let Ok(data) = frame?.into_data() {
-                    let room = BODY_LIMIT - read.len();
-                    read.extend_from_slice(&data[..data.len().min(room)]);
+                    read.push(&data);
                 }
-                if read.len() == BODY_LIMIT || body.is_end_stream() {
+                if body.is_end_stream() {
                     break;
                 }
             }
             Ok(Response {
+                path,
                 status: parts.status,
                 headers: parts.headers,
-                body: read.into(),
+                body: read,
             })
         };
         tokio::pin!(exchange);
@@ -508,10 +518,9 @@ async fn exchange(
     };
     match response {
         Ok(response) => {
-            let is_whole = response.body.len() < BODY_LIMIT;
             let closes = response.headers.get(header::CONNECTION);
             let closes = closes.is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"close"));
-            let reusable = is_open && is_whole && !closes;
+            let reusable = is_open && !closes;
             Ok((
                 response,
                 reusable.then_some(AppConnection { sender, driver }),
@@ -624,7 +633,7 @@ pub(crate) fn outcome_now(kind: OutcomeKind, reason: &str, message: &str) -> Out
 fn failed(error: &CallError) -> Outcome {
     let (kind, reason) = match error {
         CallError::Connect { .. } | CallError::Unread(_) => (OutcomeKind::Failed, "NoConnection"),
-        CallError::Broken(_) => (OutcomeKind::Failed, "ConnectionBroke"),
+        CallError::Broken(_) => (OutcomeKind::Failed, CONNECTION_BROKE),
         CallError::Request(_) => (OutcomeKind::Rejected, "BadRequest"),
     };
     outcome_now(kind, reason, &error.to_string())

@@ -15,7 +15,6 @@ use cabloy_engine::startup::RuntimeEnvironment;
 use clap::{Args, Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
-use tracing_subscriber::EnvFilter;
 
 /// Elects one leader among the agents of a cluster. The leader runs schedules and startup tasks by calling its app
 #[derive(Debug, Parser)]
@@ -86,12 +85,10 @@ struct Run {
 
 impl Run {
     async fn run(self) -> anyhow::Result<()> {
-        let filter =
-            EnvFilter::try_from_env("CABLOY_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
         tracing_subscriber::fmt()
             .json()
             .flatten_event(true)
-            .with_env_filter(filter)
+            .with_env_filter(cabloy_agent::telemetry::log_filter())
             .with_writer(std::io::stderr)
             .init();
         let (mut term, mut int) = (

@@ -335,7 +335,9 @@ impl AgentState {
     pub fn encode_metrics(&self) -> Result<String, std::fmt::Error> {
         let status = self.elector().map(|it| it.status()).unwrap_or_default();
         let (applied, rejected) = (self.config.borrow().applied, self.config.borrow().rejected);
+        let schedules = self.judged_schedules().into_iter();
         self.metrics.encode(&Snapshot {
+            schedules: schedules.map(|(it, is)| (it.name, is.health)).collect(),
             leading: status.leading,
             token: status.promised,
             lease: status.lease_remaining.unwrap_or_default().as_secs_f64(),

@@ -1,20 +1,15 @@
 //! State of an app in one model. The terminal and JSON show the same. This module does no I/O.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use cabloy_crds::{
     CabloyCluster, CabloyClusterStatus,
-    agent_config::Schedule as Plan,
-    agent_status::{
-        self, AgentStatus, ElectionStatus, MasterStatus, RunStatus, ScheduleStatus, StartupState,
-        TickResult, Verdict,
-    },
-    duration::Duration,
-    enums::Overlap,
+    agent_status::{self, AgentStatus, ElectionStatus, MasterStatus, RemovedRun, StartupState},
+    former,
+    judge::{Health, is_judged},
     problem::{ConditionType, ProblemKind},
-    resource::{self, NativeSchedulesStatus, RoleStatus, StartupStatus, Target},
+    resource::{NativeSchedulesStatus, RoleStatus, StartupStatus},
 };
-use cabloy_engine::schedule::Timetable;
 use cabloy_operator::controller::validate::{
     ClusterRef, ValidatedCluster, ValidationError, annotations, validate,
 };
@@ -24,9 +19,7 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 
 use crate::command_name;
-
-/// Number of coming ticks that are shown.
-const NEXT_TICKS: usize = 5;
+use crate::schedule::{Schedule, Sources};
 
 /// State of an app.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -46,6 +39,9 @@ pub struct App {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub summary_only: Option<String>,
     pub schedules: Vec<Schedule>,
+    /// Runs that finished after their schedule was renamed or removed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub removed_runs: Vec<RemovedRun>,
     pub startups: Vec<StartupStatus>,
     pub pods: Vec<Pod>,
     pub roles: Vec<RoleStatus>,
@@ -53,6 +49,14 @@ pub struct App {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub native_schedules: Option<NativeSchedulesStatus>,
     pub problems: Vec<Problem>,
+}
+
+impl App {
+    /// Returns whether a schedule or something else has a problem.
+    pub fn needs_attention(&self) -> bool {
+        let mut schedules = self.schedules.iter();
+        schedules.any(|it| it.judgement.needs_attention()) || !self.problems.is_empty()
+    }
 }
 
 /// Summary of an app's state.
@@ -71,67 +75,6 @@ pub struct Leader {
     pub pod: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
-}
-
-/// Schedule with its last runs.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Schedule {
-    pub name: String,
-    /// Cron expression, or an interval such as `every 30s`.
-    pub when: String,
-    /// Time zone of the cron expression.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub time_zone: Option<String>,
-    pub target: String,
-    /// Absent if the operator refuses the resource.
-    #[serde(flatten)]
-    pub settings: Option<Settings>,
-    pub state: ScheduleState,
-    /// Coming ticks. Empty while the schedule does not run.
-    pub next: Vec<Timestamp>,
-    pub runs: Vec<RunStatus>,
-    /// Number of ticks that wait for a run to finish.
-    pub waiting: u64,
-    /// Last results, newest first.
-    pub results: Vec<TickResult>,
-    pub done: u64,
-    pub failed: u64,
-    pub skipped: u64,
-    pub missed: u64,
-}
-
-/// Settings of a schedule, with their defaults.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Settings {
-    /// Maximum number of retries after a failed attempt.
-    pub retries: u32,
-    /// Timeout of an attempt.
-    pub timeout: Duration,
-    /// What happens to a tick while an earlier run is open.
-    pub overlap: Overlap,
-}
-
-/// State of a schedule. If several apply, it is the first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub enum ScheduleState {
-    Suspended,
-    /// A failure paused it, as `pauseOnFailure` asks.
-    Paused,
-    /// The app wants no further runs.
-    Disabled,
-    Failed,
-    Ok,
-    /// It has not run yet.
-    New,
-}
-
-impl ScheduleState {
-    /// Returns whether the user should act.
-    pub fn needs_attention(self) -> bool {
-        matches!(self, Self::Paused | Self::Disabled | Self::Failed)
-    }
 }
 
 /// Pod of the app.
@@ -166,32 +109,43 @@ pub struct Problem {
     pub message: String,
 }
 
-/// Combines the resource, its pods and the answers of their agents. `agents` has the names of the pods as keys.
+/// Combines the resource, its pods and the answers of their agents. `pods` is `None` if they were not read. `agents`
+/// has the names of the pods as keys.
 pub fn app(
     cluster: &CabloyCluster,
-    pods: &[core::Pod],
+    pods: Option<&[core::Pod]>,
     agents: &BTreeMap<String, AgentStatus>,
     now: Timestamp,
 ) -> App {
     let default = CabloyClusterStatus::default();
     let status = cluster.status.as_ref().unwrap_or(&default);
     let leading = leading(agents);
-    let schedules = schedules(cluster, status, leading, now);
-    let problems = problems(status, leading);
-    let ready = status.conditions.iter().find(|it| it.type_ == "Ready");
-    let needs_attention = schedules.iter().any(|it| it.state.needs_attention());
+    let is_read = pods.is_some();
+    let pods = pods.unwrap_or_default();
     let newest = newest_revision(pods);
-    App {
+    let pods = pods.iter().filter_map(|it| pod(it, agents, newest));
+    let pods: Vec<_> = pods.collect();
+    let has_pod = if is_read {
+        pods.iter().any(|pod| !pod.draining)
+    } else {
+        let mut stored = status.schedules.iter().map(|it| it.state.as_deref());
+        stored.all(|state| state != Some(Health::NoPod.as_str()))
+    };
+    let schedules = schedules(cluster, status, leading.map(|it| it.0), has_pod, now);
+    let mut problems = problems(status, leading);
+    let is_suspended = |it: &Schedule| it.judgement.health == Health::Suspended;
+    if !schedules.is_empty() && schedules.iter().all(is_suspended) {
+        problems.push(Problem {
+            reason: ProblemKind::AllSuspended.to_string(),
+            message: "no schedule runs, because all are suspended".to_owned(),
+        });
+    }
+    let ready = status.conditions.iter().find(|it| it.type_ == "Ready");
+    let mut app = App {
         name: cluster.name_any(),
         namespace: cluster.namespace().unwrap_or_default(),
         context: None,
-        state: if ready.is_none_or(|ready| ready.status != "True") {
-            AppState::NotReady
-        } else if needs_attention || !problems.is_empty() {
-            AppState::Attention
-        } else {
-            AppState::Ok
-        },
+        state: AppState::NotReady,
         message: ready.map_or_else(
             || {
                 let doctor = format!("{} doctor", command_name());
@@ -213,15 +167,21 @@ pub fn app(
         summary_only: None,
         schedules,
         startups: status.startups.clone(),
-        pods: pods
-            .iter()
-            .filter_map(|it| pod(it, agents, newest))
-            .collect(),
+        removed_runs: leading.map_or_else(Vec::new, |(agent, _)| agent.removed_runs.clone()),
+        pods,
         roles: status.roles.clone(),
         masters: leading.map_or_else(Vec::new, |(_, election)| election.masters.clone()),
         native_schedules: status.native_schedules.clone(),
         problems,
+    };
+    if ready.is_some_and(|ready| ready.status == "True") {
+        app.state = if app.needs_attention() {
+            AppState::Attention
+        } else {
+            AppState::Ok
+        };
     }
+    app
 }
 
 /// Validates the resource as the operator does, with the annotations.
@@ -233,7 +193,9 @@ pub fn validated(
     now: Timestamp,
 ) -> Result<ValidatedCluster, Vec<ValidationError>> {
     let mut validated = validate(&ClusterRef::of(&cluster.metadata), &cluster.spec)?;
-    annotations::apply(&mut validated, cluster.annotations(), now);
+    let status = cluster.status.as_ref();
+    let accepted = status.map_or(&[][..], |it| &it.accepted_requests);
+    annotations::apply(&mut validated, cluster.annotations(), accepted, now);
     Ok(validated)
 }
 
@@ -348,7 +310,7 @@ fn problems(
                 .find(|it| it.type_ == type_.as_str() && it.status == "False")
         })
         .filter(|it| {
-            leading.is_none()
+            (leading.is_none() && !is_state(&it.reason))
                 || it.type_ != of_schedules.as_str()
                 || it.reason == ProblemKind::BadTrigger.as_str()
         })
@@ -360,7 +322,7 @@ fn problems(
     let reported = leading.into_iter().flat_map(|(agent, _)| &agent.problems);
     problems.extend(
         reported
-            .filter(|it| it.reason.condition() == of_schedules && !is_state(it.reason))
+            .filter(|it| it.reason.condition() == of_schedules && !is_judged(it.reason))
             .map(|it| Problem {
                 reason: it.reason.to_string(),
                 message: message(it),
@@ -376,182 +338,32 @@ pub fn is_progress(reason: &str) -> bool {
     kinds.iter().any(|kind| kind.as_str() == reason)
 }
 
-/// Returns whether [`ScheduleState`] tells the problem too.
-fn is_state(kind: ProblemKind) -> bool {
-    matches!(
-        kind,
-        ProblemKind::TickFailed
-            | ProblemKind::TickUnknown
-            | ProblemKind::ScheduleDisabled
-            | ProblemKind::SchedulePaused
-    )
+/// Returns whether the states of the schedules tell the problem with this reason.
+pub fn is_state(reason: &str) -> bool {
+    use ProblemKind::{AllSuspended, ClockAhead, NoPod, TickOverdue, TicksMissed};
+    let by_observers = [TicksMissed, TickOverdue, ClockAhead, NoPod, AllSuspended];
+    ProblemKind::named(reason).is_some_and(|kind| is_judged(kind) || by_observers.contains(&kind))
 }
 
 fn schedules(
     cluster: &CabloyCluster,
     status: &CabloyClusterStatus,
-    leading: Option<(&AgentStatus, &ElectionStatus)>,
+    leader: Option<&AgentStatus>,
+    has_pod: bool,
     now: Timestamp,
 ) -> Vec<Schedule> {
     let plans = validated(cluster, now).map_or_else(|_| Vec::new(), |it| it.schedules);
-    let observed = match leading {
-        Some((agent, _)) => agent.schedules.clone(),
-        None => status.schedules.iter().map(from_summary).collect(),
-    };
-    let disabled: BTreeSet<_> = leading
-        .into_iter()
-        .flat_map(|(agent, _)| &agent.problems)
-        .filter(|it| it.reason == ProblemKind::ScheduleDisabled)
-        .filter_map(|it| it.path.as_deref()?.strip_prefix("schedules."))
-        .collect();
-    cluster
-        .spec
-        .schedules
-        .iter()
-        .map(|spec| {
-            schedule(
-                spec,
-                plans.iter().find(|it| it.name == spec.name),
-                observed.iter().find(|it| it.name == spec.name),
-                disabled.contains(spec.name.as_str()),
-                now,
-            )
-        })
-        .collect()
-}
-
-fn schedule(
-    spec: &resource::Schedule,
-    plan: Option<&Plan>,
-    observed: Option<&ScheduleStatus>,
-    is_disabled: bool,
-    now: Timestamp,
-) -> Schedule {
-    let results = observed.map_or(&[][..], |it| &it.results);
-    let state = if plan.map_or(spec.suspend == Some(true), |plan| plan.suspend) {
-        ScheduleState::Suspended
-    } else if observed.is_some_and(|it| it.paused) {
-        ScheduleState::Paused
-    } else if is_disabled {
-        ScheduleState::Disabled
-    } else {
-        match results.first() {
-            None => ScheduleState::New,
-            Some(last) if has_failed(last) => ScheduleState::Failed,
-            Some(_) => ScheduleState::Ok,
-        }
-    };
-    let runs_on = !matches!(
-        state,
-        ScheduleState::Suspended | ScheduleState::Paused | ScheduleState::Disabled
-    );
-    Schedule {
-        name: spec.name.clone(),
-        when: match (&spec.cron, &spec.every) {
-            (Some(cron), _) => cron.trim().to_owned(),
-            (None, Some(every)) => format!("every {every}"),
-            (None, None) => String::new(),
-        },
-        time_zone: spec
-            .cron
-            .as_ref()
-            .map(|_| spec.time_zone.clone().unwrap_or_else(|| "UTC".to_owned())),
-        target: target(&spec.target),
-        settings: plan.map(|plan| Settings {
-            retries: plan.retry.limit,
-            timeout: Duration::from_millis(plan.timeout_ms),
-            overlap: plan.overlap,
-        }),
-        state,
-        next: plan
-            .filter(|_| runs_on)
-            .map(|plan| next_ticks(plan, now, NEXT_TICKS))
-            .unwrap_or_default(),
-        runs: observed.map(|it| it.runs.clone()).unwrap_or_default(),
-        waiting: observed.map_or(0, |it| it.waiting),
-        results: results.to_vec(),
-        done: observed.map_or(0, |it| it.done),
-        failed: observed.map_or(0, |it| it.failed),
-        skipped: observed.map_or(0, |it| it.skipped),
-        missed: observed.map_or(0, |it| it.missed),
-    }
-}
-
-/// Returns whether the run failed. A later tick may also have replaced it, which is no failure.
-pub fn has_failed(result: &TickResult) -> bool {
-    result.verdict != Verdict::Done && result.reason != "Cancelled"
-}
-
-/// Returns the first `count` ticks after `time`.
-pub fn next_ticks(schedule: &Plan, time: Timestamp, count: usize) -> Vec<Timestamp> {
-    let Ok(table) = Timetable::new(schedule) else {
-        return Vec::new();
-    };
-    std::iter::successors(table.next_after(time), |tick| table.next_after(*tick))
-        .take(count)
-        .collect()
-}
-
-/// Converts the operator's summary of a schedule. It contains only the last result.
-fn from_summary(summary: &resource::ScheduleStatus) -> ScheduleStatus {
-    let count = |number: Option<i64>| {
-        number
-            .and_then(|number| u64::try_from(number).ok())
-            .unwrap_or_default()
-    };
-    let last_tick = summary.last_tick.as_ref();
-    let last_tick = last_tick.and_then(|tick| tick.parse::<Timestamp>().ok());
-    let result = last_tick.zip(summary.last_result).map(|(tick, verdict)| {
-        let text = summary.message.as_deref().unwrap_or_default();
-        let (reason, message) = text.split_once(": ").unwrap_or((text, ""));
-        TickResult {
-            tick,
-            trigger: None,
-            backfill: None,
-            verdict,
-            reason: reason.to_owned(),
-            message: message.to_owned(),
-            attempts: 0,
-            at: tick,
-        }
+    let reports = leader.map(former::reports).unwrap_or_default();
+    let schedules = cluster.spec.schedules.iter().map(|spec| {
+        let sources = Sources {
+            plan: plans.iter().find(|it| it.name == spec.name),
+            report: reports.get(spec.name.as_str()),
+            stored: status.schedules.iter().find(|it| it.name == spec.name),
+            has_pod,
+        };
+        Schedule::new(spec, &sources, now)
     });
-    ScheduleStatus {
-        name: summary.name.clone(),
-        created: Timestamp::UNIX_EPOCH,
-        next: None,
-        running: None,
-        runs: Vec::new(),
-        waiting: 0,
-        paused: summary.paused == Some(true),
-        results: result.into_iter().collect(),
-        done: 0,
-        failed: count(summary.failed),
-        skipped: 0,
-        missed: count(summary.missed),
-    }
-}
-
-fn target(target: &Target) -> String {
-    let Target {
-        http,
-        bean,
-        queue,
-        broadcast,
-    } = target;
-    if let Some(http) = http {
-        format!("{} {}", http.method.unwrap_or_default().as_str(), http.path)
-    } else if let Some(bean) = bean {
-        format!("bean {}.{}", bean.module, bean.name)
-    } else if let Some(queue) = queue {
-        format!("queue {}.{}", queue.module, queue.queue_name)
-    } else if let Some(broadcast) = broadcast {
-        format!(
-            "broadcast {}.{}",
-            broadcast.module, broadcast.broadcast_name
-        )
-    } else {
-        String::new()
-    }
+    schedules.collect()
 }
 
 #[cfg(test)]
@@ -570,7 +382,7 @@ mod tests {
         ]);
         agent.startups = serde_json::from_value(tasks).unwrap();
         let agents = BTreeMap::from([("shop-web-7d9c6-m8r1t".to_owned(), agent)]);
-        let app = app(&shop(&json!({})), &pods(), &agents, now());
+        let app = app(&shop(&json!({})), Some(&pods()), &agents, now());
         assert_eq!(
             app.pods[1].problems,
             [

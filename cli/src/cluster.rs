@@ -161,7 +161,7 @@ impl Cluster {
         let pods = pods.list(&ListParams::default().labels(&label)).await;
         let pods = pods.map_err(failure)?.items;
         let (agents, error) = self.agents(resource, &pods, agents).await;
-        let mut app = app::app(resource, &pods, &agents, Timestamp::now());
+        let mut app = app::app(resource, Some(&pods), &agents, Timestamp::now());
         app.context.clone_from(&self.context);
         let is_led = agents
             .values()

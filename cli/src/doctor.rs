@@ -4,8 +4,9 @@ use std::fmt::Write as _;
 
 use cabloy_crds::{
     CabloyCluster,
+    judge::Health,
     names::AGENT_CONTAINER,
-    problem::{ProblemKind, Severity},
+    problem::{ConditionType, ProblemKind, Severity},
 };
 use k8s_openapi::{
     api::{
@@ -26,7 +27,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::{
-    app::{App, is_progress},
+    app::{App, is_progress, is_state},
     cluster::{Cluster, ClusterArgs, failure},
     failure::Failure,
     text::{self, Output},
@@ -240,9 +241,15 @@ async fn apps(cluster: &Cluster) -> Result<Vec<Group>, Failure> {
 
 fn app_checks(app: &App, conditions: &[Condition]) -> Vec<Check> {
     let is_summary = |type_: &str| matches!(type_, "Ready" | "Reconciling" | "Stalled");
+    let of_schedules = schedule_checks(app);
     let mut checks: Vec<_> = conditions
         .iter()
         .filter(|it| !is_summary(&it.type_))
+        // The states of the schedules are newer than their condition, and the operator may be down.
+        .filter(|it| {
+            it.type_ != ConditionType::SchedulesHealthy.as_str()
+                || !(is_state(&it.reason) || it.status == "True" && !of_schedules.is_empty())
+        })
         .map(|it| {
             let probe = if is_unreachable(&it.reason) {
                 probe_command(app)
@@ -265,10 +272,36 @@ fn app_checks(app: &App, conditions: &[Condition]) -> Vec<Check> {
             "no operator has reported on it: does one watch this namespace?".into(),
         ));
     }
+    checks.extend(of_schedules);
     if let Some(why) = &app.summary_only {
         checks.push(Check::Warn(format!(
             "`cabloy status` can show only a summary: {why}"
         )));
+    }
+    checks
+}
+
+/// Returns a check for each schedule that needs attention, and one for those that are suspended.
+fn schedule_checks(app: &App) -> Vec<Check> {
+    let title = ConditionType::SchedulesHealthy.as_str();
+    let place = format!(" --namespace {} --app {}", app.namespace, app.name);
+    let problems = app.schedules.iter().filter_map(|schedule| {
+        let advice = schedule.judgement.advice(&schedule.name, &place);
+        Some(match schedule.judgement.problem? {
+            ProblemKind::NotReported => Check::Warn(format!("{title}: {advice}")),
+            _ => Check::Fail(format!("{title}: {advice}")),
+        })
+    });
+    let mut checks: Vec<_> = problems.collect();
+    checks.dedup();
+    let suspended = app.schedules.iter();
+    let suspended = suspended.filter(|it| it.judgement.health == Health::Suspended);
+    let suspended: Vec<_> = suspended.map(|it| it.name.as_str()).collect();
+    let text = format!("{title}: suspended: {}", suspended.join(", "));
+    match suspended.len() {
+        0 => {}
+        all if all == app.schedules.len() => checks.push(Check::Fail(text)),
+        _ => checks.push(Check::Warn(text)),
     }
     checks
 }

@@ -55,8 +55,10 @@ pub fn shop(annotations: &Value) -> CabloyCluster {
             "startups": [{ "name": "migrate", "revision": "7d9c6", "state": "Done" }],
             "schedules": [
                 { "name": "nightly-report", "lastTick": "2026-12-16T19:00:00Z", "lastResult": "Failed",
-                  "message": "ServerError: connect ECONNREFUSED 10.0.0.9:3306", "failed": 1 },
-                { "name": "restock", "lastTick": "2026-12-17T02:14:30Z", "lastResult": "Done" },
+                  "message": "ServerError: connect ECONNREFUSED 10.0.0.9:3306", "failed": 1,
+                  "nextTick": "2026-12-17T19:00:00Z", "missed": 2 },
+                { "name": "restock", "lastTick": "2026-12-17T02:14:30Z", "lastResult": "Done",
+                  "nextTick": "2026-12-17T02:15:00Z", "missed": 2 },
             ],
         },
     }))
@@ -68,7 +70,7 @@ pub fn leader() -> AgentStatus {
     let result = |tick: &str, verdict: &str, attempts: u32| json!({ "tick": tick, "verdict": verdict, "attempts": attempts, "at": tick });
     let schedule = |name: &str, results: Vec<Value>| {
         json!({ "name": name, "created": "2026-12-01T00:00:00Z", "results": results,
-            "done": 40, "failed": 1, "skipped": 0, "missed": 2 })
+            "next": "2026-12-17T19:00:00Z", "done": 40, "failed": 1, "skipped": 0, "missed": 2 })
     };
     let mut failed = result("2026-12-16T19:00:00Z", "Failed", 3);
     failed["reason"] = "ServerError".into();
@@ -123,7 +125,7 @@ pub fn pods() -> Vec<Pod> {
 /// Returns the state of the app as its leader reports it.
 pub fn state(annotations: &Value) -> App {
     let agents = BTreeMap::from([("shop-web-7d9c6-k2xq4".to_owned(), leader())]);
-    app(&shop(annotations), &pods(), &agents, now())
+    app(&shop(annotations), Some(&pods()), &agents, now())
 }
 
 /// Compares `text` with a file in `golden`. Writes the file if `UPDATE_GOLDEN` is set.

@@ -9,7 +9,9 @@ mod failure;
 mod fixtures;
 mod manifest;
 mod plan;
+mod rewind;
 mod run;
+mod schedule;
 mod spec_diff;
 mod status;
 mod suspend;
@@ -45,6 +47,8 @@ enum Command {
     Suspend(suspend::SuspendArgs),
     /// Starts suspended schedules again
     Resume(suspend::SuspendArgs),
+    /// Lets schedules run again after the clock of Redis was ahead
+    Rewind(rewind::RewindArgs),
     /// Checks the cluster, the operator and the apps of a namespace
     Doctor(doctor::DoctorArgs),
     /// Shows what an edit of a file changes, and which pods restart
@@ -87,6 +91,7 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Run(args) => run::run(args).await,
         Command::Suspend(args) => suspend::suspend(args).await,
         Command::Resume(args) => suspend::resume(args).await,
+        Command::Rewind(args) => rewind::run(args).await,
         Command::Doctor(args) => doctor::run(args).await,
         Command::Plan(args) => plan::run(*args).await,
     }

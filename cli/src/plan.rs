@@ -20,7 +20,7 @@ use cabloy_operator::{
     },
     names::FIELD_MANAGER,
     watches::{self, Watches},
-    workload::WorkloadRef,
+    workload::{DEFAULT_GRACE_PERIOD, WorkloadRef},
 };
 use clap::{Args, ValueEnum};
 use futures::{Stream, StreamExt as _};
@@ -33,10 +33,11 @@ use kube::{
 use serde_json::{Value, json};
 
 use crate::{
-    app::{next_ticks, validated},
+    app::validated,
     cluster::{Cluster, ClusterArgs, failure},
     failure::Failure,
     manifest,
+    schedule::next_ticks,
     spec_diff::differences,
     text,
 };
@@ -81,8 +82,9 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     if args.offline {
         let resource = manifest::parse(object).map_err(|errors| refused(&errors))?;
         let planned = accept(&resource, now)?;
-        let rows = effects(None, &planned, now);
+        let mut rows = effects(None, &planned, now);
         let found = ObservedState::default();
+        rows.extend(long_timeouts(&planned, &found));
         let prepared = render(&planned, &found, &settings(None, &found))?;
         return show(&args, &planned, None, &rows, &prepared);
     }
@@ -108,6 +110,7 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
         .map_or_else(Vec::new, |live| edits(live, &resource));
     let before = live.and_then(|live| validated(&live, now).ok());
     rows.extend(effects(before.as_ref(), &planned, now));
+    rows.extend(long_timeouts(&planned, &found));
     let (pods, error) = pods(&cluster, &found, &prepared).await;
     rows.extend(pods);
     show(&args, &planned, Some(&cluster), &rows, &prepared)?;
@@ -303,6 +306,22 @@ fn effects(
         rows.push(["Warnings".into(), String::new(), warning.clone()]);
     }
     rows
+}
+
+/// Returns a hint for each schedule whose written timeout is longer than its pod may take to shut down.
+fn long_timeouts(planned: &ValidatedCluster, found: &ObservedState) -> Vec<Row> {
+    let leading = planned.workloads.iter().filter(|it| it.elect);
+    let graces = leading.filter_map(|it| Some(found.live(&it.reference)?.grace_period()));
+    let grace = graces.min().unwrap_or(DEFAULT_GRACE_PERIOD);
+    let hints = planned.spec.schedules.iter().filter_map(|schedule| {
+        let is_in_pod = schedule.target.http.is_some() || schedule.target.bean.is_some();
+        let is_long = schedule.timeout?.as_millis() > grace.unsigned_abs() * 1_000;
+        let hint = format!(
+            "a deploy ends a run after the pod's terminationGracePeriodSeconds, {grace} s, whatever its timeout is"
+        );
+        (is_in_pod && is_long).then(|| ["Hints".into(), schedule.name.clone(), hint])
+    });
+    hints.collect()
 }
 
 /// Returns whether a finished task runs again. Without `revision`, the text of the task decides whether it is done.

@@ -78,6 +78,14 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
             id: id.clone(),
         },
     };
+    if let UserRequest::Run { schedule, .. } | UserRequest::Tick { schedule, .. } = &request
+        // A user who may only patch the resource can still ask for a run.
+        && let Ok(app) = cluster.read(&cluster.resource().await?, 1).await
+        && let Some(schedule) = app.schedules.iter().find(|it| it.name == *schedule)
+        && let Some(warning) = schedule.open_run_warning()
+    {
+        eprintln!("{}", text::harmless(&warning));
+    }
     cluster.request(&request).await?;
     let print = |text: &str| {
         if args.output.is_none() {
@@ -177,7 +185,9 @@ fn progress(app: &App, request: &UserRequest) -> Progress {
             run_progress(app, schedule, id)
         }
         UserRequest::Startup { task, id } => startup_progress(app, task, id),
-        UserRequest::Suspend(_) | UserRequest::Resume(_) => Progress::Done,
+        UserRequest::Suspend(_) | UserRequest::Resume(_) | UserRequest::Rewind { .. } => {
+            Progress::Done
+        }
     }
 }
 

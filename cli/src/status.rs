@@ -40,7 +40,7 @@ pub async fn run(args: StatusArgs) -> Result<(), Failure> {
             place.app = Some(app.name.clone());
         }
         let gap = if index == 0 { "" } else { "\n\n" };
-        let status = text::status(&app, &text::local_zone(), &place.command("run"));
+        let status = text::status(&app, &text::local_zone(), &|name| place.command(name));
         text::print(&format!("{gap}{status}"));
     }
     Ok(())

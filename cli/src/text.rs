@@ -3,7 +3,9 @@
 use std::{fmt::Write as _, io::Write as _, time::Duration};
 
 use cabloy_crds::{
-    agent_status::{StartupState, TickResult, Verdict},
+    agent_status::{StartupState, Verdict},
+    judge::Health,
+    problem::ProblemKind,
     resource::StartupStatus,
 };
 use clap::ValueEnum;
@@ -11,8 +13,9 @@ use jiff::{Timestamp, tz::TimeZone};
 use serde::Serialize;
 
 use crate::{
-    app::{App, AppState, Schedule, ScheduleState, has_failed},
+    app::{App, AppState},
     failure::Failure,
+    schedule::{Past, Schedule},
 };
 
 /// Output of a command for scripts.
@@ -22,8 +25,12 @@ pub enum Output {
 }
 
 /// Words that are red on a terminal. Colour only repeats what the words say.
-const ALARMS: [&str; 6] = [
+const ALARMS: [&str; 10] = [
     "FAILED",
+    "UNKNOWN",
+    "MISSED",
+    "OVERDUE",
+    "NO POD",
     "FAIL ",
     "ATTENTION",
     "NOT READY",
@@ -150,8 +157,8 @@ pub fn table(rows: &[Vec<String>]) -> String {
     text
 }
 
-/// Returns the output of `cabloy status`. `run` is the command that runs a schedule.
-pub fn status(app: &App, zone: &TimeZone, run: &str) -> String {
+/// Returns the output of `cabloy status`. `command` returns another command for the same app.
+pub fn status(app: &App, zone: &TimeZone, command: &dyn Fn(&str) -> String) -> String {
     let mut text = headline(app);
     if !app
         .problems
@@ -179,9 +186,21 @@ pub fn status(app: &App, zone: &TimeZone, run: &str) -> String {
     let mut details: Vec<_> = app
         .schedules
         .iter()
-        .filter(|it| it.state.needs_attention())
-        .flat_map(|schedule| details(schedule, zone, run))
+        .flat_map(|schedule| details(schedule, zone, command))
         .collect();
+    let mut schedules = app.schedules.iter().map(|it| &it.judgement);
+    if let Some(all) = schedules.find(|it| it.health == Health::NoPod) {
+        details.push(vec![ProblemKind::NoPod.to_string(), all.message.clone()]);
+    }
+    details.extend(app.removed_runs.iter().map(|run| {
+        let tick = time(run.result.tick, zone).replace('T', " ");
+        let result = match run.result.verdict {
+            Verdict::Done => "ok".to_owned(),
+            _ => format!("FAILED {}: {}", run.result.reason, run.result.message),
+        };
+        let text = format!("{tick}, renamed or removed during the run: {result}");
+        vec![run.schedule.clone(), text.replace('\n', " ")]
+    }));
     details.extend(
         app.problems
             .iter()
@@ -232,15 +251,22 @@ fn headline(app: &App) -> String {
 
 fn row(schedule: &Schedule, now: Timestamp) -> Vec<String> {
     let last = schedule.results.first();
-    let result = match (schedule.state, last) {
-        (ScheduleState::Suspended, _) => "SUSPENDED".to_owned(),
-        (ScheduleState::Paused, _) => "PAUSED".to_owned(),
-        (ScheduleState::Disabled, _) => "DISABLED".to_owned(),
-        (ScheduleState::Failed, Some(last)) => format!("FAILED {}", last.reason),
-        (ScheduleState::Ok, _) => "ok".to_owned(),
-        (ScheduleState::New | ScheduleState::Failed, _) => "-".to_owned(),
+    let (health, judged) = (schedule.judgement.health, &schedule.judgement);
+    let result = match schedule.results.iter().find(|it| it.has_failed()) {
+        Some(run)
+            if matches!(
+                judged.problem,
+                Some(ProblemKind::TickFailed | ProblemKind::TickUnknown)
+            ) =>
+        {
+            format!("{} {}", health.words().to_uppercase(), run.reason)
+        }
+        _ if judged.needs_attention() || health == Health::Suspended => {
+            health.words().to_uppercase()
+        }
+        _ => health.words().to_owned(),
     };
-    let running = if schedule.runs.is_empty() {
+    let running = if schedule.runs.is_empty() || health == Health::Running {
         ""
     } else {
         ", runs now"
@@ -261,7 +287,7 @@ fn row(schedule: &Schedule, now: Timestamp) -> Vec<String> {
             .next
             .first()
             .map_or_else(dash, |next| format!("in {}", span(now, *next))),
-        schedule.results.iter().rev().map(mark).collect(),
+        schedule.marks().into_iter().map(mark).collect(),
     ]
 }
 
@@ -276,22 +302,31 @@ fn startup(task: &StartupStatus) -> Vec<String> {
     vec![format!("startup/{}", task.name), state.to_owned()]
 }
 
-/// Returns one character for a result.
-fn mark(result: &TickResult) -> char {
+/// Returns one character for a run or a missed tick.
+fn mark(past: Past<'_>) -> char {
+    let Past::Run(result) = past else {
+        return '!';
+    };
     match result.verdict {
         Verdict::Done => '.',
         Verdict::Unknown => '?',
-        Verdict::Failed if has_failed(result) => 'x',
+        Verdict::Failed if result.has_failed() => 'x',
         Verdict::Failed => '-',
     }
 }
 
-/// Explains why a schedule needs attention, and what to do.
-fn details(schedule: &Schedule, zone: &TimeZone, run: &str) -> Vec<Vec<String>> {
-    let name = &schedule.name;
-    let failed = schedule.results.iter().find(|it| has_failed(it));
-    let mut lines: Vec<String> = failed
-        .map(|it| {
+/// Explains why a schedule is not ok, and what to do.
+fn details(
+    schedule: &Schedule,
+    zone: &TimeZone,
+    command: &dyn Fn(&str) -> String,
+) -> Vec<Vec<String>> {
+    let (name, judged, run) = (&schedule.name, &schedule.judgement, command("run"));
+    let message = judged.message.replace('\n', " ");
+    let failed = schedule.results.iter().find(|it| it.has_failed());
+    let failure = failed.map_or_else(
+        || message.clone(),
+        |it| {
             let attempts = match it.attempts {
                 0 => String::new(),
                 1 => ", 1 attempt".to_owned(),
@@ -300,21 +335,34 @@ fn details(schedule: &Schedule, zone: &TimeZone, run: &str) -> Vec<Vec<String>> 
             let tick = time(it.tick, zone).replace('T', " ");
             let message = it.message.replace('\n', " ");
             format!("{tick}{attempts}: {}: {message}", it.reason)
-        })
-        .into_iter()
-        .collect();
-    lines.push(match (schedule.state, failed) {
-        (ScheduleState::Paused, _) => {
-            format!("paused after the failure; a manual run ends the pause: {run} {name}")
+        },
+    );
+    let tick = judged.tick.map(|it| format!(" --tick {}", time(it, zone)));
+    let again = format!("{run} {name}{}", tick.unwrap_or_default());
+    let lines = match judged.problem {
+        Some(ProblemKind::TickFailed | ProblemKind::TickUnknown) => {
+            vec![failure, format!("run it again: {again}")]
         }
-        (ScheduleState::Disabled, _) => {
-            "the app wants no further runs (410); edit the schedule to start it again".to_owned()
+        Some(ProblemKind::SchedulePaused) => vec![
+            failure,
+            format!("paused after the failure; a manual run ends the pause: {run} {name}"),
+        ],
+        Some(ProblemKind::ScheduleDisabled) => vec![
+            failure,
+            "the app wants no further runs (410); edit the schedule to start it again".to_owned(),
+        ],
+        Some(ProblemKind::TicksMissed) => vec![message, format!("run it now: {again}")],
+        Some(ProblemKind::ClockAhead) => {
+            vec![
+                message,
+                format!("when the clock is right: {}", command("rewind")),
+            ]
         }
-        (_, Some(it)) if it.trigger.is_none() => {
-            format!("run it again: {run} {name} --tick {}", time(it.tick, zone))
-        }
-        _ => format!("run it again: {run} {name}"),
-    });
+        // One line says it for all schedules.
+        Some(ProblemKind::NoPod) => Vec::new(),
+        None if message.is_empty() => Vec::new(),
+        Some(_) | None => vec![message],
+    };
     let names = std::iter::once(name.clone()).chain(std::iter::repeat(String::new()));
     names
         .zip(lines)
@@ -329,13 +377,34 @@ mod tests {
     use super::*;
     use crate::fixtures::{self, golden, shop, state, zone};
 
+    fn command(name: &str) -> String {
+        format!("cabloy {name}")
+    }
+
+    #[test]
+    fn a_missed_run_has_its_mark_and_the_command_that_runs_it() {
+        let mut leader = fixtures::leader();
+        let nightly = &mut leader.schedules[0];
+        nightly.results.remove(0);
+        nightly.missed_ticks = serde_json::from_value(json!([
+            { "last": "2026-12-16T19:00:00Z", "ticks": 1, "done": 40, "failed": 1 },
+            { "last": "2026-12-13T19:00:00Z", "ticks": 2, "done": 38, "failed": 1 },
+        ]))
+        .unwrap();
+        let agents = [(leader.pod.clone(), leader)].into();
+        let pods = fixtures::pods();
+        let app = crate::app::app(&shop(&json!({})), Some(&pods), &agents, fixtures::now());
+        golden("missed.txt", &status(&app, &zone(), &command));
+        assert_eq!(json!(app)["schedules"][0]["state"], "Missed");
+    }
+
     #[test]
     fn the_status_says_which_schedule_failed_and_how_to_run_it_again() {
         let app = App {
             context: Some("prod".into()),
             ..state(&json!({ "cabloy.io/suspend": "cleanup" }))
         };
-        golden("status.txt", &status(&app, &zone(), "cabloy run"));
+        golden("status.txt", &status(&app, &zone(), &command));
     }
 
     #[test]
@@ -344,12 +413,12 @@ mod tests {
             summary_only: Some("you lack the right to get pods/proxy".into()),
             ..crate::app::app(
                 &shop(&json!({})),
-                &fixtures::pods(),
+                Some(&fixtures::pods()),
                 &std::collections::BTreeMap::new(),
                 fixtures::now(),
             )
         };
-        golden("summary.txt", &status(&app, &zone(), "cabloy run"));
+        golden("summary.txt", &status(&app, &zone(), &command));
     }
 
     #[test]
@@ -357,8 +426,8 @@ mod tests {
         let mut cluster = shop(&json!({}));
         cluster.status = None;
         let agents = std::collections::BTreeMap::new();
-        let app = crate::app::app(&cluster, &[], &agents, fixtures::now());
-        golden("unseen.txt", &status(&app, &zone(), "cabloy run"));
+        let app = crate::app::app(&cluster, Some(&[]), &agents, fixtures::now());
+        golden("unseen.txt", &status(&app, &zone(), &command));
     }
 
     #[test]

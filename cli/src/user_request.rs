@@ -7,15 +7,11 @@ use std::{collections::BTreeSet, time::Duration};
 use anyhow::anyhow;
 use cabloy_crds::{CabloyCluster, agent_config::Schedule as Plan};
 use cabloy_engine::schedule::Timetable;
-use cabloy_operator::names::{BACKFILL, PAUSED, RERUN, SUSPEND, TRIGGER};
+use cabloy_operator::names::{BACKFILL, PAUSED, RERUN, REWIND, SUSPEND, TRIGGER};
 use jiff::{Timestamp, ToSpan as _, civil::DateTime, tz::TimeZone};
 use kube::ResourceExt as _;
 
-use crate::{
-    app::{next_ticks, validated},
-    failure::Failure,
-    text,
-};
+use crate::{app::validated, failure::Failure, schedule::next_ticks, text};
 
 /// Format of the time in an id.
 const ID_TIME: &str = "%Y%m%dT%H%M%SZ";
@@ -46,6 +42,8 @@ pub enum UserRequest {
     Suspend(Names),
     /// Ends the suspension of schedules.
     Resume(Names),
+    /// Sets schedules back whose state is ahead of the clock.
+    Rewind { id: String },
 }
 
 /// Names of schedules.
@@ -142,6 +140,10 @@ pub fn edit(
                 value: Some(join(others.chain([new.as_str()]))),
             }
         }
+        UserRequest::Rewind { id } => Edit {
+            annotation: REWIND,
+            value: Some(id.clone()),
+        },
         UserRequest::Suspend(Names::All) => Edit {
             annotation: SUSPEND,
             value: Some(ALL.to_owned()),

@@ -65,6 +65,9 @@ pub struct AgentFile {
     /// The label is `pod-template-hash`, or `controller-revision-hash` for `StatefulSets` and `DaemonSets`.
     #[serde(default)]
     pub revisions: BTreeMap<String, Revision>,
+    /// Names of schedules that the file contains, but the agent cannot use. Their state must stay in the ledger.
+    #[serde(skip)]
+    pub unusable_schedules: BTreeSet<String>,
 }
 
 /// `leader.json`: fields of [`AgentFile`] that only the leader needs. They change while the app runs.
@@ -311,6 +314,9 @@ pub struct Schedule {
     /// Requested backfills. Each of them runs once.
     #[serde(default, skip_serializing_if = "is_default")]
     pub backfills: Vec<Backfill>,
+    /// Id of a request to set the state back to the present if it is ahead of the clock. Each id counts once.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub rewind: Option<String>,
     /// Native schedule that this schedule replaces, as `<module>.<schedule>`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub takes_over: Option<String>,
@@ -381,6 +387,9 @@ pub struct Startup {
     pub retry: Retry,
     /// Target that the task calls.
     pub target: Target,
+    /// Reason why this agent cannot run the task. Its pod waits until another agent has done it.
+    #[serde(skip)]
+    pub unusable: Option<String>,
 }
 
 /// `boot.json`: tells the preload script how to configure the app.

@@ -1,6 +1,8 @@
 //! Status of an agent, which the operator reads from `/status`.
 //!
-//! Agent and operator may have different versions. So readers must ignore unknown fields.
+//! Agent and operator may have different versions. So readers must ignore unknown fields, and a release adds only
+//! optional fields, never values of an enum. Redis stores some of these types, and an older leader discards a state that
+//! it cannot read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,6 +44,9 @@ pub struct AgentStatus {
     /// Schedules. Only the leader reports them.
     #[serde(default)]
     pub schedules: Vec<ScheduleStatus>,
+    /// Runs that finished after their schedule was renamed or removed, newest first. Only the leader reports them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed_runs: Vec<RemovedRun>,
     /// Startup tasks of the pod's revision.
     #[serde(default)]
     pub startups: Vec<StartupStatus>,
@@ -122,7 +127,7 @@ pub struct ConfigStatus {
     /// Time at which the files were loaded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loaded_at: Option<Timestamp>,
-    /// Reason why the present files are not loaded. The agent continues to use the previous ones.
+    /// Reason why the present files, or parts of them, are not loaded. The agent continues to use the previous ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// Redis servers of each role, as `host:port/db`.
@@ -239,7 +244,7 @@ pub struct MasterStatus {
 }
 
 /// State of a schedule on the leader.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ScheduleStatus {
     /// Name of the schedule.
@@ -271,6 +276,68 @@ pub struct ScheduleStatus {
     pub skipped: u64,
     /// Number of ticks that no leader could run in time.
     pub missed: u64,
+    /// Missed ticks between the last runs, newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missed_ticks: Vec<MissedTicks>,
+    /// Whether the app wants no further ticks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub disabled: bool,
+    /// Time up to which all ticks are handled. No earlier tick runs any more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handled_until: Option<Timestamp>,
+    /// Tick that is due, but has not reached its target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delayed: Option<DelayedTick>,
+    /// Progress of an open run whose first attempt did not succeed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry: Option<String>,
+}
+
+impl ScheduleStatus {
+    /// Returns the newest result that says something about the app.
+    #[must_use]
+    pub fn last_result(&self) -> Option<&TickResult> {
+        self.results.iter().find(|it| !it.is_cancelled())
+    }
+}
+
+/// Maximum number of results that the leader keeps for a schedule.
+pub const MAX_RESULTS: usize = 10;
+
+/// Ticks that were missed with no result between them.
+///
+/// The counts place them among the results. Times cannot do that, because a clock may have been wrong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MissedTicks {
+    /// Latest of these ticks.
+    pub last: Timestamp,
+    /// Number of these ticks.
+    pub ticks: u64,
+    /// [`ScheduleStatus::done`] when they were missed.
+    pub done: u64,
+    /// [`ScheduleStatus::failed`] when they were missed.
+    pub failed: u64,
+}
+
+/// Tick that is due, but has not reached its target.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DelayedTick {
+    /// Time at which the tick was due.
+    pub due: Timestamp,
+    /// Reason why it waits.
+    pub cause: String,
+}
+
+/// Run that finished after its schedule was renamed or removed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RemovedRun {
+    /// Former name of the schedule.
+    pub schedule: String,
+    /// Result of the run.
+    pub result: TickResult,
 }
 
 /// Run of a schedule that has not finished.
@@ -289,6 +356,9 @@ pub struct RunStatus {
     pub attempt: u32,
     /// Deadline of the attempt. Without a result, no other attempt starts earlier.
     pub deadline: Timestamp,
+    /// Pod that makes the attempt. Absent if it is the leader's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<String>,
 }
 
 /// Result of a run of a schedule.
@@ -317,8 +387,28 @@ pub struct TickResult {
     pub at: Timestamp,
 }
 
-/// Result of a run. `Done`: it succeeded. `Failed`: all attempts failed. `Unknown`: its deadline passed without a
-/// result.
+impl TickResult {
+    /// Returns whether the agent cancelled the run, as the overlap policy asks. This is neither success nor failure.
+    #[must_use]
+    pub fn is_cancelled(&self) -> bool {
+        self.reason == "Cancelled"
+    }
+
+    /// Returns whether the run failed or has no known result.
+    #[must_use]
+    pub fn has_failed(&self) -> bool {
+        self.verdict != Verdict::Done && !self.is_cancelled()
+    }
+
+    /// Returns whether a person asked for the run.
+    #[must_use]
+    pub fn is_manual(&self) -> bool {
+        self.trigger.is_some() || self.backfill.is_some()
+    }
+}
+
+/// Result of a run. `Done`: it succeeded. `Failed`: all attempts failed. `Unknown`: there is no result, for
+/// example because its deadline passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
 pub enum Verdict {
@@ -326,7 +416,7 @@ pub enum Verdict {
     Done,
     /// All attempts failed.
     Failed,
-    /// The deadline passed without a result.
+    /// There is no result, for example because the deadline passed.
     Unknown,
 }
 

@@ -12,10 +12,13 @@ pub mod cron;
 pub mod digest;
 pub mod duration;
 pub mod enums;
+pub mod former;
+pub mod judge;
 pub mod master_sets;
 pub mod names;
 pub mod problem;
 pub mod redis_client;
+pub mod request_path;
 #[cfg(feature = "crd")]
 pub mod resource;
 pub mod retry;

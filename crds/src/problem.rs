@@ -62,13 +62,21 @@ macro_rules! problems {
     };
 }
 
+impl ProblemKind {
+    /// Returns the kind with this name, if this version knows it.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|it| it.as_str() == name)
+    }
+}
+
 impl std::fmt::Display for ProblemKind {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.write_str(self.as_str())
     }
 }
 
-// To add a problem, add one line here.
+// To add a problem, add one line here. Only observers may report new kinds: see `former::reported_kind`.
 problems! {
     Accepted {
         /// A field is invalid.
@@ -183,8 +191,22 @@ problems! {
         BadTrigger: Warning,
         /// The last run of a schedule failed.
         TickFailed: Warning,
-        /// The last run of a schedule had no result before its deadline.
+        /// The last run of a schedule has no known result.
         TickUnknown: Warning,
+        /// A tick did not run, and no run has succeeded since.
+        TicksMissed: Warning,
+        /// A tick is due, and nothing shows that it has started.
+        TickOverdue: Warning,
+        /// The state of a schedule is ahead of the clock.
+        ClockAhead: Warning,
+        /// The workloads have no pod that could run schedules.
+        NoPod: Warning,
+        /// No leader reports on a schedule.
+        NotReported: Warning,
+        /// All schedules are suspended.
+        AllSuspended: Warning,
+        /// Some schedules are suspended.
+        Suspended: Hint,
         /// A schedule is disabled until it is edited.
         ScheduleDisabled: Warning,
         /// A schedule is paused after a failure.

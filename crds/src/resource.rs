@@ -29,7 +29,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use status::{
     CabloyClusterStatus, LeaderStatus, NativeSchedulesStatus, PutBackStatus, RedlockMoveStatus,
-    RoleMoveStatus, RoleStatus, ScheduleStatus, StartupStatus, WorkloadStatus,
+    RoleMoveStatus, RoleStatus, ScheduleProblem, ScheduleStatus, StartupStatus, WorkloadStatus,
 };
 pub use target::{
     Backoff, BeanTarget, BroadcastTarget, HttpTarget, JobOptions, QueueTarget, StartupTarget,

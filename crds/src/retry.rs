@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 #[cfg(feature = "crd")]
 use crate::duration::Duration;
 
+/// Maximum `Retry-After` in milliseconds. A higher one is usually a time stamp in place of seconds, so it is ignored.
+pub const MAX_RETRY_AFTER_MS: u64 = 3_600_000;
+
 /// Retries after a failure.
 #[cfg(feature = "crd")]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

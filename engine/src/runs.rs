@@ -10,6 +10,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::Retry;
 use cabloy_crds::agent_status::{AwaitedPod, Verdict};
 use cabloy_crds::enums::OnTimeout;
+use cabloy_crds::retry::MAX_RETRY_AFTER_MS;
 use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,12 @@ use crate::safeguards::{Rule, Rules};
 
 /// Maximum number of not-started attempts beyond the normal retries. It ends the run if the app is never reachable.
 const MAX_NOT_STARTED: u32 = 60;
+
+/// Reason of an attempt whose answer does not say whether the work is done. Its run ends as unknown.
+pub const UNCLEAR_ANSWER: &str = "UnclearAnswer";
+
+/// Reason of an attempt whose stored result cannot be read.
+const UNREADABLE_RESULT: &str = "UnreadableResult";
 
 /// Data of a claim, beyond attempt and nonce. The ledger stores it in the record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,6 +83,21 @@ impl Outcome {
     #[must_use]
     pub fn is_final(&self) -> bool {
         !matches!(self.kind, OutcomeKind::Failed | OutcomeKind::NotStarted)
+    }
+
+    /// Returns the delay that the app asks for, in milliseconds. Agents of `f8ae3f4` record any value.
+    fn retry_after_ms(&self) -> u64 {
+        let asked = self.retry_after_ms.filter(|ms| *ms <= MAX_RETRY_AFTER_MS);
+        asked.unwrap_or(0)
+    }
+
+    /// Returns the verdict of a run that ends with this failed attempt.
+    fn failure(&self) -> Verdict {
+        if [UNCLEAR_ANSWER, UNREADABLE_RESULT].contains(&self.reason.as_str()) {
+            Verdict::Unknown
+        } else {
+            Verdict::Failed
+        }
     }
 
     /// Creates the result of an attempt that was never called.
@@ -298,10 +320,8 @@ impl Run {
                 OutcomeKind::NotStarted
                     if attempt.number <= policy.retry.limit.saturating_add(MAX_NOT_STARTED) =>
                 {
-                    let at = saturating_add(
-                        outcome.at,
-                        Duration::from_millis(outcome.retry_after_ms.unwrap_or_default()),
-                    );
+                    let at =
+                        saturating_add(outcome.at, Duration::from_millis(outcome.retry_after_ms()));
                     if now < at {
                         NextStep::Wait(at)
                     } else {
@@ -312,7 +332,7 @@ impl Run {
                     let pause = policy
                         .retry
                         .delay_ms(attempt.number + 1)
-                        .max(outcome.retry_after_ms.unwrap_or_default());
+                        .max(outcome.retry_after_ms());
                     let at = saturating_add(outcome.at, Duration::from_millis(pause));
                     if now < at {
                         NextStep::Wait(at)
@@ -323,7 +343,7 @@ impl Run {
                 kind => NextStep::Finished(RunSummary {
                     disabled: kind == OutcomeKind::Disabled,
                     cancelled: kind == OutcomeKind::Cancelled,
-                    ..over(Verdict::Failed, &outcome.reason, &outcome.message)
+                    ..over(outcome.failure(), &outcome.reason, &outcome.message)
                 }),
             },
         }
@@ -523,7 +543,7 @@ fn outcome(result: &RunResult) -> Outcome {
         } else {
             OutcomeKind::Failed
         },
-        reason: "UnreadableResult".to_owned(),
+        reason: UNREADABLE_RESULT.to_owned(),
         message: error.to_string(),
         retry_after_ms: None,
         at: Timestamp::UNIX_EPOCH,

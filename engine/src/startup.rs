@@ -73,6 +73,10 @@ impl Task {
         let running = run.running();
         let (state, message) = match run.next(&self.policy(), now) {
             _ if done => (StartupState::Done, String::new()),
+            NextStep::Claim(_) if let Some(why) = &self.startup.unusable => (
+                StartupState::Failed,
+                format!("this agent cannot run the task: {why}"),
+            ),
             NextStep::Finished(summary) => (
                 StartupState::Failed,
                 format!("{}: {}", summary.reason, summary.message),
@@ -210,14 +214,15 @@ impl StartupPlan {
         })
     }
 
-    /// Returns whether all tasks in the `after` list of `task` are done. Tasks of other revisions do not count.
+    /// Returns whether this agent can run `task`, and all tasks in its `after` list are done. Tasks of other revisions do not count.
     #[must_use]
     pub fn may_start(&self, task: &Task, done: &BTreeSet<String>) -> bool {
         let before = self
             .tasks
             .iter()
             .filter(|it| task.startup.after.contains(&it.startup.name));
-        before.into_iter().all(|it| done.contains(&it.id())) || !self.rules.hold(Rule::TaskOrder)
+        let is_next = before.into_iter().all(|it| done.contains(&it.id()));
+        task.startup.unusable.is_none() && (is_next || !self.rules.hold(Rule::TaskOrder))
     }
 
     /// Returns whether the gate can open when the tasks in `done` are done.

@@ -13,7 +13,7 @@ use std::{
 };
 
 use cabloy_crds::{
-    agent_status::AgentStatus,
+    agent_status::{AgentStatus, MAX_RESULTS},
     names::{AGENT_CONTAINER, AGENT_PORT},
 };
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture};
@@ -459,12 +459,17 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     status.config.roles.clear();
     status.schedules.truncate(MAX_ITEMS);
     for schedule in &mut status.schedules {
-        schedule.runs.clear();
-        schedule.results.truncate(1);
+        schedule.runs.truncate(1);
+        schedule.missed_ticks.truncate(1);
+        // Cancelled runs say nothing about the app, so the result before them counts.
+        let cancelled = schedule.results.iter().take_while(|it| it.is_cancelled());
+        let count = cancelled.count() + 1;
+        schedule.results.truncate(count.min(MAX_RESULTS));
         for result in &mut schedule.results {
             cut(&mut result.message);
         }
     }
+    status.removed_runs.truncate(MAX_RESULTS);
     status.startups.truncate(MAX_ITEMS);
     status
         .startups

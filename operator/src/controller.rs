@@ -23,7 +23,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use cabloy_crds::{CabloyCluster, CabloyClusterStatus};
+use cabloy_crds::{CabloyCluster, CabloyClusterStatus, resource::ScheduleStatus};
 use futures::{StreamExt as _, TryStreamExt as _};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ObjectReference;
@@ -385,8 +385,9 @@ async fn reconcile_steps(
     let is_paused = pause::is_paused(resource);
     pause::mark_workloads(client, &scope.stores, identity, is_paused).await;
     if is_paused {
-        let message =
-            format!("nothing is changed while annotation {PAUSED} is \"true\": remove it to go on");
+        let message = format!(
+            "nothing is changed while annotation {PAUSED} is \"true\": remove it to continue"
+        );
         return report_not_reconciled(resource, identity, Hold::Paused, "Paused", &message, scope)
             .await;
     }
@@ -405,7 +406,10 @@ async fn reconcile_steps(
     // validate (no client)
     let validated = match validate::validate(identity, &cluster.spec) {
         Ok(mut validated) => {
-            annotations::apply(&mut validated, resource.annotations(), Timestamp::now());
+            let before = last_status(scope, identity, cluster.status.as_ref());
+            let accepted = before.map(|it| it.accepted_requests).unwrap_or_default();
+            let annotations = resource.annotations();
+            annotations::apply(&mut validated, annotations, &accepted, Timestamp::now());
             calendars::warn_of_missing_years(&mut validated, Timestamp::now());
             validated
         }
@@ -523,7 +527,7 @@ async fn write_status(
     before: Option<CabloyClusterStatus>,
     scope: &Context,
 ) -> Result<Action, Error> {
-    let requeue = requeue_interval(&status);
+    let requeue = requeue_interval(&status, Timestamp::now());
     let Some(interval) = status::write_interval(before.as_ref(), &status) else {
         return Ok(Action::requeue(requeue));
     };
@@ -548,6 +552,9 @@ async fn write_status(
         let event = change_event(EventType::Normal, reason.to_owned(), action, note);
         publish(identity, event, scope).await;
     }
+    for event in events::of_removed_runs(before.as_ref(), &status) {
+        publish(identity, event, scope).await;
+    }
     status::write(&scope.shared.client, identity, &status).await?;
     scope.shared.metrics.record_writes("status", 1);
     scope
@@ -559,15 +566,17 @@ async fn write_status(
 }
 
 /// Returns the delay before the next reconciliation if no event arrives.
-fn requeue_interval(status: &CabloyClusterStatus) -> Duration {
+fn requeue_interval(status: &CabloyClusterStatus, now: Timestamp) -> Duration {
     if status.redlock_move.is_some() {
         MOVE_REQUEUE
     } else if !status.schedules.is_empty()
         || status.native_schedules.is_some()
         || !status.moves.is_empty()
     {
-        // Ticks and counts trigger no reconciliation.
-        status::TICK_STATUS_INTERVAL
+        // Ticks and counts trigger no reconciliation. Nor does a tick that becomes overdue.
+        let stored = status.schedules.iter().filter_map(ScheduleStatus::stored);
+        let overdue = stored.filter_map(|it| it.overdue_in(now));
+        overdue.fold(status::TICK_STATUS_INTERVAL, Duration::min)
     } else if status.conditions.iter().any(|it| it.type_ == "Stalled") {
         STALLED_REQUEUE
     } else {
@@ -591,8 +600,12 @@ async fn report_not_reconciled(
         .and_then(|cluster| cluster.status.as_ref());
     let before = last_status(scope, identity, seen);
     let now = Timestamp::now();
+    let found = dereference::agents(&scope.stores, &scope.agents, identity);
+    let present = before.as_ref();
+    let present = present.map(|it| status::with_present_schedules(identity, &found, it, now));
     let (status, changes) =
-        status::not_reconciled(identity, hold, reason, message, before.as_ref(), now);
+        status::not_reconciled(identity, hold, reason, message, present.as_ref(), now);
+    publish_failures(identity, before.as_ref(), &status, scope).await;
     write_status(identity, status, changes, before, scope).await
 }
 
@@ -676,6 +689,9 @@ fn count_resources(scope: &Context, namespace: Option<&str>) {
         .shared
         .metrics
         .set_resource_counts(namespace, clusters.len(), ready);
+    let resources = clusters.iter().filter_map(|it| it.0.as_ref().ok());
+    let metrics = &scope.shared.metrics;
+    metrics.set_schedule_states(namespace, resources);
     let present: HashSet<_> = clusters
         .iter()
         .filter_map(|cluster| cluster.meta().uid.as_deref())
@@ -709,8 +725,24 @@ mod tests {
             let now = Timestamp::now();
             status::not_reconciled(&identity, hold, "Reason", "message", None, now).0
         };
-        assert_eq!(requeue_interval(&held(Hold::Malformed)), STALLED_REQUEUE);
-        assert_eq!(requeue_interval(&CabloyClusterStatus::default()), RESYNC);
+        assert_eq!(
+            requeue_interval(&held(Hold::Malformed), Timestamp::now()),
+            STALLED_REQUEUE
+        );
+        assert_eq!(
+            requeue_interval(&CabloyClusterStatus::default(), Timestamp::now()),
+            RESYNC
+        );
+    }
+
+    #[test]
+    fn the_status_is_computed_again_when_a_tick_becomes_overdue() {
+        let status = serde_json::json!({
+            "schedules": [{"name": "a", "state": "Ok", "nextTick": "1970-01-01T00:00:00Z"}]
+        });
+        let status = serde_json::from_value(status).unwrap();
+        let at = |second| requeue_interval(&status, Timestamp::from_second(second).unwrap());
+        assert_eq!([0, 70, 76].map(|it| at(it).as_secs()), [30, 5, 30]);
     }
 
     #[test]

@@ -1,11 +1,13 @@
 //! Metrics of the operator, which Prometheus reads at `/metrics`.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashSet},
     sync::{Mutex, PoisonError, atomic::AtomicU64},
     time::Duration,
 };
 
+use cabloy_crds::CabloyCluster;
+use kube::ResourceExt as _;
 use prometheus_client::{
     encoding::{EncodeLabelSet, text::encode},
     metrics::{counter::Counter, family::Family, gauge::Gauge, histogram::Histogram},
@@ -27,6 +29,15 @@ struct KindLabels {
     kind: &'static str,
 }
 
+/// Labels of the state of a schedule.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct StateLabels {
+    /// `<namespace>/<name>`. Prometheus uses the label `namespace` for the operator's own.
+    resource: String,
+    schedule: String,
+    state: String,
+}
+
 /// Metrics of the operator.
 pub struct Metrics {
     registry: Registry,
@@ -38,6 +49,9 @@ pub struct Metrics {
     ready: Gauge<f64, AtomicU64>,
     /// Numbers of all and of ready resources, by watched namespace.
     counts: Mutex<BTreeMap<Option<String>, (usize, usize)>>,
+    states: Family<StateLabels, Gauge>,
+    /// Series of `states`, by watched namespace.
+    shown_states: Mutex<BTreeMap<Option<String>, HashSet<StateLabels>>>,
 }
 
 impl Default for Metrics {
@@ -51,6 +65,8 @@ impl Default for Metrics {
             resources: Gauge::default(),
             ready: Gauge::default(),
             counts: Mutex::default(),
+            states: Family::default(),
+            shown_states: Mutex::default(),
         };
         // A standby replica must not look as if its resources were not ready.
         metrics.ready.set(1.0);
@@ -88,6 +104,11 @@ impl Metrics {
             "Share of them that are ready, from 0 to 1",
             self.ready.clone(),
         );
+        registry.register(
+            "schedule_state",
+            "1 for the present state of each schedule",
+            self.states.clone(),
+        );
         self
     }
 
@@ -121,6 +142,35 @@ impl Metrics {
         } else {
             as_float(ready) / as_float(resources)
         });
+    }
+
+    /// Records the states of the schedules in a watched namespace. Agents report them too, but only while a pod leads.
+    pub fn set_schedule_states<'a>(
+        &self,
+        namespace: Option<&str>,
+        resources: impl Iterator<Item = &'a CabloyCluster>,
+    ) {
+        let states = resources.flat_map(|cluster| {
+            let namespace = cluster.namespace().unwrap_or_default();
+            let resource = format!("{namespace}/{}", cluster.name_any());
+            let schedules = cluster.status.iter().flat_map(|it| &it.schedules);
+            schedules.map(move |it| StateLabels {
+                resource: resource.clone(),
+                schedule: it.name.clone(),
+                state: it.state.clone().unwrap_or_else(|| "Unknown".to_owned()),
+            })
+        });
+        let states: HashSet<_> = states.collect();
+        let shown = self.shown_states.lock();
+        let mut shown = shown.unwrap_or_else(PoisonError::into_inner);
+        let shown = shown.entry(namespace.map(str::to_owned)).or_default();
+        for new in states.difference(shown) {
+            self.states.get_or_create(new).set(1);
+        }
+        for old in shown.difference(&states) {
+            self.states.remove(old);
+        }
+        *shown = states;
     }
 
     /// Returns all metrics in the text format.

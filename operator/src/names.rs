@@ -26,6 +26,9 @@ pub const RERUN: &str = "cabloy.io/rerun";
 /// Annotation of the resource: suspends schedules. Comma-separated list of names, or `*` for all.
 pub const SUSPEND: &str = "cabloy.io/suspend";
 
+/// Annotation of the resource: sets schedules back whose state is ahead of the clock. Each id counts once.
+pub const REWIND: &str = "cabloy.io/rewind";
+
 /// Annotation of the resource: abandons moves of data to other Redis servers. Comma-separated list of `<role>/<id>`.
 pub const ABANDON_MOVE: &str = "cabloy.io/abandon-move";
 

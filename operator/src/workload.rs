@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::names::{BOOT_CONFIG_MAP, CLAIMED_BY, INJECT, SECRETS_CHANGED_AT};
 
 /// Default of `terminationGracePeriodSeconds` in Kubernetes.
-const DEFAULT_GRACE_PERIOD: i64 = 30;
+pub const DEFAULT_GRACE_PERIOD: i64 = 30;
 
 /// Kind and name of a workload.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

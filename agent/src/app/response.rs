@@ -3,20 +3,26 @@
 use std::time::Duration;
 
 use cabloy_crds::enums::Framework;
+use cabloy_crds::request_path;
+use cabloy_crds::retry::MAX_RETRY_AFTER_MS;
 use http::StatusCode;
 use http::header::{self, HeaderMap};
-use hyper::body::Bytes;
 use jiff::Timestamp;
 use serde_json::Value;
+use url::{Position, Url};
 
+use super::body::{Body, Code};
 use super::{NOT_IN_THIS_VERSION, Worker};
-use cabloy_engine::runs::{Outcome, OutcomeKind, elapsed};
+use cabloy_engine::runs::{Outcome, OutcomeKind, UNCLEAR_ANSWER, elapsed};
 
 /// Maximum length of a message from a response, in characters.
 pub(super) const MESSAGE_LIMIT: usize = 200;
 
 /// Default delay before the next poll after a 409, or after a 202 of an unfinished run.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Minimum delay between polls that the app may request.
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Maximum delay between polls that the app may request.
 const MAX_POLL_INTERVAL: Duration = Duration::from_mins(1);
@@ -27,9 +33,11 @@ const REPLAYED: &str = "idempotent-replayed";
 /// The parts of an HTTP response that the agent uses.
 #[derive(Debug)]
 pub(super) struct Response {
+    /// Path and query of the request.
+    pub(super) path: String,
     pub(super) status: StatusCode,
     pub(super) headers: HeaderMap,
-    pub(super) body: Bytes,
+    pub(super) body: Body,
 }
 
 impl Response {
@@ -82,16 +90,20 @@ pub(super) fn interpret_response(
     now: Timestamp,
 ) -> ResponseAction {
     let Response {
+        path,
         status,
         headers,
         body,
     } = response;
+    let body = &body.start;
+    let location = headers.get(header::LOCATION);
+    let location = location.map(|it| String::from_utf8_lossy(it.as_bytes()));
     let after = retry_after(headers, now);
     let outcome = |kind: OutcomeKind, reason: &str| {
-        let message = if kind == OutcomeKind::Done {
-            String::new()
-        } else {
-            format!("{status}: {}", text(body))
+        let message = match &location {
+            _ if kind == OutcomeKind::Done => String::new(),
+            Some(location) if status.is_redirection() => format!("{status}: to {location}"),
+            _ => format!("{status}: {}", text(body)),
         };
         let retry_after_ms = after.map(|it| u64::try_from(it.as_millis()).unwrap_or(u64::MAX));
         Outcome {
@@ -102,24 +114,44 @@ pub(super) fn interpret_response(
             at: now,
         }
     };
-    let again = after.unwrap_or(POLL_INTERVAL).min(MAX_POLL_INTERVAL);
-    let location = headers
-        .get(header::LOCATION)
-        .and_then(|location| location.to_str().ok())
-        .and_then(local_path);
-    match (status.as_u16(), location) {
-        (202, Some(location)) => ResponseAction::Accepted {
-            location,
-            after: again,
+    let explained = |kind, reason, message: String| {
+        ResponseAction::Finished(Outcome {
+            message: truncate(&message),
+            ..outcome(kind, reason)
+        })
+    };
+    // The work may be done, so it is not repeated.
+    let unclear = |message| explained(OutcomeKind::Rejected, UNCLEAR_ANSWER, message);
+    let again = poll_interval(after);
+    let is_poll = request == RequestKind::Poll;
+    match (status.as_u16(), &location) {
+        (202, Some(location)) => match resolve(path, location) {
+            Some(location) => ResponseAction::Accepted {
+                location,
+                after: again,
+            },
+            None => unclear(format!(
+                "the app accepts the run, but its Location {location:?} is no HTTP address that the agent can poll"
+            )),
         },
-        (202, None) if request == RequestKind::Poll => ResponseAction::InProgress(again),
-        (200..=299, _) => match failure_code(framework, body) {
-            None => ResponseAction::Finished(outcome(OutcomeKind::Done, "")),
-            Some(code) => ResponseAction::Finished(Outcome {
-                message: truncate(&format!("the app answers code {code}: {}", text(body))),
-                ..outcome(OutcomeKind::Failed, "AppFailed")
-            }),
+        (202, None) if is_poll => ResponseAction::InProgress(again),
+        (200..=299, _) => match code(framework, response) {
+            Code::Fine => ResponseAction::Finished(outcome(OutcomeKind::Done, "")),
+            Code::Failure(code) => explained(
+                OutcomeKind::Failed,
+                "AppFailed",
+                format!("the app answers code {code}: {}", text(body)),
+            ),
+            Code::Unreadable => unclear(format!(
+                "the code of the answer cannot be read: {}",
+                text(body)
+            )),
         },
+        (303, _) if is_poll => ResponseAction::Finished(outcome(OutcomeKind::Done, "")),
+        // These concern the address of the poll, not the route of the schedule.
+        (404 | 410, _) if is_poll => unclear(format!(
+            "the app accepted the run, but answers the poll of {path} with {status}"
+        )),
         (404, _) => ResponseAction::Finished(outcome(OutcomeKind::Rejected, NOT_IN_THIS_VERSION)),
         (409, _) if request != RequestKind::Plain => ResponseAction::InProgress(again),
         (410, _) => ResponseAction::Finished(outcome(OutcomeKind::Disabled, "Gone")),
@@ -161,22 +193,28 @@ pub(super) fn interpret_query_response(
         )),
         // The app cannot answer now.
         429 | 503 => {
-            let after = retry_after(&response.headers, now).unwrap_or(POLL_INTERVAL);
-            Some(ResponseAction::InProgress(after.min(MAX_POLL_INTERVAL)))
+            let after = retry_after(&response.headers, now);
+            Some(ResponseAction::InProgress(poll_interval(after)))
         }
         _ => None,
     }
 }
 
-/// Returns the error code of a `CabloyJS` 4 response. Its `ctx.fail` sends status 200 with a code other than 0.
-fn failure_code(framework: Framework, body: &[u8]) -> Option<Value> {
-    if framework != Framework::Cabloy4 {
-        return None;
+/// Returns the code of a response. `ctx.fail` of `CabloyJS` 4 sends status 200 with a code other than 0.
+fn code(framework: Framework, response: &Response) -> Code {
+    let encoding = response.headers.get(header::CONTENT_ENCODING);
+    match framework {
+        Framework::Vona | Framework::Generic => Code::Fine,
+        Framework::Cabloy4 if encoding.is_some_and(|it| it != "identity") => Code::Unreadable,
+        Framework::Cabloy4 => response.body.code(),
     }
-    let body: Value = serde_json::from_slice(body).ok()?;
-    body.get("code")
-        .filter(|code| !code.is_null() && code.as_i64() != Some(0))
-        .cloned()
+}
+
+/// Returns the delay before the next poll. `asked` is the delay in `Retry-After`.
+fn poll_interval(asked: Option<Duration>) -> Duration {
+    asked.map_or(POLL_INTERVAL, |it| {
+        it.clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL)
+    })
 }
 
 /// Returns the highest token that the app has seen, from the body of a 412: a number, or `{"token": number}`.
@@ -185,24 +223,24 @@ fn highest_token(body: &[u8]) -> Option<u64> {
     body.get("token").unwrap_or(&body).as_u64()
 }
 
-/// Returns the delay in `Retry-After`: seconds or a date.
+/// Returns the delay in `Retry-After`: seconds or a date. `None` if it is not plausible.
 fn retry_after(headers: &HeaderMap, now: Timestamp) -> Option<Duration> {
     let text = headers.get(header::RETRY_AFTER)?.to_str().ok()?;
-    if let Ok(seconds) = text.parse() {
-        return Some(Duration::from_secs(seconds));
-    }
-    let date = jiff::fmt::rfc2822::parse(text).ok()?;
-    Some(elapsed(now, date.timestamp()))
+    let delay = match text.parse() {
+        Ok(seconds) => Duration::from_secs(seconds),
+        Err(_) => elapsed(now, jiff::fmt::rfc2822::parse(text).ok()?.timestamp()),
+    };
+    (delay <= Duration::from_millis(MAX_RETRY_AFTER_MS)).then_some(delay)
 }
 
-/// Returns the path of a `Location`. Returns `None` if it is not on the app, because the agent follows no other.
-fn local_path(location: &str) -> Option<String> {
-    let uri: http::Uri = location.parse().ok()?;
-    let local = uri
-        .host()
-        .is_none_or(|host| matches!(host, "127.0.0.1" | "localhost"));
-    let path = uri.path_and_query()?.as_str();
-    (local && path.starts_with('/')).then(|| path.to_owned())
+/// Returns path and query of a `Location` in the response to `path`.
+///
+/// The host is dropped. Apps often write their public name there, and the agent calls only its own app.
+fn resolve(path: &str, location: &str) -> Option<String> {
+    let base = Url::parse(&format!("http://app{path}")).ok()?;
+    let url = base.join(location).ok()?;
+    let is_http = matches!(url.scheme(), "http" | "https") && !location.trim().is_empty();
+    is_http.then(|| request_path::encode(&url[Position::BeforePath..Position::AfterQuery]))
 }
 
 pub(super) fn text(body: &[u8]) -> String {
@@ -229,10 +267,13 @@ mod tests {
         let headers = headers
             .iter()
             .map(|(name, value)| (HeaderName::from_static(name), value.parse().unwrap()));
+        let mut read = Body::default();
+        read.push(body.to_string().as_bytes());
         Response {
+            path: "/api/job?full=1".into(),
             status: StatusCode::from_u16(status).unwrap(),
             headers: headers.collect(),
-            body: body.to_string().into(),
+            body: read,
         }
     }
 
@@ -334,18 +375,73 @@ mod tests {
             read(&response(202, &[], &json!(null)), RequestKind::Poll),
             ResponseAction::InProgress(POLL_INTERVAL)
         );
-        let elsewhere = response(
-            202,
-            &[("location", "http://example.com/jobs/7")],
-            &json!(null),
+        let at_once = response(202, &[("retry-after", "0")], &json!(null));
+        assert_eq!(
+            read(&at_once, RequestKind::Poll),
+            ResponseAction::InProgress(Duration::from_millis(100))
         );
-        assert!(
-            matches!(
-                read(&elsewhere, RequestKind::Plain),
-                ResponseAction::Finished(_)
-            ),
-            "the agent calls nobody but its app"
-        );
+    }
+
+    #[test]
+    fn a_location_is_resolved_and_polled_on_the_app_itself() {
+        let read = |location| {
+            let accepted = response(202, &[("location", location)], &json!(null));
+            match interpret_response(Framework::Generic, &accepted, RequestKind::Plain, now()) {
+                ResponseAction::Accepted { location, .. } => location,
+                ResponseAction::Finished(outcome) => outcome.reason,
+                other => panic!("{other:?}"),
+            }
+        };
+        for (location, polled) in [
+            ("status/7", "/api/status/7"),
+            ("./status", "/api/status"),
+            ("../jobs/7#top", "/jobs/7"),
+            ("?id=7", "/api/job?id=7"),
+            ("https://shop.example.com/jobs/7?a=b", "/jobs/7?a=b"),
+            ("//shop.example.com/jobs/7", "/jobs/7"),
+            ("/任务/7", "/%E4%BB%BB%E5%8A%A1/7"),
+            ("urn:job:7", UNCLEAR_ANSWER),
+            ("http://", UNCLEAR_ANSWER),
+            ("", UNCLEAR_ANSWER),
+        ] {
+            assert_eq!(read(location), polled, "{location}");
+        }
+    }
+
+    #[test]
+    fn a_poll_ends_well_with_303_and_unclear_with_404() {
+        for (status, kind, reason) in [
+            (303, OutcomeKind::Done, ""),
+            (404, OutcomeKind::Rejected, UNCLEAR_ANSWER),
+            (410, OutcomeKind::Rejected, UNCLEAR_ANSWER),
+            (500, OutcomeKind::Failed, "ServerError"),
+        ] {
+            let response = response(status, &[("location", "/result")], &json!(null));
+            match interpret_response(Framework::Generic, &response, RequestKind::Poll, now()) {
+                ResponseAction::Finished(it) => assert_eq!((it.kind, &*it.reason), (kind, reason)),
+                other => panic!("{other:?}"),
+            }
+        }
+    }
+
+    #[test]
+    fn a_compressed_answer_of_a_v4_app_is_not_done() {
+        let response = response(200, &[("content-encoding", "gzip")], &json!("…"));
+        assert_eq!(over(Framework::Cabloy4, &response).1, UNCLEAR_ANSWER);
+        assert_eq!(over(Framework::Generic, &response).0, OutcomeKind::Done);
+    }
+
+    #[test]
+    fn a_retry_after_above_one_hour_is_ignored() {
+        for (asked, delay) in [
+            ("3600", Some(3_600_000)),
+            ("3601", None),
+            ("1798129678000", None),
+            ("Tue, 24 Nov 2026 10:00:00 GMT", None),
+        ] {
+            let response = response(503, &[("retry-after", asked)], &json!(null));
+            assert_eq!(over(Framework::Generic, &response).2, delay, "{asked}");
+        }
     }
 
     #[test]

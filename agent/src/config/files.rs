@@ -1,7 +1,8 @@
-//! Reads and checks the configuration files as one unit.
+//! Reads and checks the configuration files. An unusable part is left out and reported.
 
 mod address;
 mod check;
+mod parts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -18,7 +19,7 @@ use cabloy_crds::problem::ProblemKind;
 use secrecy::SecretString;
 
 use self::address::{read_address, read_text};
-use self::check::check;
+use self::parts::Parts;
 use crate::election::{Epoch, MasterSets};
 use crate::masters::tls::{Certificates, Tls};
 use crate::masters::{Master, Masters};
@@ -27,7 +28,7 @@ use cabloy_crds::digest;
 /// Folder with the files of all roles.
 const ROLES_DIR: &str = "redis";
 
-/// Valid configuration.
+/// Usable part of the configuration.
 #[derive(Clone, Debug)]
 pub struct LoadedConfig {
     /// `agent.json`.
@@ -42,6 +43,38 @@ pub struct LoadedConfig {
     pub hash: String,
     /// Hash of these files and their secrets. Never shown.
     pub fingerprint: u128,
+    /// Problems of the parts that are left out.
+    pub problems: Vec<Problem>,
+}
+
+impl LoadedConfig {
+    /// Fills in unusable schedules and servers from the configuration `before`. So an invalid edit stops nothing that
+    /// runs. Old pods also need this when a role gets a Secret that only new pods mount.
+    pub(crate) fn keep_from(&mut self, before: &Self) {
+        if self.problems.is_empty() {
+            return;
+        }
+        let file = Arc::make_mut(&mut self.file);
+        let known = before.file.schedules.iter();
+        let kept = known.filter(|it| file.unusable_schedules.remove(&it.name));
+        file.schedules.extend(kept.cloned());
+        for role in used_roles(file) {
+            if let (None, Some(server)) = (self.servers.get(role), before.servers.get(role)) {
+                self.servers.insert(role.to_owned(), server.clone());
+            }
+        }
+    }
+
+    /// Returns whether the agent would do the same with both configurations.
+    pub(crate) fn works_like(&self, other: &Self) -> bool {
+        let servers = |it: &Self| {
+            let all = it.masters.sets.values().flatten();
+            let all = all.chain(it.servers.values());
+            all.map(|it| (it.address(), it.secrets()))
+                .collect::<Vec<_>>()
+        };
+        self.file == other.file && self.roles == other.roles && servers(self) == servers(other)
+    }
 }
 
 #[cfg(test)]
@@ -55,6 +88,7 @@ impl LoadedConfig {
             roles: BTreeMap::new(),
             hash: String::new(),
             fingerprint: 0,
+            problems: Vec::new(),
         }
     }
 }
@@ -68,10 +102,10 @@ pub struct InvalidConfig {
     pub secrets: Vec<PathBuf>,
 }
 
-impl InvalidConfig {
-    fn one(reason: ProblemKind, message: String, path: impl Into<String>) -> Self {
+impl From<Problem> for InvalidConfig {
+    fn from(problem: Problem) -> Self {
         Self {
-            problems: vec![problem(reason, message, path)],
+            problems: vec![problem],
             secrets: Vec::new(),
         }
     }
@@ -123,37 +157,62 @@ pub fn watched_folders<'a>(
 /// Reads and checks the files in `dir`. Also returns the secret files that they name.
 ///
 /// # Errors
-/// Returns all problems of the files.
+/// Returns all problems of the files if nothing of them can run.
 pub fn load(dir: &Path) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
+    let texts = read_texts(dir)?;
+    load_texts(&texts).map_err(|mut invalid| {
+        if invalid.problems.iter().any(is_of_agent_file) {
+            invalid.problems.extend(parts::blocked_gate(&texts.agent));
+        }
+        invalid
+    })
+}
+
+/// Returns whether a problem says that `agent.json` is missing or invalid.
+pub(crate) fn is_of_agent_file(problem: &Problem) -> bool {
+    let kinds = [ProblemKind::MissingFile, ProblemKind::InvalidFile];
+    let path = problem.path.as_deref().unwrap_or_default();
+    kinds.contains(&problem.reason) && path.ends_with(AGENT_FILE)
+}
+
+/// Returns the roles that targets, the guard and takeovers use.
+fn used_roles(file: &AgentFile) -> BTreeSet<&str> {
+    let targets = file.schedules.iter().filter_map(|it| it.target.role());
+    let guard = file.guard.iter();
+    let guard = guard.flat_map(|guard| [guard.role.as_str(), guard.startups.role.as_str()]);
+    let takeover = file.takeover.iter().map(|takeover| takeover.role.as_str());
+    targets.chain(guard).chain(takeover).collect()
+}
+
+fn load_texts(texts: &ConfigTexts) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
     let ConfigTexts {
         agent,
         leader,
         roles: role_texts,
-    } = read_texts(dir)?;
-    let mut file: AgentFile = parse(&agent, AGENT_FILE)?;
-    if let Some(leader) = &leader {
-        file = file.join(parse(leader, LEADER_FILE)?);
+    } = texts;
+    let Parts {
+        file,
+        mut problems,
+        mut is_useless,
+    } = parts::read(agent, leader.as_deref())?;
+    let mut roles = RoleClients::new();
+    for (role, text) in role_texts {
+        match parse_role(role, text) {
+            Ok(clients) => _ = roles.insert(role.clone(), clients),
+            Err(problem) if role == REDLOCK_ROLE => return Err(problem.into()),
+            Err(problem) => problems.push(problem),
+        }
     }
-    let roles = parse_roles(&role_texts)?;
     let role_name = role_file(REDLOCK_ROLE);
     let of_role = roles.get(REDLOCK_ROLE).cloned().unwrap_or_default();
     let sets = master_sets(&file, of_role, &role_name);
-    let mut used: BTreeSet<&str> = file
-        .schedules
-        .iter()
-        .filter_map(|schedule| schedule.target.role())
-        .collect();
-    used.extend(
-        file.guard
-            .iter()
-            .flat_map(|guard| [guard.role.as_str(), guard.startups.role.as_str()]),
-    );
-    used.extend(file.takeover.iter().map(|takeover| takeover.role.as_str()));
+    let used = used_roles(&file);
     let of_targets = used.iter().filter_map(|role| roles.get(*role)).flatten();
     let voters = sets.iter().flat_map(|set| &set.clients);
     let secrets: BTreeSet<_> = secret_files(voters.chain(of_targets)).collect();
     let secrets: Vec<_> = secrets.into_iter().collect();
-    let mut problems = check(&file);
+    // Without masters there is no leader, so their problems concern everything.
+    let of_parts = problems.len();
     problems.extend(check_masters(&file, &sets));
     let mut masters = MasterSets {
         sets: BTreeMap::new(),
@@ -165,6 +224,7 @@ pub fn load(dir: &Path) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
         problems.extend(missing);
         masters.sets.insert(set.epoch, found);
     }
+    is_useless |= problems.len() > of_parts;
     let mut servers = BTreeMap::new();
     for role in used {
         // The configuration contains the full keys of startup flags.
@@ -177,7 +237,7 @@ pub fn load(dir: &Path) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
             Err(problem) => problems.push(problem),
         }
     }
-    if !problems.is_empty() {
+    if is_useless {
         return Err(InvalidConfig { problems, secrets });
     }
     let mut parts = vec![agent.as_bytes()];
@@ -205,6 +265,7 @@ pub fn load(dir: &Path) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
             roles,
             hash,
             fingerprint,
+            problems,
         },
         secrets,
     ))
@@ -215,21 +276,24 @@ pub fn load(dir: &Path) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
 /// # Errors
 /// The files cannot be read.
 pub(crate) fn role_clients(dir: &Path) -> Result<RoleClients, InvalidConfig> {
-    parse_roles(&read_texts(dir)?.roles)
+    let texts = read_texts(dir)?.roles.into_iter();
+    let roles = texts.map(|(role, text)| Ok((role.clone(), parse_role(&role, &text)?)));
+    roles.collect()
 }
 
 /// Redis servers by role.
 type RoleClients = BTreeMap<String, Vec<RedisClient>>;
 
-fn parse_roles(texts: &BTreeMap<String, String>) -> Result<RoleClients, InvalidConfig> {
-    let parse_role = |(role, text): (&String, &String)| {
-        let clients = match parse(text, &role_file(role))? {
-            RoleFile::Masters(clients) => clients,
-            RoleFile::Client(client) => vec![client],
-        };
-        Ok((role.clone(), clients))
-    };
-    texts.iter().map(parse_role).collect()
+fn parse_role(role: &str, text: &str) -> Result<Vec<RedisClient>, Problem> {
+    match serde_json::from_str(text) {
+        Ok(RoleFile::Masters(clients)) => Ok(clients),
+        Ok(RoleFile::Client(client)) => Ok(vec![client]),
+        Err(error) => Err(problem(
+            ProblemKind::InvalidFile,
+            error.to_string(),
+            role_file(role),
+        )),
+    }
 }
 
 /// Contents of the files.
@@ -253,15 +317,14 @@ fn read_texts(dir: &Path) -> Result<ConfigTexts, InvalidConfig> {
         let texts = read_from(&root);
         if std::fs::read_link(&data).ok() == target {
             let shown = |name: &str| dir.join(name).display().to_string();
-            return texts.map_err(|(name, error)| match error.kind() {
-                io::ErrorKind::NotFound => InvalidConfig::one(
-                    ProblemKind::MissingFile,
-                    "the file is not there".to_owned(),
-                    shown(&name),
-                ),
-                _ => {
-                    InvalidConfig::one(ProblemKind::UnreadableFile, error.to_string(), shown(&name))
-                }
+            return texts.map_err(|(name, error)| {
+                let (kind, message) = match error.kind() {
+                    io::ErrorKind::NotFound => {
+                        (ProblemKind::MissingFile, "the file is not there".to_owned())
+                    }
+                    _ => (ProblemKind::UnreadableFile, error.to_string()),
+                };
+                problem(kind, message, shown(&name)).into()
             });
         }
     }
@@ -295,11 +358,6 @@ fn read_from(root: &Path) -> Result<ConfigTexts, (String, io::Error)> {
         leader,
         roles,
     })
-}
-
-fn parse<T: serde::de::DeserializeOwned>(text: &str, name: &str) -> Result<T, InvalidConfig> {
-    serde_json::from_str(text)
-        .map_err(|error| InvalidConfig::one(ProblemKind::InvalidFile, error.to_string(), name))
 }
 
 /// Returns the server of a client with its secrets. `field` names the client in problems.

@@ -1,4 +1,4 @@
-//! Applies changed configuration files while the agent runs: either all of them, or none.
+//! Applies changed configuration files while the agent runs.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -123,11 +123,11 @@ pub struct ConfigState {
     pub loaded: Option<Arc<LoadedConfig>>,
     /// Time at which it was applied.
     pub loaded_at: Option<Timestamp>,
-    /// Problems of the current files. Empty if the current files are active.
+    /// Problems of the current files. Empty if all their parts are active.
     pub problems: Vec<Problem>,
     /// Number of applied configurations.
     pub applied: u64,
-    /// Number of rejected configurations.
+    /// Number of configurations that were rejected as a whole or in parts.
     pub rejected: u64,
     /// Time at which kubelet wrote the current passwords, if there are any.
     pub secrets_at: Option<Timestamp>,
@@ -310,48 +310,54 @@ fn apply_config(
     read: Result<LoadedConfig, InvalidConfig>,
     now: Timestamp,
 ) -> bool {
-    match read.and_then(|loaded| same_cluster(config, loaded)) {
+    let (is_applied, problems) = match read.and_then(|loaded| same_cluster(config, loaded)) {
         Ok(loaded) => {
-            let was_invalid = !std::mem::take(&mut config.problems).is_empty();
-            if config
-                .loaded
-                .as_ref()
-                .is_some_and(|known| known.fingerprint == loaded.fingerprint)
-            {
-                return was_invalid;
-            }
-            tracing::info!(
-                hash = loaded.hash,
-                schedules = loaded.file.schedules.len(),
-                "configuration loaded"
-            );
-            config.loaded = Some(Arc::new(loaded));
-            config.loaded_at = Some(now);
-            config.applied += 1;
-            true
+            let problems = loaded.problems.clone();
+            (apply_usable(config, loaded, now), problems)
         }
-        Err(InvalidConfig { problems, .. }) if problems == config.problems => false,
-        Err(InvalidConfig { problems, .. }) => {
-            for Problem {
-                reason,
-                message,
-                path,
-            } in &problems
-            {
-                let path = path.as_deref().unwrap_or_default();
-                tracing::warn!(
-                    %reason,
-                    path,
-                    message,
-                    kept = config.loaded.is_some(),
-                    "configuration rejected"
-                );
-            }
-            config.problems = problems;
-            config.rejected += 1;
-            true
+        Err(InvalidConfig { problems, .. }) => (false, problems),
+    };
+    if problems == config.problems {
+        return is_applied;
+    }
+    for Problem {
+        reason,
+        message,
+        path,
+    } in &problems
+    {
+        let path = path.as_deref().unwrap_or_default();
+        tracing::warn!(
+            %reason,
+            path,
+            error = message,
+            kept = config.loaded.is_some(),
+            "configuration rejected"
+        );
+    }
+    config.rejected += u64::from(!problems.is_empty());
+    config.problems = problems;
+    true
+}
+
+/// Applies the usable parts of a configuration. Returns whether they are new.
+fn apply_usable(config: &mut ConfigState, mut loaded: LoadedConfig, now: Timestamp) -> bool {
+    if let Some(known) = &config.loaded {
+        loaded.keep_from(known);
+        let only_unusable_parts_differ = !loaded.problems.is_empty() && loaded.works_like(known);
+        if known.fingerprint == loaded.fingerprint || only_unusable_parts_differ {
+            return false;
         }
     }
+    tracing::info!(
+        hash = loaded.hash,
+        schedules = loaded.file.schedules.len(),
+        "configuration loaded"
+    );
+    config.loaded = Some(Arc::new(loaded));
+    config.loaded_at = Some(now);
+    config.applied += 1;
+    true
 }
 
 /// Rejects a new cluster name, because the election and all stored state depend on it.

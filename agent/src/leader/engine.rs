@@ -9,10 +9,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{TickResult, Verdict};
-use cabloy_engine::core::{
-    Action, CallRequest, Config, Core, EngineUpdate, Event, Kind, OpId, StepContext,
-};
+use cabloy_crds::agent_status::Verdict;
+use cabloy_engine::core::{Action, CallRequest, Config, Core, Event, Kind, OpId, StepContext};
 use cabloy_engine::result_write::{ResultWrite, WriteDecision};
 use cabloy_engine::safeguards::Rules;
 use jiff::Timestamp;
@@ -21,13 +19,13 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::app::{Call, CallResult, NOT_IN_THIS_VERSION};
+use super::report::Reporter;
+use crate::app::{CONNECTION_BROKE, Call, CallResult, NOT_IN_THIS_VERSION};
 use crate::config::files::LoadedConfig;
 use crate::election::Term;
 use crate::election::ledger::{FinishError, Ledger, Put, PutError, ReadError, Record};
 use crate::state::{AgentState, Identity, ShownTerm};
 use crate::targets::dispatch;
-use crate::telemetry::metrics::TickLabel;
 use crate::telemetry::traces::RunEnd;
 use cabloy_engine::runs::{Attempt, NextStep, Outcome, OutcomeKind, Run, elapsed};
 use cabloy_engine::startup::Task;
@@ -65,6 +63,7 @@ pub struct Engine {
     ledger: Ledger,
     term: Term,
     calls: CallRunner,
+    reporter: Reporter,
     loaded: Arc<LoadedConfig>,
     /// State machine. `/status` reads it too.
     core: Arc<Mutex<Core>>,
@@ -137,6 +136,7 @@ impl Engine {
             engine: Arc::clone(&core),
         }));
         let mut engine = Self {
+            reporter: Reporter::new(Arc::clone(&shared), term.token()),
             shared,
             ledger,
             term,
@@ -223,6 +223,7 @@ impl Engine {
     }
 
     fn execute(&mut self, actions: Vec<Action>) {
+        self.reporter.summarize();
         for action in actions {
             let (ledger, term) = (self.ledger.clone(), self.term.clone());
             match action {
@@ -271,9 +272,7 @@ impl Engine {
                     tracing::warn!(id, "the outcome of a claim is unknown");
                     self.calls.record_not_started(id, attempt);
                 }
-                Action::Notify(update) => {
-                    self.shared.handle_update(update, self.term.token());
-                }
+                Action::Notify(update) => self.reporter.report(update),
             }
         }
     }
@@ -311,71 +310,6 @@ async fn put(
         );
     }
     results
-}
-
-impl AgentState {
-    /// Applies an update of the engine to status, metrics, traces and logs. `token` identifies the term.
-    fn handle_update(&self, update: EngineUpdate, token: u64) {
-        match update {
-            EngineUpdate::ScheduleInvalid { schedule, error } => {
-                tracing::error!(%schedule, error, "invalid schedule");
-            }
-            EngineUpdate::StartupChanged(run) => {
-                self.startup_runs
-                    .send_modify(|runs| _ = runs.insert(run.id.clone(), *run));
-            }
-            EngineUpdate::StartupDone(id) => self.record_finished_startup([id]),
-            EngineUpdate::StartupStarted { task, attempt } => {
-                tracing::info!(%task, attempt, "startup task started");
-            }
-            EngineUpdate::RunFinished {
-                schedule,
-                id,
-                since,
-                result,
-            } => {
-                let TickResult {
-                    tick,
-                    trigger,
-                    backfill,
-                    verdict,
-                    reason,
-                    message,
-                    attempts,
-                    at,
-                } = &*result;
-                let end = RunEnd {
-                    verdict: *verdict,
-                    reason,
-                    message,
-                    attempts: *attempts,
-                    since,
-                    at: *at,
-                };
-                self.traces.record_run(&id, Some(token), &end);
-                if *verdict == Verdict::Done {
-                    tracing::debug!(%schedule, %tick, trigger, backfill, attempts, "run done");
-                } else {
-                    tracing::info!(%schedule, %tick, trigger, backfill, ?verdict, attempts, reason, "run finished");
-                }
-                self.metrics.count(&schedule, (*verdict).into(), 1);
-            }
-            EngineUpdate::Skipped { schedule, ticks } => {
-                tracing::info!(%schedule, ticks, "ticks skipped, because an earlier run is open");
-                self.metrics.count(&schedule, TickLabel::Skipped, ticks);
-            }
-            EngineUpdate::Missed { schedule, ticks } => {
-                tracing::warn!(%schedule, ticks, "ticks missed");
-                self.metrics.count(&schedule, TickLabel::Missed, ticks);
-            }
-            EngineUpdate::ClaimDropped(id) => {
-                tracing::warn!(
-                    id,
-                    "the schedule or task was removed, so this run does not start"
-                );
-            }
-        }
-    }
 }
 
 impl AgentState {
@@ -443,6 +377,9 @@ impl CallRunner {
                 }
             }
             let mut outcome = Outcome { at: this.now(), ..called.outcome };
+            if outcome.reason == CONNECTION_BROKE && call.target.role().is_none() && *shared.draining.borrow() {
+                outcome.message = cut_by_shutdown(&shared.identity.pod, elapsed(started, outcome.at));
+            }
             let waits_for_newer = !is_startup && outcome.reason == NOT_IN_THIS_VERSION && shared.is_outdated();
             if waits_for_newer {
                 tracing::info!(id, "the app of this revision does not have the route: the run waits for a newer one");
@@ -501,6 +438,15 @@ impl CallRunner {
         // If the term has ended, no engine receives this. The next leader reads the result from the ledger.
         _ = self.ended.send(ended);
     }
+}
+
+/// Explains a call that broke while its pod was shutting down.
+fn cut_by_shutdown(pod: &str, took: Duration) -> String {
+    format!(
+        "pod {pod} was shut down {} s into the run: let the app finish its calls on SIGTERM, and raise \
+         terminationGracePeriodSeconds",
+        took.as_secs()
+    )
 }
 
 /// Records the result of an attempt. Works without leading. Returns whether that succeeded.

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
-use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::core::CallRequest;
 use cabloy_engine::gate::StartupGate;
@@ -14,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::config::files::LoadedConfig;
+use crate::config::files::{LoadedConfig, is_of_agent_file};
 use crate::config::reload::ConfigState;
 use crate::leader::engine;
 use crate::state::{AgentState, Identity};
@@ -157,14 +156,13 @@ fn call(
     });
 }
 
-/// Returns whether there is no `agent.json` that this agent can read. The resource may have been deleted, or the file may
-/// be for newer agents.
+/// Returns whether there is no usable `agent.json`, and no sign of a task that the pod must wait for. The resource may
+/// have been deleted, or the file may be for newer agents.
 fn lacks_config(config: &ConfigState) -> bool {
-    let kinds = [ProblemKind::MissingFile, ProblemKind::InvalidFile];
-    let is_useless = |it: &Problem| {
-        kinds.contains(&it.reason) && it.path.as_ref().is_some_and(|it| it.ends_with(AGENT_FILE))
-    };
-    config.loaded.is_none() && config.problems.iter().any(is_useless)
+    let is_of_task = |it: &Problem| it.reason == ProblemKind::StartupFailed;
+    config.loaded.is_none()
+        && config.problems.iter().any(is_of_agent_file)
+        && !config.problems.iter().any(is_of_task)
 }
 
 /// Publishes the finished tasks, the status of all tasks, the candidacy of the pod, and whether the gate is open.
@@ -197,6 +195,7 @@ fn publish_state(
 #[cfg(test)]
 mod tests {
     use cabloy_crds::agent_status::AppStatus;
+    use cabloy_crds::names::AGENT_FILE;
     use serde_json::json;
     use tokio::sync::watch;
 
@@ -271,11 +270,16 @@ mod tests {
         let (shared, _config) = start(ProblemKind::MissingFile, AGENT_FILE).await;
         let (newer, _newer_config) = start(ProblemKind::InvalidFile, AGENT_FILE).await;
         let (other, _other_config) = start(ProblemKind::MissingFile, "client.json").await;
+        let mut with_task = with_problem(ProblemKind::InvalidFile, AGENT_FILE);
+        let task = with_problem(ProblemKind::StartupFailed, "startups");
+        with_task.problems.extend(task.problems);
+        let (waiting, _waiting_config) = self::start(with_task, &dir.path().join("task")).await;
         tokio::time::sleep(Duration::from_secs(29)).await;
         assert!(!shared.is_ready(), "the files may still come");
         tokio::time::sleep(Duration::from_secs(2)).await;
         assert!(shared.is_ready() && newer.is_ready());
         assert!(!other.is_ready(), "it has files, and they are not complete");
+        assert!(!waiting.is_ready(), "its file names a migration");
     }
 
     #[tokio::test(start_paused = true)]

@@ -16,6 +16,9 @@ pub(super) const PLAIN_PORT: &str = "the port speaks no TLS: name the TLS port, 
 const IN_CLUSTER: &str =
     "it is part of a Redis Cluster; CabloyJS needs a server without cluster mode";
 
+/// Error of a server that executes no command until a script has ended.
+const BUSY: &str = "BUSY: it runs a slow script";
+
 /// Error codes of servers that refuse all writes, with the reasons.
 const WRITE_REFUSALS: [(&str, &str); 4] = [
     ("READONLY", "it is a replica: name the master"),
@@ -35,6 +38,14 @@ pub struct NodeError {
     pub kind: ErrorKind,
     /// Error code of Redis or of the operating system.
     pub message: String,
+}
+
+impl NodeError {
+    /// Returns whether the server has executed nothing, and is likely to accept the same command later.
+    #[must_use]
+    pub fn is_temporary_refusal(&self) -> bool {
+        matches!(self.kind, ErrorKind::Loading | ErrorKind::OutOfMemory) || self.message == BUSY
+    }
 }
 
 /// Returns the problem to report for a category.
@@ -227,6 +238,9 @@ pub(crate) fn classify(error: &RedisError) -> NodeError {
         (*reason).to_owned()
     } else if needs_password {
         "the server needs a password: write passwordSecretRef".to_owned()
+    } else if code == "BUSY" || text.contains(" is busy running a ") {
+        // A refused `SELECT` has no code, only the text.
+        BUSY.to_owned()
     } else if text.contains("refused to switch database") {
         "it does not have this database: write another db, such as 0".to_owned()
     } else if let Some(command) = unknown.iter().find_map(|it| named_command(&text, it)) {

@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use cabloy_crds::agent_status::{
     AgentStatus, AppFailure, AppStatus, ConfigStatus, ElectionStatus, MasterStatus, NextMasters,
-    Problem, RevisionStatus, SigningStatus, StartupState,
+    Problem, RevisionStatus, ScheduleStatus, SigningStatus, StartupState,
 };
+use cabloy_crds::former::reported_kind;
+use cabloy_crds::judge::{Evidence, Judgement, judge};
 use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::startup::StartupPlan;
@@ -42,14 +44,19 @@ impl AgentState {
         let election = self.elector().map(|elector| self.election(&elector));
         let term = self.board().term.clone();
         let (mut schedules, mut schedule_problems) = (Vec::new(), Vec::new());
-        let mut awaits = BTreeSet::new();
+        for (status, judgement) in self.judged_schedules() {
+            schedule_problems.extend(judgement.problem.map(|kind| {
+                let name = &status.name;
+                let path = Some(format!("schedules.{name}"));
+                problem(reported_kind(kind), judgement.advice(name, ""), path)
+            }));
+            schedules.push(status);
+        }
+        let (mut awaits, mut removed_runs) = (BTreeSet::new(), Vec::new());
         if let Some(ShownTerm { engine, .. }) = term {
             let engine = engine.lock().unwrap_or_else(PoisonError::into_inner);
-            for (status, problem) in engine.schedules() {
-                schedules.push(status);
-                schedule_problems.extend(problem);
-            }
             awaits.extend(engine.awaited_pods().cloned());
+            removed_runs.extend(engine.removed_runs().cloned());
         }
         let board = self.board();
         awaits.extend(board.awaits.values().flatten().cloned());
@@ -134,6 +141,7 @@ impl AgentState {
             problems,
             election,
             schedules,
+            removed_runs,
             startups: board.startups.clone(),
             awaits,
             guard: board.guard.clone(),
@@ -142,6 +150,27 @@ impl AgentState {
                 .filter_map(|it| board.moves.get(&move_key(it)).cloned())
                 .collect(),
         }
+    }
+
+    /// Returns the schedules with their state. Only the leader has them.
+    pub(super) fn judged_schedules(&self) -> Vec<(ScheduleStatus, Judgement)> {
+        let Some(ShownTerm { engine, .. }) = self.board().term.clone() else {
+            return Vec::new();
+        };
+        let now = self.time();
+        let engine = engine.lock().unwrap_or_else(PoisonError::into_inner);
+        let judged = engine.schedules().map(|(status, is_suspended)| {
+            let evidence = Evidence {
+                name: &status.name,
+                is_suspended,
+                has_pod: true,
+                report: Some(&status),
+                stored: None,
+            };
+            let judgement = judge(evidence, now);
+            (status, judgement)
+        });
+        judged.collect()
     }
 
     fn election(&self, elector: &Elector) -> ElectionStatus {

@@ -23,7 +23,15 @@ use crate::targets::queue::{Added, Job};
 use crate::targets::role_connections::RoleConnections;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
 
+/// Delay that each attempt adds to the pause while Redis refuses commands. So 60 attempts last about eight minutes.
+const REFUSED_PAUSE_STEP_MS: u64 = 500;
+
+/// Maximum pause between two such attempts.
+const MAX_REFUSED_PAUSE_MS: u64 = 10_000;
+
 /// Limits the number of calls that run at the same time. Further ones wait.
+///
+/// The engine claims only as many ticks as have room. This limit also counts startup tasks and calls of earlier terms.
 #[derive(Debug)]
 pub struct CallLimit {
     room: Semaphore,
@@ -178,7 +186,7 @@ async fn add_job(
     };
     let mut connection = match transports.roles.connection(role, server).await {
         Ok(connection) => connection,
-        Err(error) => return not_connected(role, server, &error),
+        Err(error) => return not_connected(call, role, server, &error),
     };
     let now = Timestamp::now().as_millisecond();
     match job.add(&mut connection, now, left).await {
@@ -198,7 +206,7 @@ async fn add_job(
             let (reason, message) = broken(role, server, &error);
             not_started(reason, &message)
         }
-        Err(error) => refused(role, server, &classify(&error)),
+        Err(error) => refused(call, role, server, &classify(&error)),
     }
 }
 
@@ -214,7 +222,7 @@ async fn publish(transports: &Transports<'_>, call: &Call, target: &BroadcastTar
     };
     let mut connection = match transports.roles.connection(role, server).await {
         Ok(connection) => connection,
-        Err(error) => return not_connected(role, server, &error),
+        Err(error) => return not_connected(call, role, server, &error),
     };
     let at = &server.name;
     match broadcast::publish(&mut connection, channel, &message).await {
@@ -233,7 +241,7 @@ async fn publish(transports: &Transports<'_>, call: &Call, target: &BroadcastTar
             let (reason, message) = broken(role, server, &error);
             outcome_now(OutcomeKind::Failed, reason, &message)
         }
-        Err(error) => refused(role, server, &classify(&error)),
+        Err(error) => refused(call, role, server, &classify(&error)),
     }
 }
 
@@ -248,34 +256,36 @@ fn broken(role: &str, server: &Master, error: &RedisError) -> (&'static str, Str
     (reason, message)
 }
 
-/// Returns the outcome for a role without a server. A valid configuration never leads here.
+/// Returns the outcome for a role whose file or Secret the agent cannot use.
 fn no_server(role: &str) -> Outcome {
     outcome_now(
         OutcomeKind::Failed,
         "MissingFile",
-        &format!("there is no Redis for role {role}"),
+        &format!("there is no Redis for role {role}: the condition AgentsHealthy says why"),
     )
 }
 
-fn not_connected(role: &str, server: &Master, error: &NodeError) -> Outcome {
+fn not_connected(call: &Call, role: &str, server: &Master, error: &NodeError) -> Outcome {
     match error.kind {
-        ErrorKind::Unreachable | ErrorKind::Timeout | ErrorKind::Loading | ErrorKind::ReadOnly => {
-            not_started(
-                "NoConnection",
-                &format!("no connection to role {role} at {}: {error}", server.name),
-            )
-        }
-        _ => refused(role, server, error),
+        ErrorKind::Unreachable | ErrorKind::Timeout | ErrorKind::ReadOnly => not_started(
+            "NoConnection",
+            &format!("no connection to role {role} at {}: {error}", server.name),
+        ),
+        _ => refused(call, role, server, error),
     }
 }
 
 /// Returns the outcome for an error response of the server.
-fn refused(role: &str, server: &Master, error: &NodeError) -> Outcome {
-    outcome_now(
-        OutcomeKind::Failed,
-        reason(error.kind),
-        &format!("role {role} at {}: {error}", server.name),
-    )
+fn refused(call: &Call, role: &str, server: &Master, error: &NodeError) -> Outcome {
+    let message = format!("role {role} at {}: {error}", server.name);
+    if !error.is_temporary_refusal() {
+        return outcome_now(OutcomeKind::Failed, reason(error.kind), &message);
+    }
+    let pause = REFUSED_PAUSE_STEP_MS * u64::from(call.attempt);
+    Outcome {
+        retry_after_ms: Some(pause.min(MAX_REFUSED_PAUSE_MS)),
+        ..not_started(reason(error.kind), &message)
+    }
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Verdict;
+use cabloy_crds::judge::Health;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -18,6 +19,13 @@ pub struct ScheduleLabels {
     pub schedule: String,
     /// Result of the tick.
     pub result: TickLabel,
+}
+
+/// Labels of the state of a schedule.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct StateLabels {
+    schedule: String,
+    state: &'static str,
 }
 
 /// Result of a tick.
@@ -132,6 +140,7 @@ pub struct Metrics {
     pub ledger: LedgerMetrics,
     /// Spans of traces by result.
     pub spans: Family<ResultLabel, Counter>,
+    states: Family<StateLabels, Gauge>,
     leader: Gauge,
     token: Gauge,
     lease: Gauge<f64, std::sync::atomic::AtomicU64>,
@@ -152,6 +161,8 @@ pub struct MasterLabel {
 /// Values that are read for each request to `/metrics`.
 #[derive(Clone, Debug, Default)]
 pub struct Snapshot {
+    /// Schedules that this agent runs, with their state.
+    pub schedules: Vec<(String, Health)>,
     /// Whether this agent leads.
     pub leading: bool,
     /// Highest known token.
@@ -188,6 +199,7 @@ impl Default for Metrics {
             moved: Counter::default(),
             ledger: LedgerMetrics::default(),
             spans: Family::default(),
+            states: Family::default(),
             leader: Gauge::default(),
             token: Gauge::default(),
             lease: Gauge::default(),
@@ -209,6 +221,7 @@ impl Default for Metrics {
             moved,
             ledger,
             spans,
+            states,
             leader,
             token,
             lease,
@@ -270,6 +283,11 @@ impl Default for Metrics {
             "Spans of traces: exported, rejected by the collector, or dropped",
             spans.clone(),
         );
+        registry.register(
+            "schedule_state",
+            "1 for the present state of each schedule",
+            states.clone(),
+        );
         registry.register("leader", "Whether this agent leads", leader.clone());
         registry.register(
             "fencing_token",
@@ -308,6 +326,7 @@ impl Metrics {
     /// Returns an error if formatting fails. Writing to a string does not fail.
     pub fn encode(&self, snapshot: &Snapshot) -> Result<String, std::fmt::Error> {
         let Snapshot {
+            schedules,
             leading,
             token,
             lease,
@@ -323,6 +342,12 @@ impl Metrics {
         self.lease.set(*lease);
         self.healthy.set((*healthy).into());
         self.ready.set((*ready).into());
+        self.states.clear();
+        for (schedule, health) in schedules {
+            let (schedule, state) = (schedule.clone(), health.as_str());
+            let labels = StateLabels { schedule, state };
+            self.states.get_or_create(&labels).set(1);
+        }
         self.masters.clear();
         for (master, reachable) in masters {
             self.masters

@@ -13,6 +13,7 @@ mod config;
 mod cron_parser;
 mod election;
 mod election_harness;
+mod evidence;
 mod guard;
 mod harness;
 mod interop;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_status::{AgentStatus, Verdict};
+use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, Verdict};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::wait;
 use jiff::Timestamp;
@@ -122,10 +122,10 @@ async fn many_ticks_at_once_reach_the_app_in_parts() {
     names().for_each(|name| stage.answer(&format!("/{name}"), Answer::Hang));
     let agent = stage.agent("a").start();
     let all_are_due = |status: &AgentStatus| {
-        let running = status.schedules.iter().filter(|it| it.running.is_some());
-        running.count() == SCHEDULES
+        let is_due = |it: &&ScheduleStatus| it.running.is_some() || it.delayed.is_some();
+        status.schedules.iter().filter(is_due).count() == SCHEDULES
     };
-    agent.until("a run of each schedule", all_are_due).await;
+    agent.until("a tick of each schedule", all_are_due).await;
     let calls = stage.calls_until("the first calls", |calls| calls.len() >= 5);
     assert_eq!(calls.await.len(), 5);
 

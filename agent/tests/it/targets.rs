@@ -691,6 +691,21 @@ async fn an_unreachable_server_starts_no_run() {
 }
 
 #[tokio::test]
+async fn a_job_waits_while_the_server_is_out_of_memory() {
+    let server = Redis::start();
+    let sender = Sender::new("cabloy4", &queue_of("cabloy4"), &client(&server));
+    let _: RedisValue = server.run(&["CONFIG", "SET", "maxmemory", "1"]);
+    wait::until("the cause to be named", SOON, async || {
+        let outcome = sender.attempt(1, "2026-11-23T03:00:00Z").await;
+        assert_eq!(outcome.kind, OutcomeKind::NotStarted, "{outcome:?}");
+        outcome.message.contains("OOM")
+    })
+    .await;
+    let _: RedisValue = server.run(&["CONFIG", "SET", "maxmemory", "0"]);
+    sender.done().await;
+}
+
+#[tokio::test]
 async fn an_error_of_the_server_is_a_failure() {
     let dir = TempDir::new().unwrap();
     let secret = dir.path().join("password");

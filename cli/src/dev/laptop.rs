@@ -1,6 +1,6 @@
 //! Turns a valid resource into the files of an agent on a laptop.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::Path;
@@ -116,6 +116,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         guard: None,
         takeover: None,
         revisions: BTreeMap::from([(REVISION.to_owned(), revision)]),
+        unusable_schedules: BTreeSet::new(),
     }
 }
 

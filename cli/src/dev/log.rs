@@ -7,11 +7,13 @@ use cabloy_crds::agent_status::{
     AgentStatus, AppFailure, Problem, ScheduleStatus, StartupState, StartupStatus, TickResult,
     Verdict,
 };
+use cabloy_crds::judge::{Health, is_judged};
 use cabloy_crds::problem::ProblemKind;
 use jiff::{Timestamp, Unit};
 
 use super::laptop::describe;
 use crate::app::message;
+use crate::schedule::Schedule;
 
 /// Line of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +58,10 @@ pub struct Log {
     /// Runs with a result, by schedule, tick, and the id of their trigger or backfill.
     results: BTreeSet<(String, Timestamp, Option<String>)>,
     problems: BTreeSet<Problem>,
+    /// Numbers of skipped and of missed ticks, by schedule.
+    counts: BTreeMap<String, (u64, u64)>,
+    /// Problems of schedules that no line about a run or a tick reports.
+    states: BTreeMap<String, ProblemKind>,
 }
 
 impl Log {
@@ -68,6 +74,8 @@ impl Log {
             startups: BTreeMap::new(),
             results: BTreeSet::new(),
             problems: BTreeSet::new(),
+            counts: BTreeMap::new(),
+            states: BTreeMap::new(),
         }
     }
 
@@ -103,12 +111,17 @@ impl Log {
         }
         let mut results = Vec::new();
         for schedule in leader.iter().flat_map(|(_, it)| &it.schedules) {
-            results.extend(self.results(schedule));
+            lines.extend(self.ticks_without_run(schedule));
+            results.extend(self.results(&schedule.name, &schedule.results));
+        }
+        for run in leader.iter().flat_map(|(_, it)| &it.removed_runs) {
+            results.extend(self.results(&run.schedule, std::slice::from_ref(&run.result)));
         }
         results.sort_by_key(|(_, result)| result.at);
         for (name, result) in results {
             let target = file.schedules.iter().find(|it| it.name == name);
-            let target = target.map_or_else(String::new, |it| describe(&it.target));
+            let target =
+                target.map_or_else(|| "(renamed or removed)".into(), |it| describe(&it.target));
             lines.push(tick(&name, &result, &target));
         }
         let problems: BTreeSet<_> = agents
@@ -128,13 +141,78 @@ impl Log {
         self.leader = None;
     }
 
-    fn results(&mut self, schedule: &ScheduleStatus) -> Vec<(String, TickResult)> {
+    /// Returns a line for each schedule that has become overdue or has stopped.
+    pub fn new_states(&mut self, schedules: &[Schedule]) -> Vec<Line> {
+        let (before, mut lines) = (std::mem::take(&mut self.states), Vec::new());
+        for Schedule {
+            name, judgement, ..
+        } in schedules
+        {
+            let is_new =
+                [Health::Overdue, Health::Paused, Health::Disabled].contains(&judgement.health);
+            let Some(kind) = judgement.problem.filter(|_| is_new) else {
+                continue;
+            };
+            self.states.insert(name.clone(), kind);
+            if before.get(name) != Some(&kind) {
+                let state = judgement.health.words().to_uppercase();
+                let way_out = match kind {
+                    ProblemKind::ClockAhead => "; when the clock is right, type rewind",
+                    _ => "",
+                };
+                lines.push(Line::bad(
+                    name,
+                    format!("{state:<8} {}{way_out}", judgement.message),
+                ));
+            }
+        }
+        lines
+    }
+
+    /// Returns lines about the ticks that were skipped or missed since the last poll.
+    fn ticks_without_run(&mut self, schedule: &ScheduleStatus) -> Vec<Line> {
+        let ScheduleStatus {
+            name,
+            skipped,
+            missed,
+            ..
+        } = schedule;
+        // With Redis, the counts include earlier sessions. Only missed ticks that still need attention are news then.
+        let last_missed = schedule.missed_ticks.first();
+        let open = last_missed.filter(|it| it.done == schedule.done);
+        let first = (
+            *skipped,
+            missed.saturating_sub(open.map_or(0, |it| it.ticks)),
+        );
+        let before = self.counts.insert(name.clone(), (*skipped, *missed));
+        let before = before.unwrap_or(first);
+        let ticks = |count: u64| format!("{count} tick{}", if count == 1 { "" } else { "s" });
+        let mut lines = Vec::new();
+        if *missed > before.1 {
+            let last = last_missed.map(|it| format!(", the last of {}", it.last));
+            let (ticks, last) = (ticks(missed - before.1), last.unwrap_or_default());
+            let text = format!(
+                "MISSED   {ticks}{last}: no agent could start it in time; r {name} runs it now"
+            );
+            lines.push(Line::bad(name, text));
+        }
+        if *skipped > before.0 {
+            let text = format!(
+                "skipped  {}: an earlier run is open",
+                ticks(skipped - before.0)
+            );
+            lines.push(Line::good(name, text));
+        }
+        lines
+    }
+
+    fn results(&mut self, name: &str, results: &[TickResult]) -> Vec<(String, TickResult)> {
         let mut new = Vec::new();
-        for result in &schedule.results {
+        for result in results {
             let id = result.trigger.clone().or_else(|| result.backfill.clone());
-            let key = (schedule.name.clone(), result.tick, id);
+            let key = (name.to_owned(), result.tick, id);
             if result.at >= self.since && self.results.insert(key) {
-                new.push((schedule.name.clone(), result.clone()));
+                new.push((name.to_owned(), result.clone()));
             }
         }
         new
@@ -148,13 +226,7 @@ pub fn leads(agent: &AgentStatus) -> bool {
 
 /// Returns whether lines about the app, about runs and about startup tasks already report this problem.
 fn has_other_line(kind: ProblemKind) -> bool {
-    matches!(
-        kind,
-        ProblemKind::AppUnhealthy
-            | ProblemKind::StartupFailed
-            | ProblemKind::TickFailed
-            | ProblemKind::TickUnknown
-    )
+    matches!(kind, ProblemKind::AppUnhealthy | ProblemKind::StartupFailed) || is_judged(kind)
 }
 
 fn app(agent: &AgentStatus, place: &str) -> Option<Line> {
@@ -208,7 +280,7 @@ fn tick(name: &str, result: &TickResult, target: &str) -> Line {
         ),
         Verdict::Unknown => Line::bad(
             name,
-            format!("UNKNOWN  {target}   no result before its deadline{attempts}"),
+            format!("UNKNOWN  {target}   {reason}: {message}{attempts}"),
         ),
     }
 }
@@ -338,5 +410,24 @@ mod tests {
         assert!(told(&mut log, &problem).is_empty());
         told(&mut log, &json!({}));
         assert_eq!(told(&mut log, &problem), told_once);
+    }
+
+    #[test]
+    fn skipped_and_missed_ticks_are_reported_once() {
+        let mut log = Log::since(Timestamp::UNIX_EPOCH);
+        let mut status = schedule(&json!([]));
+        told(&mut log, &status);
+        let restock = &mut status["schedules"][0];
+        (restock["skipped"], restock["missed"]) = (json!(1), json!(2));
+        let lines = told(&mut log, &status);
+        assert!(
+            lines[0].starts_with("restock: MISSED   2 ticks"),
+            "{lines:?}"
+        );
+        assert_eq!(
+            lines[1..],
+            ["restock: skipped  1 tick: an earlier run is open"]
+        );
+        assert!(told(&mut log, &status).is_empty());
     }
 }

@@ -6,6 +6,8 @@
 mod agents;
 mod laptop;
 mod log;
+#[cfg(test)]
+mod proptests;
 mod session;
 mod state;
 
@@ -18,6 +20,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use cabloy_agent::masters::memory::MemoryMaster;
+use cabloy_agent::telemetry::log_filter;
 use cabloy_crds::agent_config::AgentFile;
 use clap::Args;
 use jiff::Timestamp;
@@ -31,7 +34,9 @@ use self::log::{Line, Log, whole_seconds};
 use self::session::Session;
 use crate::failure::Failure;
 use crate::manifest;
+use crate::schedule::Schedule;
 use crate::text::{harmless, local_zone};
+use crate::user_request::{self, UserRequest};
 use crate::web::Dashboard;
 use crate::web::source::{self, LaptopRequest, Source};
 
@@ -86,7 +91,8 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
         verbose,
     } = args;
     if verbose {
-        tracing_subscriber::fmt().with_writer(io::stderr).init();
+        let log = tracing_subscriber::fmt().with_writer(io::stderr);
+        log.with_env_filter(log_filter()).init();
     }
     let name = file.display().to_string();
     let is_stdin = file == Path::new("-");
@@ -146,7 +152,9 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
                 agents.restart().await?;
                 let status = agents.poll().await;
                 log.new_lines(&status, session.file()).iter().for_each(print);
-                state.send_replace(state::app(session.cluster(), &status, Timestamp::now()));
+                let app = state::app(session.cluster(), &status, Timestamp::now());
+                log.new_states(&app.schedules).iter().for_each(print);
+                state.send_replace(app);
             }
             _ = reread.tick(), if !is_stdin => {
                 // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
@@ -175,10 +183,20 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
                     None => print(&Line::bad("k", "no agent leads")),
                 },
                 ["r", name] => match session.request(&session.run(name)) {
-                    Ok(()) => print(&Line::good(name, "asked for")),
+                    Ok(()) => {
+                        let app = state.borrow();
+                        let schedule = app.schedules.iter().find(|it| it.name == name);
+                        let warning = schedule.and_then(Schedule::open_run_warning);
+                        warning.inspect(|it| print(&Line::bad(name, it)));
+                        print(&Line::good(name, "asked for"));
+                    }
                     Err(failure) => print(&Line::bad("r", failure.to_string())),
                 },
-                _ => print(&Line::bad(command, "write k, r NAME or q")),
+                ["rewind"] => match session.request(&UserRequest::Rewind { id: user_request::id("dev", Timestamp::now()) }) {
+                    Ok(()) => print(&Line::good("rewind", "asked for")),
+                    Err(failure) => print(&Line::bad("rewind", failure.to_string())),
+                },
+                _ => print(&Line::bad(command, "write k, r NAME, rewind or q")),
             },
         }
     }

@@ -25,7 +25,7 @@ pub fn app(cluster: &CabloyCluster, agents: &BTreeMap<String, AgentStatus>, now:
         status: Some(status),
         ..cluster.clone()
     };
-    let mut app = app::app(&cluster, &[], agents, now);
+    let mut app = app::app(&cluster, None, agents, now);
     app.pods = agents.values().map(pod).collect();
     for master in &mut app.masters {
         // The master in memory has no port.
@@ -44,13 +44,12 @@ pub fn app(cluster: &CabloyCluster, agents: &BTreeMap<String, AgentStatus>, now:
             app.problems.push(problem);
         }
     }
-    let is_bad = app.schedules.iter().any(|it| it.state.needs_attention());
     (app.state, app.message) = match leader {
         None => (
             AppState::NotReady,
             "no agent leads: is the app running?".to_owned(),
         ),
-        Some(_) if is_bad || !app.problems.is_empty() => (AppState::Attention, String::new()),
+        Some(_) if app.needs_attention() => (AppState::Attention, String::new()),
         Some(_) => (AppState::Ok, String::new()),
     };
     app

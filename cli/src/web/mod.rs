@@ -521,6 +521,8 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
     Ok(render(&AskPage {
         page: view.page(format!("{verb}{}{subject}", w.colon), Some(&known.app)),
         explanation,
+        has_open_run: matches!(view.field("do"), "run" | "tick")
+            && schedule.is_some_and(|it| !it.runs.is_empty()),
         verb,
         fields: vec![
             ("do", view.field("do").to_owned()),
@@ -551,6 +553,7 @@ async fn post_request(view: View, Path(app): Path<String>, body: String) -> Resp
             names.first().cloned()
         }
         UserRequest::Startup { .. }
+        | UserRequest::Rewind { .. }
         | UserRequest::Suspend(Names::All)
         | UserRequest::Resume(Names::All) => None,
     };

@@ -107,7 +107,7 @@ impl Source {
                 let (agents, now) = (BTreeMap::new(), jiff::Timestamp::now());
                 Ok(apps
                     .iter()
-                    .map(|resource| app::app(resource, &[], &agents, now))
+                    .map(|resource| app::app(resource, None, &agents, now))
                     .collect())
             }
             Self::Laptop(laptop) => Ok(vec![laptop.app.borrow().clone()]),

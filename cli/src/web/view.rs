@@ -2,12 +2,14 @@
 
 use askama::Template;
 use cabloy_crds::agent_status::{StartupState, TickResult, Verdict};
+use cabloy_crds::judge::{Health, is_judged};
 use cabloy_crds::resource::StartupStatus;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::words::Words;
-use crate::app::{App, AppState, Schedule, ScheduleState, Settings, has_failed, is_progress};
+use crate::app::{App, AppState, is_progress};
+use crate::schedule::{Past, Schedule, Settings};
 
 /// Maximum number of schedules whose problem stands at the top of the page.
 const MAX_PROBLEMS: usize = 5;
@@ -150,6 +152,8 @@ pub struct AskPage {
     pub page: Page,
     pub name: String,
     pub explanation: &'static str,
+    /// Whether the requested run would start beside an open one.
+    pub has_open_run: bool,
     pub verb: &'static str,
     pub fields: Vec<(&'static str, String)>,
     pub ticks: Vec<Tick>,
@@ -161,7 +165,7 @@ pub struct AskPage {
 /// Past tick that can run again.
 pub struct Tick {
     pub value: Timestamp,
-    /// Whether it is the one that the user most likely means: the newest that failed.
+    /// Whether it is the one that the user most likely means: the newest that failed or was missed.
     pub is_chosen: bool,
     pub text: String,
     pub class: &'static str,
@@ -234,7 +238,7 @@ impl SchedulesPage {
             all_suspended: app
                 .schedules
                 .iter()
-                .all(|it| it.state == ScheduleState::Suspended),
+                .all(|it| it.judgement.health == Health::Suspended),
             startups: app.startups.iter().map(|it| task(w, it)).collect(),
             page,
         }
@@ -244,7 +248,6 @@ impl SchedulesPage {
 impl SchedulePage {
     pub fn new(page: Page, app: &App, schedule: &Schedule, zone: &TimeZone) -> Self {
         let w = page.w;
-        let failed = schedule.results.first().filter(|it| has_failed(it));
         let counts = [
             (w.done, schedule.done),
             (w.failed, schedule.failed),
@@ -255,12 +258,12 @@ impl SchedulePage {
         Self {
             name: app.name.clone(),
             row: row(w, schedule, app.read_at, zone),
-            failure: failed.map(|it| explain(w, it)),
-            is_suspended: schedule.state == ScheduleState::Suspended,
+            failure: cause(w, schedule),
+            is_suspended: schedule.judgement.health == Health::Suspended,
             has_ticks: !past_ticks(w, schedule, zone).is_empty(),
             coming: times(schedule.next.iter().copied(), &own_zone(schedule, zone)),
             zone: schedule.time_zone.clone(),
-            history: history(w, &schedule.results, zone),
+            history: history(w, app, schedule, zone),
             target: schedule.target.clone(),
             settings: schedule.settings.clone(),
             counts: counts.join(w.comma),
@@ -278,19 +281,20 @@ fn own_zone(schedule: &Schedule, local: &TimeZone) -> TimeZone {
 
 /// Returns the past ticks of a schedule, newest first. Manual runs have none.
 pub fn past_ticks(w: &'static Words, schedule: &Schedule, zone: &TimeZone) -> Vec<Tick> {
-    let results = schedule.results.iter();
-    let ticks = results.filter(|it| it.trigger.is_none() && it.backfill.is_none());
-    let texts = times(ticks.clone().map(|it| it.tick), zone);
-    let chosen = ticks.clone().find(|it| has_failed(it));
-    let chosen = chosen.or_else(|| ticks.clone().next()).map(|it| it.tick);
-    let tick = |(result, text): (&TickResult, String)| {
-        let (class, result_text) = verdict(w, result);
+    let past = schedule.past().into_iter();
+    let ticks = past.filter(|it| !matches!(it, Past::Run(run) if run.is_manual()));
+    let texts = times(ticks.clone().map(Past::tick), zone);
+    let is_bad = |it: &Past<'_>| !matches!(it, Past::Run(run) if !run.has_failed());
+    let chosen = ticks.clone().find(is_bad);
+    let chosen = chosen.or_else(|| ticks.clone().next()).map(Past::tick);
+    let tick = |(past, text): (Past<'_>, String)| {
+        let (class, result) = verdict(w, past);
         Tick {
-            value: result.tick,
-            is_chosen: chosen == Some(result.tick),
+            value: past.tick(),
+            is_chosen: chosen == Some(past.tick()),
             text,
             class,
-            result: result_text,
+            result,
         }
     };
     ticks.zip(texts).map(tick).collect()
@@ -310,11 +314,17 @@ fn app_state(w: &'static Words, app: &App) -> (&'static str, &'static str) {
 
 fn summary(w: &'static Words, app: &App, is_laptop: bool) -> Summary {
     let (class, state) = app_state(w, app);
-    let bad = app.schedules.iter().filter(|it| it.state.needs_attention());
+    let bad = app
+        .schedules
+        .iter()
+        .filter(|it| it.judgement.needs_attention());
+    let is_ok = |it: &&Schedule| it.judgement.health == Health::Ok;
+    let ok = app.schedules.iter().filter(is_ok).count();
     let ready = app.pods.iter().filter(|pod| pod.ready).count();
     let schedules = match bad.clone().count() {
         _ if app.schedules.is_empty() => String::new(),
-        0 => w.all_well.to_owned(),
+        0 if ok == app.schedules.len() => w.all_well.to_owned(),
+        0 => w.are_ok(ok, app.schedules.len()),
         bad => w.need_attention(bad, app.schedules.len()),
     };
     let problem = |class, title: &str, message: String| Problem {
@@ -347,21 +357,36 @@ fn summary(w: &'static Words, app: &App, is_laptop: bool) -> Summary {
 
 /// Returns the class and the word for the state of a schedule.
 fn state(w: &'static Words, schedule: &Schedule) -> (&'static str, &'static str) {
-    match (schedule.state, schedule.results.first()) {
-        (ScheduleState::Suspended, _) => ("warn", w.suspended),
-        (ScheduleState::Paused, _) => ("failed", w.paused),
-        (ScheduleState::Disabled, _) => ("failed", w.disabled),
-        (_, Some(last)) => verdict(w, last),
-        (_, None) => ("none", w.never),
+    match schedule.judgement.health {
+        Health::Ok => ("done", w.done),
+        Health::Failed => ("failed", w.failed),
+        Health::Unknown => ("warn", w.unknown),
+        Health::Missed => ("failed", w.missed),
+        Health::Overdue => ("failed", w.overdue),
+        Health::NoPod => ("failed", w.no_pod),
+        Health::Paused => ("failed", w.paused),
+        Health::Disabled => ("failed", w.disabled),
+        Health::Suspended => ("warn", w.suspended),
+        Health::Running => ("none", w.running),
+        Health::NotRunYet => ("none", w.never),
     }
 }
 
-/// Explains the state of a schedule that needs attention.
+/// Returns the state of a schedule that needs attention, with its cause.
 fn why(w: &'static Words, schedule: &Schedule) -> String {
     let (_, state) = state(w, schedule);
-    let failed = schedule.results.iter().find(|it| has_failed(it));
-    let message = failed.map(|it| format!("{}{}", w.colon, explain(w, it)));
-    format!("{state}{}", message.unwrap_or_default())
+    let cause = cause(w, schedule).map(|it| format!("{}{it}", w.colon));
+    format!("{state}{}", cause.unwrap_or_default())
+}
+
+/// Explains why a schedule needs attention, or why its run is retried.
+fn cause(w: &Words, schedule: &Schedule) -> Option<String> {
+    let judgement = &schedule.judgement;
+    let is_of_run = judgement.problem.is_some_and(is_judged);
+    match schedule.results.iter().find(|it| it.has_failed()) {
+        Some(failed) if is_of_run => Some(explain(w, failed)),
+        _ => Some(judgement.advice(&schedule.name, "")).filter(|it| !it.is_empty()),
+    }
 }
 
 fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) -> Row {
@@ -378,12 +403,8 @@ fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) 
         Some(zone) => format!("{} ({zone})", schedule.when),
         None => w.when(&schedule.when),
     };
-    let results: Vec<_> = schedule
-        .results
-        .iter()
-        .rev()
-        .map(|it| verdict(w, it))
-        .collect();
+    let marks = schedule.marks().into_iter();
+    let results: Vec<_> = marks.map(|it| verdict(w, it)).collect();
     let runs = results.chunk_by(|one, other| one == other);
     let runs: Vec<_> = runs.map(|runs| (runs.len(), runs[0].1)).collect();
     let next = schedule.next.first();
@@ -411,12 +432,15 @@ fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) 
     }
 }
 
-/// Returns the class and the word for a result.
-fn verdict(w: &'static Words, result: &TickResult) -> (&'static str, &'static str) {
+/// Returns the class and the word for a run or a missed tick.
+fn verdict(w: &'static Words, past: Past<'_>) -> (&'static str, &'static str) {
+    let Past::Run(result) = past else {
+        return ("missed", w.missed);
+    };
     match result.verdict {
         Verdict::Done => ("done", w.done),
         Verdict::Unknown => ("warn", w.unknown),
-        Verdict::Failed if has_failed(result) => ("failed", w.failed),
+        Verdict::Failed if result.has_failed() => ("failed", w.failed),
         Verdict::Failed => ("none", w.cancelled),
     }
 }
@@ -430,31 +454,53 @@ fn explain(w: &Words, result: &TickResult) -> String {
     }
 }
 
-fn history(w: &'static Words, results: &[TickResult], zone: &TimeZone) -> Vec<Run> {
-    let due = times(results.iter().map(|it| it.tick), zone);
-    let runs = results.iter().zip(due);
-    runs.map(|(result, due)| run(w, result, due, zone))
-        .collect()
-}
-
-fn run(w: &'static Words, result: &TickResult, due: String, zone: &TimeZone) -> Run {
-    let (class, text) = verdict(w, result);
-    let id = result.trigger.as_ref().or(result.backfill.as_ref());
+/// Returns the open runs, the last ones, and the missed ticks between them.
+fn history(w: &'static Words, app: &App, schedule: &Schedule, zone: &TimeZone) -> Vec<Run> {
     // The id of a request is `<user>.<time>`.
-    let user = id.map(|id| id.rsplit_once('.').map_or(id.as_str(), |(user, _)| user));
-    Run {
+    let by = |id: Option<&String>| {
+        let user = id.map(|id| id.rsplit_once('.').map_or(id.as_str(), |(user, _)| user));
+        user.unwrap_or(w.timetable).to_owned()
+    };
+    let past = schedule.past();
+    let ticks = schedule.runs.iter().rev().map(|it| it.tick);
+    let mut due = times(ticks.chain(past.iter().map(|it| it.tick())), zone).into_iter();
+    let leader = app.leader.as_ref().map(|it| &it.pod);
+    let open = schedule.runs.iter().rev().zip(&mut due);
+    let open = open.map(|(run, due)| Run {
         due,
-        class,
-        result: text,
-        message: explain(w, result),
-        attempts: result.attempts,
-        ended: result
-            .at
-            .to_zoned(zone.clone())
-            .strftime("%H:%M:%S")
-            .to_string(),
-        by: user.unwrap_or(w.timetable).to_owned(),
-    }
+        class: "none",
+        result: w.running,
+        message: run.pod.as_ref().or(leader).cloned().unwrap_or_default(),
+        attempts: run.attempt,
+        ended: String::new(),
+        by: by(run.trigger.as_ref().or(run.backfill.as_ref())),
+    });
+    let mut runs: Vec<_> = open.collect();
+    runs.extend(past.into_iter().zip(due).map(|(past, due)| {
+        let (class, result) = verdict(w, past);
+        let (message, attempts, ended, id) = match past {
+            Past::Missed(missed) => (w.ticks(missed.ticks), 0, String::new(), None),
+            Past::Run(run) => (
+                explain(w, run),
+                run.attempts,
+                run.at
+                    .to_zoned(zone.clone())
+                    .strftime("%H:%M:%S")
+                    .to_string(),
+                run.trigger.as_ref().or(run.backfill.as_ref()),
+            ),
+        };
+        Run {
+            due,
+            class,
+            result,
+            message,
+            attempts,
+            ended,
+            by: by(id),
+        }
+    }));
+    runs
 }
 
 fn task(w: &'static Words, task: &StartupStatus) -> Task {

@@ -54,6 +54,8 @@ pub struct Words {
     pub suspended: &'static str,
     pub paused: &'static str,
     pub disabled: &'static str,
+    pub overdue: &'static str,
+    pub no_pod: &'static str,
     pub pending: &'static str,
     pub running: &'static str,
 
@@ -113,6 +115,7 @@ pub struct Words {
     pub unavailable: &'static str,
     pub refused: &'static str,
 
+    pub run_is_open: &'static str,
     pub explain_run: &'static str,
     pub explain_tick: &'static str,
     pub explain_startup: &'static str,
@@ -163,6 +166,8 @@ pub static EN: Words = Words {
     suspended: "Suspended",
     paused: "Paused after a failure",
     disabled: "Disabled by the app",
+    overdue: "Overdue",
+    no_pod: "No pod",
     pending: "Waiting",
     running: "Running",
 
@@ -222,6 +227,7 @@ pub static EN: Words = Words {
     unavailable: "The state cannot be read.",
     refused: "Nothing was changed.",
 
+    run_is_open: "A run is still open. The new one starts beside it, whatever the overlap policy says.",
     explain_run: "The app gets one more call, now. The timetable stays as it is.",
     explain_tick: "The app gets the call of a past time again, with that time. So a report is about the right day.",
     explain_startup: "The startup task runs once more.",
@@ -272,6 +278,8 @@ pub static ZH_CN: Words = Words {
     suspended: "已暂停",
     paused: "失败后暂停",
     disabled: "应用已停用",
+    overdue: "逾期未执行",
+    no_pod: "没有 Pod",
     pending: "等待中",
     running: "进行中",
 
@@ -331,6 +339,7 @@ pub static ZH_CN: Words = Words {
     unavailable: "无法读取状态。",
     refused: "未做任何更改。",
 
+    run_is_open: "上一次执行尚未结束。新的执行会同时进行，不受阻塞处理策略的限制。",
     explain_run: "立即额外调用应用一次。调度规则保持不变。",
     explain_tick: "以过去的调度时间再次调用应用，因此报表对应正确的日期。",
     explain_startup: "启动任务将再执行一次。",
@@ -427,6 +436,24 @@ impl Words {
             (true, _) => format!("{all} 个任务中有 {bad} 个需要关注。"),
             (false, 1) => format!("1 of {all} schedules needs attention."),
             (false, _) => format!("{bad} of {all} schedules need attention."),
+        }
+    }
+
+    /// Returns how many schedules have a last run that succeeded.
+    pub fn are_ok(&self, ok: usize, all: usize) -> String {
+        if self.is_chinese() {
+            format!("{all} 个任务中有 {ok} 个正常。")
+        } else {
+            format!("{ok} of {all} schedules ok.")
+        }
+    }
+
+    /// Returns a number of ticks.
+    pub fn ticks(&self, ticks: u64) -> String {
+        match (self.is_chinese(), ticks) {
+            (true, _) => format!("{ticks} 次调度"),
+            (false, 1) => "1 tick".to_owned(),
+            (false, _) => format!("{ticks} ticks"),
         }
     }
 
@@ -536,6 +563,13 @@ impl Words {
             "BadTrigger" => "无效的手动请求",
             "TickFailed" => "执行失败",
             "TickUnknown" => "执行无结果",
+            "TicksMissed" => "错过调度",
+            "TickOverdue" => "逾期未执行",
+            "ClockAhead" => "任务状态超前于时钟",
+            "NoPod" => "没有 Pod",
+            "NotReported" => "尚无任务状态",
+            "AllSuspended" => "所有任务已暂停",
+            "Suspended" => "部分任务已暂停",
             "ScheduleDisabled" => "任务已停用",
             "SchedulePaused" => "任务已暂停",
             "InstanceLocked" => "租户已停用或未配置",
@@ -558,6 +592,8 @@ impl Words {
             "DeadlineExceeded" => "超过截止时间",
             "AppFailed" => "应用返回失败",
             "UnreadableResult" => "结果无法读取",
+            "UnreadableState" => "任务状态无法读取",
+            "UnclearAnswer" => "无法判断应用的响应",
             "Gone" => "应用不再需要",
             "NotInThisVersion" => "此版本没有该路由",
             "PodEnded" => "Pod 已结束",

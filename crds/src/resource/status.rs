@@ -4,7 +4,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::agent_status::{StartupState, Verdict};
+use crate::agent_status::{StartupState, TickResult, Verdict};
+use crate::judge::{Health, Judgement, Stored};
+use crate::problem::ProblemKind;
 
 /// Observed state of the `CabloyCluster`.
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -26,7 +28,7 @@ pub struct CabloyClusterStatus {
     /// Current leader, which runs schedules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<LeaderStatus>,
-    /// Number of schedules whose last run succeeded, such as "11/12 ok".
+    /// Number of schedules in each state, such as "10/12 ok, 1 missed, 1 suspended".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule_summary: Option<String>,
     /// Move of the election to other masters of role `redlock`. Absent unless one is under way.
@@ -38,6 +40,12 @@ pub struct CabloyClusterStatus {
     /// State of the schedules.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub schedules: Vec<ScheduleStatus>,
+    /// Runs that finished in the last hour, after their schedule was renamed or removed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed_runs: Vec<ScheduleStatus>,
+    /// Requests in annotations that were valid once. They are ignored if an edit makes them invalid.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted_requests: Vec<String>,
     /// State of the startup tasks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub startups: Vec<StartupStatus>,
@@ -170,6 +178,13 @@ pub struct RoleMoveStatus {
 pub struct ScheduleStatus {
     /// Name of the schedule.
     pub name: String,
+    /// `Ok`, `NotRunYet`, `Running`, `Failed`, `Unknown`, `Missed`, `Overdue`, `Suspended`, `Paused`, `Disabled` or
+    /// `NoPod`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state: Option<String>,
+    /// Reason why the schedule needs attention. Absent if it needs none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<ScheduleProblem>,
     /// Last tick that ran, in RFC 3339.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_tick: Option<String>,
@@ -191,6 +206,73 @@ pub struct ScheduleStatus {
     /// Whether the schedule is paused after a failure (`pauseOnFailure`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paused: Option<bool>,
+}
+
+/// Reason why a schedule needs attention.
+#[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ScheduleProblem {
+    /// Kind of the problem, such as `TicksMissed`.
+    pub reason: String,
+    /// Description of the problem.
+    pub message: String,
+    /// Tick that was missed or has failed, in RFC 3339.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tick: Option<String>,
+}
+
+impl ScheduleStatus {
+    /// Returns the same status with a new judgement.
+    #[must_use]
+    pub fn with(self, judgement: &Judgement) -> Self {
+        Self {
+            state: Some(judgement.health.as_str().to_owned()),
+            problem: judgement.problem.map(|kind| ScheduleProblem {
+                reason: kind.to_string(),
+                message: judgement.message.clone(),
+                tick: judgement.tick.map(|tick| tick.to_string()),
+            }),
+            ..self
+        }
+    }
+
+    /// Returns the last result, as far as the status contains it.
+    #[must_use]
+    pub fn result(&self) -> Option<TickResult> {
+        let tick = self.last_tick.as_ref()?.parse().ok()?;
+        let text = self.message.as_deref().unwrap_or_default();
+        let (reason, message) = text.split_once(": ").unwrap_or((text, ""));
+        Some(TickResult {
+            tick,
+            trigger: None,
+            backfill: None,
+            verdict: self.last_result?,
+            reason: reason.to_owned(),
+            message: message.to_owned(),
+            attempts: 0,
+            at: tick,
+        })
+    }
+
+    /// Returns the status as evidence for [`crate::judge::judge`]. `None` if only a newer version knows its state.
+    #[must_use]
+    pub fn stored(&self) -> Option<Stored> {
+        let judgement = match (&self.state, &self.problem) {
+            (Some(state), None) => Judgement::plain(Health::named(state)?),
+            (Some(state), Some(problem)) => Judgement {
+                health: Health::named(state)?,
+                problem: Some(ProblemKind::named(&problem.reason).unwrap_or(ProblemKind::Other)),
+                message: problem.message.clone(),
+                tick: problem.tick.as_ref().and_then(|tick| tick.parse().ok()),
+            },
+            (None, _) => crate::former::judgement(self),
+        };
+        Some(Stored {
+            judgement,
+            next: self.next_tick.as_ref().and_then(|next| next.parse().ok()),
+            missed: self.missed.map_or(0, i64::unsigned_abs),
+        })
+    }
 }
 
 /// A startup task. Of several revisions and pods, this is the one that needs attention most.

@@ -95,7 +95,7 @@ impl PendingSaves {
 }
 
 impl Core {
-    /// Adds a claim for an attempt to the next round.
+    /// Adds a claim for an attempt to the next round. Returns its nonce.
     pub(super) fn claim(
         &mut self,
         key: WakeKey,
@@ -103,7 +103,7 @@ impl Core {
         number: u32,
         timeout: Duration,
         now: Timestamp,
-    ) {
+    ) -> Option<String> {
         self.last_nonce += 1;
         let nonce = format!("{}-{}", self.config.nonces, self.last_nonce);
         let deadline = truncate_to_ms(saturating_add(now, timeout));
@@ -114,31 +114,27 @@ impl Core {
             pod,
             uid,
         };
-        if let Some(run) = self.run_mut(&key, &id) {
-            let attempt = Attempt {
-                number,
-                nonce: nonce.clone(),
-                deadline,
-            };
-            run.mark_claiming(attempt.clone());
-            let put = Put {
-                id: id.clone(),
-                attempt: number,
-                nonce,
-                data: Data::new(&claimed),
-            };
-            let call_until =
-                saturating_add(now, timeout.saturating_sub(timeout / CLOCK_DRIFT_DIVISOR));
-            self.claims.next.push((
-                Claim {
-                    key,
-                    id,
-                    attempt,
-                    call_until,
-                },
-                put,
-            ));
-        }
+        let attempt = Attempt {
+            number,
+            nonce: nonce.clone(),
+            deadline,
+        };
+        self.run_mut(&key, &id)?.mark_claiming(attempt.clone());
+        let put = Put {
+            id: id.clone(),
+            attempt: number,
+            nonce: nonce.clone(),
+            data: Data::new(&claimed),
+        };
+        let call_until = saturating_add(now, timeout.saturating_sub(timeout / CLOCK_DRIFT_DIVISOR));
+        let claim = Claim {
+            key,
+            id,
+            attempt,
+            call_until,
+        };
+        self.claims.next.push((claim, put));
+        Some(nonce)
     }
 
     /// Sends all waiting writes: claims, states and deletions.
@@ -193,9 +189,14 @@ impl Core {
     ) {
         if let Some(claims) = self.claims.sent.remove(&op) {
             for (claim, result) in claims.into_iter().zip(results) {
-                let key = claim.key.clone();
+                let (key, nonce) = (claim.key.clone(), claim.attempt.nonce.clone());
+                let earlier = self.actions.len();
                 self.on_claim_result(claim, result, now);
+                let is_called = matches!(self.actions[earlier..], [Action::Call(_)]);
                 self.step_key(&key, now);
+                if !is_called {
+                    self.room.release(&nonce);
+                }
             }
         } else if let Some((_, saving)) = self.saves.saving.take_if(|(saving, _)| *saving == op) {
             self.on_saved(saving, &results);
@@ -333,11 +334,7 @@ impl Core {
         if self.config.rules.hold(Rule::RecordOnlyUncalled) {
             return;
         }
-        let runs = self
-            .schedules
-            .values()
-            .flat_map(|active| active.runs())
-            .map(|(_, run)| run);
+        let runs = self.schedule_runs();
         let running = runs.filter(|run| !run.runs_elsewhere() && run.claim_in_flight().is_none());
         let running: Vec<_> = running
             .filter_map(|run| Some((run.id.clone(), run.running()?.clone())))

@@ -6,6 +6,8 @@
 //! * this file: events, actions and timers
 //! * `claims`: writes to the ledger, and the calls that follow
 //! * `schedules` and `startups`: load schedules and startup tasks from the agent's file and the ledger
+//! * `room`: the limit of concurrent calls
+//! * `removed`: open runs of schedules that the file no longer contains
 //! * `polling`: runs of other agents, and records that nothing needs any more
 //!
 //! An attempt is called only when a majority has stored its claim. Calls outlive the term: the agent waits for the
@@ -13,6 +15,8 @@
 
 mod claims;
 mod polling;
+mod removed;
+mod room;
 mod schedules;
 mod startups;
 #[cfg(test)]
@@ -25,12 +29,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::{AgentFile, Target};
-use cabloy_crds::agent_status::{AwaitedPod, Problem, ScheduleStatus, TickResult};
+use cabloy_crds::agent_status::{AwaitedPod, RemovedRun, ScheduleStatus, TickResult};
 use cabloy_redlock::ledger::{FinishError, Put, PutError, ReadError};
 use cabloy_redlock::record::{Record, Records, RunResult};
 use jiff::Timestamp;
 
 use self::claims::{Claims, PendingSaves};
+use self::removed::RemovedRuns;
+use self::room::Room;
 use self::startups::Startup;
 use crate::runs::{Attempt, Outcome, Run, saturating_add};
 use crate::safeguards::{Rule, Rules};
@@ -256,6 +262,7 @@ pub struct Core {
     plan: StartupPlan,
     /// Schedules by name. They are boxed, because the nodes of the map are only half full.
     schedules: BTreeMap<Arc<str>, Box<ActiveSchedule>>,
+    removed: RemovedRuns,
     startups: BTreeMap<Arc<str>, Startup>,
     done: BTreeSet<String>,
     /// Whether schedules run. This starts when the gate opens.
@@ -264,6 +271,7 @@ pub struct Core {
     heap: BinaryHeap<Reverse<(Timestamp, WakeKey)>>,
     /// Present time of each timer. Other entries in `heap` are out of date.
     wakes: BTreeMap<WakeKey, Timestamp>,
+    room: Room,
     claims: Claims,
     saves: PendingSaves,
     orphaned_records: BTreeSet<String>,
@@ -290,12 +298,14 @@ impl Core {
             file,
             plan: StartupPlan::default(),
             schedules: BTreeMap::new(),
+            removed: RemovedRuns::default(),
             startups: BTreeMap::new(),
             done,
             running: false,
             claims_stopped: false,
             heap: BinaryHeap::new(),
             wakes: BTreeMap::new(),
+            room: Room::default(),
             claims: Claims::default(),
             saves: PendingSaves::default(),
             orphaned_records: BTreeSet::new(),
@@ -307,8 +317,7 @@ impl Core {
         };
         core.load_startups(context);
         if !core.config.rules.hold(Rule::GateFirst) {
-            core.running = true;
-            core.load_schedules(context);
+            core.start_schedules(context);
         }
         core.wake_at(
             WakeKey::Sweep,
@@ -325,8 +334,7 @@ impl Core {
         match event {
             Event::Files(file) => self.on_files(file, context),
             Event::GateOpen if !self.running && !self.claims_stopped => {
-                self.running = true;
-                self.load_schedules(context);
+                self.start_schedules(context);
             }
             Event::GateOpen | Event::Wake => {}
             Event::StartupsDone(done) => {
@@ -338,6 +346,8 @@ impl Core {
             Event::Confirmed { id, answer } => self.on_confirmed(&id, &answer, context.now),
             Event::CallFinished { id, nonce, outcome } => {
                 self.on_call_finished(&id, &nonce, outcome, context.now);
+                // The room is free only now. Otherwise this schedule would overtake those that wait.
+                self.room.release(&nonce);
             }
             Event::StopClaiming => self.stop_claiming(),
             Event::AbandonClaims => self.abandon_claims(),
@@ -352,17 +362,27 @@ impl Core {
         self.heap.peek().map(|Reverse((at, _))| *at)
     }
 
-    /// Returns the status of each schedule, and the problem that needs attention, if there is one.
-    pub fn schedules(&self) -> impl Iterator<Item = (ScheduleStatus, Option<Problem>)> {
+    /// Returns the status of each schedule, and whether it is suspended.
+    pub fn schedules(&self) -> impl Iterator<Item = (ScheduleStatus, bool)> {
         self.schedules
             .values()
-            .map(|active| (active.status(), active.problem()))
+            .map(|active| (active.status(), active.schedule().suspend))
+    }
+
+    /// Returns the runs that finished after their schedule was renamed or removed, the newest first.
+    pub fn removed_runs(&self) -> impl Iterator<Item = &RemovedRun> {
+        self.removed.results()
     }
 
     /// Returns the pods for whose attempts schedules wait.
     pub fn awaited_pods(&self) -> impl Iterator<Item = &AwaitedPod> {
+        self.schedule_runs().filter_map(Run::awaited_pod)
+    }
+
+    /// Returns the open runs of all schedules, including removed ones.
+    fn schedule_runs(&self) -> impl Iterator<Item = &Run> {
         let runs = self.schedules.values().flat_map(|active| active.runs());
-        runs.filter_map(|(_, run)| run.awaited_pod())
+        runs.map(|(_, run)| run).chain(self.removed.runs())
     }
 
     /// Returns whether no claim is in flight.
@@ -375,6 +395,9 @@ impl Core {
     fn handle_due(&mut self, context: StepContext<'_>) {
         if self.claims_stopped {
             return;
+        }
+        while let Some(name) = self.room.next_turn(self.file.app.max_concurrent_calls) {
+            self.step_schedule(&name, context.now);
         }
         while self
             .heap
@@ -451,10 +474,10 @@ impl Core {
 
     fn run_mut(&mut self, key: &WakeKey, id: &str) -> Option<&mut Run> {
         match key {
-            WakeKey::Schedule(name) => self
-                .schedules
-                .get_mut(name)
-                .and_then(|active| active.run_mut(id)),
+            WakeKey::Schedule(name) => match self.schedules.get_mut(name) {
+                Some(active) => active.run_mut(id),
+                None => self.removed.run_mut(name, id),
+            },
             WakeKey::Startup(name) => self
                 .startups
                 .get_mut(name)

@@ -118,12 +118,8 @@ impl Core {
 
     /// Returns the runs whose result another agent records.
     fn runs_elsewhere(&self) -> Vec<String> {
-        let schedules = self
-            .schedules
-            .values()
-            .flat_map(|active| active.runs().map(|(_, run)| run));
         let startups = self.startups.values().map(|it| &it.run);
-        schedules
+        self.schedule_runs()
             .chain(startups)
             .filter(|run| run.runs_elsewhere())
             .map(|run| run.id.clone())
@@ -155,7 +151,10 @@ impl Core {
     /// Pods receive new files within seconds of each other. A leader with old files must not delete what another agent
     /// has just started.
     pub(super) fn sweep(&mut self, context: StepContext<'_>) {
-        let orphaned = orphaned_records(&self.file, context.records.keys().map(String::as_str));
+        self.removed.forget_old_results(context.now);
+        let ids = context.records.keys().map(String::as_str);
+        let ids = ids.filter(|id| parse_id(id).is_none_or(|(name, _)| !self.removed.is_open(name)));
+        let orphaned = orphaned_records(&self.file, ids);
         self.saves
             .delete_records(orphaned.intersection(&self.orphaned_records).cloned());
         self.orphaned_records = orphaned;
@@ -176,7 +175,7 @@ fn orphaned_records<'a>(file: &AgentFile, ids: impl Iterator<Item = &'a str>) ->
         .map(|(task, revision)| record_id(task, revision))
         .collect();
     let is_orphaned = |id: &&str| match parse_id(id) {
-        Some((name, _)) => !schedules.contains(name),
+        Some((name, _)) => !schedules.contains(name) && !file.unusable_schedules.contains(name),
         // Outside Kubernetes the file may contain no revisions. Then finished tasks stay finished.
         None => id.starts_with("u/") && !file.revisions.is_empty() && !tasks.contains(*id),
     };

@@ -8,14 +8,16 @@ use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 
 use super::polling::PollUrgency;
+use super::room::CallKind;
 use super::{Action, Core, EngineUpdate, StepContext, WakeKey};
+use crate::runs::{ClaimData, Run};
 use crate::safeguards::Rule;
 use crate::schedule::{self, ActiveSchedule, RunKey, ScheduleState, parse_id, run_id};
 
 impl Core {
     pub(super) fn step_schedule(&mut self, name: &Arc<str>, now: Timestamp) {
         let Some(active) = self.schedules.get_mut(name) else {
-            return;
+            return self.step_removed(name, now);
         };
         active
             .runs_mut()
@@ -27,15 +29,11 @@ impl Core {
 
     /// Executes the actions of a schedule.
     fn execute(&mut self, name: &Arc<str>, actions: Vec<schedule::Action>, now: Timestamp) {
-        let Some(timeout) = self.schedules.get(name).map(|active| active.timeout()) else {
-            return;
-        };
         let schedule = || Arc::clone(name);
         for action in actions {
             match action {
                 schedule::Action::Claim { run_key, attempt } => {
-                    let id = run_id(name, &run_key);
-                    self.claim(WakeKey::Schedule(schedule()), id, attempt, timeout, now);
+                    self.claim_if_room(name, &run_key, attempt, now);
                 }
                 schedule::Action::Cancel(id) => self.cancel(name, id),
                 schedule::Action::DeleteRecord(id)
@@ -57,7 +55,26 @@ impl Core {
         }
     }
 
-    fn notify_finished(&mut self, schedule: Arc<str>, result: Box<TickResult>) {
+    /// Claims an attempt if its call can start at once. Otherwise the schedule waits for its turn.
+    fn claim_if_room(&mut self, name: &Arc<str>, run_key: &RunKey, attempt: u32, now: Timestamp) {
+        let Some(active) = self.schedules.get(name) else {
+            return;
+        };
+        let (timeout, kind) = (active.timeout(), CallKind::of(&active.schedule().target));
+        if !self
+            .room
+            .lane(kind)
+            .has_room(self.file.app.max_concurrent_calls)
+        {
+            return self.room.lane(kind).wait(name);
+        }
+        let (key, id) = (WakeKey::Schedule(Arc::clone(name)), run_id(name, run_key));
+        if let Some(nonce) = self.claim(key, id, attempt, timeout, now) {
+            self.room.lane(kind).occupy(nonce);
+        }
+    }
+
+    pub(super) fn notify_finished(&mut self, schedule: Arc<str>, result: Box<TickResult>) {
         let TickResult {
             tick,
             trigger,
@@ -117,10 +134,30 @@ impl Core {
         self.schedule_poll(urgency, now);
     }
 
-    /// Applies the schedules in the agent's file, with their state in the ledger.
-    pub(super) fn load_schedules(&mut self, context: StepContext<'_>) {
+    /// Starts to run schedules. Also follows the open runs of those that were removed before this term.
+    pub(super) fn start_schedules(&mut self, context: StepContext<'_>) {
+        self.running = true;
+        let (states, runs) = self.load_schedules(context);
+        for (name, records) in runs {
+            let state = states.get(&name).and_then(|state| state.as_ref().ok());
+            let open = records
+                .into_iter()
+                .filter(|(run_key, _)| state.is_none_or(|state| !state.is_finished(run_key)))
+                .map(|(_, record)| {
+                    let claimed = record.data.parse::<ClaimData>();
+                    let opened_at = claimed.map_or(context.now, |claimed| claimed.at);
+                    (Run::from_record(&record), opened_at)
+                });
+            let name: Arc<str> = name.into();
+            self.removed.add(Arc::clone(&name), open);
+            self.step_removed(&name, context.now);
+        }
+    }
+
+    /// Applies the schedules in the agent's file, with their state in the ledger. Returns what no new schedule has used.
+    pub(super) fn load_schedules(&mut self, context: StepContext<'_>) -> Remembered {
         let file = Arc::clone(&self.file);
-        let (mut states, mut runs) = self.remembered(context);
+        let (mut states, mut runs) = remembered(context);
         let wanted: BTreeSet<&str> = file.schedules.iter().map(|it| it.name.as_str()).collect();
         let gone: Vec<_> = self
             .schedules
@@ -129,9 +166,12 @@ impl Core {
             .cloned()
             .collect();
         for name in gone {
-            self.schedules.remove(&name);
+            if let Some(active) = self.schedules.remove(&name) {
+                let runs = active.into_started_runs();
+                self.removed.add(Arc::clone(&name), runs);
+            }
             self.saves.remove_schedule(&name);
-            self.wake_at(WakeKey::Schedule(name), None);
+            self.step_removed(&name, context.now);
         }
         let rules = self.config.rules;
         for schedule in &file.schedules {
@@ -144,10 +184,21 @@ impl Core {
                     active.update(schedule.clone(), context.now)
                 }
                 _ => {
-                    let state = states.remove(&schedule.name);
+                    self.removed.returned(&name);
+                    let (state, unreadable) = match states.remove(&schedule.name).transpose() {
+                        Ok(state) => (state, None),
+                        Err(error) => (None, Some(error)),
+                    };
                     let records = runs.remove(&schedule.name).unwrap_or_default();
                     ActiveSchedule::with_rules(rules, schedule.clone(), state, records, context.now)
-                        .map(|(active, actions)| {
+                        .map(|(mut active, actions)| {
+                            if let Some(error) = unreadable {
+                                active.state_was_unreadable(&error, context.now);
+                                self.notify(EngineUpdate::ScheduleInvalid {
+                                    schedule: Arc::clone(&name),
+                                    error,
+                                });
+                            }
                             let finished = actions.into_iter().filter_map(|it| match it {
                                 schedule::Action::DeleteRecord(id) => Some(id),
                                 _ => None,
@@ -165,39 +216,31 @@ impl Core {
             }
             self.step_schedule(&name, context.now);
         }
-    }
-
-    /// Returns the states of all schedules and the records of their runs, by schedule name.
-    fn remembered(
-        &mut self,
-        context: StepContext<'_>,
-    ) -> (
-        BTreeMap<String, ScheduleState>,
-        BTreeMap<String, BTreeMap<RunKey, Record>>,
-    ) {
-        let mut states = BTreeMap::new();
-        let mut runs: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
-        for record in context.records.values() {
-            match parse_id(&record.id) {
-                Some((name, Some(run_key))) => {
-                    runs.entry(name.to_owned())
-                        .or_default()
-                        .insert(run_key, Record::clone(record));
-                }
-                Some((name, None)) => match record.data.parse() {
-                    Ok(state) => _ = states.insert(name.to_owned(), state),
-                    Err(error) => {
-                        let error =
-                            format!("its saved state cannot be read, so it starts again: {error}");
-                        self.notify(EngineUpdate::ScheduleInvalid {
-                            schedule: name.into(),
-                            error,
-                        });
-                    }
-                },
-                None => {}
-            }
-        }
         (states, runs)
     }
+}
+
+/// States of schedules or the reasons why they cannot be read, and the records of runs, by schedule name.
+type Remembered = (
+    BTreeMap<String, Result<ScheduleState, String>>,
+    BTreeMap<String, BTreeMap<RunKey, Record>>,
+);
+
+fn remembered(context: StepContext<'_>) -> Remembered {
+    let (mut states, mut runs) = Remembered::default();
+    for record in context.records.values() {
+        match parse_id(&record.id) {
+            Some((name, Some(run_key))) => {
+                runs.entry(name.to_owned())
+                    .or_default()
+                    .insert(run_key, Record::clone(record));
+            }
+            Some((name, None)) => {
+                let state = record.data.parse().map_err(|error| error.to_string());
+                states.insert(name.to_owned(), state);
+            }
+            None => {}
+        }
+    }
+    (states, runs)
 }

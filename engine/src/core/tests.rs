@@ -1,5 +1,6 @@
 //! Tests of the core over several terms. The test decides when the ledger acknowledges writes.
 
+use cabloy_crds::agent_config::Schedule;
 use cabloy_redlock::record::RunResult;
 use serde_json::json;
 
@@ -486,4 +487,54 @@ fn orphaned_records_are_deleted_when_found_twice() {
             "u/migrate/r0".to_owned()
         ])]
     );
+}
+
+#[test]
+fn a_crash_loses_no_more_ticks_than_there_is_room_for_calls() {
+    let mut many = AgentFile::clone(&file(&[]));
+    many.app.max_concurrent_calls = 4;
+    let named = |number| Schedule {
+        name: format!("job-{number}"),
+        every_ms: Some(60_000),
+        ..many.schedules[0].clone()
+    };
+    many.schedules = (0..30).map(named).collect();
+    let many = Arc::new(many);
+    let mut first = Term::start(Arc::clone(&many), Records::new(), 500);
+    first.step(Event::GateOpen);
+    first.take();
+    first.wake(60_000);
+    first.take();
+    let claimed = first.records.keys().filter(|id| id.starts_with("s/"));
+    assert_eq!((claimed.count(), first.calls.len()), (4, 4));
+
+    let mut next = Term::start(many, first.records.clone(), 61_000);
+    next.step(Event::GateOpen);
+    next.take();
+    let mut called: BTreeSet<_> = first.calls.iter().map(|it| it.id.clone()).collect();
+    while let Some(call) = next.calls.pop() {
+        assert!(called.insert(call.id.clone()), "{} ran twice", call.id);
+        next.end(&call, OutcomeKind::Done);
+        next.take();
+    }
+    assert_eq!(called.len(), 30);
+}
+
+#[test]
+fn after_a_late_start_one_tick_waits_and_further_ones_are_skipped() {
+    let first = Term::scheduled();
+    let mut late = Term::start(file(&[]), first.records.clone(), 1_900);
+    late.step(Event::GateOpen);
+    late.take();
+    for now in [2_000, 3_000, 4_000, 5_000] {
+        late.wake(now);
+        late.take();
+    }
+    let mut runs = Vec::new();
+    while let Some(call) = late.calls.pop() {
+        late.end(&call, OutcomeKind::Done);
+        late.take();
+        runs.push(call.run);
+    }
+    assert_eq!(runs, ["1970-01-01T00:00:01Z", "1970-01-01T00:00:02Z"]);
 }

@@ -50,7 +50,7 @@ impl ActiveSchedule {
             CatchUpPolicy::Latest => 1,
             CatchUpPolicy::All => MAX_WAITING,
         };
-        let (mut missed, mut skipped) = (0, 0);
+        let (mut missed, mut skipped, mut last_missed) = (0, 0, None);
         // Late ticks that will still run, each with the tick before it.
         let mut late: VecDeque<(Timestamp, Timestamp)> = VecDeque::new();
         while let Some(tick) = self.next.filter(|tick| self.is_due(*tick, now)) {
@@ -67,8 +67,15 @@ impl ActiveSchedule {
                     late.push_back((tick, before));
                 }
                 // If too many ticks are late, the oldest are dropped.
-                if goes || late.len() > kept && late.pop_front().is_some() {
+                let dropped = if goes {
+                    Some(tick)
+                } else {
+                    let is_surplus = late.len() > kept;
+                    late.pop_front_if(|_| is_surplus).map(|(tick, _)| tick)
+                };
+                if dropped.is_some() {
                     missed += 1;
+                    last_missed = dropped;
                     if missed == MAX_COUNTED_MISSES {
                         let from = self
                             .timetable
@@ -94,7 +101,9 @@ impl ActiveSchedule {
                 actions.push(action(count));
             }
         }
-        self.state.missed += missed;
+        if let Some(last) = last_missed {
+            self.state.miss(missed, last);
+        }
         self.state.skipped += skipped;
     }
 
@@ -107,7 +116,7 @@ impl ActiveSchedule {
             let age = elapsed(self.timetable.due(tick), now);
             let is_late = self.max_wait().is_some_and(|max_wait| age > max_wait);
             if is_late && self.rules.hold(Rule::CatchUpWindow) {
-                self.state.missed += 1;
+                self.state.miss(1, tick);
                 self.unsaved = true;
                 actions.push(Action::Missed(1));
             } else {

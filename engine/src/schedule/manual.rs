@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use super::ActiveSchedule;
 use super::overlap::MAX_CONCURRENT;
 use super::run_key::RunKey;
-use super::state::{backfill_name, trigger_name};
+use super::state::{backfill_name, rewind_name, trigger_name};
 
 impl ActiveSchedule {
     /// Opens the manual runs that have not run yet. Triggers run at the same time, and the ticks of a backfill one
@@ -69,7 +69,7 @@ impl ActiveSchedule {
             .filter(|tick| *tick < backfill.to)
     }
 
-    /// Records that a trigger or backfill is finished.
+    /// Records that a trigger, backfill or rewind is finished.
     pub(super) fn mark_handled(&mut self, name: String) {
         let schedule = &self.schedule;
         self.state.handle(name, |name| {
@@ -81,6 +81,7 @@ impl ActiveSchedule {
                     .backfills
                     .iter()
                     .any(|it| backfill_name(&it.id) == name)
+                || schedule.rewind.iter().any(|id| rewind_name(id) == name)
         });
         self.unsaved = true;
     }

@@ -8,11 +8,13 @@
 //! * `catch_up`: ticks that no agent ran in time
 //! * `overlap`: ticks that are due while another run is open
 //! * `manual`: runs that a person asked for
+//! * `rewind`: a state that is ahead of the clock
 //! * `status`: the status that users see
 
 mod catch_up;
 mod manual;
 mod overlap;
+mod rewind;
 mod run_key;
 mod state;
 mod status;
@@ -38,7 +40,8 @@ pub use timetable::{InvalidTimetable, Timetable};
 /// Action that the engine must execute for a schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Claims an attempt of an open run, and calls the app when the claim is stored.
+    /// Claims an attempt of an open run, and calls the app when the claim is stored. Each step repeats this action
+    /// until the attempt is claimed.
     Claim {
         /// The run.
         run_key: RunKey,
@@ -72,6 +75,8 @@ pub struct ActiveSchedule {
     next: Option<Timestamp>,
     /// Start of this leader's work. Ticks that were due earlier are never skipped because of an open run.
     leading_since: Timestamp,
+    /// Latest tick that was not skipped, because the open run had started late.
+    spared: Option<Timestamp>,
     rules: Rules,
 }
 
@@ -81,8 +86,8 @@ struct OpenRun {
     run: Run,
     /// Time at which the run was opened, by this or a former leader.
     opened_at: Timestamp,
-    /// Time at which this leader claimed the first attempt that may have reached the app. `None` if a former leader
-    /// claimed it.
+    /// Time at which this leader asked for the claim of the first attempt that may have reached the app. `None` if a
+    /// former leader claimed it.
     since: Option<Timestamp>,
     /// Whether a newer tick replaces this run. Then no further attempt starts.
     is_cancelled: bool,
@@ -121,6 +126,7 @@ fn digest(schedule: &Schedule) -> String {
     let text = Schedule {
         triggers: Vec::new(),
         backfills: Vec::new(),
+        rewind: None,
         ..schedule.clone()
     };
     digest::hex(&[serde_json::json!(text).to_string().as_bytes()], 16)
@@ -206,6 +212,7 @@ impl ActiveSchedule {
             digest: digest(&schedule),
             next: None,
             leading_since: now,
+            spared: None,
             schedule,
             timetable,
             state,
@@ -270,8 +277,13 @@ impl ActiveSchedule {
         let waited = self.state.waiting.len();
         // Finished runs are closed first, so that no tick is skipped because of them.
         self.close_finished_runs(now, &mut actions);
+        // A late run that did not reach the app has used no favour.
+        if self.ticks().any(|(_, open)| open.was_turned_away()) {
+            self.spared = None;
+        }
         self.enqueue_due_ticks(now, &mut actions);
         loop {
+            self.rewind(now);
             self.open_manual_runs(now);
             self.cancel_others();
             self.open_waiting_ticks(now, &mut actions);
@@ -303,11 +315,7 @@ impl ActiveSchedule {
             })
             .collect();
         for (run_key, attempt) in due {
-            if let Some(open) = self
-                .open
-                .get_mut(&run_key)
-                .filter(|open| open.run.is_not_started())
-            {
+            if let Some(open) = self.open.get_mut(&run_key).filter(|open| !open.has_begun()) {
                 open.since = Some(now);
             }
             actions.push(Action::Claim { run_key, attempt });
@@ -340,32 +348,8 @@ impl ActiveSchedule {
         opened_at: Timestamp,
         now: Timestamp,
     ) -> TickResult {
-        let RunSummary {
-            verdict,
-            reason,
-            message,
-            attempts,
-            disabled,
-            cancelled,
-        } = summary;
-        let tick = match run_key {
-            RunKey::Tick(tick) | RunKey::Backfill { tick, .. } => *tick,
-            RunKey::Trigger(_) => truncate_to_ms(opened_at),
-        };
-        let (trigger, backfill) = (
-            run_key.trigger().map(str::to_owned),
-            run_key.backfill().map(str::to_owned),
-        );
-        let result = TickResult {
-            tick,
-            trigger,
-            backfill,
-            verdict,
-            reason,
-            message,
-            attempts,
-            at: truncate_to_ms(now),
-        };
+        let (verdict, disabled, cancelled) = (summary.verdict, summary.disabled, summary.cancelled);
+        let result = run_key.result(summary, opened_at, now);
         self.state.add(result.clone());
         self.finish_manual_run(run_key);
         self.unsaved = true;
@@ -379,6 +363,28 @@ impl ActiveSchedule {
             self.update_next_tick();
         }
         result
+    }
+
+    /// Records that the saved state could not be read. Ticks may be lost, so the schedule needs attention.
+    pub fn state_was_unreadable(&mut self, error: &str, now: Timestamp) {
+        let now = truncate_to_ms(now);
+        self.state.add(TickResult {
+            tick: now,
+            trigger: None,
+            backfill: None,
+            verdict: Verdict::Unknown,
+            reason: "UnreadableState".to_owned(),
+            message: format!("its saved state cannot be read, so it starts again: {error}"),
+            attempts: 0,
+            at: now,
+        });
+    }
+
+    /// Returns the runs whose attempts may have reached the app, each with the time at which it was opened.
+    pub fn into_started_runs(self) -> impl Iterator<Item = (Run, Timestamp)> {
+        let open = self.open.into_values();
+        open.filter(|it| !it.run.is_not_started() && it.run.claim_in_flight().is_none())
+            .map(|it| (it.run, it.opened_at))
     }
 
     /// Returns the next time at which [`ActiveSchedule::step`] has something to do.
@@ -492,6 +498,21 @@ impl OpenRun {
             is_cancelled: false,
             stopped: None,
         }
+    }
+
+    /// Returns whether the run counts for `overlap`: it may have reached the app, or it waits for room for its call.
+    fn has_begun(&self) -> bool {
+        !self.run.is_not_started() || self.waits_for_room()
+    }
+
+    /// Returns whether the first attempt is due, but not claimed.
+    fn waits_for_room(&self) -> bool {
+        self.run.attempt().is_none() && self.since.is_some()
+    }
+
+    /// Returns whether the last attempt did not reach the app.
+    fn was_turned_away(&self) -> bool {
+        self.run.attempt().is_some() && self.run.is_not_started()
     }
 
     /// Returns the summary if the run is finished at `now`. A cancelled run is finished when no attempt is running.

@@ -48,15 +48,26 @@ impl ActiveSchedule {
     /// Returns whether an open run prevents `tick` from running at once. `before` is the tick before it.
     ///
     /// A run that started late, because there was no leader or the app was not available, still gets the normal time
-    /// between two ticks. Meanwhile, `tick` waits and is not skipped.
-    fn is_busy(&self, tick: Timestamp, before: Timestamp) -> bool {
+    /// between two ticks. Meanwhile, one tick waits and is not skipped. That tick starts late too. If it got the same
+    /// favour, a slow schedule would never pause again.
+    fn is_busy(&mut self, tick: Timestamp, before: Timestamp) -> bool {
         let (due, period) = (self.timetable.due(tick), elapsed(before, tick));
-        let keeps = |of: Timestamp, open: &OpenRun| {
-            let late = |since| elapsed(self.timetable.due(of), since) > period / LATE_DIVISOR;
-            let in_time = |since| !late(since) || elapsed(since, due) >= period;
-            !open.run.is_not_started() && open.since.is_none_or(in_time)
+        if due <= self.leading_since || !self.ticks().any(|(_, open)| open.has_begun()) {
+            return false;
+        }
+        let has_time_left = |(of, open): (Timestamp, &OpenRun)| {
+            let is_late = |since| elapsed(self.timetable.due(of), since) > period / LATE_DIVISOR;
+            let is_young = |since| elapsed(since, due) < period;
+            !open.has_begun() || open.since.is_some_and(|it| is_late(it) && is_young(it))
         };
-        due > self.leading_since && self.ticks().any(|(of, open)| keeps(of, open))
+        let is_unfinished = |tick| {
+            self.state.waiting.contains(&tick) || self.open.contains_key(&RunKey::Tick(tick))
+        };
+        let may_wait = !self.spared.is_some_and(is_unfinished) && self.ticks().all(has_time_left);
+        if may_wait {
+            self.spared = Some(tick);
+        }
+        !may_wait
     }
 
     /// Returns whether another waiting tick can start.

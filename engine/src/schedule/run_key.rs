@@ -1,6 +1,9 @@
 //! Identifies the runs of a schedule, and names their records.
 
+use cabloy_crds::agent_status::TickResult;
 use jiff::Timestamp;
+
+use crate::runs::{RunSummary, truncate_to_ms};
 
 /// Identifies a run within its schedule.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,6 +46,30 @@ impl RunKey {
         match self {
             Self::Backfill { id, .. } => Some(id),
             Self::Tick(_) | Self::Trigger(_) => None,
+        }
+    }
+
+    /// Returns the time that results show for the run: its tick, or `opened_at` for a trigger.
+    #[must_use]
+    pub fn time(&self, opened_at: Timestamp) -> Timestamp {
+        match self {
+            Self::Tick(tick) | Self::Backfill { tick, .. } => *tick,
+            Self::Trigger(_) => truncate_to_ms(opened_at),
+        }
+    }
+
+    /// Returns the result of the run, which has finished at `now`.
+    #[must_use]
+    pub fn result(&self, summary: RunSummary, opened_at: Timestamp, now: Timestamp) -> TickResult {
+        TickResult {
+            tick: self.time(opened_at),
+            trigger: self.trigger().map(str::to_owned),
+            backfill: self.backfill().map(str::to_owned),
+            verdict: summary.verdict,
+            reason: summary.reason,
+            message: summary.message,
+            attempts: summary.attempts,
+            at: truncate_to_ms(now),
         }
     }
 

@@ -2,19 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use cabloy_crds::agent_status::{TickResult, Verdict};
+use cabloy_crds::agent_status::{MAX_RESULTS, MissedTicks, TickResult, Verdict};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::run_key::RunKey;
 
-/// Maximum number of saved results.
-const MAX_RESULTS: usize = 10;
-
 /// Maximum number of saved triggers and backfills that the file no longer contains.
 const MAX_HANDLED_IDS: usize = 50;
 
 /// State of a schedule: the data of its record `m/<schedule>`.
+///
+/// Leaders of older releases read it too, and discard a state that they cannot read. So add only optional fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ScheduleState {
@@ -39,7 +38,7 @@ pub struct ScheduleState {
     /// Hash of the settings with which a failure paused the schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paused: Option<String>,
-    /// Finished triggers (`t/<id>`) and backfills (`b/<id>`), the oldest first.
+    /// Finished triggers (`t/<id>`), backfills (`b/<id>`) and rewinds (`r/<id>`), the oldest first.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     pub handled: VecDeque<String>,
     /// Progress of unfinished backfills: the last finished tick, by id.
@@ -60,6 +59,9 @@ pub struct ScheduleState {
     /// Number of ticks that no agent could run in time.
     #[serde(default)]
     pub missed: u64,
+    /// Missed ticks between the saved results, the newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missed_ticks: Vec<MissedTicks>,
 }
 
 impl ScheduleState {
@@ -82,6 +84,7 @@ impl ScheduleState {
             failed: 0,
             skipped: 0,
             missed: 0,
+            missed_ticks: Vec::new(),
         }
     }
 
@@ -152,6 +155,30 @@ impl ScheduleState {
         self.results.truncate(MAX_RESULTS - 1);
         self.results.reserve_exact(1);
         self.results.push_front(result);
+        let runs = self.done + self.failed;
+        self.missed_ticks
+            .retain(|it| runs.saturating_sub(it.done + it.failed) < MAX_RESULTS as u64);
+    }
+
+    /// Records missed ticks. `last` is the latest of them.
+    pub fn miss(&mut self, ticks: u64, last: Timestamp) {
+        self.missed += ticks;
+        let (done, failed) = (self.done, self.failed);
+        match self.missed_ticks.first_mut() {
+            Some(known) if (known.done, known.failed) == (done, failed) => {
+                known.ticks += ticks;
+                known.last = last;
+            }
+            _ => {
+                let missed = MissedTicks {
+                    last,
+                    ticks,
+                    done,
+                    failed,
+                };
+                self.missed_ticks.insert(0, missed);
+            }
+        }
     }
 }
 
@@ -254,6 +281,11 @@ pub(super) fn trigger_name(id: &str) -> String {
 /// Returns the entry of a backfill in `handled`.
 pub(super) fn backfill_name(id: &str) -> String {
     format!("b/{id}")
+}
+
+/// Returns the entry of a rewind in `handled`.
+pub(super) fn rewind_name(id: &str) -> String {
+    format!("r/{id}")
 }
 
 #[cfg(test)]

@@ -1,12 +1,15 @@
 //! Status of a schedule, as users see it.
 
-use cabloy_crds::agent_status::{Problem, RunStatus, ScheduleStatus, TickResult, Verdict};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::agent_status::{DelayedTick, RunStatus, ScheduleStatus};
+use jiff::Timestamp;
 
-use super::ActiveSchedule;
-use super::run_key::RunKey;
 use super::state::ScheduleState;
-use crate::runs::truncate_to_ms;
+use super::{ActiveSchedule, OpenRun};
+use crate::runs::NextStep;
+
+/// Cause of a tick that waits for room.
+const NO_ROOM: &str =
+    "it waits for other calls; a higher agent.maxConcurrentCalls lets more run at the same time";
 
 impl ActiveSchedule {
     /// Returns the status for `/status`.
@@ -14,25 +17,25 @@ impl ActiveSchedule {
     pub fn status(&self) -> ScheduleStatus {
         let ScheduleState {
             created,
+            low_water,
             results,
             done,
             failed,
             skipped,
             missed,
+            missed_ticks,
             waiting,
             ..
         } = &self.state;
         let runs = self.open.iter().filter_map(|(run_key, open)| {
             let attempt = open.run.running()?;
             Some(RunStatus {
-                tick: match run_key {
-                    RunKey::Tick(tick) | RunKey::Backfill { tick, .. } => *tick,
-                    RunKey::Trigger(_) => truncate_to_ms(open.opened_at),
-                },
+                tick: run_key.time(open.opened_at),
                 trigger: run_key.trigger().map(str::to_owned),
                 backfill: run_key.backfill().map(str::to_owned),
                 attempt: attempt.number,
                 deadline: attempt.deadline,
+                pod: open.run.awaited_pod().map(|it| it.pod.clone()),
             })
         });
         ScheduleStatus {
@@ -51,49 +54,39 @@ impl ActiveSchedule {
             failed: *failed,
             skipped: *skipped,
             missed: *missed,
+            missed_ticks: missed_ticks.clone(),
+            disabled: self.is_disabled(),
+            handled_until: Some(*low_water),
+            delayed: self.delayed(),
+            retry: self.open.values().find_map(|open| self.retry(open)),
         }
     }
 
-    /// Returns the problem that needs attention, if there is one.
-    #[must_use]
-    pub fn problem(&self) -> Option<Problem> {
-        let name = &self.schedule().name;
-        let problem = |reason: ProblemKind, message: String| Problem {
-            reason,
-            message,
-            path: Some(format!("schedules.{name}")),
-        };
-        if self.is_disabled() {
-            let message = format!(
-                "the app wants no further ticks of {name} (410); edit the schedule to start it again"
-            );
-            return Some(problem(ProblemKind::ScheduleDisabled, message));
-        }
-        let results = &self.state.results;
-        let failed = |it: &&TickResult| it.verdict != Verdict::Done && !is_cancelled(it);
-        if self.is_paused() {
-            let last = results.iter().find(failed);
-            let what = last
-                .map(|it| format!(" ({} at {}: {})", it.reason, it.tick, it.message))
-                .unwrap_or_default();
-            let message = format!(
-                "{name} is paused after a failure{what}, because pauseOnFailure is set; edit or trigger the schedule to resume it"
-            );
-            return Some(problem(ProblemKind::SchedulePaused, message));
-        }
-        let last = results.front().filter(failed)?;
-        let reason = match last.verdict {
-            Verdict::Unknown => ProblemKind::TickUnknown,
-            Verdict::Done | Verdict::Failed => ProblemKind::TickFailed,
-        };
-        Some(problem(
-            reason,
-            format!("{name} at {}: {}: {}", last.tick, last.reason, last.message),
-        ))
+    /// Returns the first tick that has not reached its target.
+    fn delayed(&self) -> Option<DelayedTick> {
+        self.ticks().find_map(|(tick, open)| {
+            let cause = match open.run.outcome() {
+                Some(outcome) if open.was_turned_away() => outcome.message.clone(),
+                _ if open.waits_for_room() => NO_ROOM.to_owned(),
+                _ => return None,
+            };
+            let due = self.timetable.due(tick);
+            Some(DelayedTick { due, cause })
+        })
     }
-}
 
-/// Returns whether a later tick replaced the run. This is no failure, because the overlap policy asks for it.
-fn is_cancelled(result: &TickResult) -> bool {
-    result.reason == "Cancelled"
+    /// Describes a run whose first attempt did not succeed.
+    fn retry(&self, open: &OpenRun) -> Option<String> {
+        let number = open.run.attempt()?.number;
+        match (
+            open.run.outcome(),
+            open.run.next(&self.policy, Timestamp::MIN),
+        ) {
+            (Some(outcome), NextStep::Wait(until)) => Some(format!(
+                "attempt {number}: {}: {}; the next one is at {until}",
+                outcome.reason, outcome.message
+            )),
+            _ => (number > 1).then(|| format!("attempt {number} runs")),
+        }
+    }
 }

@@ -10,7 +10,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use cabloy_crds::agent_status::{AgentStatus, StartupState};
+use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, StartupState};
+use jiff::Timestamp;
 
 /// Interval between two polls of an agent.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -296,7 +297,15 @@ pub(super) fn leading_token(status: &AgentStatus) -> Option<u64> {
 /// Returns the part of an answer whose changes trigger a reconciliation. The rest changes with every tick.
 fn significant_part(status: &AgentStatus) -> AgentStatus {
     let mut part = status.clone();
-    part.schedules.clear();
+    // A schedule is news when the leader first reports on it, and after its first run.
+    for schedule in &mut part.schedules {
+        *schedule = ScheduleStatus {
+            name: std::mem::take(&mut schedule.name),
+            done: schedule.done.min(1),
+            next: schedule.next.and(Some(Timestamp::UNIX_EPOCH)),
+            ..ScheduleStatus::default()
+        };
+    }
     if let Some(election) = &mut part.election {
         // Other agents report the token that they see, and it grows all the time. Only the leader's own token matters.
         if !election.leading {

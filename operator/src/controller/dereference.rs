@@ -6,9 +6,9 @@ use std::{
 };
 
 use cabloy_crds::{
-    agent_config::AgentFile,
+    agent_config::{AgentFile, BootFile, RoleFile},
     agent_status::AgentStatus,
-    names::{AGENT_FILE, LEADER_FILE},
+    names::{AGENT_FILE, BOOT_FILE, LEADER_FILE},
     resource::{CabloyClusterSpec, WorkloadKind},
 };
 use jiff::Timestamp;
@@ -26,7 +26,7 @@ use kube::{
 use crate::{
     agent_poller::{AgentPod, AgentPoller, PollResult},
     controller::validate::ClusterRef,
-    names::{BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, agent_config_map},
+    names::{BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map},
     terminated_pods::terminated_pods,
     watches::{DEPLOYMENT_REVISION, Stores},
     workload::{LiveWorkload, WorkloadRef},
@@ -51,6 +51,19 @@ pub enum Error {
         /// Cause of the failure.
         source: Box<kube::Error>,
     },
+    /// A file that the operator has written is not understood.
+    #[error(
+        "{file} in ConfigMap {name} cannot be read: {source}; restore it, or use the operator that wrote it. If you \
+         delete the ConfigMap instead, startup tasks may run again, and open moves are forgotten"
+    )]
+    UnreadableFile {
+        /// Name of the `ConfigMap`.
+        name: String,
+        /// Name of the file.
+        file: String,
+        /// Cause of the failure.
+        source: serde_json::Error,
+    },
 }
 
 impl Error {
@@ -60,6 +73,7 @@ impl Error {
         match self {
             Self::ReadWorkload { .. } => "ReadWorkload",
             Self::ReadConfigMap { .. } => "ReadConfigMap",
+            Self::UnreadableFile { .. } => "UnreadableFile",
         }
     }
 }
@@ -159,12 +173,16 @@ pub async fn dereference(
         .map(|live| live.uid().to_owned())
         .collect();
     let agent_map = read_config_map(client, identity, &agent_config_map(&identity.name)).await?;
-    let agent_file = parse::<AgentFile>(agent_map.as_ref(), AGENT_FILE).map(|file| {
-        match parse(agent_map.as_ref(), LEADER_FILE) {
-            Some(leader) => file.join(leader),
-            None => file,
+    let agent_file = match &agent_map {
+        Some(map) => {
+            let leader = parse(map, LEADER_FILE)?;
+            parse::<AgentFile>(map, AGENT_FILE)?.map(|file| match leader {
+                Some(leader) => file.join(leader),
+                None => file,
+            })
         }
-    });
+        None => None,
+    };
     let mut config_maps = config_maps(stores, identity);
     for name in workloads.values().flatten().filter_map(LiveWorkload::boot) {
         // The watch may not have received a recently written ConfigMap yet.
@@ -175,6 +193,12 @@ pub async fn dereference(
         }
     }
     let pods = pods(stores, identity);
+    let of_pods = pods.iter().filter_map(|pod| pod.boot_config_map.as_deref());
+    let of_workloads = workloads.values().flatten().filter_map(LiveWorkload::boot);
+    let boots: BTreeSet<_> = of_pods.chain(of_workloads).collect();
+    for boot in boots.into_iter().filter_map(|name| config_maps.get(name)) {
+        check_boot(boot)?;
+    }
     let leader = agents.leader(&identity.namespace, &identity.name);
     let reports = if agent_file.as_ref().is_some_and(is_between_masters) && leader.is_none() {
         // The operator drops the former masters only if no agent can be elected on them. So it needs the present state
@@ -203,6 +227,18 @@ pub async fn dereference(
         workloads,
         over_removal_limit: BTreeSet::new(),
     })
+}
+
+/// Returns only the pods of a resource and the last answers of their agents. This needs no request.
+#[must_use]
+pub fn agents(stores: &Stores, agents: &AgentPoller, identity: &ClusterRef) -> ObservedState {
+    let pods = pods(stores, identity);
+    ObservedState {
+        reports: agents.results(&pods),
+        leader: agents.leader(&identity.namespace, &identity.name),
+        pods,
+        ..ObservedState::default()
+    }
 }
 
 /// Returns whether the ledger is moving to other masters.
@@ -245,9 +281,31 @@ async fn read_config_map(
         })
 }
 
-/// Parses a file of a `ConfigMap`. An invalid file counts as missing, so the operator writes it again.
-fn parse<T: serde::de::DeserializeOwned>(map: Option<&ConfigMap>, file: &str) -> Option<T> {
-    serde_json::from_str(map?.data.as_ref()?.get(file)?).ok()
+/// Parses a file of one of the operator's `ConfigMaps`. Returns `None` if there is no such file.
+///
+/// An unreadable file is an error. A new file would lose the state that only this one has.
+fn parse<T: serde::de::DeserializeOwned>(map: &ConfigMap, file: &str) -> Result<Option<T>, Error> {
+    let is_own = map.labels().contains_key(CLUSTER_LABEL);
+    let text = map.data.as_ref().and_then(|data| data.get(file));
+    match text.map(|text| serde_json::from_str(text)).transpose() {
+        // Step 4 reports a foreign `ConfigMap` as a conflict.
+        Err(_) if !is_own => Ok(None),
+        read => read.map_err(|source| Error::UnreadableFile {
+            name: map.name_any(),
+            file: file.to_owned(),
+            source,
+        }),
+    }
+}
+
+/// Checks the files of a boot `ConfigMap` that later steps read. Without them, no move would start.
+fn check_boot(boot: &ConfigMap) -> Result<(), Error> {
+    parse::<serde_json::Value>(boot, INJECTED_FIELDS)?;
+    let roles = parse::<BootFile>(boot, BOOT_FILE)?.into_iter();
+    for role in roles.flat_map(|it| it.roles) {
+        parse::<RoleFile>(boot, &format!("{role}.json"))?;
+    }
+    Ok(())
 }
 
 /// Returns the workloads that the resource has claimed.
@@ -442,6 +500,23 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn an_unreadable_file_of_the_operator_is_an_error_and_not_absent() {
+        let map = |labels| -> ConfigMap {
+            let metadata = json!({"name": "shop-agent", "labels": labels});
+            serde_json::from_value(json!({"metadata": metadata, "data": {AGENT_FILE: "{"}}))
+                .unwrap()
+        };
+        let own = map(json!({CLUSTER_LABEL: "shop"}));
+        let error = parse::<AgentFile>(&own, AGENT_FILE).unwrap_err();
+        assert_eq!(error.reason(), "UnreadableFile");
+        assert!(matches!(parse::<AgentFile>(&own, LEADER_FILE), Ok(None)));
+        assert!(matches!(
+            parse::<AgentFile>(&map(json!({})), AGENT_FILE),
+            Ok(None)
+        ));
+    }
 
     #[test]
     fn revisions_are_read_from_both_kinds_of_history() {

@@ -95,6 +95,27 @@ pub fn put_back(
     ))
 }
 
+/// Returns an Event for each run that has finished since the last status, after its schedule was renamed or removed.
+#[must_use]
+pub fn of_removed_runs(
+    before: Option<&CabloyClusterStatus>,
+    after: &CabloyClusterStatus,
+) -> Vec<Event> {
+    let runs = after.removed_runs.iter();
+    let new = runs.filter(|run| before.is_none_or(|before| !before.removed_runs.contains(run)));
+    let events = new.filter_map(|run| {
+        let (tick, name) = (run.last_tick.as_ref()?, &run.name);
+        let (type_, result) = match &run.message {
+            Some(message) => (EventType::Warning, message.as_str()),
+            None => (EventType::Normal, "done"),
+        };
+        let note = format!("{name} was renamed or removed during its run of {tick}: {result}");
+        let reason = "RemovedRunFinished".to_owned();
+        Some(change_event(type_, reason, "RunSchedule", note))
+    });
+    events.collect()
+}
+
 /// Returns reason and note of an Event if a move has started, changed its target or finished.
 #[must_use]
 pub fn redlock_move_change(

@@ -8,6 +8,7 @@ mod agents;
 mod guard;
 mod redlock_move;
 mod role_moves;
+mod schedules;
 mod workloads;
 
 use std::{cmp::Reverse, time::Duration};
@@ -15,6 +16,7 @@ use std::{cmp::Reverse, time::Duration};
 use cabloy_crds::{
     CabloyCluster, CabloyClusterStatus,
     agent_config::RedisClient,
+    judge::Health,
     names::REDLOCK_ROLE,
     problem::{ConditionType, ProblemKind, Severity},
     resource::{RoleStatus, ScheduleStatus},
@@ -187,6 +189,7 @@ pub fn compute(
             let (moves, moving) = role_moves::role_moves(validated, open, found);
             status.moves = moves;
             findings.extend(moving);
+            status.accepted_requests = validated.accepted_requests.iter().cloned().collect();
             status.roles = roles(validated);
             status.workloads = workloads::statuses(applied);
         }
@@ -207,6 +210,11 @@ pub fn compute(
         findings.push(finding(ProblemKind::MissingSigningKey, message));
     }
     agents::add_work(found, &mut status);
+    let wanted = match result {
+        Result::Applied(validated, _) => Some(&validated.schedules[..]),
+        Result::Refused(_) => None,
+    };
+    findings.extend(schedules::update(&mut status, wanted, identity, found, now));
     let has_finding = |type_| findings.iter().any(|it| it.kind.condition() == type_);
     let mut drafts = summarize(&findings);
     drafts.extend(
@@ -272,11 +280,18 @@ fn condition(type_: ConditionType, findings: &[Finding], found: &ObservedState) 
             .iter()
             .filter(|finding| finding.kind.condition() == type_)
     };
-    if let Some(worst) = own().min_by_key(|finding| Reverse(finding.kind.severity())) {
-        let status = if worst.kind.severity() == Severity::Hint {
-            "True"
-        } else {
-            "False"
+    let worst = own().min_by_key(|finding| Reverse(finding.kind.severity()));
+    // A hint is no evidence that all else is well.
+    if worst.is_none_or(|worst| worst.kind.severity() == Severity::Hint)
+        && let Some((reason, message)) = lack_of_evidence(type_, findings, found)
+    {
+        return draft(type_.as_str(), "Unknown", reason, message);
+    }
+    if let Some(worst) = worst {
+        let status = match worst.kind {
+            ProblemKind::NotReported => "Unknown",
+            kind if kind.severity() == Severity::Hint => "True",
+            _ => "False",
         };
         let others = own().filter(|finding| *finding != worst);
         let messages: Vec<_> = [worst]
@@ -294,23 +309,6 @@ fn condition(type_: ConditionType, findings: &[Finding], found: &ObservedState) 
             kind: Some(worst.kind),
             ..draft
         };
-    }
-    if type_.is_reported_by_agents() && !agents::have_answered(found) {
-        return draft(
-            type_.as_str(),
-            "Unknown",
-            "NoAgents",
-            "no agent has answered yet",
-        );
-    }
-    let has_no_leader = findings.iter().any(|it| it.kind == ProblemKind::NoLeader);
-    if type_ == ConditionType::SchedulesHealthy && has_no_leader {
-        return draft(
-            type_.as_str(),
-            "Unknown",
-            ProblemKind::NoLeader.as_str(),
-            "no schedule runs while no pod leads",
-        );
     }
     let leader = found.leader.as_ref().map_or("", |leader| &leader.pod);
     let (reason, message) = match type_ {
@@ -340,6 +338,32 @@ fn condition(type_: ConditionType, findings: &[Finding], found: &ObservedState) 
         ConditionType::SchedulesHealthy => ("Healthy", "no schedule needs attention".to_owned()),
     };
     draft(type_.as_str(), "True", reason, message)
+}
+
+/// Returns reason and message if nothing shows that a condition without a problem is True.
+fn lack_of_evidence(
+    type_: ConditionType,
+    findings: &[Finding],
+    found: &ObservedState,
+) -> Option<(&'static str, &'static str)> {
+    if type_.is_reported_by_agents() && !agents::have_answered(found) {
+        return Some(("NoAgents", "no agent has answered yet"));
+    }
+    let not_reported = ProblemKind::NotReported.as_str();
+    let has_no_leader = findings.iter().any(|it| it.kind == ProblemKind::NoLeader);
+    match type_ {
+        ConditionType::SchedulesHealthy if has_no_leader => Some((
+            ProblemKind::NoLeader.as_str(),
+            "no schedule runs while no pod leads",
+        )),
+        ConditionType::RedisHealthy if !agents::know_masters(found) => {
+            Some((not_reported, "no agent has tried the masters yet"))
+        }
+        ConditionType::StartupsDone if !agents::know_startups(found) => {
+            Some((not_reported, "no agent reports on the startup tasks yet"))
+        }
+        _ => None,
+    }
 }
 
 /// Creates the summary: `Ready`, and `Reconciling` or `Stalled` if necessary.
@@ -380,8 +404,7 @@ fn replace_conditions(
     identity: &ClusterRef,
     now: Timestamp,
 ) {
-    // Kubernetes stores times in whole seconds.
-    let now = Time(Timestamp::from_second(now.as_second()).unwrap_or(now));
+    let now = whole_seconds(now);
     let dated = drafts.into_iter().map(|draft| {
         let old = before.into_iter().flat_map(|before| &before.conditions);
         let old = old
@@ -424,6 +447,8 @@ fn change(draft: &Draft, before: Option<&CabloyClusterStatus>) -> Option<Conditi
             ProblemKind::MovingData
             | ProblemKind::TickFailed
             | ProblemKind::TickUnknown
+            | ProblemKind::TicksMissed
+            | ProblemKind::NotReported
             | ProblemKind::SchedulePaused
             | ProblemKind::StartupFailed,
         ) => return None,
@@ -438,6 +463,38 @@ fn change(draft: &Draft, before: Option<&CabloyClusterStatus>) -> Option<Conditi
         message: draft.message.clone(),
         is_warning: matches!(severity, Severity::Warning | Severity::Error),
     })
+}
+
+/// Returns the status with the present state of its schedules. They run, or fail, also while the resource is not
+/// reconciled. `found` needs only pods and the answers of agents.
+#[must_use]
+pub fn with_present_schedules(
+    identity: &ClusterRef,
+    found: &ObservedState,
+    before: &CabloyClusterStatus,
+    now: Timestamp,
+) -> CabloyClusterStatus {
+    let mut status = before.clone();
+    if status.schedules.is_empty() || awaits_agents(found) {
+        return status;
+    }
+    let mut findings = schedules::update(&mut status, None, identity, found, now);
+    findings.extend(agents::findings(found, true));
+    let present = condition(ConditionType::SchedulesHealthy, &findings, found);
+    let mut conditions = status.conditions.iter_mut();
+    if let Some(old) = conditions.find(|old| old.type_ == present.type_) {
+        if old.status != present.status {
+            old.last_transition_time = whole_seconds(now);
+        }
+        present.status.clone_into(&mut old.status);
+        (old.reason, old.message) = (present.reason, present.message);
+    }
+    status
+}
+
+/// Converts a time. Kubernetes stores times in whole seconds.
+fn whole_seconds(time: Timestamp) -> Time {
+    Time(Timestamp::from_second(time.as_second()).unwrap_or(time))
 }
 
 /// Computes the status of a resource that is not reconciled. Its other conditions stay.
@@ -515,11 +572,16 @@ fn headline(status: &CabloyClusterStatus) -> impl PartialEq + '_ {
     let conditions: Vec<_> = conditions
         .map(|it| (&it.type_, &it.status, &it.reason))
         .collect();
+    let overdue = Some(Health::Overdue.as_str());
+    let judged = status.schedules.iter().map(|it| it.state.as_deref());
     (
+        // These have waited long enough.
+        judged.filter(|state| *state == overdue).count(),
         status.observed_generation,
         conditions,
         status.leader.as_ref().map(|leader| &leader.pod),
         status.redlock_move.as_ref().map(|it| &it.to),
+        &status.accepted_requests,
     )
 }
 
@@ -530,9 +592,15 @@ fn without_ticks(status: &CabloyClusterStatus) -> CabloyClusterStatus {
         (native.put_back, native.last_put_back) = (0, None);
     }
     for schedule in &mut status.schedules {
-        let ScheduleStatus { name, failed, .. } = std::mem::take(schedule);
+        let ScheduleStatus {
+            name,
+            state,
+            failed,
+            ..
+        } = std::mem::take(schedule);
         *schedule = ScheduleStatus {
             name,
+            state,
             failed,
             ..ScheduleStatus::default()
         };

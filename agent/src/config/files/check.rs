@@ -4,125 +4,119 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_config::{
     AgentFile, BeanTarget, BroadcastTarget, Guard, HttpTarget, QueueTarget, Retry, Schedule,
-    Target, Tracing, WarmUpTarget, is_manual_id,
+    Target, WarmUpTarget, is_manual_id,
 };
-use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
-use cabloy_crds::names::AGENT_FILE;
-use cabloy_crds::problem::ProblemKind;
-
-use super::problem;
 use cabloy_engine::schedule::Timetable;
 
 /// Minimum lease. The safety margins would take most of a shorter one.
 const MIN_TTL_MS: u64 = 500;
 
-/// Checks the rules that the types of `agent.json` cannot express.
-pub(super) fn check(file: &AgentFile) -> Vec<Problem> {
-    let mut problems = Vec::new();
-    let mut wrong = |field: String, message: &str| {
-        problems.push(problem(
-            ProblemKind::InvalidFile,
-            format!("{field}: {message}"),
-            AGENT_FILE,
-        ));
+/// Part of `agent.json` that the agent can do without.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Part {
+    /// Fields that all other parts need.
+    Whole,
+    Tracing,
+    Guard,
+    Takeover,
+    Schedule(String),
+    Startup(String),
+}
+
+/// Checks the rules that the types of `agent.json` cannot express. Returns each message with the part that it concerns.
+pub(super) fn check(file: &AgentFile) -> Vec<(Part, String)> {
+    let mut errors = Vec::new();
+    let mut add = |part: Part, path: &str, found: Vec<FieldError>| {
+        let found = found.into_iter();
+        errors.extend(found.map(|(field, text)| (part.clone(), format!("{path}{field}: {text}"))));
     };
-    if file
-        .cluster
-        .split_once('/')
-        .is_none_or(|(namespace, name)| namespace.is_empty() || name.is_empty())
-    {
-        wrong("cluster".into(), "write <namespace>/<name>");
+    add(Part::Whole, "", check_election(file));
+    if let Some(tracing) = &file.tracing {
+        let found = tracing.validation_errors();
+        add(Part::Tracing, "tracing.", found.into_iter().collect());
     }
-    if file
-        .cluster
-        .chars()
-        .any(|char| char.is_control() || "{}\"\\".contains(char))
-    {
-        wrong(
-            "cluster".into(),
-            "braces, quotes and control characters cannot be part of it",
-        );
+    if let Some(guard) = &file.guard {
+        add(Part::Guard, "guard", check_guard(guard));
     }
-    if file.election.ttl_ms < MIN_TTL_MS {
-        wrong("election.ttlMs".into(), "write at least 500");
-    }
-    for (part, message) in file.tracing.iter().flat_map(Tracing::validation_errors) {
-        wrong(format!("tracing.{part}"), message);
-    }
-    let mut names = BTreeSet::new();
+    let takeover = file.takeover.as_ref();
+    let takeover = takeover.map(|it| check_queues(&it.prefix, &it.queue));
+    let can_take_over = takeover.as_ref().is_some_and(Vec::is_empty);
+    add(Part::Takeover, "takeover", takeover.unwrap_or_default());
+
+    let (mut names, mut natives) = (BTreeSet::new(), BTreeSet::new());
     for schedule in &file.schedules {
-        let field = |part: &str| format!("schedules.{}{part}", schedule.name);
-        if let Err(error) = Timetable::new(schedule) {
-            wrong(field(""), &error.to_string());
-        }
-        if !names.insert(&schedule.name) {
-            wrong(field(""), "the name is there twice");
-        }
-        for (part, message) in check_manual_runs(schedule) {
-            wrong(field(part), message);
-        }
-        for (part, message) in check_call(&schedule.name, schedule.timeout_ms, &schedule.retry) {
-            wrong(field(part), message);
-        }
-        for (part, message) in check_target(file.app.framework, &schedule.target) {
-            wrong(field(part), message);
-        }
-    }
-    let mut names = BTreeSet::new();
-    for task in &file.startups {
-        let field = |part: &str| format!("startups.{}{part}", task.name);
-        if !names.insert(&task.name) {
-            wrong(field(""), "the name is there twice");
-        }
-        for (part, message) in check_call(&task.name, task.timeout_ms, &task.retry) {
-            wrong(field(part), message);
-        }
-        for (part, message) in check_target(file.app.framework, &task.target) {
-            wrong(field(part), message);
-        }
-        if task.target.role().is_some() {
-            wrong(
-                field(".target"),
-                "only a call to the app tells when a task is done: write http or bean",
-            );
-        }
-    }
-    for (field, message) in file.guard.iter().flat_map(check_guard) {
-        wrong(format!("guard{field}"), message);
-    }
-    for (field, message) in file
-        .takeover
-        .iter()
-        .flat_map(|it| check_queues(&it.prefix, &it.queue))
-    {
-        wrong(format!("takeover{field}"), message);
-    }
-    let mut natives = BTreeSet::new();
-    for schedule in &file.schedules {
-        let Some(native) = &schedule.takes_over else {
-            continue;
-        };
-        if file.takeover.is_none() {
-            wrong(
-                format!("schedules.{}.takesOver", schedule.name),
+        let (name, native) = (&schedule.name, schedule.takes_over.as_ref());
+        let mut found = failed_checks([
+            (!names.insert(name), "", "the name is there twice"),
+            (
+                native.is_some() && !can_take_over,
+                ".takesOver",
                 "write in takeover where the native schedules are",
-            );
-        }
-        if !natives.insert(native) {
-            wrong(
-                format!("schedules.{}.takesOver", schedule.name),
+            ),
+            (
+                native.is_some_and(|it| !natives.insert(it)),
+                ".takesOver",
                 "another schedule takes over the same",
-            );
-        }
+            ),
+        ]);
+        found.extend(check_manual_runs(schedule));
+        found.extend(check_call(name, schedule.timeout_ms, &schedule.retry));
+        found.extend(check_target(file.app.framework, &schedule.target));
+        let path = format!("schedules.{name}");
+        add(Part::Schedule(name.clone()), &path, found);
     }
-    for name in unreachable_startups(file) {
-        wrong(
-            format!("startups.{name}.after"),
-            "it names a task that is not there, or leads back to itself",
-        );
+
+    let (mut names, unreachable) = (BTreeSet::new(), unreachable_startups(file));
+    for task in &file.startups {
+        let name = &task.name;
+        let mut found = failed_checks([
+            (!names.insert(name), "", "the name is there twice"),
+            (
+                task.target.role().is_some(),
+                ".target",
+                "only a call to the app tells when a task is done: write http or bean",
+            ),
+            (
+                unreachable.contains(&name.as_str()),
+                ".after",
+                "it names a task that is not there, or leads back to itself",
+            ),
+        ]);
+        found.extend(check_call(name, task.timeout_ms, &task.retry));
+        found.extend(check_target(file.app.framework, &task.target));
+        let path = format!("startups.{name}");
+        add(Part::Startup(name.clone()), &path, found);
     }
-    problems
+
+    errors.extend(file.schedules.iter().filter_map(|schedule| {
+        let (name, error) = (&schedule.name, Timetable::new(schedule).err()?);
+        let message = format!("schedules.{name}: {error}");
+        Some((Part::Schedule(name.clone()), message))
+    }));
+    errors
+}
+
+fn check_election(file: &AgentFile) -> Vec<FieldError> {
+    let parts = file.cluster.split_once('/');
+    let is_forbidden = |char: char| char.is_control() || "{}\"\\".contains(char);
+    failed_checks([
+        (
+            parts.is_none_or(|(namespace, name)| namespace.is_empty() || name.is_empty()),
+            "cluster",
+            "write <namespace>/<name>",
+        ),
+        (
+            file.cluster.chars().any(is_forbidden),
+            "cluster",
+            "braces, quotes and control characters cannot be part of it",
+        ),
+        (
+            file.election.ttl_ms < MIN_TTL_MS,
+            "election.ttlMs",
+            "write at least 500",
+        ),
+    ])
 }
 
 /// Field of a schedule or task, and its problem.
@@ -198,13 +192,13 @@ fn check_target(framework: Framework, target: &Target) -> Vec<FieldError> {
     let foreign = framework == Framework::Generic;
     match target {
         Target::Http(HttpTarget { path, .. }) => {
-            let bad = path.parse::<http::uri::PathAndQuery>().is_err() || !path.starts_with('/');
+            let bad = !path.starts_with('/');
             failed_checks([(bad, ".target.http.path", "write a path that begins with /")])
         }
         Target::Bean(BeanTarget {
             path, module, name, ..
         }) => {
-            let bad = path.parse::<http::uri::PathAndQuery>().is_err() || !path.starts_with('/');
+            let bad = !path.starts_with('/');
             failed_checks([
                 (
                     foreign,

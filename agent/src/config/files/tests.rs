@@ -33,7 +33,11 @@ fn write(dir: &Path, agent: &Value, masters: &Value) {
 }
 
 fn messages(dir: &Path) -> Vec<String> {
-    let problems = load(dir).map(|_| ()).expect_err("bad files").problems;
+    let problems = match load(dir) {
+        Ok((loaded, _)) => loaded.problems,
+        Err(invalid) => invalid.problems,
+    };
+    assert!(!problems.is_empty(), "bad files");
     problems
         .into_iter()
         .map(|it| {
@@ -444,4 +448,50 @@ fn target_errors_are_reported() {
     let prefixed = json!({"host": "q", "port": 1, "db": 0, "keyPrefix": "x:"});
     assert!(found(&|_| (), Some(prefixed)).contains("keyPrefix"));
     assert!(found(&|_| (), Some(json!([good, good]))).contains("one server"));
+}
+
+#[test]
+fn an_unusable_part_is_left_out_and_the_rest_is_loaded() {
+    let dir = TempDir::new().unwrap();
+    let mut agent = through_redis();
+    let good = self::agent()["schedules"][0].clone();
+    let [mut newer, mut broken] = [0, 1].map(|_| good.clone());
+    (newer["name"], newer["overlap"]) = (json!("newer"), json!("FromTheFuture"));
+    (broken["name"], broken["everyMs"]) = (json!("broken"), json!(0));
+    agent["schedules"] = json!([newer, good, broken, agent["schedules"][0]]);
+    agent["tracing"] = json!({"grpc": true});
+    agent["startups"][0]["target"] = json!({"exec": {}});
+    let masters = json!([{"host": "a", "port": 1, "db": 0}]);
+    write(dir.path(), &agent, &masters);
+    write_role(dir.path(), "cache", &json!("no client"));
+    let leader = json!({"floor": {"token": 7}, "moves": [{"data": "FromTheFuture"}]});
+    std::fs::write(dir.path().join("leader.json"), leader.to_string()).unwrap();
+
+    let LoadedConfig { file, problems, .. } = load(dir.path()).unwrap().0;
+    let names: Vec<_> = file.schedules.iter().map(|it| &it.name).collect();
+    assert_eq!(names, ["a", "jobs"]);
+    let unusable: Vec<_> = file.unusable_schedules.iter().collect();
+    assert_eq!(unusable, ["broken", "newer"]);
+    assert_eq!((&file.tracing, file.floor.token), (&None, 7));
+    let why = file.startups[0].unusable.as_deref().unwrap();
+    assert!(why.starts_with("startups.m: unknown variant"), "{why}");
+    // The parts above, the move, role cache, and the missing role queue.
+    assert_eq!(problems.len(), 7, "{problems:#?}");
+}
+
+#[test]
+fn a_useless_file_says_whether_the_pod_must_wait_for_a_task() {
+    let waits = |text: &str| {
+        let dir = TempDir::new().unwrap();
+        std::fs::write(dir.path().join("agent.json"), text).unwrap();
+        let problems = load(dir.path()).unwrap_err().problems;
+        let mut reasons = problems.iter().map(|it| it.reason);
+        reasons.any(|it| it == ProblemKind::StartupFailed)
+    };
+    let mut agent = agent();
+    agent["app"]["framework"] = json!("FromTheFuture");
+    assert!(waits(&agent.to_string()));
+    assert!(waits(&agent.to_string()[..100]), "the rest may name one");
+    agent["startups"][0]["gate"] = json!("None");
+    assert!(!waits(&agent.to_string()));
 }

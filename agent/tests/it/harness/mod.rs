@@ -17,6 +17,7 @@ use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command, signal};
 use cabloy_testkit::redis::{Redis, clock};
 use cabloy_testkit::wait;
+use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -90,6 +91,10 @@ pub enum Answer {
     Status(u16),
     /// Status 200 with this body.
     Body(Value),
+    /// Status 503 with this `Retry-After`.
+    RetryAfter(u64),
+    /// Status 200 with this start of a body. The body ends when the path gets another answer.
+    Stream(String),
     /// Status 202 with this URL to poll.
     Location(String),
     /// No response until the path gets another answer.
@@ -186,6 +191,22 @@ async fn app(State((apps, agent)): State<(Arc<Apps>, String)>, request: Request)
                     .header("location", location)
                     .body(Body::empty())
                     .unwrap();
+            }
+            Answer::RetryAfter(seconds) => {
+                working.1 = None;
+                let header = [("retry-after", seconds.to_string())];
+                return (StatusCode::SERVICE_UNAVAILABLE, header).into_response();
+            }
+            Answer::Stream(start) => {
+                working.1 = None;
+                let end = async move {
+                    let is_over = |answers: &Answers| {
+                        !matches!(answers[&(None, path.clone())], Answer::Stream(_))
+                    };
+                    changes.wait_for(is_over).await.map(|_| String::new())
+                };
+                let parts = stream::once(async { Ok(start) }).chain(stream::once(end));
+                return Body::from_stream(parts).into_response();
             }
             Answer::Hang | Answer::Script(_) => {
                 changes.changed().await.unwrap();

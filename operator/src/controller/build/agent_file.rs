@@ -59,6 +59,7 @@ pub(super) fn agent_file(
         guard: validated.guard.clone(),
         takeover: validated.takeover.clone(),
         revisions: revisions(validated, found)?,
+        unusable_schedules: BTreeSet::new(),
     };
     let unchanged = before == Some(&file);
     if unchanged && token < floor_before.token.saturating_add(TOKEN_STEP) {

@@ -66,6 +66,7 @@ impl ReportedFailures {
         let startups = before.into_iter().flat_map(|status| &status.startups);
         Self {
             schedules: schedules
+                .filter(|it| it.failed.is_some())
                 .map(|it| (it.name.clone(), ReportedCounts::of(it)))
                 .collect(),
             startups: startups
@@ -105,12 +106,14 @@ impl ReportedFailures {
     }
 
     fn of_schedules(&mut self, schedules: &[ScheduleStatus]) -> Vec<FailureEvent> {
-        // Without a leader, the status of the schedules is unknown.
+        // A schedule has counts only after a leader has reported on it.
+        let schedules = schedules.iter().filter(|it| it.failed.is_some());
+        let schedules: Vec<_> = schedules.collect();
         if schedules.is_empty() {
             return Vec::new();
         }
         let mut found: BTreeMap<&'static str, Vec<(&str, String)>> = BTreeMap::new();
-        for schedule in schedules {
+        for schedule in &schedules {
             let (name, counts) = (schedule.name.as_str(), ReportedCounts::of(schedule));
             let reported = self.schedules.get(name).copied();
             let reported = reported.unwrap_or(if self.from_zero {
@@ -133,10 +136,13 @@ impl ReportedFailures {
             }
             if counts.missed > reported.missed {
                 let ticks = pluralize(counts.missed - reported.missed, "tick");
-                found.entry("TicksMissed").or_default().push((
-                    name,
-                    format!("{ticks} missed: no agent could start the run in time"),
-                ));
+                found
+                    .entry(ProblemKind::TicksMissed.as_str())
+                    .or_default()
+                    .push((
+                        name,
+                        format!("{ticks} missed: no agent could start the run in time"),
+                    ));
             }
             if counts.paused && !reported.paused {
                 let note = "paused after a failure, because pauseOnFailure is set; edit or trigger it to resume it";

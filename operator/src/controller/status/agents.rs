@@ -1,13 +1,14 @@
-//! Evaluates what the agents report: problems, the leader, schedules and startup tasks.
+//! Evaluates what the agents report: problems, the leader and startup tasks.
 
 use std::collections::BTreeMap;
 
 use cabloy_crds::{
     CabloyClusterStatus,
     agent_status::{self, AgentStatus, Problem, StartupState},
+    judge::is_judged,
     names::AGENT_PORT,
     problem::ProblemKind,
-    resource::{LeaderStatus, ScheduleStatus, StartupStatus},
+    resource::{LeaderStatus, StartupStatus},
 };
 
 use super::{Finding, finding, guard};
@@ -43,6 +44,17 @@ pub(super) fn have_answered(found: &ObservedState) -> bool {
     found.leader.is_some() || answers(found).next().is_some()
 }
 
+/// Returns whether any agent knows the state of the masters. One without usable files does not.
+pub(super) fn know_masters(found: &ObservedState) -> bool {
+    found.leader.is_some() || answers(found).any(|(_, status)| status.election.is_some())
+}
+
+/// Returns whether any agent knows the startup tasks. One without usable files does not.
+pub(super) fn know_startups(found: &ObservedState) -> bool {
+    let mut statuses = answers(found).map(|(_, status)| status);
+    statuses.any(|status| !status.startups.is_empty())
+}
+
 /// Returns whether an agent names a leader that has neither answered nor failed to answer.
 pub(super) fn awaits_leader(found: &ObservedState) -> bool {
     let elections = answers(found).filter_map(|(_, status)| status.election.as_ref());
@@ -59,7 +71,8 @@ pub(super) fn findings(found: &ObservedState, needs_leader: bool) -> Vec<Finding
         let next = status.election.iter().flat_map(|it| &it.next);
         let next = next.flat_map(|next| &next.masters);
         let next = next.filter_map(|master| master.problem.as_ref());
-        for problem in status.problems.iter().chain(next) {
+        let own = status.problems.iter().filter(|it| !is_judged(it.reason));
+        for problem in own.chain(next) {
             // Only new pods can have the Secrets that a role has needed since the last edit.
             if problem.reason != ProblemKind::MissingSecret || !is_outdated(found, pod) {
                 problems.entry(problem).or_default().push(&pod.name);
@@ -141,7 +154,7 @@ fn no_leader(found: &ObservedState) -> Finding {
     finding(ProblemKind::NoLeader, message)
 }
 
-/// Adds the leader, schedules and startup tasks to the status.
+/// Adds the leader and the startup tasks to the status.
 pub(super) fn add_work(found: &ObservedState, status: &mut CabloyClusterStatus) {
     let election = found
         .leader
@@ -156,43 +169,11 @@ pub(super) fn add_work(found: &ObservedState, status: &mut CabloyClusterStatus) 
         since: election.since.map(|since| since.to_string()),
     });
     if let Some(leader) = &found.leader {
-        status.schedules = leader.schedules.iter().map(schedule).collect();
-        status.schedule_summary = schedule_summary(&status.schedules);
         status.native_schedules = guard::summary(leader);
     }
     if have_answered(found) {
         status.startups = startups(found).into_values().map(startup).collect();
     }
-}
-
-fn schedule(schedule: &agent_status::ScheduleStatus) -> ScheduleStatus {
-    let last = schedule.results.first();
-    let count = |number: u64| i64::try_from(number).ok();
-    ScheduleStatus {
-        name: schedule.name.clone(),
-        last_tick: last.map(|result| result.tick.to_string()),
-        last_result: last.map(|result| result.verdict),
-        message: last
-            .filter(|result| !result.reason.is_empty())
-            .map(|result| format!("{}: {}", result.reason, result.message)),
-        next_tick: schedule.next.map(|next| next.to_string()),
-        missed: count(schedule.missed),
-        failed: count(schedule.failed),
-        paused: schedule.paused.then_some(true),
-    }
-}
-
-/// Returns how many schedules have no problem, such as `11/12 ok`.
-fn schedule_summary(schedules: &[ScheduleStatus]) -> Option<String> {
-    let is_ok = |schedule: &&ScheduleStatus| {
-        schedule.paused != Some(true)
-            && matches!(
-                schedule.last_result,
-                None | Some(agent_status::Verdict::Done)
-            )
-    };
-    let count = schedules.len();
-    (count > 0).then(|| format!("{}/{count} ok", schedules.iter().filter(is_ok).count()))
 }
 
 fn startup(task: agent_status::StartupStatus) -> StartupStatus {

@@ -182,7 +182,7 @@ fn problem(reason: ProblemKind, path: &str) -> Problem {
 fn schedule(verdict: Verdict, tick: &str, failed: u64) -> agent_status::ScheduleStatus {
     let tick: Timestamp = tick.parse().unwrap();
     let schedule = json!({
-        "name": "tick", "created": tick, "next": tick, "results": [],
+        "name": "tick", "created": tick, "next": now(), "results": [],
         "done": 5, "failed": failed, "skipped": 0, "missed": 0,
     });
     let result = TickResult {
@@ -204,6 +204,44 @@ fn schedule(verdict: Verdict, tick: &str, failed: u64) -> agent_status::Schedule
         results: vec![result],
         ..schedule
     }
+}
+
+/// Returns a spec with schedules of these names.
+fn scheduled(names: &[&str]) -> Value {
+    let schedule =
+        |name| json!({ "name": name, "every": "5s", "target": { "http": { "path": "/" } } });
+    json!({ "schedules": names.iter().map(schedule).collect::<Vec<_>>() })
+}
+
+/// Returns a leader whose schedule `tick` has this last result.
+fn leader_with(verdict: Verdict) -> AgentStatus {
+    AgentStatus {
+        schedules: vec![schedule(verdict, "2026-01-01T00:00:00Z", 0)],
+        ..leader("web-1")
+    }
+}
+
+#[test]
+fn without_a_pod_or_with_all_schedules_suspended_nothing_is_ok() {
+    let mut spec = scheduled(&["tick"]);
+    let leads = found(vec![leader_with(Verdict::Done)]);
+    let before = status_of(&spec, &leads, &rolled_out());
+    let seen = |spec: &Value, found: &ObservedState| {
+        let (status, _) = compute_from(spec, found, &rolled_out(), Some(&before));
+        assert!(
+            condition(&status, "Ready").starts_with("True"),
+            "{status:#?}"
+        );
+        let column = status.schedule_summary.clone().unwrap();
+        format!("{column}; {}", condition(&status, "SchedulesHealthy"))
+    };
+    assert_eq!(seen(&spec, &leads), "1/1 ok; True:Healthy");
+    assert_eq!(seen(&spec, &found(vec![])), "0/1 ok, 1 no pod; False:NoPod");
+    spec["schedules"][0]["suspend"] = json!(true);
+    assert_eq!(
+        seen(&spec, &leads),
+        "0/1 ok, 1 suspended; False:AllSuspended"
+    );
 }
 
 #[test]
@@ -257,7 +295,7 @@ fn a_healthy_resource_has_at_most_ten_conditions_and_all_are_true() {
     });
     let (status, changes) = compute_from(
         &spec,
-        &found(vec![agent("web-0"), leader("web-1")]),
+        &found(vec![agent("web-0"), leader_with(Verdict::Done)]),
         &rolled_out(),
         None,
     );
@@ -386,15 +424,21 @@ fn each_problem_appears_once_in_its_condition() {
         problems: problems.clone(),
         ..agent
     };
-    let found = found(vec![with(agent("web-0")), with(leader("web-1"))]);
-    let status = status_of(&json!({}), &found, &rolled_out());
+    let found = found(vec![
+        with(agent("web-0")),
+        with(leader_with(Verdict::Failed)),
+    ]);
+    let status = status_of(&scheduled(&["tick"]), &found, &rolled_out());
     assert_eq!(condition(&status, "AgentsHealthy"), "False:MissingSecret");
     assert_eq!(condition(&status, "RedisHealthy"), "False:StateLost");
     assert_eq!(condition(&status, "SchedulesHealthy"), "False:TickFailed");
     let message = message(&status, "SchedulesHealthy");
     assert_eq!(
         message,
-        "schedules.tick: what is wrong (pod web-0 and 1 more)"
+        "schedules.tick: tick at 2026-01-01T00:00:00Z: ServerError: 500"
+    );
+    assert!(
+        self::message(&status, "AgentsHealthy").ends_with("what is wrong (pod web-0 and 1 more)")
     );
 }
 
@@ -421,6 +465,8 @@ fn a_warning_is_shown_and_leaves_the_resource_ready() {
     for kind in ProblemKind::ALL
         .iter()
         .filter(|kind| kind.condition().is_reported_by_agents())
+        // The operator finds these in the leader's report, and not in its list of problems.
+        .filter(|kind| !cabloy_crds::judge::is_judged(**kind))
     {
         let agent = AgentStatus {
             problems: vec![problem(*kind, "")],
@@ -630,7 +676,7 @@ fn progress_is_written_each_ten_seconds_and_ticks_each_thirty() {
             schedules: vec![schedule(verdict, tick, failed)],
             ..leader("web-0")
         };
-        status_of(&json!({}), &found(vec![agent]), &rolled_out())
+        status_of(&scheduled(&["tick"]), &found(vec![agent]), &rolled_out())
     };
     let before = with(Verdict::Done, "2026-01-01T00:00:00Z", 0);
     let next = with(Verdict::Done, "2026-01-01T00:00:05Z", 0);
@@ -639,6 +685,12 @@ fn progress_is_written_each_ten_seconds_and_ticks_each_thirty() {
         Some(TICK_STATUS_INTERVAL)
     );
     assert_eq!(write_interval(Some(&before), &before), None);
+    let mut overdue = before.clone();
+    overdue.schedules[0].state = Some("Overdue".into());
+    assert_eq!(
+        write_interval(Some(&before), &overdue),
+        Some(Duration::ZERO)
+    );
 }
 
 #[test]
@@ -646,18 +698,27 @@ fn the_list_of_resources_shows_how_many_schedules_fail() {
     let tick = "2026-01-01T00:00:00Z";
     let mut paused = schedule(Verdict::Done, tick, 0);
     paused.paused = true;
-    let schedules = vec![
+    let mut schedules = vec![
         schedule(Verdict::Done, tick, 0),
         schedule(Verdict::Failed, tick, 1),
         schedule(Verdict::Unknown, tick, 1),
         paused,
     ];
+    let names = ["a", "b", "c", "d"];
+    for (schedule, name) in schedules.iter_mut().zip(names) {
+        schedule.name = name.into();
+    }
     let agent = AgentStatus {
         schedules,
         ..leader("web-0")
     };
-    let status = status_of(&json!({}), &found(vec![agent]), &rolled_out());
-    assert_eq!(status.schedule_summary.as_deref(), Some("1/4 ok"));
+    let status = status_of(&scheduled(&names), &found(vec![agent]), &rolled_out());
+    assert_eq!(
+        status.schedule_summary.as_deref(),
+        Some("1/4 ok, 1 failed, 1 unknown, 1 paused")
+    );
+    assert_eq!(condition(&status, "SchedulesHealthy"), "False:TickFailed");
+    assert_eq!(condition(&status, "Ready"), "True:Ready");
     let failed = &status.schedules[1];
     assert_eq!(failed.last_result, Some(Verdict::Failed));
     assert_eq!(failed.message.as_deref(), Some("ServerError: 500"));
@@ -752,7 +813,7 @@ fn without_agents_the_status_has_no_schedules() {
         schedules: vec![schedule(Verdict::Done, "2026-01-01T00:00:00Z", 0)],
         ..leader("web-0")
     };
-    let before = status_of(&json!({}), &found(vec![agent]), &rolled_out());
+    let before = status_of(&scheduled(&["tick"]), &found(vec![agent]), &rolled_out());
     assert_eq!((before.schedules.len(), before.startups.len()), (1, 1));
     let mut validated = sound(&json!({ "agent": { "enabled": false } }));
     let error = ValidationError::invalid("cabloy.io/trigger", "there is no agent");

@@ -4,9 +4,11 @@
 //! - `cabloy.io/backfill: nightly/again/2026-11-01T00:00:00Z/2026-11-08T00:00:00Z` runs its ticks of that week.
 //! - `cabloy.io/rerun: migrate/2026-11-23` runs startup task `migrate` again.
 //! - `cabloy.io/suspend: nightly` suspends schedule `nightly`, and `*` suspends all schedules.
+//! - `cabloy.io/rewind: 2026-11-23` sets schedules back whose state is ahead of the clock.
 //! - `cabloy.io/abandon-move: queue/1767225600` abandons what is left on the old server of role `queue`.
 //!
-//! Invalid requests are reported. They do not block valid ones.
+//! Invalid requests are reported. They do not block valid ones. A request stays in its annotation after its run, so it
+//! is ignored if it was valid once: an edit has changed or removed what it names.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +20,7 @@ use cabloy_crds::{
 use jiff::Timestamp;
 
 use super::{ValidatedCluster, ValidationError};
-use crate::names::{ABANDON_MOVE, BACKFILL, RERUN, SUSPEND, TRIGGER};
+use crate::names::{ABANDON_MOVE, BACKFILL, RERUN, REWIND, SUSPEND, TRIGGER};
 
 /// Maximum number of requests for runs in one annotation.
 const MAX_PARTS: usize = 100;
@@ -26,10 +28,12 @@ const MAX_PARTS: usize = 100;
 /// Maximum number of ticks in one backfill.
 const MAX_BACKFILL_TICKS: usize = 1_000;
 
-/// Applies the requests to the schedules and startup tasks, and records invalid ones.
+/// Applies the requests to the schedules and startup tasks, and records invalid ones. `accepted` has the requests
+/// that were valid before.
 pub fn apply(
     validated: &mut ValidatedCluster,
     annotations: &BTreeMap<String, String>,
+    accepted: &[String],
     now: Timestamp,
 ) {
     let mut refusals = Vec::new();
@@ -38,6 +42,7 @@ pub fn apply(
         (BACKFILL, backfill),
         (RERUN, rerun),
         (SUSPEND, suspend),
+        (REWIND, rewind),
         (ABANDON_MOVE, abandon_move),
     ] {
         let parts = annotations
@@ -54,11 +59,13 @@ pub fn apply(
                 ));
                 break;
             }
-            if let Err(message) = take(part, validated, now) {
-                refusals.push(ValidationError::invalid(
-                    annotation,
-                    format!("{part:?}: {message}"),
-                ));
+            let request = format!("{annotation}={part}");
+            match take(part, validated, now) {
+                Err(message) if !accepted.contains(&request) => {
+                    let message = format!("{part:?}: {message}; or remove it from the annotation");
+                    refusals.push(ValidationError::invalid(annotation, message));
+                }
+                Ok(()) | Err(_) => _ = validated.accepted_requests.insert(request),
             }
         }
     }
@@ -183,6 +190,14 @@ fn suspend(name: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result
     Ok(())
 }
 
+fn rewind(id: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result<(), String> {
+    check_id(id)?;
+    for schedule in &mut validated.schedules {
+        schedule.rewind = Some(id.to_owned());
+    }
+    Ok(())
+}
+
 fn abandon_move(part: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result<(), String> {
     let id = part
         .split_once('/')
@@ -258,6 +273,7 @@ mod tests {
         apply(
             &mut validated,
             &annotations.into(),
+            &[],
             "2026-11-23T12:00:00Z".parse().unwrap(),
         );
         (
@@ -297,6 +313,27 @@ mod tests {
     }
 
     #[test]
+    fn a_finished_manual_run_is_no_problem_after_its_schedule_is_removed() {
+        let annotations = BTreeMap::from([(TRIGGER.into(), "nightly/a".into())]);
+        let applied = |name: &str, accepted: &[String]| {
+            let schedule =
+                json!({ "name": name, "every": "5s", "target": { "http": { "path": "/x" } } });
+            let mut validated = sound(&json!({ "schedules": [schedule] }));
+            apply(
+                &mut validated,
+                &annotations,
+                accepted,
+                Timestamp::UNIX_EPOCH,
+            );
+            let accepted: Vec<_> = validated.accepted_requests.into_iter().collect();
+            (accepted, validated.bad_triggers.len())
+        };
+        let (accepted, _) = applied("nightly", &[]);
+        assert_eq!(applied("renamed", &accepted), (accepted, 0));
+        assert_eq!(applied("renamed", &[]), (vec![], 1));
+    }
+
+    #[test]
     fn a_rerun_names_an_existing_task() {
         let asked = |text: &str| {
             let http = json!({ "http": { "path": "/x" } });
@@ -306,6 +343,7 @@ mod tests {
             apply(
                 &mut validated,
                 &[(RERUN.into(), text.into())].into(),
+                &[],
                 Timestamp::UNIX_EPOCH,
             );
             let refusals: Vec<_> = validated
@@ -352,6 +390,7 @@ mod tests {
             apply(
                 &mut validated,
                 &[(SUSPEND.into(), text.into())].into(),
+                &[],
                 Timestamp::UNIX_EPOCH,
             );
             let found: Vec<_> = validated.schedules.iter().map(|it| it.suspend).collect();

@@ -21,6 +21,7 @@ use cabloy_crds::{
     duration::Duration,
     names::{AGENT_PORT, DEFAULT_BEAN_PATH},
     problem::ProblemKind,
+    request_path,
     resource::{
         Agent, AgentUpdate, App, CabloyClusterSpec, DeletionPolicy, Framework, OnRedisChange,
         StartupRun,
@@ -165,6 +166,8 @@ pub struct ValidatedCluster {
     pub warnings: Vec<String>,
     /// Invalid requests for manual runs. See [`annotations`].
     pub bad_triggers: Vec<ValidationError>,
+    /// Requests that are valid or were valid before, as `<annotation>=<part>`. See [`annotations`].
+    pub accepted_requests: BTreeSet<String>,
     /// Requested reruns of startup tasks: the id, by name of the task. See [`annotations`].
     pub reruns: BTreeMap<String, String>,
     /// Moves to abandon: role and id. See [`annotations`].
@@ -268,6 +271,12 @@ pub fn validate(
     }
 
     let plan = agent.enabled().then(|| agent_plan(agent));
+    if plan.as_ref().is_some_and(|it| it.election.ttl_ms < 1_000) {
+        refusals.push(ValidationError::invalid(
+            "agent.election.ttl",
+            "must be at least 1s",
+        ));
+    }
     let wrong = plan
         .iter()
         .filter_map(|plan| plan.tracing.as_ref())
@@ -318,6 +327,7 @@ pub fn validate(
         needs_leader,
         warnings,
         bad_triggers: Vec::new(),
+        accepted_requests: BTreeSet::new(),
         reruns: BTreeMap::new(),
         abandoned_moves: BTreeSet::new(),
     })
@@ -441,7 +451,7 @@ fn health(framework: Framework, path: Option<&str>) -> agent_config::Health {
     match (path, framework) {
         (Some(path), _) => agent_config::Health::Http {
             method: Method::Get,
-            path: path.to_owned(),
+            path: request_path::encode(path),
         },
         (None, Framework::Cabloy4) => agent_config::Health::Http {
             method: Method::Post,

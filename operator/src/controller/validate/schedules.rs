@@ -193,6 +193,7 @@ fn schedule(
         // `annotations` adds these.
         triggers: Vec::new(),
         backfills: Vec::new(),
+        rewind: None,
         takes_over: takes_over.clone(),
         target: target?,
     })
@@ -251,6 +252,7 @@ fn startup(
         timeout_ms: timeout.as_millis(),
         retry,
         target: target?,
+        unusable: None,
     })
 }
 

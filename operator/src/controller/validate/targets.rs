@@ -3,6 +3,7 @@
 use cabloy_crds::{
     agent_config,
     names::{BROADCAST_ROLE, DEFAULT_BEAN_PATH, DEFAULT_CONNECTION, QUEUE_ROLE},
+    request_path,
     resource::{
         App, Backoff, BeanTarget, BroadcastTarget, Framework, HttpTarget, JobOptions, QueueTarget,
         StartupTarget, Target,
@@ -145,7 +146,8 @@ fn resolve_http(
         ));
     }
     agent_config::Target::Http(agent_config::HttpTarget {
-        path: path.clone(),
+        // Agents encode it too, but those of `f8ae3f4` refuse their whole file otherwise.
+        path: request_path::encode(path),
         method: method.unwrap_or_default(),
         body: body.clone(),
         idempotent: idempotent.unwrap_or_default(),
@@ -168,11 +170,13 @@ fn resolve_bean(
         return None;
     }
     Some(agent_config::Target::Bean(agent_config::BeanTarget {
-        path: context
-            .app
-            .bean_path
-            .clone()
-            .unwrap_or_else(|| DEFAULT_BEAN_PATH.to_owned()),
+        path: request_path::encode(
+            context
+                .app
+                .bean_path
+                .as_deref()
+                .unwrap_or(DEFAULT_BEAN_PATH),
+        ),
         module: module.clone(),
         name: name.clone(),
         data: data.clone(),

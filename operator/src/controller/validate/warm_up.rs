@@ -79,6 +79,7 @@ pub(super) fn task(app: &App, schedules: &[Schedule], startups: &[Startup]) -> O
         target: Target::WarmUp(WarmUpTarget {
             tenants: tenants(app, schedules),
         }),
+        unusable: None,
     })
 }
 

@@ -1,6 +1,6 @@
 //! Schedules, startup tasks and the behaviour of apps, drawn from the seed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use cabloy_crds::agent_config::{
@@ -111,6 +111,7 @@ impl Workload {
             guard: None,
             takeover: None,
             tracing: None,
+            unusable_schedules: BTreeSet::new(),
         };
         Self {
             file,
@@ -202,6 +203,7 @@ pub(crate) fn schedule(number: u64, ttl_ms: u64, rng: &mut Rng) -> Schedule {
         pause_on_failure: false,
         triggers: Vec::new(),
         backfills: Vec::new(),
+        rewind: None,
         takes_over: None,
         target: target(rng.chance(500)),
     }
@@ -239,6 +241,7 @@ pub(crate) fn startup(name: &str, ttl_ms: u64) -> Startup {
         timeout_ms: ttl_ms,
         retry: retry(1_000, ttl_ms),
         target: target(true),
+        unusable: None,
     }
 }
 

@@ -1,0 +1,180 @@
+//! Reads `agent.json` and `leader.json` part by part, so that one unusable part does not stop the others.
+//!
+//! A part is unusable if a person has made a mistake, or if only newer agents understand it.
+
+use std::collections::BTreeMap;
+
+use cabloy_crds::agent_config::{AgentFile, HttpTarget, LeaderFile, Retry, Startup, Target};
+use cabloy_crds::agent_status::Problem;
+use cabloy_crds::enums::{Gate, Method, StartupRun};
+use cabloy_crds::names::{AGENT_FILE, LEADER_FILE};
+use cabloy_crds::problem::ProblemKind;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::check::{Part, check};
+use super::problem;
+
+/// Usable parts of the files, and the problems of the others.
+#[derive(Debug)]
+pub(super) struct Parts {
+    pub(super) file: AgentFile,
+    pub(super) problems: Vec<Problem>,
+    /// Whether a problem concerns the whole file, so that nothing can run.
+    pub(super) is_useless: bool,
+}
+
+/// Reads and checks the files.
+///
+/// # Errors
+/// Fields that all parts need cannot be read.
+pub(super) fn read(agent: &str, leader: Option<&str>) -> Result<Parts, Problem> {
+    let mut errors = Vec::new();
+    // Most files have no unusable part, and need no copy as a `Value`.
+    let mut file = match serde_json::from_str(agent) {
+        Ok(file) => file,
+        Err(_) => agent_file(agent, &mut errors).map_err(|error| invalid(error, AGENT_FILE))?,
+    };
+    let mut problems = Vec::new();
+    if let Some(leader) = leader {
+        let leader = leader_file(leader, &mut problems);
+        file = file.join(leader.map_err(|error| invalid(error, LEADER_FILE))?);
+    }
+    errors.extend(check(&file));
+    let mut unusable = BTreeMap::new();
+    for (part, message) in errors {
+        problems.push(invalid(&message, AGENT_FILE));
+        unusable.entry(part).or_insert(message);
+    }
+    let is_useless = unusable.contains_key(&Part::Whole);
+    for (part, message) in unusable {
+        leave_out(&mut file, part, &message);
+    }
+    Ok(Parts {
+        file,
+        problems,
+        is_useless,
+    })
+}
+
+fn invalid(error: impl std::fmt::Display, file: &str) -> Problem {
+    problem(ProblemKind::InvalidFile, error.to_string(), file)
+}
+
+fn leave_out(file: &mut AgentFile, part: Part, message: &str) {
+    match part {
+        Part::Whole => {}
+        Part::Tracing => file.tracing = None,
+        Part::Guard => file.guard = None,
+        Part::Takeover => file.takeover = None,
+        Part::Schedule(name) => {
+            file.schedules.retain(|it| it.name != name);
+            file.unusable_schedules.insert(name);
+        }
+        // The task stays, because the pod and other tasks wait for it.
+        Part::Startup(name) => {
+            for task in file.startups.iter_mut().filter(|it| it.name == name) {
+                task.unusable = Some(message.to_owned());
+            }
+        }
+    }
+}
+
+fn agent_file(text: &str, errors: &mut Vec<(Part, String)>) -> serde_json::Result<AgentFile> {
+    let mut json: Value = serde_json::from_str(text)?;
+    let [schedules, startups, moves] =
+        ["schedules", "startups", "moves"].map(|it| take_list(&mut json, it));
+    let mut take = |field: &str| json.as_object_mut()?.remove(field);
+    let [tracing, guard, takeover] = ["tracing", "guard", "takeover"].map(&mut take);
+    let mut file: AgentFile = serde_json::from_value(json)?;
+    file.tracing = tracing.and_then(|it| part(&it, Part::Tracing, "tracing", errors)?);
+    file.guard = guard.and_then(|it| part(&it, Part::Guard, "guard", errors)?);
+    file.takeover = takeover.and_then(|it| part(&it, Part::Takeover, "takeover", errors)?);
+    file.moves = serde_json::from_value(moves.into())?;
+    for schedule in &schedules {
+        let name = name(schedule);
+        let field = format!("schedules.{name}");
+        file.schedules
+            .extend(part(schedule, Part::Schedule(name), &field, errors));
+    }
+    for task in &startups {
+        let field = format!("startups.{}", name(task));
+        let read = part(task, Part::Startup(name(task)), &field, errors);
+        file.startups.push(read.unwrap_or_else(|| outline(task)));
+    }
+    Ok(file)
+}
+
+fn leader_file(text: &str, problems: &mut Vec<Problem>) -> serde_json::Result<LeaderFile> {
+    let mut json: Value = serde_json::from_str(text)?;
+    let moves = take_list(&mut json, "moves");
+    let mut file: LeaderFile = serde_json::from_value(json)?;
+    for (index, json) in moves.into_iter().enumerate() {
+        match serde_json::from_value(json) {
+            Ok(role_move) => file.moves.push(role_move),
+            Err(error) => problems.push(invalid(format!("moves[{index}]: {error}"), LEADER_FILE)),
+        }
+    }
+    Ok(file)
+}
+
+/// Takes the items out of a list. Any other value stays, so that the file is refused.
+fn take_list(json: &mut Value, field: &str) -> Vec<Value> {
+    let list = json.get_mut(field).and_then(Value::as_array_mut);
+    list.map(std::mem::take).unwrap_or_default()
+}
+
+fn part<T: DeserializeOwned>(
+    json: &Value,
+    part: Part,
+    field: &str,
+    errors: &mut Vec<(Part, String)>,
+) -> Option<T> {
+    let read = T::deserialize(json);
+    read.map_err(|error| errors.push((part, format!("{field}: {error}"))))
+        .ok()
+}
+
+fn name(json: &Value) -> String {
+    json["name"].as_str().unwrap_or("unnamed").to_owned()
+}
+
+/// Returns a task that stands for an unreadable one. It never runs. In doubt, the pod waits for it.
+fn outline(task: &Value) -> Startup {
+    Startup {
+        name: name(task),
+        // A task that runs once per pod belongs to every pod, even if no revision lists it.
+        run: serde_json::from_value(task["run"].clone()).unwrap_or(StartupRun::OncePerPod),
+        after: Vec::new(),
+        gate: gate(task),
+        timeout_ms: 1,
+        retry: Retry::STARTUP,
+        target: Target::Http(HttpTarget {
+            path: "/".to_owned(),
+            method: Method::Post,
+            body: None,
+            idempotent: false,
+        }),
+        unusable: None,
+    }
+}
+
+fn gate(task: &Value) -> Gate {
+    serde_json::from_value(task["gate"].clone()).unwrap_or(Gate::Ready)
+}
+
+/// Returns why a pod must wait although nothing of its `agent.json` can run: the file names a task that pods wait for,
+/// or it is too broken to tell.
+pub(super) fn blocked_gate(agent: &str) -> Option<Problem> {
+    let json: Result<Value, _> = serde_json::from_str(agent);
+    let subject = match json.as_ref().map(|it| &it["startups"]) {
+        Ok(Value::Null) => return None,
+        Ok(Value::Array(tasks)) => {
+            let task = tasks.iter().find(|task| gate(task) == Gate::Ready)?;
+            format!("startup task {}", name(task))
+        }
+        Ok(_) | Err(_) => "the startup tasks".to_owned(),
+    };
+    let message = format!("{subject} cannot run until the agent can use its files");
+    Some(problem(ProblemKind::StartupFailed, message, "startups"))
+}

@@ -1,0 +1,135 @@
+//! Reports what the engine has done: in status, metrics, traces and the log.
+
+use std::sync::Arc;
+
+use cabloy_crds::agent_status::{TickResult, Verdict};
+use cabloy_engine::core::EngineUpdate;
+use jiff::Timestamp;
+
+use super::log_limit::{LogLimit, Omitted};
+use crate::clock::{Clock as _, SystemClock};
+use crate::state::AgentState;
+use crate::telemetry::metrics::TickLabel;
+use crate::telemetry::traces::RunEnd;
+
+/// Reporter of one term.
+#[derive(Debug)]
+pub(super) struct Reporter {
+    shared: Arc<AgentState>,
+    token: u64,
+    limit: LogLimit,
+}
+
+impl Reporter {
+    pub(super) fn new(shared: Arc<AgentState>, token: u64) -> Self {
+        Self {
+            shared,
+            token,
+            limit: LogLimit::default(),
+        }
+    }
+
+    pub(super) fn report(&mut self, update: EngineUpdate) {
+        let now = SystemClock.now();
+        match update {
+            EngineUpdate::ScheduleInvalid { schedule, error } => {
+                tracing::error!(%schedule, error, "invalid schedule");
+            }
+            EngineUpdate::StartupChanged(run) => {
+                self.shared
+                    .startup_runs
+                    .send_modify(|runs| _ = runs.insert(run.id.clone(), *run));
+            }
+            EngineUpdate::StartupDone(id) => self.shared.record_finished_startup([id]),
+            EngineUpdate::StartupStarted { task, attempt } => {
+                tracing::info!(%task, attempt, "startup task started");
+            }
+            EngineUpdate::RunFinished {
+                schedule,
+                id,
+                since,
+                result,
+            } => self.report_run(&schedule, &id, since, &result),
+            EngineUpdate::Skipped { schedule, ticks } => {
+                if self.limit.allows(now, |it| it.skipped += ticks) {
+                    tracing::info!(%schedule, ticks, "ticks skipped, because an earlier run is open");
+                }
+                let metrics = &self.shared.metrics;
+                metrics.count(&schedule, TickLabel::Skipped, ticks);
+            }
+            EngineUpdate::Missed { schedule, ticks } => {
+                if self.limit.allows(now, |it| it.missed += ticks) {
+                    tracing::warn!(%schedule, ticks, "ticks missed");
+                }
+                let metrics = &self.shared.metrics;
+                metrics.count(&schedule, TickLabel::Missed, ticks);
+            }
+            EngineUpdate::ClaimDropped(id) => {
+                tracing::warn!(
+                    id,
+                    "the schedule or task was removed, so this run does not start"
+                );
+            }
+        }
+    }
+
+    fn report_run(&mut self, schedule: &str, id: &str, since: Timestamp, result: &TickResult) {
+        let TickResult {
+            tick,
+            trigger,
+            backfill,
+            verdict,
+            reason,
+            message,
+            attempts,
+            at,
+        } = result;
+        let end = RunEnd {
+            verdict: *verdict,
+            reason,
+            message,
+            attempts: *attempts,
+            since,
+            at: *at,
+        };
+        self.shared.traces.record_run(id, Some(self.token), &end);
+        self.shared.metrics.count(schedule, (*verdict).into(), 1);
+        let now = SystemClock.now();
+        if *verdict == Verdict::Done {
+            if self.limit.allows(now, |it| it.done += 1) {
+                tracing::info!(schedule, %tick, trigger, backfill, ?verdict, attempts, "run done");
+            }
+        } else if self.limit.allows(now, |it| it.failed += 1) {
+            tracing::info!(schedule, %tick, trigger, backfill, ?verdict, attempts, reason, "run finished");
+        }
+    }
+
+    /// Writes the summary of a second that had too many lines.
+    pub(super) fn summarize(&mut self) {
+        log_summary(self.limit.advance(SystemClock.now()));
+    }
+}
+
+impl Drop for Reporter {
+    fn drop(&mut self) {
+        log_summary(self.limit.finish());
+    }
+}
+
+fn log_summary(omitted: Option<Omitted>) {
+    if let Some(Omitted {
+        done,
+        failed,
+        skipped,
+        missed,
+    }) = omitted
+    {
+        tracing::info!(
+            done,
+            failed,
+            skipped,
+            missed,
+            "more runs in the last second"
+        );
+    }
+}

@@ -1,0 +1,234 @@
+//! Tests that a schedule is never called ok without evidence.
+
+use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, TickResult, Verdict};
+use cabloy_crds::judge::{Evidence, Health, Judgement, judge};
+use cabloy_crds::problem::ProblemKind;
+use cabloy_testkit::redis::{Redis, clock};
+use cabloy_testkit::{require, wait};
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use crate::harness::{Agent, Answer, Call, SOON, Stage, TTL_MS, schedule, startup};
+use crate::startup_tasks::revisions;
+
+const DAY_MS: i64 = 86_400_000;
+
+fn with_schedule(stage: &Stage, schedule: Value) {
+    stage.files.edit(|file| {
+        file["app"]["framework"] = json!("cabloy4");
+        file["election"]["ttlMs"] = json!(TTL_MS);
+        file["schedules"] = Value::Array(vec![schedule]);
+    });
+}
+
+/// Waits for a report of the first schedule.
+async fn report(agent: &Agent, what: &str, is: impl Fn(&ScheduleStatus) -> bool) -> ScheduleStatus {
+    let enough = |status: &AgentStatus| status.schedules.first().is_some_and(&is);
+    agent.until(what, enough).await.schedules.remove(0)
+}
+
+async fn first_result(agent: &Agent) -> TickResult {
+    let mut report = report(agent, "a result", |it| !it.results.is_empty()).await;
+    report.results.pop().unwrap()
+}
+
+fn judged(report: &ScheduleStatus) -> Judgement {
+    let evidence = Evidence {
+        name: &report.name,
+        is_suspended: false,
+        has_pod: true,
+        report: Some(report),
+        stored: None,
+    };
+    judge(evidence, Timestamp::now())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_nightly_run_that_never_happened_is_missed_until_it_is_run() {
+    let library = require!(clock::library());
+    let stage = Stage::with(vec![Redis::builder().movable_clock(library).start()]);
+    // The only tick of the last day was an hour ago.
+    let hour_ago = Timestamp::now().as_second() - 3_600;
+    let mut nightly = schedule("nightly", 0);
+    nightly["everyMs"] = Value::Null;
+    nightly["cron"] = json!(format!("0 {} * * *", hour_ago / 3_600 % 24));
+    with_schedule(&stage, nightly);
+    stage.redis[0].shift_clock(-DAY_MS / 2);
+    let mut before = stage.agent("a").start();
+    report(&before, "the next tick", |it| it.next.is_some()).await;
+    before.terminate();
+    before.exit().await;
+
+    stage.redis[0].shift_clock(0);
+    let agent = stage.agent("b").start();
+    let missed = judged(&report(&agent, "the missed tick", |it| it.missed == 1).await);
+    let tick = Timestamp::from_second(hour_ago / 3_600 * 3_600).unwrap();
+    assert_eq!((missed.health, missed.tick), (Health::Missed, Some(tick)));
+    assert!(stage.calls().is_empty());
+    let metric = r#"cabloy_agent_schedule_state{schedule="nightly",state="Missed"}"#;
+    assert_eq!(agent.metric(metric).await, "1");
+
+    let trigger = |file: &mut Value| file["schedules"][0]["triggers"] = json!([{"id": "again"}]);
+    stage.files.edit(trigger);
+    report(&agent, "ok", |it| judged(it).health == Health::Ok).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failure_with_an_answer_of_70_kb_is_a_failure() {
+    let stage = Stage::new(1);
+    with_schedule(&stage, schedule("a", 1_000));
+    let failure = json!({"a_stack": "x".repeat(70_000), "code": 500, "message": "no"});
+    stage.answer("/a", Answer::Body(failure));
+    let result = first_result(&stage.agent("a").start()).await;
+    assert_eq!(
+        (result.verdict, &*result.reason),
+        (Verdict::Failed, "AppFailed")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_run_that_streams_progress_is_open_until_its_answer_ends() {
+    let stage = Stage::new(1);
+    with_schedule(&stage, schedule("a", 200));
+    stage.answer("/a", Answer::Stream("progress\n".repeat(20_000)));
+    let agent = stage.agent("a").start();
+    let open = report(&agent, "skipped ticks", |it| it.skipped >= 5).await;
+    assert_eq!((open.results.len(), stage.calls().len()), (0, 1));
+    stage.answer("/a", Answer::Status(200));
+    assert_eq!(first_result(&agent).await.verdict, Verdict::Done);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_that_fails_behind_a_relative_location_is_a_failure() {
+    let stage = Stage::new(1);
+    with_schedule(&stage, schedule("a", 1_000));
+    stage.answer("/a", Answer::Location("jobs/1".into()));
+    let polls = vec![Answer::Status(202), Answer::Body(json!({"code": 500}))];
+    stage.answer("/jobs/1", Answer::Script(polls));
+    let result = first_result(&stage.agent("a").start()).await;
+    assert_eq!(
+        (result.verdict, &*result.reason),
+        (Verdict::Failed, "AppFailed")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_quote_in_one_path_stops_neither_schedules_nor_the_migration() {
+    let stage = Stage::new(1);
+    let mut quoted = schedule("quoted", 200);
+    quoted["target"]["http"]["path"] = json!(r#"/quoted?where={"a":"б"}"#);
+    let mut unusable = schedule("unusable", 200);
+    unusable["overlap"] = json!("OfALaterRelease");
+    stage.files.edit(|file| {
+        file["schedules"] = json!([quoted, unusable, schedule("plain", 200)]);
+        file["startups"] = json!([startup("migrate")]);
+        file["revisions"] = revisions("r1");
+    });
+    let agent = stage.agent("a").pod("new").start();
+    let has = |calls: &[Call], path: &str| calls.iter().any(|it| it.path == path);
+    let both = |calls: &[Call]| has(calls, "/quoted") && has(calls, "/plain");
+    let calls = stage.calls_until("both schedules", both).await;
+    assert_eq!(calls[0].path, "/migrate");
+    assert!(!has(&calls, "/unusable"));
+    let problems = agent.status().await.problems;
+    assert!(
+        problems.iter().any(|it| it.message.contains("unusable")),
+        "{problems:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pod_that_cannot_run_its_gating_task_is_not_ready_and_says_why() {
+    let stage = Stage::new(1);
+    let mut migrate = startup("migrate");
+    migrate["target"] = json!({"ofALaterRelease": {}});
+    stage.files.edit(|file| {
+        file["startups"] = json!([migrate]);
+        file["revisions"] = revisions("r1");
+    });
+    let agent = stage.agent("a").pod("new").start();
+    let names_it = |it: &AgentStatus| it.problems.iter().any(|it| it.message.contains("migrate"));
+    agent.until("the reason", names_it).await;
+    let (code, said) = agent.get("/readyz").await;
+    assert!(code == 503 && said.contains("migrate"), "{code} {said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_clock_of_redis_that_was_ahead_is_reported_until_the_schedule_is_rewound() {
+    let library = require!(clock::library());
+    let stage = Stage::with(vec![Redis::builder().movable_clock(library).start()]);
+    with_schedule(&stage, schedule("a", 1_000));
+    stage.redis[0].shift_clock(DAY_MS);
+    let agent = stage.agent("a").start();
+    first_result(&agent).await;
+    stage.redis[0].shift_clock(0);
+    let is_ahead = |it: &ScheduleStatus| judged(it).problem == Some(ProblemKind::ClockAhead);
+    report(&agent, "the problem", is_ahead).await;
+    let names_the_way_out = |status: &AgentStatus| {
+        let mut problems = status.problems.iter();
+        problems.any(|it| it.message.contains("cabloy rewind"))
+    };
+    agent.until("the way out", names_the_way_out).await;
+    let is_timely = |call: &Call| call.tick() <= call.at;
+    assert!(!stage.calls().iter().any(is_timely));
+
+    wait::until("the agent to follow the clock", SOON, async || {
+        // A request has no effect while the leader still counts by the wrong clock.
+        let id = Timestamp::now().as_second().to_string();
+        stage
+            .files
+            .edit(|file| file["schedules"][0]["rewind"] = json!(id));
+        stage.calls().iter().any(is_timely)
+    })
+    .await;
+    report(&agent, "ok", |it| judged(it).health == Health::Ok).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_huge_retry_after_does_not_stop_the_schedule() {
+    let stage = Stage::new(1);
+    let mut retried = schedule("a", 1_000);
+    retried["retry"]["limit"] = json!(1);
+    with_schedule(&stage, retried);
+    let answers = vec![Answer::RetryAfter(4_000_000_000), Answer::Status(200)];
+    stage.answer("/a", Answer::Script(answers));
+    let result = first_result(&stage.agent("a").start()).await;
+    assert_eq!((result.verdict, result.attempts), (Verdict::Done, 2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_open_run_of_a_renamed_schedule_reports_its_result() {
+    let stage = Stage::new(1);
+    with_schedule(&stage, schedule("old", 1_000));
+    stage.answer("/old", Answer::Hang);
+    let agent = stage.agent("a").start();
+    stage
+        .calls_until("the run", |calls| !calls.is_empty())
+        .await;
+    with_schedule(&stage, schedule("new", 1_000));
+    report(&agent, "the new name", |it| it.name == "new").await;
+    stage.answer("/old", Answer::Status(500));
+    let status = agent.until("its result", |it| !it.removed_runs.is_empty());
+    let run = status.await.removed_runs.remove(0);
+    assert_eq!(
+        (&*run.schedule, run.result.verdict),
+        ("old", Verdict::Failed)
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_log_has_a_line_for_each_run_and_none_of_the_file_watcher() {
+    let stage = Stage::new(1);
+    with_schedule(&stage, schedule("a", 200));
+    let agent = stage.agent("a").start();
+    first_result(&agent).await;
+    with_schedule(&stage, schedule("b", 200));
+    let done = report(&agent, "runs", |it| it.name == "b" && it.done >= 3)
+        .await
+        .done;
+    wait::until("a line for each run", SOON, async || {
+        u64::try_from(agent.log().matches("run done").count()).unwrap() > done
+    })
+    .await;
+    assert!(!agent.log().contains("notify"), "{}", agent.log());
+}

@@ -1,0 +1,140 @@
+//! Property test over generated resources: what the operator's validation accepts, an agent accepts whole.
+
+use proptest::{collection::vec, prelude::*, sample::select};
+use serde_json::{Map, Value, json};
+
+use super::{
+    laptop::{Laptop, Redis},
+    session::Session,
+};
+
+/// Returns an object with each of the `required` fields, and some of the `optional` ones.
+fn object(
+    required: Vec<(&'static str, BoxedStrategy<Value>)>,
+    optional: Vec<(&'static str, BoxedStrategy<Value>)>,
+) -> BoxedStrategy<Value> {
+    let field = |weight: Option<f64>| {
+        move |(name, value): (&'static str, BoxedStrategy<Value>)| {
+            let field = value.prop_map(move |value| (name.to_owned(), value));
+            match weight {
+                Some(weight) => proptest::option::weighted(weight, field).boxed(),
+                None => field.prop_map(Some).boxed(),
+            }
+        }
+    };
+    let fields = required.into_iter().map(field(None));
+    let fields: Vec<_> = fields
+        .chain(optional.into_iter().map(field(Some(0.25))))
+        .collect();
+    let object =
+        fields.prop_map(|all| Value::Object(all.into_iter().flatten().collect::<Map<_, _>>()));
+    object.boxed()
+}
+
+fn one_of(values: &Value) -> BoxedStrategy<Value> {
+    select(values.as_array().unwrap().clone()).boxed()
+}
+
+fn text(pattern: &'static str) -> BoxedStrategy<Value> {
+    pattern.prop_map(Value::from).boxed()
+}
+
+fn duration() -> BoxedStrategy<Value> {
+    text("[0-9]{1,3}(ms|s|s|m|m|h)")
+}
+
+fn path() -> BoxedStrategy<Value> {
+    text("/([a-z/?=&]{0,8}[!-~é日\u{7f}]?){0,3}")
+}
+
+fn retry() -> BoxedStrategy<Value> {
+    let optional = vec![
+        ("limit", one_of(&json!([0, 1, 100]))),
+        ("initialDelay", duration()),
+        ("maxDelay", duration()),
+        ("factor", one_of(&json!([1, 1.5, 10]))),
+    ];
+    object(vec![], optional)
+}
+
+fn target() -> BoxedStrategy<Value> {
+    let header = ("[A-Za-z_-]{1,8}", "[ -~é]{0,8}").prop_map(|(name, value)| json!({name: value}));
+    let optional = vec![
+        ("method", one_of(&json!(["GET", "POST", "PUT", "DELETE"]))),
+        ("headers", header.boxed()),
+        ("body", one_of(&json!([{}, {"a": ["\"", null]}]))),
+    ];
+    let http = object(vec![("path", path())], optional);
+    let names = vec![
+        ("module", text("[a-z]-[a-z]")),
+        ("queueName", text("[a-z:é]{1,4}")),
+    ];
+    prop_oneof![
+        4 => object(vec![("http", http)], vec![]),
+        1 => object(vec![("queue", object(names, vec![]))], vec![]),
+    ]
+    .boxed()
+}
+
+fn schedule() -> BoxedStrategy<Value> {
+    let with = |timetable| {
+        let policy = one_of(&json!(["None", "Latest", "All"]));
+        let optional = vec![
+            ("timeout", duration()),
+            ("jitter", text("[0-9]{1,2}ms")),
+            ("retry", retry()),
+            (
+                "overlap",
+                one_of(&json!(["Skip", "BufferOne", "CancelOther", "AllowAll"])),
+            ),
+            (
+                "catchUp",
+                object(vec![("policy", policy)], vec![("window", duration())]),
+            ),
+        ];
+        object(
+            vec![("name", text("[a-z]{4}")), timetable, ("target", target())],
+            optional,
+        )
+    };
+    let cron = text(
+        r"(\*|[0-5]?[0-9]|\*/[1-9]) (\*|1?[0-9]) (\*|L|[1-3][01]) (\*|[1-9]) (\*|[0-7]|MON-FRI)",
+    );
+    prop_oneof![with(("every", duration())), with(("cron", cron))].boxed()
+}
+
+fn spec() -> BoxedStrategy<Value> {
+    let list = |item, most| vec(item, 0..=most).prop_map(Value::from).boxed();
+    let task = vec![("name", text("[a-z]{5}")), ("target", target())];
+    let task = object(task, vec![("timeout", duration()), ("retry", retry())]);
+    let framework = one_of(&json!(["generic", "cabloy4", "vona"]));
+    let app = object(vec![("framework", framework)], vec![("healthPath", path())]);
+    let redis = json!({"host": "redis", "roles": {"redlock": {}, "queue": {}}});
+    let required = vec![
+        ("app", app),
+        ("workloads", Just(json!([{"name": "web"}])).boxed()),
+        ("redis", Just(redis).boxed()),
+        ("schedules", list(schedule(), 2)),
+        ("startups", list(task, 1)),
+    ];
+    object(required, vec![])
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { max_global_rejects: 20_000, ..ProptestConfig::default() })]
+
+    #[test]
+    fn what_the_operator_accepts_the_agent_accepts(spec in spec()) {
+        let resource = json!({
+            "apiVersion": "cabloy.io/v1alpha1", "kind": "CabloyCluster", "metadata": {"name": "shop"}, "spec": spec
+        });
+        let laptop = Laptop { host: None, port: None, redis: Redis::default(), started: "now".into() };
+        let session = match Session::start(&serde_yaml::to_string(&resource).unwrap(), None, laptop) {
+            Ok(session) => session,
+            Err(refusal) => return Err(TestCaseError::reject(refusal.join("; "))),
+        };
+        let (loaded, _) = cabloy_agent::config::files::load(session.config_dir()).unwrap();
+        prop_assert!(loaded.problems.is_empty(), "{:?}", loaded.problems);
+        prop_assert_eq!(&*loaded.file, session.file());
+    }
+}

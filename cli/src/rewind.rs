@@ -1,0 +1,62 @@
+//! `cabloy rewind`: lets schedules run again after the clock of Redis was ahead.
+
+use std::time::Duration;
+
+use anyhow::anyhow;
+use cabloy_crds::problem::ProblemKind;
+use clap::Args;
+use jiff::Timestamp;
+
+use crate::{
+    cluster::{Cluster, ClusterArgs},
+    failure::Failure,
+    text,
+    user_request::{self, UserRequest},
+};
+
+/// Interval between two reads of the result.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Maximum number of reads. Kubelet may take a minute to update the files of the leader.
+const MAX_POLLS: u32 = 90;
+
+/// Options of `cabloy rewind`.
+#[derive(Debug, Args)]
+pub struct RewindArgs {
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+/// Runs the command.
+pub async fn run(args: RewindArgs) -> Result<(), Failure> {
+    let cluster = args.cluster.connect().await?;
+    let (names, _) = ahead(&cluster).await?;
+    if names.is_empty() {
+        text::print("No schedule is known to be ahead of the clock. Nothing was changed.\n");
+        return Ok(());
+    }
+    let id = user_request::id(&cluster.user().await, Timestamp::now());
+    cluster.request(&UserRequest::Rewind { id }).await?;
+    for _ in 0..MAX_POLLS {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let (left, is_led) = ahead(&cluster).await?;
+        if left.is_empty() && is_led {
+            text::print(&format!(
+                "Set back: {}. Ticks that ran too early run again when they are due.\n",
+                names.join(", ")
+            ));
+            return Ok(());
+        }
+    }
+    Err(Failure::No(anyhow!(
+        "the schedules are still ahead: correct the clock of Redis, update agents of an earlier release, and try again"
+    )))
+}
+
+/// Returns the schedules that are ahead of the clock, and whether there is a leader to say so.
+async fn ahead(cluster: &Cluster) -> Result<(Vec<String>, bool), Failure> {
+    let app = cluster.read(&cluster.resource().await?, 1).await?;
+    let schedules = app.schedules.into_iter();
+    let ahead = schedules.filter(|it| it.judgement.problem == Some(ProblemKind::ClockAhead));
+    Ok((ahead.map(|it| it.name).collect(), app.leader.is_some()))
+}

@@ -1,0 +1,253 @@
+//! State of one schedule, for the terminal, the dashboard and JSON. This module does no I/O.
+
+use cabloy_crds::{
+    agent_config::Schedule as Plan,
+    agent_status::{MAX_RESULTS, MissedTicks, RunStatus, ScheduleStatus, TickResult},
+    duration::Duration,
+    enums::Overlap,
+    judge::{Evidence, Health, Judgement, judge},
+    problem::ProblemKind,
+    resource::{self, Target},
+};
+use cabloy_engine::schedule::Timetable;
+use jiff::Timestamp;
+use serde::Serialize;
+
+/// Number of coming ticks that are shown.
+const NEXT_TICKS: usize = 5;
+
+/// Schedule with its last runs.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Schedule {
+    pub name: String,
+    /// Cron expression, or an interval such as `every 30s`.
+    pub when: String,
+    /// Time zone of the cron expression.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<String>,
+    pub target: String,
+    /// Absent if the operator refuses the resource.
+    #[serde(flatten)]
+    pub settings: Option<Settings>,
+    /// State for scripts.
+    state: &'static str,
+    #[serde(flatten, serialize_with = "serialize_problem")]
+    pub judgement: Judgement,
+    /// Coming ticks. Empty while the schedule does not run.
+    pub next: Vec<Timestamp>,
+    pub runs: Vec<RunStatus>,
+    /// Number of ticks that wait for a run to finish.
+    pub waiting: u64,
+    /// Last results, newest first.
+    pub results: Vec<TickResult>,
+    /// Missed ticks between these results, newest first.
+    pub missed_ticks: Vec<MissedTicks>,
+    pub done: u64,
+    pub failed: u64,
+    pub skipped: u64,
+    pub missed: u64,
+}
+
+/// Settings of a schedule, with their defaults.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Settings {
+    /// Maximum number of retries after a failed attempt.
+    pub retries: u32,
+    /// Timeout of an attempt.
+    pub timeout: Duration,
+    /// What happens to a tick while an earlier run is open.
+    pub overlap: Overlap,
+}
+
+/// Entry among the last runs.
+#[derive(Clone, Copy, Debug)]
+pub enum Past<'a> {
+    Run(&'a TickResult),
+    Missed(&'a MissedTicks),
+}
+
+impl Past<'_> {
+    pub fn tick(self) -> Timestamp {
+        match self {
+            Self::Run(result) => result.tick,
+            Self::Missed(missed) => missed.last,
+        }
+    }
+}
+
+/// What is known about a schedule, beside its spec.
+pub struct Sources<'a> {
+    /// Settings with defaults. `None` if the operator refuses the resource.
+    pub plan: Option<&'a Plan>,
+    pub report: Option<&'a ScheduleStatus>,
+    pub stored: Option<&'a resource::ScheduleStatus>,
+    pub has_pod: bool,
+}
+
+impl Schedule {
+    pub fn new(spec: &resource::Schedule, sources: &Sources<'_>, now: Timestamp) -> Self {
+        let Sources {
+            plan,
+            report,
+            stored,
+            has_pod,
+        } = *sources;
+        let evidence = Evidence {
+            name: &spec.name,
+            is_suspended: plan.map_or(spec.suspend == Some(true), |plan| plan.suspend),
+            has_pod,
+            report,
+            stored: stored.and_then(resource::ScheduleStatus::stored),
+        };
+        let judgement = judge(evidence, now);
+        let facts = report.cloned().or_else(|| stored.map(from_stored));
+        let mut facts = facts.unwrap_or_default();
+        if let (Health::Missed, Some(last), []) =
+            (judgement.health, judgement.tick, &facts.missed_ticks[..])
+        {
+            // A stored status names only the latest one.
+            facts.missed_ticks.push(MissedTicks {
+                last,
+                ticks: 1,
+                done: facts.done,
+                failed: facts.failed,
+            });
+        }
+        let is_stopped = [Health::Suspended, Health::Paused, Health::Disabled]
+            .contains(&judgement.health)
+            || judgement.problem == Some(ProblemKind::ClockAhead);
+        Self {
+            name: spec.name.clone(),
+            when: match (&spec.cron, &spec.every) {
+                (Some(cron), _) => cron.trim().to_owned(),
+                (None, Some(every)) => format!("every {every}"),
+                (None, None) => String::new(),
+            },
+            time_zone: spec
+                .cron
+                .as_ref()
+                .map(|_| spec.time_zone.clone().unwrap_or_else(|| "UTC".to_owned())),
+            target: target(&spec.target),
+            settings: plan.map(|plan| Settings {
+                retries: plan.retry.limit,
+                timeout: Duration::from_millis(plan.timeout_ms),
+                overlap: plan.overlap,
+            }),
+            state: state_name(&judgement, !facts.results.is_empty()),
+            judgement,
+            next: plan
+                .filter(|_| !is_stopped)
+                .map(|plan| next_ticks(plan, now, NEXT_TICKS))
+                .unwrap_or_default(),
+            runs: facts.runs,
+            waiting: facts.waiting,
+            results: facts.results,
+            missed_ticks: facts.missed_ticks,
+            done: facts.done,
+            failed: facts.failed,
+            skipped: facts.skipped,
+            missed: facts.missed,
+        }
+    }
+
+    /// Returns the last runs and the missed ticks between them, newest first.
+    pub fn past(&self) -> Vec<Past<'_>> {
+        let mut past: Vec<_> = self.results.iter().map(Past::Run).collect();
+        for missed in self.missed_ticks.iter().rev() {
+            let runs_since = (self.done + self.failed).saturating_sub(missed.done + missed.failed);
+            let index = usize::try_from(runs_since).map_or(past.len(), |it| it.min(past.len()));
+            past.insert(index, Past::Missed(missed));
+        }
+        past
+    }
+
+    /// Returns one entry for each of the last ten runs and missed ticks, oldest first.
+    pub fn marks(&self) -> Vec<Past<'_>> {
+        let each = self.past().into_iter().flat_map(|it| {
+            let count = match it {
+                Past::Run(_) => 1,
+                Past::Missed(missed) => usize::try_from(missed.ticks).unwrap_or(MAX_RESULTS),
+            };
+            std::iter::repeat_n(it, count)
+        });
+        let mut marks: Vec<_> = each.take(MAX_RESULTS).collect();
+        marks.reverse();
+        marks
+    }
+
+    /// Returns a warning for a person who starts another run while one is open.
+    pub fn open_run_warning(&self) -> Option<String> {
+        let run = self.runs.first()?;
+        let pod = run.pod.as_ref().map(|pod| format!(" in pod {pod}"));
+        Some(format!(
+            "warning: the run of {} is still open{}; a manual run starts beside it, whatever `overlap` says",
+            run.tick,
+            pod.unwrap_or_default()
+        ))
+    }
+}
+
+/// Returns the state for scripts. They know `New` before the first result, and `Failed` for a run without a result.
+fn state_name(it: &Judgement, has_results: bool) -> &'static str {
+    match (it.health, it.problem) {
+        (Health::Unknown, Some(ProblemKind::TickUnknown)) => "Failed",
+        (Health::NotRunYet, _) => "New",
+        (Health::Running | Health::Unknown | Health::NoPod, _) if !has_results => "New",
+        (health, _) => health.as_str(),
+    }
+}
+
+/// Writes the field `problem`, if there is one.
+fn serialize_problem<S: serde::Serializer>(it: &Judgement, to: S) -> Result<S::Ok, S::Error> {
+    let mut fields = serde_json::json!({});
+    if let Some(reason) = it.problem {
+        fields["problem"] =
+            serde_json::json!({ "reason": reason, "message": it.message, "tick": it.tick });
+    }
+    fields.serialize(to)
+}
+
+/// Returns the first `count` ticks after `time`.
+pub fn next_ticks(schedule: &Plan, time: Timestamp, count: usize) -> Vec<Timestamp> {
+    let Ok(table) = Timetable::new(schedule) else {
+        return Vec::new();
+    };
+    std::iter::successors(table.next_after(time), |tick| table.next_after(*tick))
+        .take(count)
+        .collect()
+}
+
+/// Converts the operator's summary of a schedule. It contains only the last result.
+fn from_stored(stored: &resource::ScheduleStatus) -> ScheduleStatus {
+    ScheduleStatus {
+        results: stored.result().into_iter().collect(),
+        failed: stored.failed.map_or(0, i64::unsigned_abs),
+        missed: stored.missed.map_or(0, i64::unsigned_abs),
+        ..ScheduleStatus::default()
+    }
+}
+
+fn target(target: &Target) -> String {
+    let Target {
+        http,
+        bean,
+        queue,
+        broadcast,
+    } = target;
+    if let Some(http) = http {
+        format!("{} {}", http.method.unwrap_or_default().as_str(), http.path)
+    } else if let Some(bean) = bean {
+        format!("bean {}.{}", bean.module, bean.name)
+    } else if let Some(queue) = queue {
+        format!("queue {}.{}", queue.module, queue.queue_name)
+    } else if let Some(broadcast) = broadcast {
+        format!(
+            "broadcast {}.{}",
+            broadcast.module, broadcast.broadcast_name
+        )
+    } else {
+        String::new()
+    }
+}

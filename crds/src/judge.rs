@@ -1,0 +1,367 @@
+//! Decides the state of a schedule. Agent, operator and `cabloy` all show what [`judge`] says.
+//!
+//! A schedule is ok only if its last run succeeded and no tick since is unaccounted for.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use jiff::{SignedDuration, Timestamp};
+
+use crate::agent_status::{MAX_RESULTS, ScheduleStatus, TickResult, Verdict};
+use crate::former;
+use crate::problem::ProblemKind;
+
+/// Maximum delay of a tick that is not overdue. It covers a change of the leader, and small differences of clocks.
+pub const TOLERANCE: SignedDuration = SignedDuration::from_secs(30);
+
+/// Maximum age of the status of a resource while its operator runs. The operator writes ticks every 30 s.
+pub const STORED_AGE: SignedDuration = SignedDuration::from_secs(45);
+
+/// State of a schedule, as people see it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Health {
+    /// The last run succeeded.
+    Ok,
+    /// The last run failed.
+    Failed,
+    /// The last run has no known result, or no leader reports on the schedule.
+    Unknown,
+    /// A tick did not run, and no run has succeeded since.
+    Missed,
+    /// A tick is due, and nothing shows that it has started. Or the state is ahead of the clock.
+    Overdue,
+    /// The workloads have no pod.
+    NoPod,
+    /// A failure has paused the schedule, as `pauseOnFailure` asks.
+    Paused,
+    /// The app wants no further ticks.
+    Disabled,
+    /// A person has stopped the schedule.
+    Suspended,
+    /// The first run is open, or a run is being retried.
+    Running,
+    /// No tick was due so far.
+    NotRunYet,
+}
+
+impl Health {
+    /// All states, with their name in the status and in metrics, and their words for people.
+    const NAMES: [(Self, &'static str, &'static str); 11] = [
+        (Self::Ok, "Ok", "ok"),
+        (Self::Failed, "Failed", "failed"),
+        (Self::Unknown, "Unknown", "unknown"),
+        (Self::Missed, "Missed", "missed"),
+        (Self::Overdue, "Overdue", "overdue"),
+        (Self::NoPod, "NoPod", "no pod"),
+        (Self::Paused, "Paused", "paused"),
+        (Self::Disabled, "Disabled", "disabled"),
+        (Self::Suspended, "Suspended", "suspended"),
+        (Self::Running, "Running", "running"),
+        (Self::NotRunYet, "NotRunYet", "not run yet"),
+    ];
+
+    /// Returns the name in the status and in metrics, such as `NoPod`.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        Self::NAMES[self as usize].1
+    }
+
+    /// Returns the words for people, such as `no pod`.
+    #[must_use]
+    pub fn words(self) -> &'static str {
+        Self::NAMES[self as usize].2
+    }
+
+    /// Returns the state with this name, if this version knows it.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::NAMES.iter().find(|it| it.1 == name).map(|it| it.0)
+    }
+}
+
+/// State of a schedule, with its cause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Judgement {
+    /// State of the schedule.
+    pub health: Health,
+    /// Kind of the problem. `None` if the schedule needs no attention.
+    pub problem: Option<ProblemKind>,
+    /// Description of the problem, or of a retry.
+    pub message: String,
+    /// Tick that was missed or has failed. A manual run has none.
+    pub tick: Option<Timestamp>,
+}
+
+impl Judgement {
+    /// Creates a judgement without a problem.
+    #[must_use]
+    pub fn plain(health: Health) -> Self {
+        Self {
+            health,
+            problem: None,
+            message: String::new(),
+            tick: None,
+        }
+    }
+
+    fn problem(health: Health, kind: ProblemKind, message: String) -> Self {
+        Self {
+            problem: Some(kind),
+            message,
+            ..Self::plain(health)
+        }
+    }
+
+    /// Returns whether a person should look at the schedule.
+    #[must_use]
+    pub fn needs_attention(&self) -> bool {
+        self.problem.is_some()
+    }
+
+    /// Returns the message, with the command that solves the problem. `place` has the options that select the app.
+    #[must_use]
+    pub fn advice(&self, name: &str, place: &str) -> String {
+        let message = &self.message;
+        match (self.problem, self.tick) {
+            (Some(ProblemKind::TicksMissed), Some(tick)) => {
+                format!("{message}; run it with: cabloy run {name} --tick={tick}{place}")
+            }
+            (Some(ProblemKind::ClockAhead), _) => {
+                format!("{message}; when the clock is right, run: cabloy rewind{place}")
+            }
+            _ => message.clone(),
+        }
+    }
+}
+
+/// What the status of the resource says about a schedule.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Stored {
+    /// Last judgement of the operator.
+    pub judgement: Judgement,
+    /// Next tick at that time.
+    pub next: Option<Timestamp>,
+    /// Number of missed ticks at that time.
+    pub missed: u64,
+}
+
+impl Stored {
+    /// Returns the time until the schedule is overdue if no leader reports. `None` if it is, or has no next tick.
+    #[must_use]
+    pub fn overdue_in(&self, now: Timestamp) -> Option<Duration> {
+        let left = self.next?.duration_since(now) + TOLERANCE + STORED_AGE;
+        left.try_into().ok()
+    }
+}
+
+/// Everything that an observer knows about a schedule.
+#[derive(Clone, Debug)]
+pub struct Evidence<'a> {
+    /// Name of the schedule.
+    pub name: &'a str,
+    /// Whether the resource or its annotation suspends the schedule.
+    pub is_suspended: bool,
+    /// Whether the workloads have a pod.
+    pub has_pod: bool,
+    /// Present report of the leader.
+    pub report: Option<&'a ScheduleStatus>,
+    /// Status of the resource.
+    pub stored: Option<Stored>,
+}
+
+/// Decides the state of a schedule. `now` comes from the observer's own clock.
+#[must_use]
+pub fn judge(evidence: Evidence<'_>, now: Timestamp) -> Judgement {
+    let Evidence {
+        name,
+        is_suspended,
+        has_pod,
+        report,
+        stored,
+    } = evidence;
+    if is_suspended {
+        return Judgement::plain(Health::Suspended);
+    }
+    if !has_pod {
+        let message = "no schedule runs, because the workloads have no pod: scale one up";
+        return Judgement::problem(Health::NoPod, ProblemKind::NoPod, message.to_owned());
+    }
+    match (report, stored) {
+        (Some(report), stored) => by_report(name, report, stored.as_ref(), now),
+        (None, Some(stored)) => by_stored(name, stored, now),
+        (None, None) => not_reported(name),
+    }
+}
+
+/// Returns whether `time`, which should be in the past, is too far in the future.
+#[must_use]
+pub fn is_ahead(time: Timestamp, now: Timestamp) -> bool {
+    time.duration_since(now) > TOLERANCE
+}
+
+fn not_reported(name: &str) -> Judgement {
+    let message = format!("no leader reports on {name} yet");
+    Judgement::problem(Health::Unknown, ProblemKind::NotReported, message)
+}
+
+fn overdue(name: &str, due: Timestamp, cause: &str) -> Judgement {
+    let message = format!("{name} is overdue since {due}: {cause}");
+    Judgement::problem(Health::Overdue, ProblemKind::TickOverdue, message)
+}
+
+fn by_stored(name: &str, stored: Stored, now: Timestamp) -> Judgement {
+    if let (Some(next), None) = (stored.next, stored.overdue_in(now)) {
+        return overdue(name, next, "no leader has reported a run");
+    }
+    match stored.judgement.health {
+        // These states have ended, and say nothing about the last run.
+        Health::Suspended | Health::NoPod => not_reported(name),
+        _ => stored.judgement,
+    }
+}
+
+fn by_report(
+    name: &str,
+    report: &ScheduleStatus,
+    stored: Option<&Stored>,
+    now: Timestamp,
+) -> Judgement {
+    if report.paused || report.disabled {
+        return by_results(name, report);
+    }
+    if let Some(judgement) = off_time(name, report, now) {
+        return judgement;
+    }
+    if let Some(tick) = missed_tick(report, stored).filter(|tick| *tick <= now) {
+        let message = format!("{name} missed its tick of {tick}: no agent could start it in time");
+        return Judgement {
+            tick: Some(tick),
+            ..Judgement::problem(Health::Missed, ProblemKind::TicksMissed, message)
+        };
+    }
+    by_results(name, report)
+}
+
+/// Judges a report without regard to the time.
+pub(crate) fn by_results(name: &str, report: &ScheduleStatus) -> Judgement {
+    if let Some(stopped) = stopped(name, report) {
+        return stopped;
+    }
+    let is_open = report.running.is_some() || !report.runs.is_empty();
+    match (report.last_result(), &report.retry) {
+        (Some(last), _) if last.has_failed() => failed(name, last),
+        _ if report.next.is_none() => {
+            let message = format!("the leader has no next tick for {name}");
+            Judgement::problem(Health::Unknown, ProblemKind::NotReported, message)
+        }
+        (None, _) if report.results.len() >= MAX_RESULTS => {
+            let message = format!(
+                "no run of {name} finishes: a later tick has cancelled each of the last {MAX_RESULTS}"
+            );
+            Judgement::problem(Health::Unknown, ProblemKind::TickUnknown, message)
+        }
+        (_, Some(retry)) => Judgement {
+            message: retry.clone(),
+            ..Judgement::plain(Health::Running)
+        },
+        (Some(_), None) => Judgement::plain(Health::Ok),
+        (None, None) if is_open => Judgement::plain(Health::Running),
+        (None, None) => Judgement::plain(Health::NotRunYet),
+    }
+}
+
+/// Returns the judgement of a schedule that a failure or the app has stopped.
+fn stopped(name: &str, report: &ScheduleStatus) -> Option<Judgement> {
+    if report.disabled {
+        let message = format!(
+            "the app wants no further ticks of {name} (410); edit the schedule to start it again"
+        );
+        let kind = ProblemKind::ScheduleDisabled;
+        return Some(Judgement::problem(Health::Disabled, kind, message));
+    }
+    report.paused.then(|| {
+        let last = report.results.iter().find(|it| it.has_failed());
+        let what = last.map(|it| format!(" ({} at {}: {})", it.reason, it.tick, it.message));
+        let message = format!(
+            "{name} is paused after a failure{}, because pauseOnFailure is set; edit or trigger the schedule to resume it",
+            what.unwrap_or_default()
+        );
+        Judgement::problem(Health::Paused, ProblemKind::SchedulePaused, message)
+    })
+}
+
+/// Returns the judgement of a schedule that is ahead of the clock or behind it.
+fn off_time(name: &str, report: &ScheduleStatus, now: Timestamp) -> Option<Judgement> {
+    let last_end = || report.results.first().map(|it| it.at);
+    let handled = report.handled_until.or_else(last_end);
+    if let Some(handled) = handled.filter(|it| is_ahead(*it, now)) {
+        let message = format!(
+            "{name} runs no tick before {}, because the clock of Redis is or was ahead",
+            handled.round(jiff::Unit::Second).unwrap_or(handled)
+        );
+        let kind = ProblemKind::ClockAhead;
+        return Some(Judgement::problem(Health::Overdue, kind, message));
+    }
+    let is_late = |due: Timestamp| now.duration_since(due) > TOLERANCE;
+    if let Some(delayed) = report.delayed.as_ref().filter(|it| is_late(it.due)) {
+        return Some(overdue(name, delayed.due, &delayed.cause));
+    }
+    let next = report.next.filter(|next| is_late(*next))?;
+    let cause = "the leader has not started it; is the clock of Redis behind?";
+    Some(overdue(name, next, cause))
+}
+
+/// Returns the latest missed tick, unless a run has succeeded or failed since.
+fn missed_tick(report: &ScheduleStatus, stored: Option<&Stored>) -> Option<Timestamp> {
+    if let Some(missed) = report.missed_ticks.first() {
+        let has_failed = report.last_result().is_some_and(TickResult::has_failed);
+        let has_failed_since = has_failed && report.failed > missed.failed;
+        return (missed.done == report.done && !has_failed_since).then_some(missed.last);
+    }
+    let stored = stored?;
+    let suspect = match stored.judgement.health {
+        _ if report.missed > stored.missed => stored.next,
+        Health::Missed if report.missed > 0 => stored.judgement.tick,
+        _ => None,
+    };
+    former::missed_tick(report, suspect?)
+}
+
+/// Returns the judgement of a schedule whose last run did not succeed.
+fn failed(name: &str, last: &TickResult) -> Judgement {
+    let (health, kind) = match last.verdict {
+        Verdict::Unknown => (Health::Unknown, ProblemKind::TickUnknown),
+        Verdict::Done | Verdict::Failed => (Health::Failed, ProblemKind::TickFailed),
+    };
+    let message = format!("{name} at {}: {}: {}", last.tick, last.reason, last.message);
+    Judgement {
+        tick: last.trigger.is_none().then_some(last.tick),
+        ..Judgement::problem(health, kind, message)
+    }
+}
+
+/// Returns whether an agent's problem only repeats what [`judge`] finds in its report.
+#[must_use]
+pub fn is_judged(kind: ProblemKind) -> bool {
+    use ProblemKind::{ScheduleDisabled, SchedulePaused, TickFailed, TickUnknown};
+    [TickFailed, TickUnknown, ScheduleDisabled, SchedulePaused].contains(&kind)
+}
+
+/// Returns the column `SCHEDULES`, such as `10/12 ok, 1 missed, 1 suspended`. `None` if there is no schedule.
+pub fn summary(states: impl IntoIterator<Item = Health>) -> Option<String> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for health in states {
+        *counts.entry(health).or_default() += 1;
+    }
+    let all: usize = counts.values().sum();
+    let mut text = format!("{}/{all} ok", counts.remove(&Health::Ok).unwrap_or(0));
+    for (health, count) in counts {
+        // Writing to a string does not fail.
+        _ = write!(text, ", {count} {}", health.words());
+    }
+    (all > 0).then_some(text)
+}
+
+#[cfg(test)]
+mod tests;

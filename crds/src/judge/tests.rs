@@ -1,0 +1,231 @@
+use super::*;
+use crate::agent_status::{DelayedTick, MissedTicks};
+
+const DAY: i64 = 86_400;
+
+fn at(second: i64) -> Timestamp {
+    Timestamp::from_second(second).unwrap()
+}
+
+fn result(second: i64, verdict: Verdict, reason: &str) -> TickResult {
+    TickResult {
+        tick: at(second),
+        trigger: None,
+        backfill: None,
+        verdict,
+        reason: reason.into(),
+        message: String::new(),
+        attempts: 1,
+        at: at(second + 1),
+    }
+}
+
+/// Returns a daily schedule whose run at second 0 succeeded.
+fn nightly() -> ScheduleStatus {
+    ScheduleStatus {
+        name: "nightly".into(),
+        next: Some(at(DAY)),
+        handled_until: Some(at(0)),
+        results: vec![result(0, Verdict::Done, "")],
+        done: 1,
+        ..ScheduleStatus::default()
+    }
+}
+
+fn evidence(report: Option<&ScheduleStatus>) -> Evidence<'_> {
+    Evidence {
+        name: "nightly",
+        is_suspended: false,
+        has_pod: true,
+        report,
+        stored: None,
+    }
+}
+
+fn health(report: &ScheduleStatus, now: i64) -> Health {
+    judge(evidence(Some(report)), at(now)).health
+}
+
+fn stored(health: Health) -> Stored {
+    Stored {
+        judgement: Judgement::plain(health),
+        next: Some(at(DAY)),
+        missed: 0,
+    }
+}
+
+#[test]
+fn each_state_has_its_own_name() {
+    for (health, name, words) in Health::NAMES {
+        assert_eq!((health.as_str(), health.words()), (name, words));
+        assert_eq!(Health::named(name), Some(health));
+    }
+}
+
+#[test]
+fn only_a_success_makes_a_schedule_ok() {
+    assert_eq!(health(&nightly(), 10), Health::Ok);
+    let with = |results| ScheduleStatus {
+        results,
+        ..nightly()
+    };
+    assert_eq!(health(&with(vec![]), 10), Health::NotRunYet);
+    let first = ScheduleStatus {
+        running: Some(at(0)),
+        ..with(vec![])
+    };
+    assert_eq!(health(&first, 10), Health::Running);
+    let retried = ScheduleStatus {
+        retry: Some("attempt 1 failed".into()),
+        ..nightly()
+    };
+    assert_eq!(health(&retried, 10), Health::Running);
+    let failed = with(vec![result(0, Verdict::Failed, "ServerError")]);
+    assert_eq!(health(&failed, 10), Health::Failed);
+    let unknown = with(vec![result(0, Verdict::Unknown, "PodEnded")]);
+    assert_eq!(health(&unknown, 10), Health::Unknown);
+    let without_tick = ScheduleStatus {
+        next: None,
+        ..nightly()
+    };
+    assert_eq!(health(&without_tick, 10), Health::Unknown);
+    assert_eq!(judge(evidence(None), at(10)).health, Health::Unknown);
+}
+
+#[test]
+fn a_cancelled_run_neither_hides_a_failure_nor_counts_as_success() {
+    let cancelled = || result(5, Verdict::Failed, "Cancelled");
+    let with = |results| ScheduleStatus {
+        results,
+        ..nightly()
+    };
+    let after = |verdict| with(vec![cancelled(), result(0, verdict, "")]);
+    assert_eq!(health(&after(Verdict::Done), 10), Health::Ok);
+    assert_eq!(health(&after(Verdict::Failed), 10), Health::Failed);
+    let always = with(vec![cancelled(); MAX_RESULTS]);
+    assert_eq!(health(&always, 10), Health::Unknown);
+}
+
+#[test]
+fn a_missed_tick_needs_attention_until_the_next_success() {
+    let mut report = ScheduleStatus {
+        next: Some(at(2 * DAY)),
+        missed: 1,
+        missed_ticks: vec![MissedTicks {
+            last: at(DAY),
+            ticks: 1,
+            done: 1,
+            failed: 0,
+        }],
+        ..nightly()
+    };
+    let judgement = judge(evidence(Some(&report)), at(DAY + 100));
+    assert_eq!(judgement.health, Health::Missed);
+    let advice = judgement.advice("nightly", " --namespace shop");
+    let command = "cabloy run nightly --tick=1970-01-02T00:00:00Z --namespace shop";
+    assert!(advice.ends_with(command), "{advice}");
+    report.results = vec![result(DAY + 100, Verdict::Failed, "ServerError")];
+    report.failed = 1;
+    assert_eq!(health(&report, DAY + 200), Health::Failed);
+    report.results = vec![result(DAY + 200, Verdict::Done, "")];
+    report.done = 2;
+    assert_eq!(health(&report, DAY + 300), Health::Ok);
+}
+
+#[test]
+fn a_tick_that_a_leader_of_f8ae3f4_only_counts_is_missed_too() {
+    let mut report = ScheduleStatus {
+        next: Some(at(2 * DAY)),
+        handled_until: None,
+        missed: 1,
+        ..nightly()
+    };
+    let again = |report: &ScheduleStatus, stored| {
+        let stored = Some(stored);
+        let evidence = Evidence {
+            stored,
+            ..evidence(Some(report))
+        };
+        judge(evidence, at(DAY + 300))
+    };
+    let judgement = again(&report, stored(Health::Overdue));
+    assert_eq!(
+        (judgement.health, judgement.tick),
+        (Health::Missed, Some(at(DAY)))
+    );
+    let not_due = Stored {
+        next: report.next,
+        ..stored(Health::Ok)
+    };
+    assert_eq!(again(&report, not_due).health, Health::Ok);
+    let stored = Stored {
+        judgement,
+        next: report.next,
+        missed: 1,
+    };
+    assert_eq!(again(&report, stored.clone()).health, Health::Missed);
+    report.results = vec![result(DAY + 200, Verdict::Done, "")];
+    assert_eq!(again(&report, stored).health, Health::Ok);
+}
+
+#[test]
+fn a_tick_is_overdue_by_the_clock_of_the_observer() {
+    assert_eq!(health(&nightly(), DAY + 30), Health::Ok);
+    assert_eq!(health(&nightly(), DAY + 31), Health::Overdue);
+    let delayed = ScheduleStatus {
+        delayed: Some(DelayedTick {
+            due: at(10),
+            cause: "Redis is loading".into(),
+        }),
+        ..nightly()
+    };
+    assert_eq!(health(&delayed, 40), Health::Ok);
+    let judgement = judge(evidence(Some(&delayed)), at(41));
+    assert!(judgement.message.ends_with("Redis is loading"));
+}
+
+#[test]
+fn a_stored_status_gets_more_time_before_it_is_overdue() {
+    let without_agents = |health, now| {
+        let stored = Some(stored(health));
+        let evidence = Evidence {
+            stored,
+            ..evidence(None)
+        };
+        judge(evidence, at(now)).health
+    };
+    assert_eq!(without_agents(Health::Ok, DAY + 75), Health::Ok);
+    assert_eq!(without_agents(Health::Ok, DAY + 76), Health::Overdue);
+    assert_eq!(without_agents(Health::Missed, 10), Health::Missed);
+    assert_eq!(without_agents(Health::NoPod, 10), Health::Unknown);
+}
+
+#[test]
+fn a_state_ahead_of_the_clock_names_the_way_out() {
+    let ahead = ScheduleStatus {
+        handled_until: Some(at(DAY)),
+        next: Some(at(2 * DAY)),
+        ..nightly()
+    };
+    assert_eq!(health(&ahead, DAY - 30), Health::Ok);
+    let judgement = judge(evidence(Some(&ahead)), at(10));
+    assert_eq!(judgement.problem, Some(ProblemKind::ClockAhead));
+    assert!(judgement.advice("nightly", "").ends_with("cabloy rewind"));
+}
+
+#[test]
+fn suspended_schedules_and_those_without_a_pod_are_not_ok() {
+    let report = nightly();
+    let state = |is_suspended, has_pod| {
+        let evidence = Evidence {
+            is_suspended,
+            has_pod,
+            ..evidence(Some(&report))
+        };
+        judge(evidence, at(10)).health
+    };
+    let states = [state(true, true), state(false, false), state(false, true)];
+    let column = summary(states);
+    assert_eq!(column.as_deref(), Some("1/3 ok, 1 no pod, 1 suspended"));
+    assert_eq!(summary([]), None);
+}

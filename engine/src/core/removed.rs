@@ -1,0 +1,102 @@
+//! Runs whose schedule was renamed or removed while they were open. They get no retry, but report their result.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use cabloy_crds::agent_config::Retry;
+use cabloy_crds::agent_status::{MAX_RESULTS, RemovedRun};
+use cabloy_crds::enums::OnTimeout;
+use jiff::Timestamp;
+
+use super::polling::PollUrgency;
+use super::{Core, WakeKey};
+use crate::runs::{NextStep, Policy, Run, elapsed};
+use crate::schedule::parse_id;
+
+/// Time for which `/status` shows the result of such a run.
+const SHOWN_FOR: Duration = Duration::from_hours(1);
+
+/// Policy without further attempts, so its timeout has no effect.
+const LAST_ATTEMPT: Policy = Policy {
+    timeout: Duration::ZERO,
+    retry: Retry::SCHEDULE,
+    on_timeout: OnTimeout::Fail,
+};
+
+/// Open runs and last results of schedules that the files no longer contain.
+#[derive(Debug, Default)]
+pub(super) struct RemovedRuns {
+    /// Open runs by schedule, each with the time at which it was opened.
+    open: BTreeMap<Arc<str>, Vec<(Run, Timestamp)>>,
+    /// Results, the newest first.
+    results: VecDeque<RemovedRun>,
+}
+
+impl RemovedRuns {
+    pub(super) fn add(&mut self, schedule: Arc<str>, runs: impl Iterator<Item = (Run, Timestamp)>) {
+        self.open.insert(schedule, runs.collect());
+    }
+
+    /// Drops the runs of a schedule that has returned. It restores them from their records.
+    pub(super) fn returned(&mut self, schedule: &str) {
+        self.open.remove(schedule);
+    }
+
+    pub(super) fn runs(&self) -> impl Iterator<Item = &Run> {
+        self.open.values().flatten().map(|(run, _)| run)
+    }
+
+    pub(super) fn run_mut(&mut self, schedule: &str, id: &str) -> Option<&mut Run> {
+        let mut runs = self.open.get_mut(schedule)?.iter_mut().map(|(run, _)| run);
+        runs.find(|run| run.id == id)
+    }
+
+    /// Returns whether a schedule has an open run, whose result needs the record.
+    pub(super) fn is_open(&self, schedule: &str) -> bool {
+        self.open.contains_key(schedule)
+    }
+
+    pub(super) fn results(&self) -> impl Iterator<Item = &RemovedRun> {
+        self.results.iter()
+    }
+
+    pub(super) fn forget_old_results(&mut self, now: Timestamp) {
+        self.results
+            .retain(|it| elapsed(it.result.at, now) < SHOWN_FOR);
+    }
+}
+
+impl Core {
+    /// Reports the finished runs of a removed schedule, and waits for the others.
+    pub(super) fn step_removed(&mut self, name: &Arc<str>, now: Timestamp) {
+        let (mut open, mut wakes) = (Vec::new(), Vec::new());
+        for (mut run, opened_at) in self.removed.open.remove(name).unwrap_or_default() {
+            run.apply_terminated_pods(&self.file.ended);
+            let Some((_, Some(run_key))) = parse_id(&run.id).filter(|_| !run.is_not_started())
+            else {
+                continue;
+            };
+            match run.next(&LAST_ATTEMPT, now) {
+                NextStep::Finished(summary) => {
+                    let result = run_key.result(summary, opened_at, now);
+                    self.removed.results.truncate(MAX_RESULTS - 1);
+                    self.removed.results.push_front(RemovedRun {
+                        schedule: name.to_string(),
+                        result: result.clone(),
+                    });
+                    self.notify_finished(Arc::clone(name), Box::new(result));
+                    continue;
+                }
+                NextStep::Wait(deadline) => wakes.push(deadline),
+                NextStep::Claim(_) | NextStep::ReadLedger | NextStep::InFlight => {}
+            }
+            self.schedule_poll(PollUrgency::of_run(&run, now), now);
+            open.push((run, opened_at));
+        }
+        self.wake_at(WakeKey::Schedule(Arc::clone(name)), wakes.into_iter().min());
+        if !open.is_empty() {
+            self.removed.open.insert(Arc::clone(name), open);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Reports the state of each schedule, as [`judge`] decides it.
+
+use std::collections::BTreeMap;
+
+use cabloy_crds::{
+    CabloyClusterStatus,
+    agent_config::Schedule,
+    agent_status::{self, TickResult},
+    former,
+    judge::{self, Evidence, Health, Judgement, judge},
+    problem::ProblemKind,
+    resource::ScheduleStatus,
+};
+use jiff::Timestamp;
+
+use super::{Finding, finding};
+use crate::controller::{dereference::ObservedState, validate::ClusterRef};
+
+/// Judges the schedules, updates them in `status`, and returns their problems.
+///
+/// `wanted` is `None` if the resource is not applied. Then the schedules in `status` still run.
+pub(super) fn update(
+    status: &mut CabloyClusterStatus,
+    wanted: Option<&[Schedule]>,
+    identity: &ClusterRef,
+    found: &ObservedState,
+    now: Timestamp,
+) -> Vec<Finding> {
+    let before = std::mem::take(&mut status.schedules);
+    let is_suspended =
+        |it: &ScheduleStatus| it.state.as_deref() == Some(Health::Suspended.as_str());
+    let wanted: Vec<_> = match wanted {
+        Some(wanted) => wanted.iter().map(|it| (&it.name, it.suspend)).collect(),
+        None => before
+            .iter()
+            .map(|it| (&it.name, is_suspended(it)))
+            .collect(),
+    };
+    let before: BTreeMap<_, _> = before.iter().map(|it| (&it.name, it)).collect();
+    let reports = found.leader.as_deref().map(former::reports);
+    let has_pod = has_pod(status, found, before.values().copied());
+    let mut judged = Vec::new();
+    for (name, is_suspended) in wanted {
+        let report = reports.as_ref().and_then(|it| it.get(name.as_str()));
+        let stored = before.get(name).copied();
+        let evidence = Evidence {
+            name,
+            is_suspended,
+            has_pod,
+            report,
+            stored: stored.and_then(ScheduleStatus::stored),
+        };
+        let judgement = judge(evidence, now);
+        let facts = match (report, stored) {
+            (Some(report), _) => facts(report),
+            (None, Some(stored)) => stored.clone(),
+            (None, None) => last_run(name, None),
+        };
+        // Ticks of a suspension never run, so none of them is overdue afterwards.
+        let next_tick = facts.next_tick.clone().filter(|_| !is_suspended);
+        let facts = ScheduleStatus { next_tick, ..facts };
+        status.schedules.push(facts.with(&judgement));
+        judged.push((name.as_str(), judgement));
+    }
+    status.schedule_summary = judge::summary(judged.iter().map(|(_, it)| it.health));
+    if let Some(leader) = &found.leader {
+        let removed = leader.removed_runs.iter();
+        let removed = removed.map(|it| last_run(&it.schedule, Some(&it.result)));
+        status.removed_runs = removed.collect();
+    }
+    findings(&judged, identity, found.leader.is_some())
+}
+
+/// Returns whether the workloads have a pod. The pods of a new resource count before they have their agent.
+fn has_pod<'a>(
+    status: &CabloyClusterStatus,
+    found: &ObservedState,
+    mut before: impl Iterator<Item = &'a ScheduleStatus>,
+) -> bool {
+    let is_new = before.all(|it| it.failed.is_none());
+    let wants_pods = status.workloads.iter().any(|it| it.replicas > Some(0));
+    found.pods.iter().any(|pod| !pod.terminating) || is_new && wants_pods
+}
+
+fn findings(judged: &[(&str, Judgement)], identity: &ClusterRef, has_leader: bool) -> Vec<Finding> {
+    let place = format!(
+        " --namespace {} --app {}",
+        identity.namespace, identity.name
+    );
+    let mut findings = Vec::new();
+    for (name, judgement) in judged {
+        findings.extend(match judgement.problem {
+            // Without a leader, other conditions name the cause.
+            Some(ProblemKind::NotReported) if !has_leader => None,
+            Some(kind @ ProblemKind::NoPod) => Some(finding(kind, &judgement.message)),
+            Some(kind) => {
+                let advice = judgement.advice(name, &place);
+                Some(finding(kind, format!("schedules.{name}: {advice}")))
+            }
+            None => None,
+        });
+    }
+    findings.dedup();
+    // The first of equally severe findings becomes the reason, and a known problem says more than missing news.
+    findings.sort_by_key(|it| it.kind == ProblemKind::NotReported);
+    let suspended = judged.iter().filter(|it| it.1.health == Health::Suspended);
+    let suspended: Vec<_> = suspended.map(|(name, _)| *name).collect();
+    match suspended.len() {
+        0 => {}
+        all if all == judged.len() => findings.push(finding(
+            ProblemKind::AllSuspended,
+            "no schedule runs, because all are suspended",
+        )),
+        _ => findings.push(finding(
+            ProblemKind::Suspended,
+            format!("suspended: {}", suspended.join(", ")),
+        )),
+    }
+    findings
+}
+
+fn facts(report: &agent_status::ScheduleStatus) -> ScheduleStatus {
+    let count = |number: u64| i64::try_from(number).ok();
+    ScheduleStatus {
+        next_tick: report.next.map(|next| next.to_string()),
+        missed: count(report.missed),
+        failed: count(report.failed),
+        paused: report.paused.then_some(true),
+        ..last_run(&report.name, report.results.first())
+    }
+}
+
+fn last_run(name: &str, last: Option<&TickResult>) -> ScheduleStatus {
+    ScheduleStatus {
+        name: name.to_owned(),
+        last_tick: last.map(|result| result.tick.to_string()),
+        last_result: last.map(|result| result.verdict),
+        message: last
+            .filter(|result| !result.reason.is_empty())
+            .map(|result| format!("{}: {}", result.reason, result.message)),
+        ..ScheduleStatus::default()
+    }
+}
