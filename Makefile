@@ -1,5 +1,5 @@
 # The commands of the project. CONTRIBUTING.md says when to use which.
-.PHONY: try unit test e2e build lint sim check-model chaos soak operations bench demo image crds setup
+.PHONY: try unit test e2e nightly build lint sim check-model chaos soak operations bench demo image crds setup
 
 # Tests mostly wait, so more of them run than there are cores.
 export RUST_TEST_THREADS ?= 5
@@ -26,13 +26,22 @@ test: build
 	CABLOY_NOT_RUN=$(NOT_RUN) node tests/run.mjs
 	$(report-not-run)
 
-# Chaos, soak, full node scenarios, negative controls, all simulated worlds, the Dockerfile, three minutes of operations.
-# The operations are always the same, so that a failure has to do with the change. `make operations` draws new ones.
+# Chaos, soak, full node scenarios, negative controls, all simulated worlds, the Dockerfile, agents of the last release,
+# and each kind of operation once. Nothing is drawn, so that a failure has to do with the change.
 e2e: build
 	@rm -f $(NOT_RUN)
+	target/debug/cabloy-test-cluster prepare-release
 	CABLOY_NOT_RUN=$(NOT_RUN) RUST_TEST_THREADS=2 node tests/run.mjs -- --ignored
-	CABLOY_NOT_RUN=$(NOT_RUN) target/debug/cabloy-operations --minutes 3 --seed 1798129678
+	CABLOY_NOT_RUN=$(NOT_RUN) target/debug/cabloy-operations --each
 	$(report-not-run)
+
+# Simulator, chaos and operations with new seeds. SEED=… repeats a night.
+nightly: build
+	@seed=$(or $(SEED),$$(date +%s)); echo "nightly: SEED=$$seed"; set -ex; \
+		$(MAKE) --no-print-directory sim SEEDS=100000 FROM=$${seed}000000; \
+		$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$${seed}000000 ENGINE=1; \
+		$(MAKE) --no-print-directory chaos MINUTES=5 SEED=$$seed; \
+		$(MAKE) --no-print-directory operations MINUTES=20 SEED=$$seed
 
 # Everything that tests need: programs, Kubernetes, npm packages, images. No test compiles or downloads.
 build: setup
@@ -49,10 +58,11 @@ tests/docs/node_modules/.package-lock.json: tests/docs/package-lock.json
 	npm ci --prefix tests/docs --no-audit --no-fund
 
 # The election in simulated worlds; one world with all that happens: cargo run -p cabloy-sim -- --seed N.
-# ENGINE=1: with the schedule engine on top of it.
+# ENGINE=1: with the schedule engine on top of it. FROM is the first seed.
 SEEDS ?= 1000000
+FROM ?= 0
 sim:
-	@cargo run --locked -p cabloy-sim -- --seeds $(SEEDS) $(if $(ENGINE),--engine)
+	@cargo run --locked -p cabloy-sim -- --seeds $(SEEDS) --from $(FROM) $(if $(ENGINE),--engine)
 
 # Every state of three masters and up to three agents, within bounds. LARGER=1, 2, … widens the bounds; then each of the 18
 # scenarios goes as far as it can in SECONDS.

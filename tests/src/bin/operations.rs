@@ -15,7 +15,10 @@ struct Args {
     /// Time during which operations are started, in minutes.
     #[arg(long, default_value_t = 2.0)]
     minutes: f64,
-    /// Seed of the sequence. The same seed repeats it. Default: random.
+    /// Runs each kind once, in a fixed order, instead of drawing operations for some minutes.
+    #[arg(long, conflicts_with = "minutes")]
+    each: bool,
+    /// Seed of the sequence. The same seed repeats it. Default: random, or 0 with `--each`.
     #[arg(long)]
     seed: Option<u64>,
     /// Kinds of operations. Default: all.
@@ -40,8 +43,10 @@ async fn main() -> anyhow::Result<ExitCode> {
         }
     };
     let config = Config {
-        duration: Duration::from_secs_f64(args.minutes * 60.0),
-        seed: args.seed.unwrap_or(since_1970.as_secs()),
+        duration: (!args.each).then(|| Duration::from_secs_f64(args.minutes * 60.0)),
+        seed: args
+            .seed
+            .unwrap_or(if args.each { 0 } else { since_1970.as_secs() }),
         kinds: if args.only.is_empty() {
             Kind::value_variants().to_vec()
         } else {

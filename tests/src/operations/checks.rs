@@ -81,7 +81,7 @@ pub fn ticks(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
     let rule = Rule {
         delay: 0,
         may_be_lost: |it| it.kind.stops_schedules(),
-        may_be_repeated: |it| it.kind.cuts_calls(),
+        may_be_repeated: |it| it.kind.cuts_calls() || it.kind.cuts_locks(),
     };
     each_once(calls, "/tick", until, steps, &rule)
 }
@@ -91,7 +91,7 @@ pub fn jobs(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
     let rule = Rule {
         delay: 0,
         may_be_lost: |it| it.kind.stops_schedules() || it.loses_jobs(),
-        may_be_repeated: |it| it.kind.cuts_calls() || it.loses_jobs(),
+        may_be_repeated: |it| it.kind.cuts_calls() || it.kind.cuts_locks() || it.loses_jobs(),
     };
     each_once(calls, "/job", until, steps, &rule)
 }
@@ -101,7 +101,7 @@ pub fn later_jobs(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), Stri
     let rule = Rule {
         delay: LATER,
         may_be_lost: Operation::loses_jobs,
-        may_be_repeated: |it| it.kind.cuts_calls() || it.loses_jobs(),
+        may_be_repeated: |it| it.kind.cuts_calls() || it.kind.cuts_locks() || it.loses_jobs(),
     };
     let mut jobs: BTreeMap<_, Vec<&Call>> = BTreeMap::new();
     for call in calls.iter().filter(|call| call.path == "/later") {
@@ -334,7 +334,11 @@ mod tests {
     fn during(kind: Kind) -> [Step; 1] {
         let script = String::new();
         [Step {
-            operations: vec![Operation { kind, script }],
+            operations: vec![Operation {
+                kind,
+                script,
+                cure: None,
+            }],
             begin: FIRST,
             end: FIRST + 2,
         }]

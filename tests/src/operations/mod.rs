@@ -3,37 +3,46 @@
 //! * [`operation`] draws the operations from a seed. [`checks`] holds the conditions that must be true after each step.
 //! * [`setup`] holds the app. It has schedules that tick each second, a queue and a startup task. It records its calls
 //!   and jobs. Visitors send it requests.
+//! * [`harm`] holds the operations that end badly. [`views`] reads what people see, and [`truth`] compares that with the
+//!   app's log.
 
 mod checks;
+mod harm;
 pub mod operation;
 mod setup;
+mod truth;
+mod views;
 
 use std::{
     fmt::Write as _,
     num::NonZero,
-    path::Path,
+    path::{Path, PathBuf},
     thread,
     time::{Duration, Instant},
 };
 
 use anyhow::Context as _;
 use cabloy_crds::resource::CabloyCluster;
-use cabloy_testkit::wait::try_until;
+use cabloy_testkit::{process, redis::clock, wait::try_until};
 use futures::future::join_all;
 use k8s_openapi::{api::apps::v1::Deployment, jiff::Timestamp};
 use kube::Api;
 use serde_json::Value;
 
 use crate::{
-    cluster::Cluster,
+    cluster::{Cluster, Output},
     images, load,
     testbed::{POD, Testbed},
 };
 use operation::NEXT_VERSION;
 pub use operation::{Kind, Operation, Operations};
+use truth::{Log, Says};
 
 /// Delay between two checks of the cluster.
 const INTERVAL: Duration = Duration::from_millis(500);
+
+/// Delay between two searches for a false OK or a false alarm.
+const WATCH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Number of ticks that must run after each step.
 const TICKS: i64 = 3;
@@ -47,8 +56,8 @@ const MAX_SLOWDOWN: f64 = 5.0;
 /// Options of a run.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Time during which operations are started.
-    pub duration: Duration,
+    /// Time during which operations are drawn. `None` runs each kind once.
+    pub duration: Option<Duration>,
     /// Seed of the sequence. The same seed repeats it.
     pub seed: u64,
     /// Kinds of operations to draw from.
@@ -75,6 +84,8 @@ struct World {
     steps: Vec<Step>,
     /// Part of the Deployment's spec that its owner wrote.
     written: Value,
+    /// Path of the program `cabloy`.
+    cabloy: PathBuf,
 }
 
 /// Runs operations until the time is over. Returns whether all checks passed after each step.
@@ -96,7 +107,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
         let [present, next] = [images::VERSION, NEXT_VERSION].map(|tag| format!("{image}:{tag}"));
         cluster.tag_image(&present, &next).await;
     }
-    let setup = setup::manifests();
+    let setup = setup::manifests(&clock::library()?);
     let namespace = format!("--namespace={}", stage.namespace());
     let context = ["config", "set-context", "--current", &namespace];
     let _ = cluster.kubectl(&context).await.success();
@@ -104,6 +115,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
 
     let mut world = World {
         written: Value::Null,
+        cabloy: process::program("cabloy")?,
         settle: POD,
         steps: Vec::new(),
         stage,
@@ -115,10 +127,12 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
     load::start(&world.stage).await;
 
     let begun = Instant::now();
-    for operations in Operations::new(config.seed, &config.kinds) {
-        if begun.elapsed() > config.duration {
-            break;
-        }
+    let operations = Operations::new(config.seed, &config.kinds);
+    let steps: Box<dyn Iterator<Item = _>> = match config.duration {
+        Some(duration) => Box::new(operations.take_while(move |_| begun.elapsed() <= duration)),
+        None => Box::new(operations.each()),
+    };
+    for operations in steps {
         for operation in &operations {
             println!(
                 "[{:>4} s] {}\n{}",
@@ -164,24 +178,104 @@ impl World {
             begin: Timestamp::now().as_second(),
             end: i64::MAX,
         });
-        let cluster = self.stage.cluster;
-        let scripts = join_all(operations.iter().map(|it| cluster.shell(&it.script)));
-        let outputs = tokio::time::timeout(COMMANDS.mul_f64(slowdown()), scripts).await;
-        for output in outputs.context("the commands did not finish")? {
-            anyhow::ensure!(output.status.success(), "{}", output.stderr);
-        }
+        self.watched(Box::pin(self.operate(&operations))).await?;
         if edits_workload {
             self.written = checks::owner_part(&self.deployment().await?);
         }
-        self.settled(TICKS).await?;
+        self.watched(Box::pin(self.settled(TICKS))).await?;
         if operations.iter().any(|it| it.kind == Kind::MoveQueue) {
             // The jobs that have moved still wait.
-            self.settled(TICKS + checks::LATER).await?;
+            self.watched(Box::pin(self.settled(TICKS + checks::LATER)))
+                .await?;
         }
         if let Some(step) = self.steps.last_mut() {
             step.end = Timestamp::now().as_second();
         }
         Ok(())
+    }
+
+    /// Runs the operations. A harm is cured when all observers show it.
+    async fn operate(&self, operations: &[Operation]) -> anyhow::Result<()> {
+        self.run(operations.iter().map(|it| &it.script)).await?;
+        for Operation { kind, cure, .. } in operations {
+            let Some(cure) = cure else { continue };
+            let begun = Instant::now();
+            let effect = Duration::from_secs(kind.effect().unsigned_abs());
+            try_until("all to show the harm", effect + self.settle, async || {
+                tokio::time::sleep(INTERVAL).await;
+                self.shows(*kind).await
+            })
+            .await?;
+            println!("# shown after {} s\n{cure}", begun.elapsed().as_secs());
+            self.run([cure].into_iter()).await?;
+            let cured = Timestamp::now().as_second();
+            try_until("the next good run", POD.mul_f64(slowdown()), async || {
+                tokio::time::sleep(INTERVAL).await;
+                let has_run = self.log().await.ran_since(cured);
+                has_run.then_some(()).ok_or("the app's log has none")
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// Runs scripts at the same time.
+    async fn run(&self, scripts: impl Iterator<Item = &String>) -> anyhow::Result<()> {
+        let scripts = join_all(scripts.map(|it| self.shell(it)));
+        let outputs = tokio::time::timeout(COMMANDS.mul_f64(slowdown()), scripts).await;
+        for output in outputs.context("the commands did not finish")? {
+            anyhow::ensure!(output.status.success(), "{}", output.stderr);
+        }
+        Ok(())
+    }
+
+    async fn shell(&self, script: &str) -> Output {
+        let cabloy = self.cabloy.display();
+        let script = format!("cabloy() {{ '{cabloy}' \"$@\"; }}\n{script}");
+        self.stage.cluster.shell(&script).await
+    }
+
+    async fn log(&self) -> Log {
+        Log::new(&self.stage.calls().await)
+    }
+
+    /// Checks that a harm has had its effect, and that each observer shows it.
+    async fn shows(&self, harm: Kind) -> Result<(), String> {
+        if harm.stops_reports() && !self.log().await.is_harmed(Timestamp::now().as_second()) {
+            return Err("the app's log shows no harm".into());
+        }
+        for view in views::read(self).await {
+            let view = view?;
+            if view.says != Says::Alarm && (view.is_well || harm.stops_reports()) {
+                return Err(view.text);
+            }
+        }
+        Ok(())
+    }
+
+    /// Does `work`, and fails at a false OK or a false alarm in the meantime.
+    async fn watched(&self, work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
+        let mut operations = self.steps.last().into_iter().flat_map(|it| &it.operations);
+        let may_alarm = operations.any(|it| {
+            it.kind.is_harm() || it.kind.cuts_calls() || it.kind.cuts_requests() || it.loses_jobs()
+        });
+        let watch = async {
+            loop {
+                tokio::time::sleep(WATCH_INTERVAL).await;
+                let now = Timestamp::now().as_second();
+                let views = views::read(self).await;
+                let log = self.log().await;
+                // An observer that is gone for a moment says nothing wrong.
+                for view in views.iter().flatten() {
+                    log.agrees(view, now, may_alarm)
+                        .map_err(anyhow::Error::msg)?;
+                }
+            }
+        };
+        tokio::select! {
+            result = work => result,
+            result = Box::pin(watch) => result,
+        }
     }
 
     async fn deployment(&self) -> kube::Result<Deployment> {
@@ -223,6 +317,12 @@ impl World {
         let app = &now["template"]["spec"]["containers"][0];
         let version = app["env"][0]["value"].as_str().unwrap_or_default();
         checks::startups(&calls, version, &self.steps)?;
+        for view in views::read(self).await {
+            let view = view?;
+            if !view.is_green() {
+                return Err(view.text);
+            }
+        }
         if self.steps.is_empty() {
             // Visitors start after the first rollout.
             return Ok(());
@@ -247,6 +347,9 @@ impl World {
             match &step.operations[..] {
                 [one] => {
                     let _ = writeln!(script, "{}", one.script);
+                    if let Some(cure) = &one.cure {
+                        let _ = writeln!(script, "sleep {}\n{cure}", one.kind.effect() + 60);
+                    }
                 }
                 several => {
                     for operation in several {

@@ -6,7 +6,10 @@ use std::fmt::{self, Display};
 use clap::ValueEnum;
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
-use super::setup::{SERVERS, password};
+use super::{
+    harm::{self, Masters},
+    setup::{SERVERS, password},
+};
 
 /// Number of the app's images: `shop:1`, `shop:2` and so on.
 pub const VERSIONS: u32 = 30;
@@ -91,6 +94,24 @@ pub enum Kind {
     Drain,
     /// Deletes the resource and creates it again.
     Recreate,
+    /// Harm: the app answers schedule `report` with an error.
+    AppFails,
+    /// Harm: the app does not answer schedule `report`.
+    AppHangs,
+    /// Harm: the app closes each connection.
+    AppDown,
+    /// Harm: the workload has no pod.
+    NoPods,
+    /// Harm: role `redlock` names a host that does not exist.
+    WrongHost,
+    /// Harm: the masters refuse the app's password.
+    WrongPassword,
+    /// Harm: a connection names a Secret that does not exist.
+    MissingSecret,
+    /// Harm: all schedules are suspended.
+    Suspend,
+    /// Harm: the clocks of the masters are a day ahead.
+    WrongClock,
 }
 
 impl Kind {
@@ -100,17 +121,27 @@ impl Kind {
         matches!(self, Self::KillLeader | Self::KillAgent)
     }
 
+    /// Returns whether the leader or a worker may lose its lock during a run. Then the run is retried.
+    #[must_use]
+    pub fn cuts_locks(self) -> bool {
+        use Kind::{AppDown, WrongClock, WrongHost, WrongPassword};
+        matches!(self, AppDown | WrongHost | WrongPassword | WrongClock)
+    }
+
     /// Returns whether the app may be unavailable for a moment.
     #[must_use]
     pub fn cuts_requests(self) -> bool {
         // Without the resource, pods do not pause before they stop.
-        matches!(self, Self::KillLeader | Self::Drain | Self::Recreate)
+        matches!(
+            self,
+            Self::KillLeader | Self::Drain | Self::Recreate | Self::AppDown | Self::NoPods
+        )
     }
 
     /// Returns whether there may be no schedules for a moment.
     #[must_use]
     pub fn stops_schedules(self) -> bool {
-        self == Self::Recreate
+        self.cuts_locks() || matches!(self, Self::Recreate | Self::NoPods | Self::Suspend)
     }
 
     /// Returns whether the operation changes the part of the Deployment that its owner wrote.
@@ -118,7 +149,7 @@ impl Kind {
     pub fn edits_workload(self) -> bool {
         matches!(
             self,
-            Self::Deploy | Self::RollBack | Self::Restart | Self::Scale
+            Self::Deploy | Self::RollBack | Self::Restart | Self::Scale | Self::NoPods
         )
     }
 
@@ -144,7 +175,7 @@ impl Kind {
             Self::FailOver | Self::ChangePassword => {
                 matches!(another, Self::RestartRedis | Self::FailOver)
             }
-            one => one.needs_leader() && another.needs_leader(),
+            one => one.is_harm() || one.needs_leader() && another.needs_leader(),
         };
         self != other && !conflicts(self, other) && !conflicts(other, self)
     }
@@ -164,6 +195,8 @@ pub struct Operation {
     pub kind: Kind,
     /// Commands for `sh`.
     pub script: String,
+    /// Commands that end the harm, if the operation is one.
+    pub cure: Option<String>,
 }
 
 impl Operation {
@@ -206,9 +239,28 @@ impl Operations {
         }
     }
 
+    /// Returns a step for each kind, in their order.
+    pub fn each(mut self) -> impl Iterator<Item = Vec<Operation>> {
+        let kinds = self.kinds.clone().into_iter();
+        kinds.map(move |kind| vec![self.operation(kind)])
+    }
+
     fn operation(&mut self, kind: Kind) -> Operation {
+        let masters = Masters {
+            connections: self.masters,
+            main: self.main[0],
+            password: password(self.passwords),
+        };
+        let (script, cure) = match harm::scripts(kind, &masters) {
+            Some((script, cure)) => (script, Some(cure)),
+            None => (self.harmless(kind), None),
+        };
+        Operation { kind, script, cure }
+    }
+
+    fn harmless(&mut self, kind: Kind) -> String {
         let random = &mut self.random;
-        let script = match kind {
+        match kind {
             Kind::Deploy => {
                 self.version = self.version % VERSIONS + 1;
                 let version = self.version;
@@ -322,8 +374,8 @@ for server in {servers}; do kubectl exec deployment/$server -- redis-cli ACL SET
                 "kubectl get cabloycluster shop --output=yaml | kubectl replace --force --filename=-"
                     .into()
             }
-        };
-        Operation { kind, script }
+            harm => unreachable!("{harm} is a harm"),
+        }
     }
 }
 
@@ -335,10 +387,10 @@ impl Iterator for Operations {
         let second = *self.kinds.choose(&mut self.random)?;
         let mut operations = vec![self.operation(first)];
         if self.random.random_ratio(1, 3) && first.goes_with(second) {
-            let Operation { kind, script } = self.operation(second);
+            let mut later = self.operation(second);
             let delay = self.random.random_range(0..=MAX_DELAY);
-            let script = format!("sleep {delay}\n{script}");
-            operations.push(Operation { kind, script });
+            later.script = format!("sleep {delay}\n{}", later.script);
+            operations.push(later);
         }
         Some(operations)
     }
@@ -347,7 +399,8 @@ impl Iterator for Operations {
 /// Shell expression for the name of the leader's pod.
 const LEADER: &str = "$(kubectl get cabloycluster shop --output=jsonpath={.status.leader.pod})";
 
-fn patch(spec: &str) -> String {
+/// Returns the command that applies a merge patch to the spec.
+pub(super) fn patch(spec: &str) -> String {
     format!("kubectl patch cabloycluster shop --type=merge --patch='{{\"spec\":{spec}}}'")
 }
 
@@ -364,5 +417,13 @@ mod tests {
         };
         assert_eq!(sequence(7), sequence(7));
         assert_ne!(sequence(7), sequence(8));
+    }
+
+    #[test]
+    fn the_fixed_list_has_every_kind_once_and_each_harm_has_a_cure() {
+        let all = Kind::value_variants();
+        let list: Vec<_> = Operations::new(0, all).each().flatten().collect();
+        assert_eq!(list.iter().map(|it| it.kind).collect::<Vec<_>>(), all);
+        assert!(list.iter().all(|it| it.cure.is_some() == it.kind.is_harm()));
     }
 }

@@ -1,5 +1,7 @@
 //! Manifests of the app, its Redis servers and its resource, as a user deploys them.
 
+use std::path::Path;
+
 use cabloy_testkit::npm;
 use serde_json::{Value, json};
 
@@ -16,16 +18,30 @@ pub const SERVERS: [&str; 6] = [
     "redis-standby",
 ];
 
+/// File in the pod of a Redis server that shifts its clock.
+pub const CLOCK: &str = "/dev/shm/clock";
+
+/// Interval of schedule `report`, in seconds.
+pub const REPORT_EVERY: i64 = 5;
+
+/// Timeout of schedule `report`, in seconds.
+pub const REPORT_TIMEOUT: i64 = 4;
+
+/// Time in seconds for which a tick of schedule `report` can be caught up.
+pub const REPORT_WINDOW: i64 = 30;
+
 /// Returns the password of the app's Redis user after `changes` changes.
 pub fn password(changes: u32) -> String {
     format!("password-{changes}")
 }
 
-/// Returns all manifests.
-pub fn manifests() -> String {
+/// Returns all manifests. `faketime` is the library that shifts clocks.
+pub fn manifests(faketime: &Path) -> String {
     // A server that restarts accepts the passwords in Secret `acl`.
     let user = r#"[--user, shop, "on", $(OLD), $(NEW), "~*", "&*", "+@all"]"#;
-    let servers = SERVERS.iter().map(|name| redis_manifest(name, user));
+    let servers = SERVERS
+        .iter()
+        .map(|name| with_clock(&redis_manifest(name, user), faketime));
     let accepted = format!(">{}", password(0));
     let others = [
         secret("acl", &json!({"OLD": accepted, "NEW": accepted})),
@@ -51,6 +67,25 @@ pub fn manifests() -> String {
         .chain([shop()])
         .collect::<Vec<_>>()
         .join("\n---\n")
+}
+
+/// Makes the server of a manifest read its time from [`CLOCK`], as `cabloy_testkit::redis::clock` does.
+fn with_clock(manifest: &str, faketime: &Path) -> String {
+    let start = format!(
+        "echo +0d >{CLOCK}; LD_PRELOAD='/faketime.so libc.so.6' FAKETIME_TIMESTAMP_FILE={CLOCK} \
+         FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_CACHE_DURATION=1 exec redis-server \"$@\""
+    );
+    let command = json!(["sh", "-c", start, "sh"]);
+    let volumes = json!([{"name": "faketime", "hostPath": {"path": faketime}}]);
+    let more = format!(
+        "      volumes: {volumes}
+      containers:
+        - name: redis
+          command: {command}
+          volumeMounts: [{{name: faketime, mountPath: /faketime.so}}]
+"
+    );
+    manifest.replace("      containers:\n        - name: redis\n", &more)
 }
 
 fn secret(name: &str, data: &Value) -> Value {
@@ -89,7 +124,7 @@ fn app() -> Value {
 }
 
 /// Returns the resource. It has a startup task and two schedules that tick each second: one calls the app, and one adds
-/// a job to its queue.
+/// a job to its queue. Schedule `report` is not retried, so that each harm shows in its state.
 fn shop() -> String {
     let schedule = |name: &str, target: Value| {
         json!({
@@ -105,6 +140,11 @@ fn shop() -> String {
             schedule("job", json!({"queue": {
                 "module": "shop-report", "queueName": "render", "jobOptions": {"removeOnComplete": true}
             }})),
+            {
+                "name": "report", "every": format!("{REPORT_EVERY}s"), "timeout": format!("{REPORT_TIMEOUT}s"),
+                "retry": {"limit": 0}, "catchUp": {"policy": "Latest", "window": format!("{REPORT_WINDOW}s")},
+                "target": {"http": {"path": "/report"}}
+            },
         ],
         "startups": [{"name": "migrate", "target": {"http": {"path": "/migrate"}}}],
         "redis": {

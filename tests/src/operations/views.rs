@@ -1,0 +1,87 @@
+//! Reads what people see: `kubectl get`, `cabloy status` and the operator's metrics.
+
+use super::{
+    World,
+    truth::{Says, View},
+};
+
+/// Prints the metrics of each pod of the operator. Only the one that works has states.
+const METRICS: &str = "for pod in $(kubectl get pods --namespace=cabloy-system --output=jsonpath={.items[*].metadata.name}); do
+  kubectl get --raw=/api/v1/namespaces/cabloy-system/pods/$pod:8080/proxy/metrics --request-timeout=5s || true
+done";
+
+/// Returns the view of each observer, or the output of one that shows no schedule.
+pub(super) async fn read(world: &World) -> [Result<View, String>; 3] {
+    let output = async |command: &str| {
+        let output = world.shell(command).await;
+        format!("{}{}", output.stdout, output.stderr)
+    };
+    let resource = format!("resource=\"{}/shop\"", world.stage.namespace());
+    [
+        table(&output("kubectl get cabloycluster shop --output=wide").await),
+        status(&output("cabloy status").await),
+        metrics(&output(METRICS).await, &resource),
+    ]
+}
+
+/// Returns the cell of a table. Each column starts where its title does.
+fn cell<'a>(titles: &str, row: &'a str, title: &str) -> Option<&'a str> {
+    row.get(titles.find(title)?..)?.split("   ").next()
+}
+
+fn table(output: &str) -> Result<View, String> {
+    let text = format!("kubectl get:\n{output}");
+    let (titles, row) = output.split_once('\n').ok_or(&text)?;
+    let summary = cell(titles, row, "SCHEDULES").filter(|it| it.contains(" ok"));
+    let others: Vec<_> = summary.ok_or(&text)?.split(", ").skip(1).collect();
+    let waits = |part: &&str| part.ends_with("running") || part.ends_with("not run yet");
+    let says = match others[..] {
+        [] => Says::Ok,
+        _ if others.iter().all(waits) => Says::Wait,
+        _ => Says::Alarm,
+    };
+    let is_well = cell(titles, row, "READY") == Some("True");
+    Ok(View {
+        text,
+        says,
+        is_well,
+    })
+}
+
+fn status(output: &str) -> Result<View, String> {
+    let text = format!("cabloy status:\n{output}");
+    let line = |start: &str| output.lines().find(|line| line.starts_with(start));
+    let (titles, row) = line("SCHEDULE").zip(line("report ")).ok_or(&text)?;
+    let says = match cell(titles, row, "RESULT").ok_or(&text)? {
+        result if result.starts_with("ok") => Says::Ok,
+        // What needs attention is in capitals.
+        result if result.starts_with(char::is_uppercase) => Says::Alarm,
+        _ => Says::Wait,
+    };
+    let is_well = line("shop ").is_some_and(|it| it.split_whitespace().nth(1) == Some("ok"));
+    Ok(View {
+        text,
+        says,
+        is_well,
+    })
+}
+
+fn metrics(output: &str, resource: &str) -> Result<View, String> {
+    let is_ours =
+        |line: &&str| line.contains(resource) || line.starts_with("cabloy_operator_resources");
+    let lines: Vec<_> = output.lines().filter(is_ours).collect();
+    let text = format!("metrics:\n{}", lines.join("\n"));
+    let report = lines.iter().find(|it| it.contains("schedule=\"report\""));
+    let state = report.and_then(|it| it.split("state=\"").nth(1)?.split('"').next());
+    let says = match state.ok_or(&text)? {
+        "Ok" => Says::Ok,
+        "Running" | "NotRunYet" => Says::Wait,
+        _ => Says::Alarm,
+    };
+    let is_well = !lines.contains(&"cabloy_operator_resources_ready 0.0");
+    Ok(View {
+        text,
+        says,
+        is_well,
+    })
+}
