@@ -202,7 +202,6 @@ impl World {
             let begun = Instant::now();
             let effect = Duration::from_secs(kind.effect().unsigned_abs());
             try_until("all to show the harm", effect + self.settle, async || {
-                tokio::time::sleep(INTERVAL).await;
                 self.shows(*kind).await
             })
             .await?;
@@ -210,7 +209,6 @@ impl World {
             self.run([cure].into_iter()).await?;
             let cured = Timestamp::now().as_second();
             try_until("the next good run", POD.mul_f64(slowdown()), async || {
-                tokio::time::sleep(INTERVAL).await;
                 let has_run = self.log().await.ran_since(cured);
                 has_run.then_some(()).ok_or("the app's log has none")
             })
