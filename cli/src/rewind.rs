@@ -20,6 +20,10 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of reads. Kubelet may take a minute to update the files of the leader.
 const MAX_POLLS: u32 = 90;
 
+/// Number of reads after which the request is repeated. The leader learns of a corrected clock only with its next
+/// command to Redis. A request that reaches it earlier has no effect.
+const POLLS_PER_REQUEST: u32 = 10;
+
 /// Options of `cabloy rewind`.
 #[derive(Debug, Args)]
 pub struct RewindArgs {
@@ -35,9 +39,12 @@ pub async fn run(args: RewindArgs) -> Result<(), Failure> {
         text::print("No schedule is known to be ahead of the clock. Nothing was changed.\n");
         return Ok(());
     }
-    let id = user_request::id(&cluster.user().await, Timestamp::now());
-    cluster.request(&UserRequest::Rewind { id }).await?;
-    for _ in 0..MAX_POLLS {
+    let user = cluster.user().await;
+    for poll in 0..MAX_POLLS {
+        if poll % POLLS_PER_REQUEST == 0 {
+            let id = user_request::id(&user, Timestamp::now());
+            cluster.request(&UserRequest::Rewind { id }).await?;
+        }
         tokio::time::sleep(POLL_INTERVAL).await;
         let (left, is_led) = ahead(&cluster).await?;
         if left.is_empty() && is_led {

@@ -145,8 +145,9 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
             let path = std::env::temp_dir().join(format!("operations-{}.yaml", config.seed));
             std::fs::write(&path, setup)?;
             world.stage.keep();
+            // The error comes last, because logs of CI are read from their end.
             println!(
-                "\n{error:#}\n\nNamespace {} is as it was. These commands repeat it:\n\n{}",
+                "\nNamespace {} is as it was. These commands repeat it:\n\n{}\n{error:#}",
                 world.stage.namespace(),
                 world.script(&path)
             );
