@@ -292,7 +292,7 @@ impl Core {
                     target: task.startup.target.clone(),
                 }
             }
-            WakeKey::Poll | WakeKey::Sweep => return,
+            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room => return,
         };
         self.actions.push(Action::Call(Box::new(start)));
     }

@@ -252,6 +252,7 @@ enum WakeKey {
     Startup(Arc<str>),
     Poll,
     Sweep,
+    Room,
 }
 
 /// State machine of one term: it runs all schedules and startup tasks.
@@ -396,7 +397,8 @@ impl Core {
         if self.claims_stopped {
             return;
         }
-        while let Some(name) = self.room.next_turn(self.file.app.max_concurrent_calls) {
+        let limit = self.file.app.max_concurrent_calls;
+        while let Some(name) = self.room.next_turn(limit, context.now) {
             self.step_schedule(&name, context.now);
         }
         while self
@@ -415,8 +417,10 @@ impl Core {
                 WakeKey::Schedule(_) | WakeKey::Startup(_) => self.step_key(&key, context.now),
                 WakeKey::Poll => self.poll(context.now),
                 WakeKey::Sweep => self.sweep(context),
+                WakeKey::Room => {}
             }
         }
+        self.wake_at(WakeKey::Room, self.room.wake(context.now));
         if context.may_claim {
             self.send_writes();
         }
@@ -483,7 +487,7 @@ impl Core {
                 .get_mut(name)
                 .map(|it| &mut it.run)
                 .filter(|run| run.id == id),
-            WakeKey::Poll | WakeKey::Sweep => None,
+            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room => None,
         }
     }
 
@@ -494,7 +498,7 @@ impl Core {
         match key {
             WakeKey::Schedule(name) => self.step_schedule(name, now),
             WakeKey::Startup(name) => self.step_startup(name, now),
-            WakeKey::Poll | WakeKey::Sweep => {}
+            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room => {}
         }
     }
 

@@ -2,20 +2,30 @@
 //!
 //! If the leader dies, it is unknown whether its claimed attempts have reached the app. So an attempt is claimed only
 //! when its call can start at once. The next leader runs all ticks that were still waiting.
+//!
+//! Calls to the app and calls through Redis have separate room, so that slow ones of one kind do not stop the other
+//! kind. A new attempt takes room of both kinds, because it may not have reached its target yet.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use cabloy_crds::agent_config::Target;
+use jiff::{SignedDuration, Timestamp};
 
-/// Way of a call. Calls through Redis take no time of the app, so they count apart.
+/// Time after its claim for which an attempt counts as new.
+const NEW: SignedDuration = SignedDuration::from_secs(1);
+
+/// Way of a call.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum CallKind {
-    App,
     Redis,
+    App,
 }
 
 impl CallKind {
+    /// All kinds. Calls through Redis are short, so they get free room first.
+    const ALL: [Self; 2] = [Self::Redis, Self::App];
+
     pub(super) fn of(target: &Target) -> Self {
         target.role().map_or(Self::App, |_| Self::Redis)
     }
@@ -29,8 +39,8 @@ pub(super) struct Room {
 
 #[derive(Debug, Default)]
 pub(super) struct Lane {
-    /// Nonces of the attempts that are claimed or running.
-    attempts: HashSet<String>,
+    /// Nonces of the attempts that are claimed or running, with the times of their claims.
+    attempts: HashMap<String, Timestamp>,
     /// Schedules that wait for room, in order.
     queue: VecDeque<Arc<str>>,
     /// The same schedules, for lookups.
@@ -42,6 +52,11 @@ impl Room {
         &mut self.lanes[kind as usize]
     }
 
+    pub(super) fn has_room(&self, kind: CallKind, limit: u32, now: Timestamp) -> bool {
+        let own = self.lanes[kind as usize].attempts.len();
+        own + self.new_of_other(kind, now).count() < limit as usize
+    }
+
     /// Frees the room of an attempt that has ended or is never called.
     pub(super) fn release(&mut self, nonce: &str) {
         for lane in &mut self.lanes {
@@ -50,23 +65,36 @@ impl Room {
     }
 
     /// Returns the schedule that has waited longest, if there is room for it.
-    pub(super) fn next_turn(&mut self, limit: u32) -> Option<Arc<str>> {
-        let mut with_room = self.lanes.iter_mut().filter(|lane| lane.has_room(limit));
-        with_room.find_map(|lane| {
-            let schedule = lane.queue.pop_front()?;
-            lane.queued.remove(&schedule);
-            Some(schedule)
-        })
+    pub(super) fn next_turn(&mut self, limit: u32, now: Timestamp) -> Option<Arc<str>> {
+        let kind = self.waiting().find(|it| self.has_room(*it, limit, now))?;
+        let lane = self.lane(kind);
+        let schedule = lane.queue.pop_front()?;
+        lane.queued.remove(&schedule);
+        Some(schedule)
+    }
+
+    /// Returns the next time at which a waiting schedule gets room although no call has ended.
+    pub(super) fn wake(&self, now: Timestamp) -> Option<Timestamp> {
+        let claims = self.waiting().flat_map(|it| self.new_of_other(it, now));
+        claims.min()?.checked_add(NEW).ok()
+    }
+
+    /// Returns the kinds for which schedules wait.
+    fn waiting(&self) -> impl Iterator<Item = CallKind> {
+        let waits = |kind: &CallKind| !self.lanes[*kind as usize].queue.is_empty();
+        CallKind::ALL.into_iter().filter(waits)
+    }
+
+    /// Returns the times at which new attempts of the other kind were claimed.
+    fn new_of_other(&self, kind: CallKind, now: Timestamp) -> impl Iterator<Item = Timestamp> {
+        let claims = self.lanes[1 - kind as usize].attempts.values().copied();
+        claims.filter(move |at| now.duration_since(*at).abs() < NEW)
     }
 }
 
 impl Lane {
-    pub(super) fn has_room(&self, limit: u32) -> bool {
-        self.attempts.len() < limit as usize
-    }
-
-    pub(super) fn occupy(&mut self, nonce: String) {
-        self.attempts.insert(nonce);
+    pub(super) fn occupy(&mut self, nonce: String, now: Timestamp) {
+        self.attempts.insert(nonce, now);
     }
 
     /// Lets a schedule wait for its turn.

@@ -61,16 +61,13 @@ impl Core {
             return;
         };
         let (timeout, kind) = (active.timeout(), CallKind::of(&active.schedule().target));
-        if !self
-            .room
-            .lane(kind)
-            .has_room(self.file.app.max_concurrent_calls)
-        {
+        let limit = self.file.app.max_concurrent_calls;
+        if !self.room.has_room(kind, limit, now) {
             return self.room.lane(kind).wait(name);
         }
         let (key, id) = (WakeKey::Schedule(Arc::clone(name)), run_id(name, run_key));
         if let Some(nonce) = self.claim(key, id, attempt, timeout, now) {
-            self.room.lane(kind).occupy(nonce);
+            self.room.lane(kind).occupy(nonce, now);
         }
     }
 

@@ -521,6 +521,35 @@ fn a_crash_loses_no_more_ticks_than_there_is_room_for_calls() {
 }
 
 #[test]
+fn new_calls_to_the_app_and_through_redis_share_the_room_and_slow_ones_do_not() {
+    let mut many = AgentFile::clone(&file(&[]));
+    many.app.max_concurrent_calls = 2;
+    let app = many.schedules[0].clone();
+    let queue = json!({"queue": {
+        "role": "queue", "prefix": "p", "queue": "q", "module": "m", "queueName": "q", "subdomain": "",
+    }});
+    let queue = serde_json::from_value(queue).unwrap();
+    let named = |(number, target): (usize, &cabloy_crds::agent_config::Target)| Schedule {
+        name: format!("job-{number}"),
+        every_ms: Some(60_000),
+        target: target.clone(),
+        ..app.clone()
+    };
+    let targets = [&app.target, &app.target, &app.target, &queue, &queue];
+    many.schedules = targets.into_iter().enumerate().map(named).collect();
+    let mut term = Term::start(Arc::new(many), Records::new(), 500);
+    term.step(Event::GateOpen);
+    term.take();
+    term.wake(60_000);
+    term.take();
+    assert_eq!(term.calls.len(), 2);
+    assert_eq!(term.core.wake(), Some(at(61_000)));
+    term.wake(61_000);
+    term.take();
+    assert_eq!(term.calls.len(), 4);
+}
+
+#[test]
 fn after_a_late_start_one_tick_waits_and_further_ones_are_skipped() {
     let first = Term::scheduled();
     let mut late = Term::start(file(&[]), first.records.clone(), 1_900);
