@@ -1,7 +1,21 @@
 //! Property test over generated resources: what the operator's validation accepts, an agent accepts whole.
 
+use std::fs;
+
+use cabloy_crds::CabloyCluster;
+use cabloy_operator::{
+    controller::{
+        build::{Settings, build},
+        dereference::ObservedState,
+    },
+    names::{agent_config_map, role_config_map},
+};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ResourceRequirements;
+use kube::ResourceExt as _;
 use proptest::{collection::vec, prelude::*, sample::select};
 use serde_json::{Map, Value, json};
+use tempfile::TempDir;
 
 use super::{
     laptop::{Laptop, Redis},
@@ -120,6 +134,33 @@ fn spec() -> BoxedStrategy<Value> {
     object(required, vec![])
 }
 
+/// Returns a folder with the operator's `ConfigMaps`, as an agent in a pod sees them.
+fn mounted(cluster: &CabloyCluster) -> TempDir {
+    let settings = Settings {
+        agent_image: "agent".into(),
+        agent_version: "1".into(),
+        agent_pull_policy: "Never".into(),
+        agent_resources: ResourceRequirements::default(),
+    };
+    let validated = crate::app::validated(cluster, Timestamp::now()).unwrap();
+    let prepared = build(&validated, &ObservedState::default(), &settings).unwrap();
+    let folder = TempDir::new().unwrap();
+    let mount = |name: String, path: &str| {
+        let mut maps = prepared.config_maps.iter();
+        let map = maps.find(|it| it.name_any() == name).unwrap();
+        let path = folder.path().join(path);
+        fs::create_dir_all(&path).unwrap();
+        for (file, text) in map.data.iter().flatten() {
+            fs::write(path.join(file), text).unwrap();
+        }
+    };
+    mount(agent_config_map("shop"), "");
+    for role in validated.roles.iter().map(|it| &it.name) {
+        mount(role_config_map("shop", role), &format!("redis/{role}"));
+    }
+    folder
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { max_global_rejects: 20_000, ..ProptestConfig::default() })]
 
@@ -136,5 +177,8 @@ proptest! {
         let (loaded, _) = cabloy_agent::config::files::load(session.config_dir()).unwrap();
         prop_assert!(loaded.problems.is_empty(), "{:?}", loaded.problems);
         prop_assert_eq!(&*loaded.file, session.file());
+        let (loaded, _) = cabloy_agent::config::files::load(mounted(session.cluster()).path()).unwrap();
+        prop_assert!(loaded.problems.is_empty(), "{:?}", loaded.problems);
+        prop_assert_eq!(loaded.file.schedules.len(), session.file().schedules.len());
     }
 }
