@@ -7,7 +7,7 @@ use cabloy_redlock::ErrorKind;
 
 use crate::config::files::{self, InvalidConfig};
 use crate::masters::Master;
-use crate::masters::error::{NodeError, classify, is_of_cluster};
+use crate::masters::error::{NodeError, classify};
 use crate::masters::tls::{Certificates, Tls};
 use crate::targets::role_connections::connect;
 
@@ -44,7 +44,7 @@ pub async fn probe_roles(config_dir: &Path) -> Result<Vec<Probe>, InvalidConfig>
     Ok(probes)
 }
 
-/// Connects to a server, and checks that it can use several keys at once. A Redis Cluster cannot.
+/// Connects to a server, and checks that it runs scripts with several keys. A Redis Cluster does not.
 async fn test(server: &Master) -> Result<(), NodeError> {
     let mut connection = connect(server).await?;
     let mut several = redis::cmd("EVAL");
@@ -53,9 +53,14 @@ async fn test(server: &Master) -> Result<(), NodeError> {
         .arg(2)
         .arg(&["cabloy:1", "cabloy:2"]);
     match several.exec_async(&mut connection).await {
-        Err(error) if is_of_cluster(&error) => Err(classify(&error)),
-        // The user may lack permissions for these keys.
-        _ => Ok(()),
+        Err(error) => {
+            let error = classify(&error);
+            // The user may lack permissions for these keys, but not for the command.
+            let is_of_keys =
+                error.kind == ErrorKind::NoPermission && !error.message.starts_with('+');
+            if is_of_keys { Ok(()) } else { Err(error) }
+        }
+        Ok(()) => Ok(()),
     }
 }
 

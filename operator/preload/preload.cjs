@@ -202,7 +202,7 @@ function completeAddress(client, file, secrets) {
   const { host, port = DEFAULT_PORT } = client;
   if (!/:\/\//.test(host)) return Object.assign({}, client, { port: Number(port) });
   const parts = parseUrl(host);
-  if (!parts) throw new StartupError(file, 'the URL in the Secret is invalid', 'write redis://user:password@host:port, or rediss:// for TLS');
+  if (!parts) throw new StartupError(file, 'the URL in the Secret is invalid', 'write redis://user:password@host:port, or rediss:// for TLS; write % as %25, and a database as /3');
   secrets.add('password');
   const own = Object.assign({}, client, { host: parts.host, db: client.db || parts.db });
   if (client.port) own.port = Number(port);
@@ -219,7 +219,8 @@ function parseUrl(text) {
     if (url.username && url.username !== 'default') parts.username = decodeURIComponent(url.username);
     if (url.password) parts.password = decodeURIComponent(url.password);
     if (tls) parts.tls = {};
-    return parts;
+    // ioredis would read `?db=3`, and agent and preload do not.
+    return url.searchParams.getAll('db').every(db => db === String(parts.db)) ? parts : undefined;
   } catch (_) {
     return undefined;
   }
@@ -391,6 +392,20 @@ function reconnectOnError(error) {
   failover.end = now;
   failovers.set(this, failover);
   return now - failover.start < FAILOVER ? 2 : false;
+}
+
+/**
+ * Lets each client of ioredis reconnect after a failover, unless the app has its own rule. The build of a Vona app can
+ * contain ioredis, so that it has no file to hook. But each client initializes its events after it has read its options.
+ */
+function hookClients() {
+  const EventEmitter = require('events');
+  const { init } = EventEmitter;
+  EventEmitter.init = function cabloyInit() {
+    const options = Object.prototype.hasOwnProperty.call(this, 'options') && this.options;
+    if (options && options.reconnectOnError === null) options.reconnectOnError = reconnectOnError;
+    return init.apply(this, arguments);
+  };
 }
 
 /**
@@ -829,6 +844,7 @@ function start() {
   const drain = worker || (app && framework === 'vona') ? new Drain() : undefined;
   if (drain) hookServers(drain, worker ? workerName() : undefined);
   if (framework !== 'vona') hookEggCore(readCabloy4, drain);
+  else hookClients();
   if (framework !== 'cabloy4' && !(boot && boot.roles.length === 0 && !boot.configMerge)) hookEnv(readEnv, app);
 }
 

@@ -12,6 +12,7 @@ use redis::{
     AsyncConnectionConfig, Cmd, Pipeline, ProtocolVersion, RedisConnectionInfo, RedisFuture, Value,
 };
 use secrecy::{ExposeSecret as _, SecretString};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
@@ -21,6 +22,9 @@ use super::Master;
 use super::error::{NodeError, classify_io};
 use super::tcp::tcp;
 use super::tls::{self, Tls};
+
+/// Part of the error of a server at its `maxclients`.
+const TOO_MANY_CLIENTS: &str = "max number of clients";
 
 type Stream = Either<TcpStream, TlsStream<TcpStream>>;
 
@@ -164,6 +168,21 @@ async fn open(
     response_timeout: Option<Duration>,
 ) -> Result<Connection, NodeError> {
     match log_in(stream(address, tls).await?, login, response_timeout).await {
+        // The client library hides what a server says before it closes the connection.
+        Err(error)
+            if tls.is_none()
+                && matches!(
+                    error.kind,
+                    ErrorKind::Unreachable | ErrorKind::WrongPassword | ErrorKind::Protocol
+                )
+                && has_too_many_clients(address).await =>
+        {
+            Err(NodeError {
+                kind: ErrorKind::Unreachable,
+                message: "it has reached its maxclients: raise it, or close other clients"
+                    .to_owned(),
+            })
+        }
         // A server with TLS closes the connection at the first plain command, without a reason.
         Err(error)
             if tls.is_none()
@@ -187,6 +206,18 @@ async fn open(
         }
         opened => opened,
     }
+}
+
+/// Returns whether a server without TLS refuses new connections because of its limit.
+async fn has_too_many_clients(address: &HostPort) -> bool {
+    let Ok(mut tcp) = tcp(address).await else {
+        return false;
+    };
+    // The server may have closed the connection already. Its answer is still there.
+    let _ = tcp.write_all(b"PING\r\n").await;
+    let mut answer = [0; 64];
+    let length = tcp.read(&mut answer).await.unwrap_or_default();
+    String::from_utf8_lossy(&answer[..length]).contains(TOO_MANY_CLIENTS)
 }
 
 /// Returns whether the default user of a server needs no password. Such a server refuses any password.
@@ -219,7 +250,7 @@ async fn log_in(
     // login is such a command.
     if login.password().is_none()
         && let Err(error) = redis::cmd("PING").exec_async(&mut commands).await
-        && error.is_io_error()
+        && (error.is_io_error() || error.to_string().contains(TOO_MANY_CLIENTS))
     {
         return Err(error.into());
     }

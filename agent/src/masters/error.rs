@@ -183,7 +183,7 @@ fn has_code(error: &RedisError, wanted: &str) -> bool {
 }
 
 /// Returns whether the server belongs to a Redis Cluster, so that it has only a part of the keys.
-pub(crate) fn is_of_cluster(error: &RedisError) -> bool {
+fn is_of_cluster(error: &RedisError) -> bool {
     error.is_cluster_error()
         || has_code(error, "CROSSSLOT")
         || error.to_string().contains("cluster mode")

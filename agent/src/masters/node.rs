@@ -22,7 +22,7 @@ use tracing::{info, warn};
 use super::Master;
 use super::connection::{CONNECT_TIMEOUT, ServerInfo, connect};
 use super::dial::{self, Connection};
-use super::error::{NodeError, classify, needs_reconnect};
+use super::error::{NodeError, classify, classify_io, needs_reconnect};
 use super::script::{self, Keys, SharedRequest};
 use crate::clock::{Clock as _, SystemClock};
 
@@ -43,6 +43,9 @@ const HIDES_RESTARTS: &str = "does not tell scripts its run ID, so a failover is
 pub struct Health {
     /// Whether each command connection is open, by lane.
     up: [bool; 2],
+    /// Whether the server has closed a connection that worked, and it is being opened again, by lane. Servers and
+    /// proxies close idle connections, so this is no problem yet.
+    reopening: [bool; 2],
     /// Last error of a command connection.
     error: Option<NodeError>,
     /// Reason why wake messages do not arrive.
@@ -56,9 +59,13 @@ pub struct Health {
 }
 
 impl Health {
-    /// Returns whether all command connections are open.
+    /// Returns whether no command connection has failed.
     #[must_use]
     pub fn reachable(&self) -> bool {
+        (0..2).all(|lane| self.up[lane] || self.reopening[lane])
+    }
+
+    fn is_open(&self) -> bool {
         self.up == [true; 2]
     }
 
@@ -274,12 +281,16 @@ impl CommandConnection {
             let error = match checked {
                 Ok((connection, info)) => {
                     self.up(&master, info);
+                    let opened = SystemClock.now();
                     let error = self.serve(connection, master.has_sentinels()).await;
                     self.servers.forget(self.id, self.lane);
-                    self.down(&master, error.clone());
-                    error
+                    let has_worked = SystemClock.now().since(opened) >= RECONNECT_LIMIT;
+                    let reopens = has_worked && error.as_ref() == Some(&closed());
+                    self.down(&master, error.clone(), reopens);
+                    error.filter(|_| !reopens)
                 }
                 Err(error) => {
+                    locked(&self.health).reopening[self.lane as usize] = false;
                     // Log each error once, even if it persists.
                     if locked(&self.health).error.as_ref() != Some(&error) {
                         warn!(node = master.name, %error, "cannot connect");
@@ -363,7 +374,7 @@ impl CommandConnection {
                     }
                 },
                 () = connection.closed() => {
-                    break Some(NodeError { kind: ErrorKind::Unreachable, message: "the connection was closed".into() });
+                    break Some(closed());
                 },
                 changed = self.master.changed() => if changed.is_ok() { break None },
             }
@@ -416,20 +427,24 @@ impl CommandConnection {
         let hides = hides_restarts.then(|| HIDES_RESTARTS.to_owned());
         let warnings: Vec<_> = evicts.into_iter().chain(hides).collect();
         let warning = (!warnings.is_empty()).then(|| warnings.join("; "));
-        let both = {
+        let (both, is_news) = {
             let mut known = locked(&self.health);
+            let is_news = !known.reachable() || known.warning != warning;
+            known.reopening[self.lane as usize] = false;
             known.up[self.lane as usize] = true;
             known.error = None;
             known.run_id = run_id;
             known.time_offset_ms = Some(offset_ms(time));
             known.warning.clone_from(&warning);
-            known.reachable()
+            (known.is_open(), is_news)
         };
-        if both {
+        if both && is_news {
             info!(node = master.name, "connected");
             if let Some(warning) = warning {
                 warn!(node = master.name, warning, "configuration of the server");
             }
+        }
+        if both {
             _ = self.events.send(Event::NodeConnected {
                 node: self.id,
                 durable,
@@ -438,19 +453,26 @@ impl CommandConnection {
         }
     }
 
-    fn down(&self, master: &Master, error: Option<NodeError>) {
+    fn down(&self, master: &Master, error: Option<NodeError>, reopens: bool) {
         let was = {
             let mut known = locked(&self.health);
-            let was = known.reachable();
+            let was = known.is_open();
             known.up[self.lane as usize] = false;
+            known.reopening[self.lane as usize] = reopens;
             was
         };
         if was {
-            let error = error.map(|error| error.to_string());
-            warn!(node = master.name, error, "disconnected");
+            if !reopens {
+                let error = error.map(|error| error.to_string());
+                warn!(node = master.name, error, "disconnected");
+            }
             _ = self.events.send(Event::NodeDisconnected(self.id));
         }
     }
+}
+
+fn closed() -> NodeError {
+    classify_io(&std::io::ErrorKind::ConnectionReset.into())
 }
 
 /// Returns whether the server answers a ping, after a moment.

@@ -232,3 +232,24 @@ async fn the_log_has_a_line_for_each_run_and_none_of_the_file_watcher() {
     .await;
     assert!(!agent.log().contains("notify"), "{}", agent.log());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_master_that_closes_idle_connections_causes_no_warning() {
+    let master = cabloy_testkit::redis::Redis::builder().setting("timeout", "2");
+    let stage = Stage::with(vec![master.start()]);
+    stage
+        .files
+        .edit(|file| file["election"]["ttlMs"] = json!(60_000));
+    let agent = stage.agent("a").start();
+    agent.until_standing().await;
+    let loads = || {
+        let stats: String = stage.redis[0].run(&["INFO", "commandstats"]);
+        let calls = stats.split("cmdstat_script|load:calls=").nth(1)?;
+        calls.split(',').next()?.parse::<u64>().ok()
+    };
+    let before =
+        cabloy_testkit::wait::until("the scripts", crate::harness::SOON, async || loads()).await;
+    let reconnected = async || loads() > Some(before * 2);
+    cabloy_testkit::wait::until("new connections", crate::harness::SOON, reconnected).await;
+    assert!(!agent.log().contains("disconnected"), "{}", agent.log());
+}

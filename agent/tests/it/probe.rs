@@ -61,3 +61,26 @@ fn a_server_can_be_tested_before_the_app_uses_it() {
     let (works, text) = probe(nowhere, &[&cluster.addr().to_string()]);
     assert!(!works && text.contains("part of a Redis Cluster"), "{text}");
 }
+
+#[test]
+fn a_server_without_scripts_or_without_room_for_clients_is_named() {
+    let nowhere = Path::new("/nonexistent");
+    let redis = Redis::builder().without(&["EVAL"]).start();
+    let (works, text) = probe(nowhere, &[&redis.addr().to_string()]);
+    assert!(
+        !works && text.contains("does not know the command EVAL"),
+        "{text}"
+    );
+
+    let redis = Redis::start();
+    let mut only = redis::Client::open(redis.url())
+        .unwrap()
+        .get_connection()
+        .unwrap();
+    let limit = redis::cmd("CONFIG")
+        .arg(&["SET", "maxclients", "1"])
+        .exec(&mut only);
+    limit.unwrap();
+    let (works, text) = probe(nowhere, &[&redis.addr().to_string()]);
+    assert!(!works && text.contains("reached its maxclients"), "{text}");
+}

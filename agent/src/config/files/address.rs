@@ -42,7 +42,8 @@ pub(super) fn read_address(endpoint: &ClientEndpoint, field: &str) -> Result<Add
     let mut address = if let Some((scheme, rest)) = host.split_once("://") {
         // The message has no text of the URL, which contains a password.
         parse_url(scheme, rest).ok_or_else(|| {
-            let message = "must be redis://user:password@host:port, or rediss:// for TLS";
+            let message = "must be redis://user:password@host:port, or rediss:// for TLS; write % as %25, and a database \
+                           as /3";
             invalid(file, field, "host", message)
         })?
     } else {
@@ -93,6 +94,14 @@ fn parse_url(scheme: &str, rest: &str) -> Option<Address> {
         return None;
     };
     let login = parsed.redis_settings();
+    // The preload cannot read a bare `%`. ioredis would read `?db=3`, and agent and preload do not.
+    let (user, place) = rest.rsplit_once('@').unwrap_or(("", rest));
+    let is_escape = |it: &str| it.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    let query = place.split(['?', '&']).skip(1);
+    let mut databases = query.filter_map(|it| it.strip_prefix("db="));
+    if !user.split('%').skip(1).all(is_escape) || databases.any(|it| it != login.db().to_string()) {
+        return None;
+    }
     Some(Address {
         endpoint: Endpoint::Server(HostPort { host, port }),
         username: login.username().map(str::to_owned),

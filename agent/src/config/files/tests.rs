@@ -187,7 +187,13 @@ fn a_url_in_a_secret_has_all_parts() {
         ("[::1]:8/1", Some("own"))
     );
     assert!(server.password.is_none() && server.tls.is_none());
-    for invalid in ["http://redis", "redis://:hidden@", "rediss://a:b"] {
+    for invalid in [
+        "http://redis",
+        "redis://:hidden@",
+        "rediss://a:b",
+        "redis://:hidden%zz@a",
+        "redis://a?family=0&db=3",
+    ] {
         let problem = read(invalid, json!({})).unwrap_err();
         assert!(
             problem.message.contains("must be redis://user"),

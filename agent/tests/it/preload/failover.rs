@@ -42,9 +42,9 @@ fn promote_after_retry(redis: &Redis) {
 #[test]
 fn a_write_that_a_replica_refuses_is_repeated() {
     let redis = Redis::start();
-    let pod = Pod::new("cabloy4");
-    pod.text("app/write.js", WRITE);
-    for node in NODES {
+    let pods = ["cabloy4", "vona"].map(Pod::new);
+    for (pod, node) in pods.iter().flat_map(|pod| NODES.map(|node| (pod, node))) {
+        pod.text("app/write.js", WRITE);
         demote(&redis);
         let ended = thread::scope(|scope| {
             scope.spawn(|| promote_after_retry(&redis));

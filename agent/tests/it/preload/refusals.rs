@@ -10,7 +10,7 @@ use super::{Ended, NODES, Pod, modules};
 /// Name of the fault, the change that causes it, and the expected error message.
 pub(super) type Case = (&'static str, fn(&mut Pod), &'static str);
 
-const CABLOY4: [Case; 30] = [
+const CABLOY4: [Case; 31] = [
     (
         "no boot.json",
         |pod| fs::remove_file(pod.path("boot/boot.json")).unwrap(),
@@ -175,7 +175,17 @@ const CABLOY4: [Case; 30] = [
                 &json!({"host": pod.secret("redis/url", "http://u:secret@redis")}),
             );
         },
-        "<pod>/boot/queue.json: the URL in the Secret is invalid; write redis://user:password@host:port, or rediss:// for TLS",
+        "<pod>/boot/queue.json: the URL in the Secret is invalid; write redis://user:password@host:port, or rediss:// for TLS; write % as %25, and a database as /3",
+    ),
+    (
+        "a URL with the database in its query",
+        |pod| {
+            pod.write(
+                "boot/queue.json",
+                &json!({"host": pod.secret("redis/url", "redis://u:secret@redis?db=3")}),
+            );
+        },
+        "<pod>/boot/queue.json: the URL in the Secret is invalid; write redis://user:password@host:port, or rediss:// for TLS; write % as %25, and a database as /3",
     ),
     (
         "a file with something beside it",
