@@ -8,12 +8,12 @@ use cabloy_crds::{
     former,
     judge::{Health, is_judged},
     problem::{ConditionType, ProblemKind},
-    resource::{NativeSchedulesStatus, RoleStatus, StartupStatus},
+    resource::{NativeSchedulesStatus, RoleMoveStatus, RoleStatus, StartupStatus},
 };
 use cabloy_operator::controller::validate::{
     ClusterRef, ValidatedCluster, ValidationError, annotations, validate,
 };
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1 as core;
 use kube::ResourceExt as _;
 use serde::Serialize;
@@ -45,6 +45,9 @@ pub struct App {
     pub startups: Vec<StartupStatus>,
     pub pods: Vec<Pod>,
     pub roles: Vec<RoleStatus>,
+    /// Open moves of data to other Redis servers.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub moves: Vec<RoleMoveStatus>,
     pub masters: Vec<MasterStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub native_schedules: Option<NativeSchedulesStatus>,
@@ -57,6 +60,33 @@ impl App {
         let mut schedules = self.schedules.iter();
         schedules.any(|it| it.judgement.needs_attention()) || !self.problems.is_empty()
     }
+
+    /// Returns the progress of the moves whose size is known.
+    pub fn move_bars(&self) -> Vec<MoveBar> {
+        let bar = |it: &RoleMoveStatus| {
+            let (moved, left) = (it.moved?, it.left?);
+            let all = moved.saturating_add(left);
+            let end = it.seconds_left.map(SignedDuration::from_secs);
+            (it.data == "jobs" && all > 0).then(|| MoveBar {
+                role: it.role.clone(),
+                moved,
+                all,
+                end: end.and_then(|rest| self.read_at.checked_add(rest).ok()),
+            })
+        };
+        self.moves.iter().filter_map(bar).collect()
+    }
+}
+
+/// Progress of a move of jobs.
+#[derive(Debug)]
+pub struct MoveBar {
+    pub role: String,
+    pub moved: i64,
+    /// Number of all jobs, which is more than 0.
+    pub all: i64,
+    /// Expected end, while jobs move.
+    pub end: Option<Timestamp>,
 }
 
 /// Summary of an app's state.
@@ -170,6 +200,7 @@ pub fn app(
         removed_runs: leading.map_or_else(Vec::new, |(agent, _)| agent.removed_runs.clone()),
         pods,
         roles: status.roles.clone(),
+        moves: status.moves.clone(),
         masters: leading.map_or_else(Vec::new, |(_, election)| election.masters.clone()),
         native_schedules: status.native_schedules.clone(),
         problems,

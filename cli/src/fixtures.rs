@@ -107,6 +107,16 @@ pub fn leader() -> AgentStatus {
     .unwrap()
 }
 
+/// Returns the state while a quarter of the jobs has moved to another server.
+pub fn moving() -> App {
+    let moves = json!([{ "role": "queue", "data": "jobs", "from": "a", "to": "b", "moved": 50_000, "left": 150_000,
+        "secondsLeft": 12, "message": "in progress" }]);
+    App {
+        moves: serde_json::from_value(moves).unwrap(),
+        ..state(&json!({}))
+    }
+}
+
 pub fn pods() -> Vec<Pod> {
     let pod = |name: &str, ready: &str| {
         serde_json::from_value(json!({

@@ -13,7 +13,7 @@ use jiff::{Timestamp, tz::TimeZone};
 use serde::Serialize;
 
 use crate::{
-    app::{App, AppState},
+    app::{App, AppState, MoveBar},
     failure::Failure,
     schedule::{Past, Schedule},
 };
@@ -157,6 +157,17 @@ pub fn table(rows: &[Vec<String>]) -> String {
     text
 }
 
+fn move_row(bar: &MoveBar, now: Timestamp) -> Vec<String> {
+    let percent = bar.moved.saturating_mul(100) / bar.all;
+    let filled = "#".repeat(usize::try_from(percent / 5).unwrap_or_default());
+    vec![
+        bar.role.clone(),
+        format!("[{filled:-<20}] {percent}%"),
+        format!("{}/{}", bar.moved, bar.all),
+        bar.end.map_or_else(|| "-".to_owned(), |end| span(now, end)),
+    ]
+}
+
 /// Returns the output of `cabloy status`. `command` returns another command for the same app.
 pub fn status(app: &App, zone: &TimeZone, command: &dyn Fn(&str) -> String) -> String {
     let mut text = headline(app);
@@ -181,6 +192,13 @@ pub fn status(app: &App, zone: &TimeZone, command: &dyn Fn(&str) -> String) -> S
         let titles = ["STARTUP TASK", "RESULT"].map(str::to_owned);
         let mut rows = vec![titles.to_vec()];
         rows.extend(app.startups.iter().map(startup));
+        let _ = write!(text, "\n{}", table(&rows));
+    }
+    let bars = app.move_bars();
+    if !bars.is_empty() {
+        let titles = ["MOVE", "PROGRESS", "JOBS", "TIME LEFT"].map(str::to_owned);
+        let mut rows = vec![titles.to_vec()];
+        rows.extend(bars.iter().map(|it| move_row(it, app.read_at)));
         let _ = write!(text, "\n{}", table(&rows));
     }
     let mut details: Vec<_> = app
@@ -471,5 +489,15 @@ mod tests {
         for (seconds, said) in [(12, "12s"), (300, "5m"), (25_300, "7h"), (259_200, "3d")] {
             assert_eq!(span(from, from + Duration::from_secs(seconds)), said);
         }
+    }
+
+    #[test]
+    fn a_move_has_a_bar_and_the_time_left() {
+        let text = status(&crate::fixtures::moving(), &zone(), &|name| name.to_owned());
+        let expected = "\
+MOVE    PROGRESS                     JOBS           TIME LEFT
+queue   [#####---------------] 25%   50000/200000   12s
+";
+        assert!(text.contains(expected), "{text}");
     }
 }

@@ -25,7 +25,7 @@ pub struct RoleMove {
     #[serde(default)]
     pub rolling: bool,
     /// Whether no pod was ever ready with the server before the edit, for example because its name was misspelled. Then
-    /// the operator ends the move if the server cannot be reached. Agents ignore this field.
+    /// the operator ends the move at an error, unless an agent has found jobs there. Agents ignore this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unused: bool,
 }
@@ -34,7 +34,7 @@ pub struct RoleMove {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum MovedData {
-    /// Jobs of `BullMQ` that have not started: waiting, delayed, prioritised and paused ones.
+    /// Jobs of `BullMQ` that have not completed, and repeatable jobs that the app added at run time.
     Jobs {
         /// Prefix of the queues' keys.
         prefix: String,
@@ -52,7 +52,7 @@ pub enum MovedData {
 }
 
 /// Progress of a [`RoleMove`] from the view of the agent that carries it out.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RoleMoveProgress {
     /// See [`RoleMove::id`].
@@ -68,4 +68,38 @@ pub struct RoleMoveProgress {
     /// Reason why the move does not make progress, such as an unreachable server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
+    /// Absent if the agent is of a release that does not search the old server before it says `done`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub details: Option<MoveDetails>,
+}
+
+impl RoleMoveProgress {
+    /// Returns whether the move may end. Agents without a final search leave failed and repeatable jobs behind.
+    #[must_use]
+    pub fn is_verified(&self, data: &MovedData) -> bool {
+        self.done && (self.details.is_some() || !matches!(data, MovedData::Jobs { .. }))
+    }
+}
+
+/// What a move did beside moving, and what it waits for.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct MoveDetails {
+    /// Number of completed jobs that stay on the old server, as the last search found them.
+    pub completed: u64,
+    /// Number of native schedules that stay on the old server, as the last search found them.
+    pub native_schedules: u64,
+    /// Number of jobs that were dropped because the new server had the same job.
+    pub duplicates: u64,
+    /// Number of jobs that got a new ID because theirs was taken on the new server.
+    pub renamed: u64,
+    /// Estimate of the time until all jobs have moved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seconds_left: Option<u64>,
+    /// Work on the old server that has to end first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<String>,
+    /// Check that the new server does not allow.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }

@@ -484,8 +484,11 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
         guard.last.truncate(1);
     }
     status.moves.truncate(MAX_ITEMS);
-    let errors = status.moves.iter_mut().filter_map(|it| it.error.as_mut());
-    errors.for_each(cut);
+    for progress in &mut status.moves {
+        let details = progress.details.iter_mut();
+        let texts = details.flat_map(|it| [&mut it.waits_for, &mut it.warning]);
+        texts.chain([&mut progress.error]).flatten().for_each(cut);
+    }
     if leading_token(&status).is_some() && serde_json::to_vec(&status)?.len() > MAX_SUMMARY_BYTES {
         return Err(PollError::TooLong);
     }

@@ -14,7 +14,8 @@ pub struct Scan {
 }
 
 impl Scan {
-    /// Returns the next keys that match `pattern`, and whether the search has reached the last key.
+    /// Returns the next keys that match `pattern`, and whether the search has reached the last key. Skips keys whose
+    /// names are not UTF-8.
     ///
     /// # Errors
     /// Returns an error if the Redis server does not answer, or answers with an error. The next call repeats the same
@@ -24,6 +25,20 @@ impl Scan {
         connection: &mut Connection,
         pattern: &str,
     ) -> RedisResult<(Vec<String>, bool)> {
+        let (keys, is_last) = self.next_bytes(connection, pattern).await?;
+        let texts = keys.into_iter().filter_map(|it| String::from_utf8(it).ok());
+        Ok((texts.collect(), is_last))
+    }
+
+    /// Does the same as [`Self::next`] for keys with any name.
+    ///
+    /// # Errors
+    /// See there.
+    pub async fn next_bytes(
+        &mut self,
+        connection: &mut Connection,
+        pattern: &str,
+    ) -> RedisResult<(Vec<Vec<u8>>, bool)> {
         let mut scan = redis::cmd("SCAN");
         scan.arg(self.cursor).arg("MATCH").arg(pattern);
         scan.arg("COUNT").arg(KEYS_PER_COMMAND);

@@ -3,6 +3,9 @@
 use cabloy_crds::enums::Framework;
 use serde_json::{Map, Value};
 
+/// Part of the name of each schedule of a Vona module.
+const VONA_SCHEDULE: &str = ".schedule.";
+
 /// Major version of `BullMQ`. Each `CabloyJS` framework uses one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BullMqVersion {
@@ -40,8 +43,24 @@ impl BullMqVersion {
     pub fn is_schedule(self, name: &str) -> bool {
         match self {
             Self::V2 => true,
-            Self::V5 => name.contains(".schedule."),
+            Self::V5 => name.contains(VONA_SCHEDULE),
         }
+    }
+
+    /// Returns the text that the keys of native schedules in this queue contain. `None` if the queue can have none.
+    #[must_use]
+    pub fn native_mark(self, queue: &str) -> Option<&'static str> {
+        match self {
+            Self::V2 => queue.ends_with("||a-base||schedule").then_some(""),
+            Self::V5 => Some(VONA_SCHEDULE),
+        }
+    }
+
+    /// Returns whether this member of a queue's set `repeat` is a native schedule.
+    #[must_use]
+    pub fn is_native(self, queue: &str, member: &str) -> bool {
+        let mark = self.native_mark(queue);
+        mark.is_some_and(|mark| member.contains(mark))
     }
 
     /// Returns the key of a job's schedule. `of_job` is the key in the job, and `repeat` contains the timetable.

@@ -1,17 +1,14 @@
 -- Writes copies of another server's keys, unless the app has changed them here. Returns how many keys the move has
--- copied so far.
+-- copied so far, and the keys that are too big for a script.
 --   KEYS  the copied keys with the digests of their values, state of the move
---   ARGV  time to keep the first of them in ms, and the keys with their values and remaining time
-local copied, now, new = KEYS[1], clock(), 0
-for i = 2, #ARGV, 2 do
-  local key = ARGV[i]
-  local value, ttl = unpack(cmsgpack.unpack(ARGV[i + 1]))
-  local there = redis.sha1hex(cmsgpack.pack(value))
+--   ARGV  time to keep the first of them in ms, and the keys with their results of read.lua
+local copied, now, new, big = KEYS[1], clock(), 0, {}
+
+local function copy(key, value, ttl, value_here)
   local last = string.match(redis.call('HGET', copied, key) or '', '^%S+')
-  local value_here = read(key)
-  local here = value_here and redis.sha1hex(cmsgpack.pack(value_here))
+  local there, here = digest(value), value_here and digest(value_here)
   -- If the app has deleted the last copy, only a newer value comes back.
-  if last ~= there and (not here or here == last) then
+  if here ~= there and not has_digest(value, last) and (not here or has_digest(value_here, last)) then
     write(key, value)
     here = there
     new = new + (last and 0 or 1)
@@ -23,5 +20,17 @@ for i = 2, #ARGV, 2 do
     redis.call('HSET', copied, key, there .. ' ' .. string.format('%.0f', ttl > 0 and now + ttl or 0))
   end
 end
+
+-- A full server refuses this before any key is touched.
+redis.call('HINCRBY', KEYS[2], 'moved', 0)
+for i = 2, #ARGV, 2 do
+  local key, here = ARGV[i], read(ARGV[i])
+  if ARGV[i + 1] == '' or (here and not here[2]) then
+    table.insert(big, key)
+  else
+    local value, ttl = unpack(cmsgpack.unpack(ARGV[i + 1]))
+    copy(key, value, ttl, here)
+  end
+end
 redis.call('PEXPIRE', copied, ARGV[1])
-return redis.call('HINCRBY', KEYS[2], 'moved', new)
+return {redis.call('HINCRBY', KEYS[2], 'moved', new), big}

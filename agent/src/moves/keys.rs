@@ -3,101 +3,150 @@
 //! Copies follow their originals while pods use both servers, until the app changes or deletes a copy. One more pass
 //! follows when no pod uses the old server any more.
 
-use tokio::time::Instant;
-
-use super::server::{Error, Server, script};
-use super::{Mover, RETENTION, millis};
+use super::audit::Judge;
+use super::checks::mark;
+use super::server::{Error, Server, command, script};
+use super::{Mover, OWN, RETENTION, Round, millis};
 use crate::bullmq::scan::Scan;
 
-/// Number of keys in one command.
+/// Maximum number of keys in one command.
 const BATCH: usize = 100;
 
+/// Writes the mark of the old server. A full server lets a script continue after a write that needs no memory.
+const MARK_ORIGINALS: &str =
+    "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 1, 'PX', ARGV[1])";
+
+/// Records the copy of a big key, as `copy.lua` does. The last key is a newer copy, if it exists.
+const RECORD: &str = "local copied, state, key, new = unpack(KEYS)
+local ttl, is_first = tonumber(ARGV[2]), redis.call('HEXISTS', copied, key) == 0
+redis.call('HSET', copied, key, ARGV[1] .. ' ' .. string.format('%.0f', ttl > 0 and clock() + ttl or 0))
+redis.call('PEXPIRE', copied, ARGV[3])
+if new then redis.call('UNLINK', key) redis.call('RENAME', new, key) redis.call('PERSIST', key) end
+if ttl > redis.call('PTTL', key) then redis.call('PEXPIRE', key, ttl) end
+return redis.call('HINCRBY', state, 'moved', new and is_first and 1 or 0)";
+
 impl Mover {
+    /// Makes one pass through all keys. After the rollout, also searches the old server for keys without a copy.
     pub(super) async fn copy_keys(
         &mut self,
         from: &Server,
         to: &Server,
         patterns: &[String],
-    ) -> Result<(), Error> {
-        self.show();
-        loop {
-            let began = Instant::now();
-            self.mark_originals(from, to).await?;
-            self.copy_all(from, to, patterns).await?;
-            self.delete_copies(from, to).await?;
-            if !self.wanted.rolling {
-                return Ok(());
-            }
-            self.show();
-            self.pause(to, began.elapsed()).await?;
+    ) -> Result<Round, Error> {
+        if mark(from, to, &self.key("mark")).await?.is_none() {
+            return Ok(Round::Done);
         }
+        self.mark_originals(from, to).await?;
+        for pattern in patterns {
+            self.copy_all(from, to, pattern).await?;
+        }
+        self.delete_copies(from, to).await?;
+        if self.wanted.rolling {
+            return Ok(Round::Idle);
+        }
+        let copied = self.key("copied");
+        let audit = self
+            .audit(from, patterns, Judge::Copies(to, &copied))
+            .await?;
+        let round = self.conclude(&audit, from)?;
+        if round == Round::Done {
+            to.query::<()>(&command("UNLINK", self.key("mark"))).await?;
+        }
+        Ok(round)
     }
 
     /// Marks the old server before the first copy. If it loses its data later, the mark is lost too, and no copy is
     /// deleted.
     async fn mark_originals(&self, from: &Server, to: &Server) -> Result<(), Error> {
-        let copied: u64 = to.query(redis::cmd("HLEN").arg(self.key("copied"))).await?;
-        if copied > 0 {
+        if to.query(&command("EXISTS", self.key("copied"))).await? {
             return Ok(());
         }
-        let mut mark = redis::cmd("SET");
-        mark.arg(self.key("originals")).arg(1);
-        from.query(mark.arg("PX").arg(millis(RETENTION))).await
+        let mut mark = script(MARK_ORIGINALS, &[self.key("originals")]);
+        from.query(mark.arg(millis(RETENTION))).await
     }
 
-    async fn copy_all(
-        &mut self,
-        from: &Server,
-        to: &Server,
-        patterns: &[String],
-    ) -> Result<(), Error> {
-        let read = concat!(include_str!("value.lua"), include_str!("read.lua"));
-        let write = concat!(include_str!("value.lua"), include_str!("copy.lua"));
-        for pattern in patterns {
-            let (mut scan, mut is_last) = (Scan::default(), false);
-            while !is_last {
-                self.hold(to, 0).await?;
-                let found = scan.next(&mut from.connection.clone(), pattern).await;
-                let mut keys;
-                (keys, is_last) = from.check(found)?;
-                keys.retain(|key| !key.contains("cabloy-agent:"));
-                for keys in keys.chunks(BATCH) {
-                    self.hold(to, 0).await?;
-                    let copies: Vec<Option<Vec<u8>>> = from.query(&script(read, keys)).await?;
-                    let mut call = script(write, &[self.key("copied"), self.key("state")]);
-                    call.arg(millis(RETENTION));
-                    for (key, copy) in keys.iter().zip(copies) {
-                        if let Some(copy) = copy {
-                            call.arg(key).arg(copy);
-                        }
+    async fn copy_all(&mut self, from: &Server, to: &Server, pattern: &str) -> Result<(), Error> {
+        let (mut scan, mut is_last) = (Scan::default(), false);
+        while !is_last {
+            self.renew().await?;
+            let mut keys;
+            (keys, is_last) = from.scan(&mut scan, pattern).await?;
+            keys.retain(|key| !String::from_utf8_lossy(key).contains(OWN));
+            while !keys.is_empty() {
+                self.renew().await?;
+                let read = script(include_str!("read.lua"), &keys[..keys.len().min(BATCH)]);
+                let copies: Vec<Option<Vec<u8>>> = from.query(&read).await?;
+                let mut write = script(
+                    include_str!("copy.lua"),
+                    &[self.key("copied"), self.key("state")],
+                );
+                write.arg(millis(RETENTION));
+                for (key, copy) in keys.drain(..copies.len()).zip(copies) {
+                    if let Some(copy) = copy {
+                        write.arg(key).arg(copy);
                     }
-                    let moved = to.query(&call).await?;
-                    self.record(moved);
+                }
+                let (moved, big): (u64, Vec<Vec<u8>>) = to.query(&write).await?;
+                self.record(moved);
+                for key in big {
+                    self.copy_big(from, to, &key).await?;
                 }
             }
         }
         Ok(())
     }
 
+    /// Does the work of `copy.lua` for a key that is too big for a script on one of the servers.
+    async fn copy_big(&mut self, from: &Server, to: &Server, key: &[u8]) -> Result<(), Error> {
+        let (copied, state) = (self.key("copied"), self.key("state"));
+        let new = self.key(&format!("piece:{}", self.shared.process));
+        let last: Option<String> = to.query(command("HGET", &copied).arg(key)).await?;
+        let last = last.and_then(|it| it.split(' ').next().map(str::to_owned));
+        let (there, here) = (self.digest(from, key).await?, self.digest(to, key).await?);
+        let mut keys = vec![copied.as_bytes(), state.as_bytes(), key];
+        let digest = if here == there {
+            there
+        } else if there.is_some() && there != last && (here.is_none() || here == last) {
+            self.copy_in_pieces((from, key), (to, new.as_bytes()))
+                .await?;
+            keys.push(new.as_bytes());
+            // The app may have changed the original or the copy in the meantime.
+            let digest = self.digest(to, new.as_bytes()).await?;
+            let is_unchanged = self.digest(to, key).await? == here;
+            digest.filter(|_| is_unchanged)
+        } else {
+            None
+        };
+        if let Some(digest) = digest {
+            let ttl: i64 = from.query(&command("PTTL", key)).await?;
+            let mut record = script(RECORD, &keys);
+            // A key that has just expired must not live for ever.
+            record.arg(digest).arg(if ttl == -2 { 1 } else { ttl });
+            let moved = to.query(record.arg(millis(RETENTION))).await?;
+            self.record(moved);
+        }
+        to.query(&command("UNLINK", new)).await
+    }
+
     /// Deletes copies whose originals the app has deleted, such as the session of a user who logged out.
     async fn delete_copies(&mut self, from: &Server, to: &Server) -> Result<(), Error> {
         let mut cursor = 0_u64;
         loop {
-            self.hold(to, 0).await?;
-            let mut scan = redis::cmd("HSCAN");
-            scan.arg(self.key("copied"))
-                .arg(cursor)
-                .arg("COUNT")
-                .arg(BATCH);
-            let copied: Vec<(String, String)>;
-            (cursor, copied) = to.query(&scan).await?;
-            let keys = copied.into_iter().map(|(key, _)| key);
-            let keys: Vec<_> = [self.key("originals")].into_iter().chain(keys).collect();
-            let gone: Vec<String> = from.query(&script(include_str!("gone.lua"), &keys)).await?;
+            self.renew().await?;
+            let mut scan = command("HSCAN", self.key("copied"));
+            let copied: Vec<(Vec<u8>, Vec<u8>)>;
+            (cursor, copied) = to.query(scan.arg(cursor).arg("COUNT").arg(BATCH)).await?;
+            let mut keys = vec![self.key("originals").into_bytes()];
+            keys.extend(copied.into_iter().map(|(key, _)| key));
+            let gone: Vec<Vec<u8>> = from.query(&script(include_str!("gone.lua"), &keys)).await?;
             if !gone.is_empty() {
-                let code = concat!(include_str!("value.lua"), include_str!("delete.lua"));
-                let mut call = script(code, &[self.key("copied")]);
-                to.query::<()>(call.arg(gone)).await?;
+                let mut delete = script(include_str!("delete.lua"), &[self.key("copied")]);
+                let big: Vec<(Vec<u8>, String)> = to.query(delete.arg(gone)).await?;
+                for (key, last) in big {
+                    if self.digest(to, &key).await? == Some(last) {
+                        to.query::<()>(&command("UNLINK", key)).await?;
+                    }
+                }
             }
             if cursor == 0 {
                 return Ok(());

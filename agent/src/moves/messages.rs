@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 
 use futures::{StreamExt as _, stream};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::server::{Error, Server};
 use super::{Mover, POLL_INTERVAL};
@@ -43,8 +43,9 @@ impl Mover {
         let mut heard = stream::select_all(streams).ready_chunks(BATCH);
         // Texts that this relay has published on each server, and not received yet.
         let mut own = [HashMap::<Vec<u8>, u64>::new(), HashMap::new()];
+        let mut pinged = Instant::now();
         loop {
-            self.show();
+            self.advance();
             let batch = timeout(POLL_INTERVAL, heard.next()).await;
             let mut pipes = [redis::pipe(), redis::pipe()];
             let mut count = 0;
@@ -63,6 +64,13 @@ impl Mover {
                 }
             }
             self.hold(to, count).await?;
+            if pinged.elapsed() >= POLL_INTERVAL {
+                // Servers close idle connections. The next message would be lost.
+                pinged = Instant::now();
+                for pipe in &mut pipes {
+                    pipe.cmd("PING").ignore();
+                }
+            }
             for (server, pipe) in servers.iter().zip(&pipes) {
                 if !pipe.is_empty() {
                     server.query_all::<()>(pipe).await?;

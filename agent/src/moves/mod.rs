@@ -4,12 +4,19 @@
 //! progress. Agents of older revisions take no part, because they may lack the passwords of the new server. Jobs and
 //! keys stay correct if two agents work at the same time. So an agent may also end at any point.
 //!
-//! * [`jobs`] moves jobs of `BullMQ`. [`keys`] copies keys. [`messages`] relays messages between the servers.
-//! * [`server`] sends commands to one of the servers.
+//! * [`jobs`] moves jobs of `BullMQ`, which [`queues`] finds. [`keys`] copies keys, and [`pieces`] big ones. [`messages`]
+//!   relays messages between the servers.
+//! * [`checks`] examines the servers before a move, and [`audit`] the old one after it.
+//! * [`lease`] shares the progress with other agents. [`server`] sends commands to one of the servers.
 
+mod audit;
+mod checks;
 mod jobs;
 mod keys;
+mod lease;
 mod messages;
+mod pieces;
+mod queues;
 mod server;
 
 use std::convert::Infallible;
@@ -17,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::RedisClient;
-use cabloy_crds::role_move::{MovedData, RoleMove, RoleMoveProgress};
+use cabloy_crds::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -25,10 +32,14 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::config::files;
 use crate::state::AgentState;
 use crate::targets::role_connections::RoleConnections;
-use server::{Error, Server, script};
+use audit::Audit;
+use server::{Error, Server};
 
-/// Duration of the lease. If an agent dies, another one continues its moves after this time.
-const LEASE: Duration = Duration::from_secs(5);
+/// Part of the names of all keys that agents write beside those of the app.
+const OWN: &str = "cabloy-agent:";
+
+/// Maximum pause between two rounds of a move.
+const MAX_PAUSE: Duration = Duration::from_secs(15);
 
 /// Interval between polls and between renewals of the lease.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -60,6 +71,16 @@ pub async fn carry_out_moves(shared: Arc<AgentState>, stop: CancellationToken) {
     }
 }
 
+/// Result of one pass through the data of a move.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Round {
+    /// Data has moved, so more may be able to follow at once.
+    Moved,
+    /// The move waits for pods or workers.
+    Idle,
+    Done,
+}
+
 /// Agent's part in one move.
 struct Mover {
     shared: Arc<AgentState>,
@@ -67,26 +88,30 @@ struct Mover {
     connections: RoleConnections,
     /// New server and the last renewal, while this agent has the lease.
     lease: Option<(Server, Instant)>,
-    /// Number of moved jobs, keys or messages, also by other agents.
-    moved: u64,
-    /// Number of jobs that are left on the old server.
-    left: u64,
-    is_done: bool,
-    /// Last reported error.
-    error: Option<String>,
+    /// Progress of all agents together, without the details.
+    progress: RoleMoveProgress,
+    details: MoveDetails,
+    /// Start of this round, and the number of jobs that were left then.
+    pace: (Instant, u64),
+    /// Whether the last search found something on the old server, and nothing has moved since.
+    has_findings: bool,
 }
 
 impl Mover {
     fn new(shared: Arc<AgentState>, wanted: RoleMove) -> Self {
         Self {
             shared,
+            progress: RoleMoveProgress {
+                id: wanted.id,
+                role: wanted.role.clone(),
+                ..RoleMoveProgress::default()
+            },
             wanted,
             connections: RoleConnections::default(),
             lease: None,
-            moved: 0,
-            left: 0,
-            is_done: false,
-            error: None,
+            details: MoveDetails::default(),
+            pace: (Instant::now(), 0),
+            has_findings: false,
         }
     }
 
@@ -95,78 +120,113 @@ impl Mover {
         loop {
             let Err(error) = tokio::select! {
                 _ = draining.wait_for(|draining| *draining) => Err(Error::Unable),
-                ended = self.work() => ended,
+                ended = Box::pin(self.work()) => ended,
             };
-            self.release().await;
-            self.error = match error {
-                Error::Unable => {
-                    self.shared.hide_move(&self.wanted);
-                    None
-                }
-                Error::Taken => None,
-                error => {
-                    let error = error.to_string();
-                    if self.error.as_ref() != Some(&error) {
-                        let RoleMove { role, id, .. } = &self.wanted;
-                        tracing::warn!(role, id, error, "cannot move the data of a role");
-                    }
-                    Some(error)
-                }
-            };
-            if self.error.is_some() {
-                self.show();
+            match error {
+                Error::Unable => self.shared.hide_move(&self.wanted),
+                Error::Taken => {}
+                error => self.fail(&error),
             }
+            self.release().await;
             sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Works until there is an error, or until another agent shall continue.
     async fn work(&mut self) -> Result<Infallible, Error> {
-        let wanted = self.wanted.clone();
-        let to = self.connect(&wanted.to).await?;
-        self.hold(&to, 0).await?;
-        if !self.is_done {
-            let (role, id) = (&wanted.role, wanted.id);
-            let from = self.connect(&wanted.from).await?;
-            let addresses = (from.address(), to.address());
+        let to = self.connect(&self.wanted.to).await?;
+        let held = self.hold(&to, 0).await;
+        self.explain(held, &[&to]).await?;
+        if !self.progress.done {
+            let (role, id) = (self.wanted.role.clone(), self.wanted.id);
+            let from = self.connect(&self.wanted.from).await?;
+            if self.progress.error.is_none() {
+                let (from, to) = (from.address(), to.address());
+                tracing::info!(role, id, from, to, "moves the data of a role");
+                self.show();
+            }
+            let moved = self.transfer(&from, &to).await;
+            self.explain(moved, &[&to, &from]).await?;
+            self.finish(&to).await?;
             tracing::info!(
                 role,
                 id,
-                from = addresses.0,
-                to = addresses.1,
-                "moves the data of a role"
+                moved = self.progress.moved,
+                "moved the data of a role"
             );
-            self.error = None;
-            if !self.is_same(&from).await? {
-                match &wanted.data {
-                    MovedData::Jobs { prefix } => self.move_jobs(&from, &to, prefix).await?,
-                    MovedData::Keys { patterns } => self.copy_keys(&from, &to, patterns).await?,
-                    MovedData::Messages { channel } => self.relay(&from, &to, channel).await?,
-                }
-            }
-            // From now on, nothing needs the old server.
-            let mut done = redis::pipe();
-            done.atomic()
-                .cmd("HSET")
-                .arg(self.key("state"))
-                .arg("done")
-                .arg(1);
-            done.cmd("UNLINK").arg(self.key("copied"));
-            to.query_all::<()>(&done).await?;
-            tracing::info!(role, id, moved = self.moved, "moved the data of a role");
-            self.is_done = true;
         }
-        self.error = None;
         loop {
-            self.show_left(0);
-            self.pause(&to, Duration::ZERO).await?;
+            self.advance();
+            self.pause(Duration::ZERO).await?;
         }
     }
 
-    /// Returns whether the old server is the new one under another address.
-    async fn is_same(&self, from: &Server) -> Result<bool, Error> {
-        let holder: Option<String> = from.query(redis::cmd("GET").arg(self.key("lease"))).await?;
-        Ok(holder.as_ref() == Some(&self.shared.identity.uid))
+    /// Moves the data, in as many rounds as it takes.
+    async fn transfer(&mut self, from: &Server, to: &Server) -> Result<(), Error> {
+        let data = self.wanted.data.clone();
+        let mut route = None;
+        loop {
+            let began = Instant::now();
+            let round = match &data {
+                MovedData::Jobs { prefix } => {
+                    let route = route.get_or_insert_with(|| self.route(from, to, prefix));
+                    self.move_jobs(route).await
+                }
+                MovedData::Keys { patterns } => self.copy_keys(from, to, patterns).await,
+                MovedData::Messages { channel } => return self.relay(from, to, channel).await,
+            };
+            match round {
+                Ok(Round::Done) => return Ok(()),
+                Ok(Round::Moved) => continue,
+                Ok(Round::Idle) => {
+                    self.progress.error = None;
+                    self.show();
+                }
+                // The agent keeps the lease. One of an earlier release would move the jobs without a check.
+                Err(error @ Error::Waits(_)) => self.fail(&error),
+                Err(error) => return Err(error),
+            }
+            self.pause(began.elapsed()).await?;
+        }
+    }
+
+    /// Returns what follows from a search of the old server.
+    fn conclude(&mut self, audit: &Audit, from: &Server) -> Result<Round, Error> {
+        let from = from.address();
+        self.details.completed = audit.completed;
+        self.details.native_schedules = audit.native_schedules;
+        let running = audit.running.text();
+        self.details.waits_for =
+            running.map(|jobs| format!("jobs that still run on {from}: {jobs}"));
+        if audit.open() == 0 {
+            return Ok(Round::Done);
+        }
+        let jobs = audit.running.count + audit.unfinished.count;
+        self.progress.left = if jobs > 0 { jobs } else { audit.unknown.count };
+        // The next round may still move what a search finds, such as a job that has just stalled.
+        let is_first = !std::mem::replace(&mut self.has_findings, true);
+        let (what, keys) = match (audit.unfinished.text(), audit.unknown.text()) {
+            _ if is_first || audit.running.count > 0 => return Ok(Round::Idle),
+            (Some(keys), _) => (
+                "unfinished jobs that are in no list of their queue, or whose parent is in none",
+                keys,
+            ),
+            (None, keys) => ("keys that the move does not know", keys.unwrap_or_default()),
+        };
+        Err(Error::Waits(format!(
+            "{from} has {what}: {keys}; copy them yourself if you need them, and delete them there"
+        )))
+    }
+
+    /// Replaces a refusal by the missing permissions. In a script, Redis 7.0 does not name them.
+    async fn explain(&self, result: Result<(), Error>, servers: &[&Server]) -> Result<(), Error> {
+        if let Err(Error::Refused(address, reason)) = &result
+            && !reason.contains('+')
+            && let Some(server) = servers.iter().find(|it| it.address() == *address)
+        {
+            checks::check_commands(server, &self.key("scratch")).await?;
+        }
+        result
     }
 
     async fn connect(&self, client: &RedisClient) -> Result<Server, Error> {
@@ -175,80 +235,66 @@ impl Mover {
         Server::connect(master, &self.connections).await
     }
 
-    /// Takes the lease. Renews it if necessary, and always if messages are about to move.
-    async fn hold(&mut self, to: &Server, messages: u64) -> Result<(), Error> {
-        if self.shared.is_outdated() {
-            return Err(Error::Unable);
-        }
-        let lease = self.lease.as_ref();
-        if messages == 0 && lease.is_some_and(|(_, at)| at.elapsed() < POLL_INTERVAL) {
-            return Ok(());
-        }
-        let asked = Instant::now();
-        let mut call = self.lease_call(LEASE);
-        let state: (bool, u64, u64, bool) = to.query(call.arg(messages).arg(self.left)).await?;
-        let (is_mine, moved, left, is_done) = state;
-        self.moved = moved;
-        self.is_done |= is_done;
-        if !is_mine {
-            self.left = left;
-            self.error = None;
-            self.show();
-            return Err(Error::Taken);
-        }
-        self.lease = Some((to.clone(), asked));
-        self.shared.metrics.moved.inc_by(messages);
-        Ok(())
-    }
-
     /// Waits after `work`, and leaves most of the servers' time to the app.
-    async fn pause(&mut self, to: &Server, work: Duration) -> Result<(), Error> {
-        let end = Instant::now() + (work * 4).max(POLL_INTERVAL);
+    async fn pause(&mut self, work: Duration) -> Result<(), Error> {
+        let end = Instant::now() + (work * 4).clamp(POLL_INTERVAL, MAX_PAUSE);
         while Instant::now() < end {
             sleep(POLL_INTERVAL).await;
-            self.hold(to, 0).await?;
+            self.renew().await?;
         }
         Ok(())
-    }
-
-    fn lease_call(&self, duration: Duration) -> redis::Cmd {
-        let keys = [self.key("lease"), self.key("state")];
-        let mut call = script(include_str!("lease.lua"), &keys);
-        call.arg(&self.shared.identity.uid);
-        call.arg(millis(duration)).arg(millis(RETENTION));
-        call
-    }
-
-    /// Lets another agent continue at once.
-    async fn release(&mut self) {
-        if let Some((to, _)) = self.lease.take() {
-            let mut call = self.lease_call(Duration::from_millis(1));
-            // If it fails, the lease expires.
-            let _: Result<redis::Value, _> = to.query(call.arg(0).arg(self.left)).await;
-        }
     }
 
     /// Records how many jobs or keys the move has moved so far.
     fn record(&mut self, moved: u64) {
-        let new = moved.saturating_sub(self.moved);
+        let new = moved.saturating_sub(self.progress.moved);
         self.shared.metrics.moved.inc_by(new);
-        self.moved = moved;
+        self.progress.moved = moved;
+        if new > 0 {
+            self.advance();
+        }
     }
 
-    fn show_left(&mut self, left: u64) {
-        self.left = left;
+    /// Shows that the move makes progress, whatever has stopped it before.
+    fn advance(&mut self) {
+        (self.progress.error, self.details.waits_for) = (None, None);
+        self.has_findings = false;
         self.show();
     }
 
+    fn fail(&mut self, error: &Error) {
+        let error = error.to_string();
+        if self.progress.error.as_ref() != Some(&error) {
+            let RoleMove { role, id, .. } = &self.wanted;
+            tracing::warn!(role, id, error, "cannot move the data of a role");
+        }
+        (self.progress.error, self.details.seconds_left) = (Some(error), None);
+        self.show();
+    }
+
+    /// Keeps a warning until the move ends, because it concerns the jobs that have moved in the meantime.
+    fn warn(&mut self, warning: Option<String>) {
+        if warning.is_some() && self.details.warning.is_none() {
+            let RoleMove { role, id, .. } = &self.wanted;
+            tracing::warn!(
+                role,
+                id,
+                warning,
+                "moves the data of a role without a check"
+            );
+            self.details.warning = warning;
+        }
+    }
+
+    fn report(&self) -> RoleMoveProgress {
+        RoleMoveProgress {
+            details: Some(self.details.clone()),
+            ..self.progress.clone()
+        }
+    }
+
     fn show(&self) {
-        self.shared.show_move(RoleMoveProgress {
-            id: self.wanted.id,
-            role: self.wanted.role.clone(),
-            done: self.is_done,
-            moved: self.moved,
-            left: self.left,
-            error: self.error.clone(),
-        });
+        self.shared.show_move(self.report());
     }
 
     /// Returns a key of this move. It begins like the keys of the app, to which an access control list may be limited.
@@ -265,7 +311,7 @@ impl Mover {
             }
             MovedData::Messages { channel } => channel.clone(),
         };
-        format!("{prefix}cabloy-agent:move:{}:{name}", self.wanted.id)
+        format!("{prefix}{OWN}move:{}:{name}", self.wanted.id)
     }
 }
 

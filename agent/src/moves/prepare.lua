@@ -1,24 +1,44 @@
--- Prepares a queue of BullMQ for the jobs of the same queue on another server. Does so once for each move.
---   KEYS  key that remembers the queue
---   ARGV  time to remember it in ms, start of the queue's keys, the other server's counter of job IDs, and its settings
---         of the queue with their values
-if not redis.call('SET', KEYS[1], 1, 'NX', 'PX', ARGV[1]) then
-  return
-end
-local prefix = ARGV[2]
--- Old pods may still add jobs to the other server, so leave them a million IDs.
-local counter = tonumber(ARGV[3]) + 1000000
+-- Prepares a queue of BullMQ for the jobs of the same queue on another server. The first call of a move copies the
+-- settings that are missing here. Later ones copy what has changed on the other server, such as a pause.
+--   KEYS  key that remembers the other server's settings
+--   ARGV  time to remember them in ms, major version of BullMQ, start of the queue's keys, the other server's counter of
+--         job IDs, and its settings of the queue with their values
+local version, prefix = ARGV[2], ARGV[3]
+local meta, settings = prefix .. 'meta', by_name({unpack(ARGV, 5)})
+local seen = redis.call('GET', KEYS[1])
+-- Agents of release f8ae3f4 remember only that they have prepared the queue.
+local before = seen and seen ~= '1' and cmsgpack.unpack(seen)
 
-if tonumber(redis.call('GET', prefix .. 'id') or 0) < counter then
+-- Old pods may still add jobs to the other server, so leave them a million IDs.
+local counter = tonumber(ARGV[4]) + 1000000
+if not seen and tonumber(redis.call('GET', prefix .. 'id') or 0) < counter then
   redis.call('SET', prefix .. 'id', string.format('%.0f', counter))
 end
-for i = 4, #ARGV, 2 do
-  local is_new = redis.call('HSETNX', prefix .. 'meta', ARGV[i], ARGV[i + 1]) == 1
-  if is_new and ARGV[i] == 'paused' then
-    if redis.call('EXISTS', prefix .. 'wait') == 1 then
-      redis.call('RENAME', prefix .. 'wait', prefix .. 'paused')
-    end
-    redis.call('DEL', prefix .. 'marker')
-    redis.call('XADD', prefix .. 'events', '*', 'event', 'paused')
+
+local was_paused = redis.call('HEXISTS', meta, 'paused') == 1
+for name, value in pairs(settings) do
+  if before and before[name] ~= value or not before and redis.call('HEXISTS', meta, name) == 0 then
+    redis.call('HSET', meta, name, value)
   end
 end
+-- A server without any setting has lost its data.
+for name in pairs(next(settings) and before or {}) do
+  if not settings[name] then
+    redis.call('HDEL', meta, name)
+  end
+end
+
+local is_paused = redis.call('HEXISTS', meta, 'paused') == 1
+if is_paused ~= was_paused then
+  local from, to = prefix .. (is_paused and 'wait' or 'paused'), prefix .. (is_paused and 'paused' or 'wait')
+  if redis.call('EXISTS', from) == 1 and redis.call('EXISTS', to) == 0 then
+    redis.call('RENAME', from, to)
+  end
+  if is_paused then
+    redis.call('UNLINK', prefix .. 'marker')
+  elseif version == '5' then
+    redis.call('ZADD', prefix .. 'marker', 0, '0')
+  end
+  redis.call('XADD', prefix .. 'events', '*', 'event', is_paused and 'paused' or 'resumed')
+end
+redis.call('SET', KEYS[1], cmsgpack.pack(next(settings) and settings or before or {}), 'PX', ARGV[1])

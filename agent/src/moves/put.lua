@@ -1,28 +1,130 @@
 -- Adds jobs of another server to their queues, as BullMQ does. A repeated call adds nothing, even if workers have
--- finished the jobs and removed them. Returns how many jobs the move has added so far.
+-- finished the jobs and removed them. Returns how many jobs the move has so far added, dropped as duplicates, and given
+-- new IDs.
 --   KEYS  state of the move
---   ARGV  start of the keys that remember jobs, time to remember them in ms, major version of BullMQ, and the result of
---         take.lua
-local remembered, memory, version = ARGV[1], ARGV[2], ARGV[3]
+--   ARGV  start of all keys, time to remember jobs in ms, major version of BullMQ, suffix of the keys that the agent has
+--         copied in pieces, and the fields and values from take.lua
+local root, memory, version, staged = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
+local remembered, now = root .. 'cabloy-agent:moved:', clock()
 
 -- Redis does not roll back a script that fails. So check all types before the first write.
 local TYPES = {
   wait = 'list', paused = 'list', delayed = 'zset', prioritized = 'zset', priority = 'zset', marker = 'zset',
-  ['waiting-children'] = 'zset', pc = 'string', id = 'string', meta = 'hash', events = 'stream',
+  ['waiting-children'] = 'zset', failed = 'zset', ['repeat'] = 'zset', pc = 'string', id = 'string', meta = 'hash',
+  events = 'stream',
 }
-local jobs, checked = {}, {}
-for i = 4, #ARGV, 2 do
+local jobs, queues = {}, {}
+for i = 5, #ARGV, 2 do
   local job = cmsgpack.unpack(ARGV[i + 1])
   -- The field begins with the address of this server.
-  job.key = remembered .. string.match(ARGV[i], ' (.*)')
+  job.key, job.move = remembered .. string.match(ARGV[i], ' (.*)'), string.match(ARGV[i], ' (%S*)')
+  job.order, job.pieces, job.stamp = (job.order or 0) * #ARGV + i, job.pieces or {}, job.stamp or '1'
   table.insert(jobs, job)
-  for name, wanted in pairs(checked[job.prefix] and {} or TYPES) do
-    local found = redis.call('TYPE', job.prefix .. name).ok
-    if found ~= 'none' and found ~= wanted then
-      return redis.error_reply('NOQUEUE ' .. job.prefix .. name .. ' is a ' .. found .. ', and no part of a queue')
+  if not queues[job.prefix] then
+    for name, wanted in pairs(TYPES) do
+      local found = redis.call('TYPE', job.prefix .. name).ok
+      if found ~= 'none' and found ~= wanted then
+        return redis.error_reply('NOQUEUE ' .. job.prefix .. name .. ' is a ' .. found .. ', and no part of a queue')
+      end
     end
+    local is_paused, events = unpack(redis.call('HMGET', job.prefix .. 'meta', 'paused', 'opts.maxLenEvents'))
+    queues[job.prefix] = {
+      is_paused = is_paused, events = events or 10000, list = job.prefix .. (is_paused and 'paused' or 'wait'),
+      counter = tonumber(redis.call('GET', job.prefix .. 'id') or 0),
+    }
   end
-  checked[job.prefix] = true
+end
+table.sort(jobs, function(one, other) return one.order < other.order end)
+
+local function is_open(key)
+  return redis.call('EXISTS', key) == 1 and redis.call('HEXISTS', key, 'finishedOn') == 0
+end
+
+local function write_values(job, key)
+  for suffix, value in pairs(job.values) do
+    write(key .. suffix, value)
+  end
+  for suffix, piece in pairs(job.pieces) do
+    redis.call('RENAME', piece .. staged, key .. suffix)
+    redis.call('PERSIST', key .. suffix)
+  end
+end
+
+-- Adds a repeatable job without its next tick. If the app has added the same one here, that one is newer.
+local function add_repeatable(job)
+  local set = job.prefix .. 'repeat'
+  if not redis.call('ZSCORE', set, job.id) then
+    write_values(job, set .. ':' .. job.id)
+    redis.call('ZADD', set, job.score, job.id)
+  end
+end
+
+-- Returns whether the repeatable job of a tick continues here with another tick. If it has none, this one is its next.
+local function has_other_tick(job, fields)
+  local ids, tick = string.match(job.id, '^(.*:)(%d+)$')
+  local other = ids and fields.rjk and tonumber(redis.call('ZSCORE', job.prefix .. 'repeat', fields.rjk))
+  if not other or other == tonumber(tick) then
+    return false
+  elseif is_open(job.prefix .. ids .. string.format('%.0f', other)) then
+    return true
+  elseif other < tonumber(tick) then
+    redis.call('ZADD', job.prefix .. 'repeat', tick, fields.rjk)
+  end
+  return false
+end
+
+-- Returns whether this server has the same job.
+local function is_duplicate(job, fields, is_taken)
+  local key, is_failed = job.prefix .. job.id, job.state == 'failed'
+  local other = is_taken and redis.call('TYPE', key).ok == 'hash' and fields_of(nil, key)
+  if other and other.timestamp == fields.timestamp and other.name == fields.name and other.data == fields.data then
+    -- This server began as a copy of the other one.
+    return true
+  elseif string.sub(job.id, 1, 7) == 'repeat:' and not is_failed then
+    local is_replaced = is_new_tick(job.id, fields) and has_other_tick(job, fields)
+    return is_taken or (is_replaced and job.state == 'delayed' and job.score / 0x1000 > now)
+  elseif is_failed or job.next or fields.parentKey or job.values[':dependencies'] or job.pieces[':dependencies'] then
+    -- People or other jobs wait for this very job.
+    return false
+  elseif other and not job.counted and not is_counted(job.id, other.opts) and is_open(key) then
+    -- In BullMQ, a second job with an ID of the app's choice is the same job.
+    return true
+  end
+  local owner = job.group and redis.call('GET', job.prefix .. 'de:' .. job.group[1])
+  return owner and is_open(job.prefix .. owner)
+end
+
+-- Lets a child name its parent, if the parent got a new ID. Returns the key of the parent.
+local function follow_parent(job, fields, key)
+  local queue, id = split_parent(fields)
+  local known = redis.call('GET', remembered .. job.move .. ' ' .. string.sub(queue, #root + 1) .. ' ' .. id)
+  local new_id = known and string.match(known, ' (.*)')
+  if not new_id then
+    return fields.parentKey
+  end
+  local parent, options = cjson.decode(fields.parent or '{}'), cjson.decode(fields.opts or '{}')
+  parent.id, parent.queueKey = new_id, queue
+  if options.parent then
+    options.parent.id = new_id
+  end
+  redis.call('HSET', key, 'parentKey', queue .. ':' .. new_id, 'parent', cjson.encode(parent), 'opts', cjson.encode(options))
+  return queue .. ':' .. new_id
+end
+
+-- Lets a parent name a child that got a new ID.
+local function rename_child(parent, old, new)
+  if redis.call('SREM', parent .. ':dependencies', old) == 1 then
+    redis.call('SADD', parent .. ':dependencies', new)
+  end
+  local failed_at, reason = redis.call('ZSCORE', parent .. ':unsuccessful', old), redis.call('HGET', parent .. ':failed', old)
+  if failed_at then
+    redis.call('ZREM', parent .. ':unsuccessful', old)
+    redis.call('ZADD', parent .. ':unsuccessful', failed_at, new)
+  end
+  if reason then
+    redis.call('HDEL', parent .. ':failed', old)
+    redis.call('HSET', parent .. ':failed', new, reason)
+  end
 end
 
 -- Adds a job to the list in the order of priorities, as BullMQ 2 does.
@@ -37,73 +139,119 @@ local function add_by_priority(prefix, target, priority, id)
   end
 end
 
-local function add(job)
-  local prefix, id, state = job.prefix, job.id, job.state
-  local settings = redis.call('HMGET', prefix .. 'meta', 'paused', 'opts.maxLenEvents')
-  local is_paused = settings[1]
-  local function report(...)
-    redis.call('XADD', prefix .. 'events', 'MAXLEN', '~', settings[2] or 10000, '*', 'event', ...)
+local function enqueue(job, fields, id)
+  local prefix, state, queue = job.prefix, job.state, queues[job.prefix]
+  local priority = tonumber(fields.priority or 0)
+  if state == 'waiting-children' or state == 'delayed' or state == 'failed' then
+    redis.call('ZADD', prefix .. state, job.score, id)
+  elseif priority == 0 then
+    redis.call(state == 'active' and 'RPUSH' or 'LPUSH', queue.list, id)
+  elseif version == '5' then
+    local number = redis.call('INCR', prefix .. 'pc')
+    redis.call('ZADD', prefix .. 'prioritized', priority * 0x100000000 + number % 0x100000000, id)
+  else
+    add_by_priority(prefix, queue.list, priority, id)
   end
+end
 
-  if job.counted then
-    -- BullMQ overwrites a job if its counter reaches the job's ID. So the counter must be higher, and a job whose ID is
-    -- taken gets a new one.
-    if tonumber(id) > tonumber(redis.call('GET', prefix .. 'id') or 0) then
-      redis.call('SET', prefix .. 'id', id)
-    end
-    while redis.call('EXISTS', prefix .. id) == 1 do
-      id = string.format('%.0f', redis.call('INCR', prefix .. 'id'))
-    end
-  elseif redis.call('EXISTS', prefix .. id) == 1 then
-    -- In BullMQ, a second job with an ID of the app's choice is the same job.
-    report('duplicated', 'jobId', id)
-    return 0
+local function report(job, ...)
+  redis.call('XADD', job.prefix .. 'events', 'MAXLEN', '~', queues[job.prefix].events, '*', 'event', ...)
+end
+
+local counts = {moved = 0, duplicates = 0, renamed = 0}
+
+local function add(job)
+  local prefix, id, state, queue = job.prefix, job.id, job.state, queues[job.prefix]
+  local fields = fields_of(job.values[''], job.pieces[''] and job.pieces[''] .. staged)
+  local is_taken = redis.call('EXISTS', prefix .. id) == 1
+  if is_duplicate(job, fields, is_taken) then
+    job.is_stored, counts.duplicates = true, counts.duplicates + 1
+    return report(job, 'duplicated', 'jobId', id)
   end
-  for suffix, value in pairs(job.values) do
-    write(prefix .. id .. suffix, value)
+  -- BullMQ overwrites a job if its counter reaches the job's ID. So the counter must be higher.
+  if job.counted and tonumber(id) > queue.counter then
+    redis.call('SET', prefix .. 'id', id)
+    queue.counter = tonumber(id)
+  end
+  while is_taken do
+    queue.counter = redis.call('INCR', prefix .. 'id')
+    id = string.format('%.0f', queue.counter)
+    is_taken = redis.call('EXISTS', prefix .. id) == 1
+  end
+  job.written = prefix .. id
+  write_values(job, job.written)
+  local parent = fields.parentKey and follow_parent(job, fields, job.written)
+  enqueue(job, fields, id)
+  job.is_stored, counts.moved = true, counts.moved + 1
+
+  if id ~= job.id then
+    counts.renamed = counts.renamed + 1
+    redis.call('SET', job.key, job.stamp .. ' ' .. id, 'PX', memory)
+    if parent then
+      rename_child(parent, prefix .. job.id, job.written)
+    end
   end
   if job.group then
     local owner, ttl = prefix .. 'de:' .. job.group[1], job.group[2]
-    if redis.call('SETNX', owner, id) == 1 and ttl > 0 then
+    if redis.call('SET', owner, id, 'NX') and ttl >= 0 then
       redis.call('PEXPIRE', owner, ttl)
     end
-  end
-
-  local target = prefix .. (is_paused and 'paused' or 'wait')
-  if state == 'waiting-children' then
-    redis.call('ZADD', prefix .. state, job.score, id)
-    report(state, 'jobId', id)
-  elseif state == 'delayed' then
-    redis.call('ZADD', prefix .. state, job.score, id)
-    report(state, 'jobId', id, 'delay', string.format('%.0f', math.floor(job.score / 0x1000)))
-    local first = redis.call('ZRANGE', prefix .. state, 0, 0, 'WITHSCORES')
-    if version == '5' then
-      redis.call('ZADD', prefix .. 'marker', first[2] / 0x1000, '1')
-    elseif first[1] == id and redis.call('LLEN', target) == 0 then
-      redis.call('LPUSH', target, 0)
-    end
-  else
-    local priority = tonumber(redis.call('HGET', prefix .. id, 'priority') or 0)
-    if priority == 0 then
-      redis.call(state == 'active' and 'RPUSH' or 'LPUSH', target, id)
-    elseif version == '5' then
-      local number = redis.call('INCR', prefix .. 'pc')
-      redis.call('ZADD', prefix .. 'prioritized', priority * 0x100000000 + number % 0x100000000, id)
-    else
-      add_by_priority(prefix, target, priority, id)
-    end
-    report('waiting', 'jobId', id)
-    if version == '5' and not is_paused then
-      redis.call('ZADD', prefix .. 'marker', 0, '0')
+    if job.next and redis.call('EXISTS', prefix .. 'dn:' .. job.group[1]) == 0 then
+      write(prefix .. 'dn:' .. job.group[1], job.next)
     end
   end
-  return 1
+  if state == 'delayed' then
+    queue.has_delayed = true
+    report(job, state, 'jobId', id, 'delay', string.format('%.0f', math.floor(job.score / 0x1000)))
+  elseif state == 'waiting-children' then
+    report(job, state, 'jobId', id)
+  elseif state ~= 'failed' then
+    queue.has_waiting = true
+    report(job, 'waiting', 'jobId', id)
+  end
 end
 
-local added = 0
+-- Remembers a job by the time at which the app added it. Returns whether it is new. The app may use an ID twice.
+local function remember(job)
+  if redis.call('SET', job.key, job.stamp, 'NX', 'PX', memory) then
+    return true
+  end
+  local known = string.match(redis.call('GET', job.key), '^%S*')
+  return known ~= job.stamp and known ~= '1' and job.stamp ~= '1' and redis.call('SET', job.key, job.stamp, 'PX', memory)
+end
+
+-- A full server refuses the first command before any job is touched. The second one is needed to take a job back.
+redis.call('HINCRBY', KEYS[1], 'moved', 0)
+redis.call('UNLINK', remembered)
+local failure
 for _, job in ipairs(jobs) do
-  if redis.call('SET', job.key, 1, 'NX', 'PX', memory) then
-    added = added + add(job)
+  if remember(job) then
+    local is_added, reason = pcall(job.state == 'repeat' and add_repeatable or add, job)
+    if not is_added then
+      failure = reason
+      if not job.is_stored then
+        redis.call('UNLINK', job.key, job.written or job.key)
+      end
+      break
+    end
   end
 end
-return redis.call('HINCRBY', KEYS[1], 'moved', added)
+
+for prefix, queue in pairs(queues) do
+  if version == '5' and queue.has_waiting and not queue.is_paused then
+    redis.call('ZADD', prefix .. 'marker', 0, '0')
+  end
+  if queue.has_delayed and version == '5' then
+    redis.call('ZADD', prefix .. 'marker', redis.call('ZRANGE', prefix .. 'delayed', 0, 0, 'WITHSCORES')[2] / 0x1000, '1')
+  elseif queue.has_delayed and redis.call('LLEN', queue.list) == 0 then
+    redis.call('LPUSH', queue.list, 0)
+  end
+end
+local totals = {}
+for i, name in ipairs({'moved', 'duplicates', 'renamed'}) do
+  totals[i] = redis.call('HINCRBY', KEYS[1], name, counts[name])
+end
+if failure then
+  error(failure, 0)
+end
+return totals

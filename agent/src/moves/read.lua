@@ -1,7 +1,12 @@
--- Returns the values and remaining times to live of KEYS, or nothing for keys that cannot be copied.
-local copies = {}
+-- Returns the values and remaining times to live of the first of KEYS: nothing for a key that cannot be copied, and an
+-- empty text for a big one.
+local copies, spent = {}, 0
 for i, key in ipairs(KEYS) do
   local value = read(key)
-  copies[i] = value and cmsgpack.pack({value, redis.call('PTTL', key)}) or false
+  copies[i] = value and (value[2] and cmsgpack.pack({value, redis.call('PTTL', key)}) or '') or false
+  spent = spent + (value and cost(value) + #copies[i] or 0)
+  if spent >= BUDGET then
+    break
+  end
 end
 return copies

@@ -1,7 +1,9 @@
 //! Commands to one of the two servers of a move.
 
-use redis::{Cmd, FromRedisValue, Pipeline, RedisError, RedisResult};
+use cabloy_redlock::ErrorKind;
+use redis::{Cmd, FromRedisValue, Pipeline, RedisError, RedisResult, ToRedisArgs};
 
+use crate::bullmq::scan::Scan;
 use crate::masters::Master;
 use crate::masters::dial::Connection;
 use crate::masters::error::{NodeError, classify, classify_io};
@@ -19,6 +21,9 @@ pub(super) enum Error {
     NoConnection(String, NodeError),
     #[error("{0} refused a command ({1})")]
     Refused(String, String),
+    /// A check has failed. The text says what to change.
+    #[error("{0}")]
+    Waits(String),
 }
 
 /// Server of a move, with a connection.
@@ -53,6 +58,23 @@ impl Server {
         self.check(answer)
     }
 
+    /// Returns the answer of a command that reads one type, or `None` if the key has another type.
+    pub(super) async fn read<T: FromRedisValue>(&self, command: &Cmd) -> Result<Option<T>, Error> {
+        match command.query_async(&mut self.connection.clone()).await {
+            Err(error) if error.code() == Some("WRONGTYPE") => Ok(None),
+            answer => self.check(answer).map(Some),
+        }
+    }
+
+    /// Returns the next keys of a search, and whether they are the last ones.
+    pub(super) async fn scan(
+        &self,
+        scan: &mut Scan,
+        pattern: &str,
+    ) -> Result<(Vec<Vec<u8>>, bool), Error> {
+        self.check(scan.next_bytes(&mut self.connection.clone(), pattern).await)
+    }
+
     /// Adds the address to the error of a command.
     pub(super) fn check<T>(&self, answer: RedisResult<T>) -> Result<T, Error> {
         answer.map_err(|error| self.failed(&error))
@@ -73,17 +95,28 @@ impl Server {
         if error.is_io_error() {
             return Error::NoConnection(address, classify(error));
         }
-        let reason = match (error.code(), error.detail()) {
-            (Some("NOQUEUE"), Some(detail)) => detail.to_owned(),
-            _ => classify(error).to_string(),
+        let reason = match (error.code(), error.detail(), classify(error)) {
+            (Some("NOQUEUE"), Some(detail), _) => detail.to_owned(),
+            (.., error) if error.kind == ErrorKind::OutOfMemory => {
+                "it is full: raise its maxmemory".to_owned()
+            }
+            (.., error) => error.to_string(),
         };
         Error::Refused(address, reason)
     }
 }
 
-/// Returns the call of a script, to which the caller adds arguments.
-pub(super) fn script(code: &str, keys: &[String]) -> Cmd {
+/// Returns the call of a script, to which the caller adds arguments. It can use the functions of `value.lua`.
+pub(super) fn script<K: ToRedisArgs>(code: &str, keys: &[K]) -> Cmd {
     let mut call = redis::cmd("EVAL");
-    call.arg(code).arg(keys.len()).arg(keys);
+    call.arg([include_str!("value.lua"), code].concat());
+    call.arg(keys.len()).arg(keys);
     call
+}
+
+/// Returns a command with its first argument.
+pub(super) fn command(name: &str, first: impl ToRedisArgs) -> Cmd {
+    let mut command = redis::cmd(name);
+    command.arg(first);
+    command
 }

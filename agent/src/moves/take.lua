@@ -1,58 +1,163 @@
--- Takes the oldest jobs of one state out of a queue of BullMQ. Keeps them in a hash until another server has them.
--- Returns the new fields of that hash with their values.
---   KEYS  the hash, the jobs of the state
---   ARGV  start of the fields, start of the queue's keys, state
-local moving, source = KEYS[1], KEYS[2]
-local field, prefix, state = unpack(ARGV)
-local is_list = redis.call('TYPE', source).ok == 'list'
-local now = clock()
+-- Takes the oldest jobs of one state out of a queue of BullMQ. Keeps them in a hash until another server has them. If
+-- earlier jobs are still there, returns those instead, so that jobs arrive in order.
+-- Returns how many of the oldest jobs stay, whether there are no further ones, the fields of the hash with their values,
+-- and the keys that the agent has to copy in pieces.
+--   KEYS  the hash, the hash for jobs that agents of release f8ae3f4 would misread, the mark of the other server
+--   ARGV  start of all keys, address of the other server, ID of the move, value of the mark, and optionally: queue, state,
+--         number of jobs to skip, and text in the keys of the queue's native schedules
+local moving, moving_more, mark = unpack(KEYS)
+local root, address, move, token, queue, state, skipped, native = unpack(ARGV)
+skipped = tonumber(skipped or 0)
 
-local function stays(id, score)
-  if state == 'active' then
-    -- As in BullMQ, a job has stalled if two checks find no lock. Workers remove their jobs from the set between them.
-    return redis.call('EXISTS', prefix .. id .. ':lock') == 1 or redis.call('SADD', prefix .. 'stalled', id) == 1
+local taken, pieces = {}, {}
+local function hand_over(field, content, job)
+  taken[#taken + 1] = field
+  taken[#taken + 1] = content
+  for _, key in pairs(job.pieces or {}) do
+    table.insert(pieces, key)
+  end
+end
+
+local owed
+for _, hash in ipairs({moving, moving_more}) do
+  for field, content in pairs(by_name(redis.call('HGETALL', hash))) do
+    owed = owed or string.match(field, '^%S*')
+    if owed == string.match(field, '^%S*') then
+      hand_over(field, content, cmsgpack.unpack(content))
+    end
+  end
+end
+if owed or not queue then
+  return {skipped, owed and 0 or 1, taken, pieces}
+elseif redis.call('GET', mark) == token then
+  return redis.error_reply('NOQUEUE it is the same server as ' .. address)
+end
+-- A full server lets a script continue after a write that needs no memory.
+redis.call('UNLINK', mark .. ':none')
+
+local PARTS = {':logs', ':dependencies', ':processed', ':failed', ':unsuccessful'}
+local prefix = root .. queue .. ':'
+local source, now, spent = prefix .. state, clock(), 0
+local is_list = state == 'wait' or state == 'paused' or state == 'active'
+
+local function is_native(member)
+  return native and string.find(member or '', native, 1, true)
+end
+
+-- A child that ran on the other server before its parent is there would leave the parent waiting for ever.
+local function has_parent_here(fields)
+  local parent = fields.parentKey
+  if not parent or string.sub(parent, 1, #root) ~= root or redis.call('EXISTS', parent) == 0 then
+    return false
+  end
+  local parent_queue, id = split_parent(fields)
+  return not redis.call('ZSCORE', parent_queue .. ':completed', id)
+end
+
+local function stays(id, score, fields)
+  -- As in BullMQ, a job has stalled if two checks find no lock. Workers remove their jobs from the set between them.
+  if state == 'active' and (redis.call('EXISTS', prefix .. id .. ':lock') == 1 or redis.call('SADD', prefix .. 'stalled', id) == 1) then
+    return true
   end
   -- The app adds its schedules to the new server itself, with their next ticks. Only a tick that is overdue may be
   -- missing there.
-  return state == 'delayed' and string.sub(id, 1, 7) == 'repeat:' and tonumber(score) / 0x1000 > now
+  local is_next_tick = state == 'delayed' and is_new_tick(id, fields) and tonumber(score) / 0x1000 > now
+  return (is_next_tick and is_native(fields.rjk)) or has_parent_here(fields)
 end
 
-local taken, skipped, size = {}, 0, 0
-for _ = 1, 5000 do
-  -- The oldest job is the last one of a list, and the first one of a sorted set.
-  local found = is_list and redis.call('LRANGE', source, -skipped - 1, -skipped - 1)
-    or redis.call('ZRANGE', source, skipped, skipped, 'WITHSCORES')
-  local id, score = found[1], found[2]
-  if not id or #taken >= 200 or size >= 1000000 then
-    break
+-- Stores a record in a hash. Only then removes its keys, because Redis does not roll back a script that fails.
+local function keep(job, key, values)
+  local name = move .. ' ' .. queue .. ' ' .. (state == 'repeat' and 'repeat ' or '') .. job.id
+  job.prefix, job.state, job.order, job.values = prefix, state, #taken, {}
+  for suffix, value in pairs(values) do
+    spent = spent + cost(value)
+    if value[2] then
+      job.values[suffix] = value
+    else
+      job.pieces = job.pieces or {}
+      job.pieces[suffix] = root .. 'cabloy-agent:piece:' .. name .. suffix
+    end
   end
-  if stays(id, score) then
-    skipped = skipped + 1
-  else
-    redis.call(is_list and 'LREM' or 'ZREM', source, unpack(is_list and {-1, id} or {id}))
-    redis.call('ZREM', prefix .. 'priority', id)
-    redis.call('SREM', prefix .. 'stalled', id)
-    local options, group = unpack(redis.call('HMGET', prefix .. id, 'opts', 'deid'))
-    local job = {prefix = prefix, id = id, state = state, score = score, values = {}}
-    for _, suffix in ipairs({'', ':logs', ':dependencies', ':processed', ':failed', ':unsuccessful'}) do
-      job.values[suffix] = read(prefix .. id .. suffix)
-      redis.call('DEL', prefix .. id .. suffix)
+  local content, field = cmsgpack.pack(job), address .. ' ' .. name
+  local is_new_kind = state == 'failed' or state == 'repeat' or job.pieces or job.next
+  redis.call('HSET', is_new_kind and moving_more or moving, field, content)
+  for suffix in pairs(values) do
+    if job.values[suffix] then
+      redis.call('UNLINK', key .. suffix)
+    else
+      redis.call('RENAME', key .. suffix, job.pieces[suffix])
     end
-    -- The counter issued the ID if it is a number that the app did not choose.
-    job.counted = string.match(id, '^%d+$') and not string.find(options or '', '"jobId"', 1, true)
-    local owner = group and prefix .. 'de:' .. group
-    if owner and redis.call('GET', owner) == id then
-      job.group = {group, redis.call('PTTL', owner)}
-      redis.call('DEL', owner)
-    end
+  end
+  hand_over(field, content, job)
+  spent = spent + #content
+end
+
+-- Returns whether the member has to leave the set.
+local function take_repeatable(member, score)
+  if is_native(member) then
+    return false
+  end
+  local key = source .. ':' .. member
+  keep({id = member, score = score}, key, {[''] = read(key)})
+  return true
+end
+
+-- Returns whether the ID has to leave its state.
+local function take_job(id, score)
+  local key = prefix .. id
+  local values = {[''] = read(key)}
+  if not values[''] then
     -- BullMQ 2 wakes workers with an ID that has no job.
-    if job.values[''] then
-      local content = cmsgpack.pack(job)
-      redis.call('HSET', moving, field .. id, content)
-      table.insert(taken, field .. id)
-      table.insert(taken, content)
-      size = size + #content
+    return true
+  end
+  local fields = values[''][1] == 'hash' and fields_of(values[''], key)
+  if not fields or stays(id, score, fields) then
+    spent = spent + #(fields and fields.data or '')
+    return false
+  end
+  if redis.call('EXISTS', key .. PARTS[1], key .. PARTS[2], key .. PARTS[3], key .. PARTS[4], key .. PARTS[5]) > 0 then
+    for _, suffix in ipairs(PARTS) do
+      -- Few elements can be big too, such as the results of children. Not all servers tell the size.
+      local bytes = redis.pcall('MEMORY', 'USAGE', key .. suffix)
+      local is_big = type(bytes) == 'number' and bytes > BUDGET
+      values[suffix] = is_big and {} or read(key .. suffix)
     end
+  end
+  local job = {id = id, score = score, stamp = fields.timestamp, counted = is_counted(id, fields.opts)}
+  local owner = fields.deid and prefix .. 'de:' .. fields.deid
+  if owner and redis.call('GET', owner) == id then
+    job.group, job.next = {fields.deid, redis.call('PTTL', owner)}, read(prefix .. 'dn:' .. fields.deid)
+  end
+  keep(job, key, values)
+  if job.group then
+    redis.call('UNLINK', owner, prefix .. 'dn:' .. fields.deid)
+  end
+  if state == 'active' then
+    redis.call('SREM', prefix .. 'stalled', id)
+  end
+  if (fields.priority or '0') ~= '0' then
+    redis.call('ZREM', prefix .. 'priority', id)
+  end
+  return true
+end
+
+-- The oldest job is the last one of a list, and the first one of a sorted set.
+local MOST = 200
+local found = is_list and redis.call('LRANGE', source, -skipped - MOST, -skipped - 1)
+  or redis.call('ZRANGE', source, skipped, skipped + MOST - 1, 'WITHSCORES')
+local count = is_list and #found or #found / 2
+for i = 1, count do
+  if spent >= BUDGET then
+    return {skipped, 0, taken, pieces}
+  end
+  local id, score = found[is_list and count + 1 - i or 2 * i - 1], not is_list and found[2 * i] or nil
+  if not (state == 'repeat' and take_repeatable or take_job)(id, score) then
+    skipped = skipped + 1
+  elseif is_list then
+    redis.call('LREM', source, -1, id)
+    spent = spent + skipped
+  else
+    redis.call('ZREM', source, id)
   end
 end
-return taken
+return {skipped, count < MOST and 1 or 0, taken, pieces}

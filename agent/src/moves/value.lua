@@ -1,34 +1,109 @@
--- Functions that read and write a value of any type except a stream.
+-- Functions that the scripts of moves share. They read and write a value of any type except a stream.
 local READ = {
   string = {'GET'}, list = {'LRANGE', 0, -1}, set = {'SMEMBERS'}, hash = {'HGETALL'},
   zset = {'ZRANGE', 0, -1, 'WITHSCORES'},
 }
 
--- Returns the type and the content of a key, or nil if it does not exist.
+local SIZE = {string = 'STRLEN', list = 'LLEN', set = 'SCARD', hash = 'HLEN', zset = 'ZCARD'}
+local ADD = {list = 'RPUSH', set = 'SADD', hash = 'HSET', zset = 'ZADD'}
+
+-- Maximum cost of the values that one script handles. See `cost`.
+local BUDGET = 500000
+
+-- Returns the type and the content of a key, or nil if it does not exist. A key that is too big for a script has only
+-- its type: the agent copies it in pieces.
 local function read(key)
   local kind = redis.call('TYPE', key).ok
   local command = READ[kind]
-  return command and {kind, redis.call(command[1], key, unpack(command, 2))} or nil
+  local size = command and redis.call(SIZE[kind], key)
+  if not size then
+    return nil
+  elseif size > (kind == 'string' and 262144 or 256) then
+    return {kind}
+  end
+  return {kind, redis.call(command[1], key, unpack(command, 2))}
+end
+
+-- Returns the work for the elements of a value, in the unit of bytes.
+local function cost(value)
+  return type(value[2]) == 'table' and 100 * #value[2] or 100
 end
 
 local function write(key, value)
   local kind, content = value[1], value[2]
-  redis.call('DEL', key)
+  redis.call('UNLINK', key)
   if kind == 'string' then
-    redis.call('SET', key, content)
-  elseif kind == 'list' or kind == 'set' then
-    for _, member in ipairs(content) do
-      redis.call(kind == 'list' and 'RPUSH' or 'SADD', key, member)
-    end
-  else
+    return redis.call('SET', key, content)
+  elseif kind == 'zset' then
+    local swapped = {}
     for i = 1, #content, 2 do
-      if kind == 'hash' then
-        redis.call('HSET', key, content[i], content[i + 1])
-      else
-        redis.call('ZADD', key, content[i + 1], content[i])
-      end
+      swapped[i], swapped[i + 1] = content[i + 1], content[i]
     end
+    content = swapped
   end
+  for first = 1, #content, 1000 do
+    redis.call(ADD[kind], key, unpack(content, first, math.min(first + 999, #content)))
+  end
+end
+
+-- Returns the fields of a hash by their names.
+local function by_name(content)
+  local fields = {}
+  for i = 1, #content, 2 do
+    fields[content[i]] = content[i + 1]
+  end
+  return fields
+end
+
+-- Returns the fields of a job. `key` is read if the job's hash is too big for a script.
+local function fields_of(value, key)
+  if value and value[2] then
+    return by_name(value[2])
+  end
+  local fields = {}
+  for name in string.gmatch('timestamp name data opts priority parent parentKey deid rjk processedOn', '%S+') do
+    fields[name] = redis.call('HGET', key, name) or nil
+  end
+  return fields
+end
+
+-- Returns the start of the keys of a job's parent, and the parent's ID.
+local function split_parent(fields)
+  local parent = fields.parent and cjson.decode(fields.parent)
+  if parent and parent.queueKey then
+    return parent.queueKey, tostring(parent.id)
+  end
+  return string.match(fields.parentKey, '^(.*):(.*)$')
+end
+
+-- Returns whether a job is a tick of a repeatable job, and has never run.
+local function is_new_tick(id, fields)
+  return string.sub(id, 1, 7) == 'repeat:' and not fields.processedOn
+end
+
+-- Returns whether the counter issued an ID: it is a number that the app did not choose.
+local function is_counted(id, options)
+  return string.match(id, '^%d+$') and not string.find(options or '', '"jobId"', 1, true)
+end
+
+-- Returns a digest that is the same on all servers. They differ in the order of fields and in the digits of scores.
+local function digest(value)
+  local kind, content = value[1], value[2]
+  if kind == 'string' or kind == 'list' then
+    return redis.sha1hex(cmsgpack.pack(value))
+  end
+  local entries = {}
+  for i = 1, #content, kind == 'set' and 1 or 2 do
+    local second = kind ~= 'set' and content[i + 1]
+    entries[#entries + 1] = redis.sha1hex(cmsgpack.pack(content[i], kind == 'zset' and tonumber(second) or second))
+  end
+  table.sort(entries)
+  return redis.sha1hex(kind .. table.concat(entries))
+end
+
+-- Returns whether a value has a stored digest. Agents of release f8ae3f4 did not sort.
+local function has_digest(value, stored)
+  return stored ~= nil and (redis.sha1hex(cmsgpack.pack(value)) == stored or digest(value) == stored)
 end
 
 -- Returns the time in milliseconds.

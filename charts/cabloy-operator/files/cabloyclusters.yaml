@@ -1569,6 +1569,11 @@ spec:
                     role:
                       description: Name of the role.
                       type: string
+                    secondsLeft:
+                      description: Estimate of the time until all jobs have moved.
+                      format: int64
+                      nullable: true
+                      type: integer
                     to:
                       description: New server, as `host:port/db`.
                       type: string

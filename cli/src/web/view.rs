@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::words::Words;
-use crate::app::{App, AppState, is_progress};
+use crate::app::{App, AppState, MoveBar, is_progress};
 use crate::schedule::{Past, Schedule, Settings};
 
 /// Maximum number of schedules whose problem stands at the top of the page.
@@ -52,6 +52,8 @@ pub struct SchedulesPage {
     page: Page,
     name: String,
     summary: Summary,
+    /// Moves of jobs, each with its text.
+    moves: Vec<(MoveBar, String)>,
     rows: Vec<Row>,
     /// Text of the filter. `None`: the app has few schedules.
     filter: Option<String>,
@@ -229,7 +231,12 @@ impl SchedulesPage {
             ..row(w, it, app.read_at, zone)
         });
         let rows: Vec<_> = rows.collect();
+        let with_text = |bar: MoveBar| {
+            let text = w.jobs_moved(&bar, app.read_at);
+            (bar, text)
+        };
         Self {
+            moves: app.move_bars().into_iter().map(with_text).collect(),
             name: app.name.clone(),
             summary: summary(w, app, is_laptop),
             no_match: rows.iter().all(|row| row.is_hidden),
@@ -549,6 +556,31 @@ mod tests {
         assert_eq!(
             texts(["2026-12-16T19:00:00Z", "2026-12-17T02:14:30Z"]),
             ["2026-12-17 03:00:00", "2026-12-17 10:14:30"]
+        );
+    }
+
+    #[test]
+    fn a_move_has_a_bar_and_the_time_left() {
+        let page = Page {
+            w: Words::by_key("en").unwrap(),
+            title: String::new(),
+            place: Vec::new(),
+            language_link: String::new(),
+            tabs: Vec::new(),
+            every: None,
+            may_act: false,
+            updated: None,
+            error: None,
+        };
+        let page = SchedulesPage::new(page, &crate::fixtures::moving(), "", false, &zone());
+        let html = page.render().unwrap();
+        assert!(
+            html.contains(r#"<progress value="50000" max="200000""#),
+            "{html}"
+        );
+        assert!(
+            html.contains("50000 of 200000 jobs moved, done in 12 s"),
+            "{html}"
         );
     }
 }

@@ -5,6 +5,8 @@ use std::fmt::Display;
 use cabloy_crds::enums::Overlap;
 use jiff::Timestamp;
 
+use crate::app::MoveBar;
+
 /// Texts in one language.
 #[derive(Debug)]
 pub struct Words {
@@ -409,6 +411,27 @@ impl Words {
         });
         let translated = translated.filter(|_| self.is_chinese());
         translated.unwrap_or_else(|| duration.to_owned())
+    }
+
+    /// Returns how far a move of jobs is, and when it ends.
+    pub fn jobs_moved(&self, bar: &MoveBar, now: Timestamp) -> String {
+        let MoveBar {
+            role,
+            moved,
+            all,
+            end,
+        } = bar;
+        let end = end
+            .filter(|end| *end > now)
+            .map(|end| self.relative(end, now));
+        match (self.is_chinese(), end) {
+            (false, None) => format!("Role {role}: {moved} of {all} jobs moved"),
+            (false, Some(end)) => format!("Role {role}: {moved} of {all} jobs moved, done {end}"),
+            (true, None) => format!("角色 {role}：已迁移 {moved}/{all} 个作业"),
+            (true, Some(end)) => {
+                format!("角色 {role}：已迁移 {moved}/{all} 个作业，预计 {end}完成")
+            }
+        }
     }
 
     /// Returns how many ticks wait for a run to finish.

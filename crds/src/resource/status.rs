@@ -168,6 +168,9 @@ pub struct RoleMoveStatus {
     /// Number of jobs or keys that are still on the old server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left: Option<i64>,
+    /// Estimate of the time until all jobs have moved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seconds_left: Option<i64>,
     /// Current step of the move, or the reason why it waits.
     pub message: String,
 }

@@ -11,6 +11,7 @@ use std::{
 };
 
 use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, StartupState};
+use cabloy_crds::role_move::MoveDetails;
 use jiff::Timestamp;
 
 /// Interval between two polls of an agent.
@@ -330,6 +331,7 @@ fn significant_part(status: &AgentStatus) -> AgentStatus {
     }
     for progress in &mut part.moves {
         (progress.moved, progress.left) = (0, 0);
+        progress.details = progress.details.take().map(|_| MoveDetails::default());
     }
     for task in &mut part.startups {
         task.deadline = None;

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use cabloy_crds::{agent_status::AgentStatus, role_move::RoleMoveProgress};
+use cabloy_crds::{
+    agent_status::AgentStatus,
+    role_move::{MoveDetails, RoleMoveProgress},
+};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::until;
 use serde_json::{Value, json};
@@ -500,6 +503,7 @@ async fn jobs_follow_an_edit_and_the_old_password_stays_readable() {
         moved: 12,
         left: 0,
         error: None,
+        details: Some(MoveDetails::default()),
     };
     let report = AgentStatus {
         moves: vec![report],

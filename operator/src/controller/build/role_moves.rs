@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, mem::discriminant};
 use cabloy_crds::{
     agent_config::{AgentFile, RedisClient},
     master_sets::unix_time,
-    role_move::{MovedData, RoleMove, RoleMoveProgress},
+    role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress},
 };
 
 use super::former_secrets::former_client;
@@ -177,14 +177,17 @@ fn used_servers(
 /// Returns whether a move whose old server no pod uses has ended.
 fn has_ended(validated: &ValidatedCluster, found: &ObservedState, role_move: &RoleMove) -> bool {
     let id = (role_move.role.clone(), role_move.id);
-    let is_over =
-        |progress: &RoleMoveProgress| progress.done || role_move.unused && progress.error.is_some();
+    let is_over = |it: &RoleMoveProgress| {
+        let has_nothing = it.done || it.error.is_some() && it.left == 0;
+        it.is_verified(&role_move.data) || role_move.unused && has_nothing
+    };
     matches!(role_move.data, MovedData::Messages { .. })
         || validated.abandoned_moves.contains(&id)
         || progress(found, role_move).is_some_and(is_over)
 }
 
-/// Returns the progress of a move, as the agent reports it that has got furthest.
+/// Returns the progress of a move, as the agent reports it that has got furthest. Agents of release `f8ae3f4` know less
+/// than others.
 #[must_use]
 pub fn progress<'a>(
     found: &'a ObservedState,
@@ -195,7 +198,7 @@ pub fn progress<'a>(
         .chain(found.leader.as_deref())
         .flat_map(|status| &status.moves)
         .filter(|it| it.role == role_move.role && it.id == role_move.id)
-        .max_by_key(|it| (it.done, it.error.is_none(), it.moved))
+        .max_by_key(|it| (it.details.is_some(), it.done, it.error.is_none(), it.moved))
 }
 
 /// Returns whether anything but a move that has ended needs a server.
@@ -259,7 +262,7 @@ fn end_notice(
         MovedData::Messages { .. } => return None,
     };
     let (from, to) = (from.server(), to.server());
-    let Some(progress) = progress.filter(|it| it.done) else {
+    let Some(progress) = progress.filter(|it| it.is_verified(&role_move.data)) else {
         // The number is unknown if the server is unreachable.
         let left = progress.filter(|it| it.left > 0);
         let left = left.map_or_else(String::new, |it| format!("{} ", it.left));
@@ -273,14 +276,44 @@ fn end_notice(
         "role {role}: {} {data} {verb} from {from} to {to}",
         progress.moved
     );
-    if !is_needed {
+    let details = progress.details.clone().unwrap_or_default();
+    if matches!(role_move.data, MovedData::Jobs { .. }) {
+        note += &other_jobs(&details);
+    }
+    if let Some(warning) = &details.warning {
+        note = format!("{note}; {warning}");
+    } else if !is_needed {
         note += "; the app does not need the old server any more";
     }
     Some(MoveNotice {
         reason,
         note,
-        is_warning: false,
+        is_warning: details.warning.is_some(),
     })
+}
+
+/// Returns the part of an Event about the jobs that did not simply move.
+fn other_jobs(details: &MoveDetails) -> String {
+    let stay = details.completed + details.native_schedules;
+    let parts = [
+        (details.completed, "jobs stay, because they are completed"),
+        (
+            details.native_schedules,
+            "native schedules stay, because the app adds them itself",
+        ),
+        (
+            details.duplicates,
+            "jobs were dropped, because the new server had them",
+        ),
+        (
+            details.renamed,
+            "jobs got a new ID, because theirs was taken",
+        ),
+    ];
+    let parts = parts.iter().filter(|(count, _)| *count > 0);
+    let parts = parts.map(|(count, text)| format!("; {count} {text}"));
+    let none = (stay == 0).then(|| "; none stays".to_owned());
+    none.into_iter().chain(parts).collect()
 }
 
 #[cfg(test)]
@@ -313,6 +346,8 @@ mod tests {
         with_jobs: BTreeSet<String>,
         pods: usize,
         notices: Vec<MoveNotice>,
+        /// Details that agents report.
+        details: Option<MoveDetails>,
     }
 
     impl World {
@@ -335,6 +370,7 @@ mod tests {
                 with_jobs: BTreeSet::new(),
                 pods: 0,
                 notices: Vec::new(),
+                details: Some(MoveDetails::default()),
             };
             world.edit(host);
             world.reconcile();
@@ -410,6 +446,7 @@ mod tests {
                     moved: 12,
                     left: 0,
                     error: (!is_there).then(|| "no connection".to_owned()),
+                    details: self.details.clone(),
                 });
                 if done && it.role == "queue" {
                     self.with_jobs.remove(&it.from.server());
@@ -472,7 +509,34 @@ mod tests {
         assert_eq!(world.reasons(), ["MovingJobs", "JobsMoved"]);
         assert_eq!(
             world.notices[1].note,
-            "role queue: 12 jobs moved from a:6379/0 to b:6379/0"
+            "role queue: 12 jobs moved from a:6379/0 to b:6379/0; none stays"
+        );
+    }
+
+    #[test]
+    fn a_move_ends_only_after_a_search_and_says_what_stays() {
+        let mut world = World::new("a");
+        world.edit("b");
+        world.reconcile();
+        world.roll();
+        world.reconcile();
+        world.details = None;
+        world.report();
+        world.reconcile();
+        assert_eq!(world.moves("queue"), ["a b"]);
+        world.with_jobs.insert("a:6379/0".into());
+        world.details = Some(MoveDetails {
+            completed: 40,
+            native_schedules: 2,
+            renamed: 3,
+            ..MoveDetails::default()
+        });
+        world.report();
+        world.reconcile();
+        assert_eq!(
+            world.notices[1].note,
+            "role queue: 12 jobs moved from a:6379/0 to b:6379/0; 40 jobs stay, because they are completed; 2 native \
+             schedules stay, because the app adds them itself; 3 jobs got a new ID, because theirs was taken"
         );
     }
 

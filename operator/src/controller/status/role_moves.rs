@@ -12,6 +12,10 @@ use crate::{
     names::ABANDON_MOVE,
 };
 
+/// Error of a move that only an agent of release `f8ae3f4` calls done.
+const UNVERIFIED: &str = "the move is not verified, because the agents are of an earlier release, which leaves failed \
+    and repeatable jobs behind: update the agents";
+
 /// Returns the open moves and their findings.
 pub(super) fn role_moves(
     validated: &ValidatedCluster,
@@ -19,8 +23,9 @@ pub(super) fn role_moves(
     found: &ObservedState,
 ) -> (Vec<RoleMoveStatus>, Vec<Finding>) {
     let report = |role_move| report(validated, role_move, progress(found, role_move));
-    // Only a typing error was corrected.
-    let moves = moves.iter().filter(|it| !it.unused);
+    // Only a typing error was corrected, unless an agent has found jobs there.
+    let has_jobs = |it| progress(found, it).is_some_and(|it| it.left > 0);
+    let moves = moves.iter().filter(|it| !it.unused || has_jobs(*it));
     moves.map(report).unzip()
 }
 
@@ -49,6 +54,13 @@ fn report(
         rolling,
         unused: _,
     } = role_move;
+    let details = progress
+        .and_then(|it| it.details.clone())
+        .unwrap_or_default();
+    let error = progress.and_then(|it| {
+        let is_unverified = !rolling && it.done && !it.is_verified(data);
+        is_unverified.then_some(UNVERIFIED).or(it.error.as_deref())
+    });
     let data = match data {
         MovedData::Jobs { .. } => "jobs",
         MovedData::Keys { .. } => "keys",
@@ -59,20 +71,24 @@ fn report(
         let message = "pods have no agent that could move them; copy them yourself, or set agent.enabled to true before you \
                        edit the server";
         (ProblemKind::DataNotMoved, message.to_owned())
-    } else if let Some(error) = progress.and_then(|it| it.error.as_ref()) {
+    } else if let Some(error) = error {
         let cluster = &validated.identity.name;
         let message = format!(
-            "{error}; if {from} does not return, abandon them: kubectl annotate cabloycluster {cluster} --overwrite \
+            "{error}; or, to leave them on {from}, abandon the move: kubectl annotate cabloycluster {cluster} --overwrite \
              {ABANDON_MOVE}={role}/{id}"
         );
         (ProblemKind::DataNotMoved, message)
     } else {
-        let message = match (rolling, progress) {
-            (true, _) => "pods still use the old server",
-            (false, Some(_)) => "in progress",
-            (false, None) => "waits for a leader",
+        let mut message = match (rolling, progress, &details.waits_for) {
+            (true, ..) => "pods still use the old server".to_owned(),
+            (false, _, Some(work)) => format!("waits for {work}"),
+            (false, Some(_), None) => "in progress".to_owned(),
+            (false, None, None) => "waits for a leader".to_owned(),
         };
-        (ProblemKind::MovingData, message.to_owned())
+        if let Some(warning) = &details.warning {
+            message = format!("{message}; {warning}");
+        }
+        (ProblemKind::MovingData, message)
     };
     let count = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let counts = progress.map_or_else(String::new, |it| {
@@ -90,6 +106,7 @@ fn report(
         to,
         moved: progress.map(|it| count(it.moved)),
         left: progress.map(|it| count(it.left)),
+        seconds_left: details.seconds_left.map(count),
         message,
     };
     (status, finding)

@@ -511,6 +511,7 @@ fn data_that_moves_is_shown_and_leaves_the_resource_ready() {
             moved: 12,
             left: 3,
             error: error.map(str::to_owned),
+            details: None,
         });
         let agent = AgentStatus {
             moves: progress.into_iter().collect(),

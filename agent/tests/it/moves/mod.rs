@@ -1,5 +1,9 @@
 //! Tests of moves to another Redis server: jobs of the real `BullMQ` of `CabloyJS` 4 and Vona, keys, and messages.
 
+mod copies;
+mod evidence;
+mod property;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -38,14 +42,18 @@ fn jobs() -> Value {
 
 impl World {
     fn new(framework: &str, data: Value) -> Self {
+        Self::with(framework, data, Redis::start(), Redis::start())
+    }
+
+    fn with(framework: &str, data: Value, old: Redis, new: Redis) -> Self {
         let stage = Stage::new(1);
         stage
             .files
             .edit(|file| file["app"]["framework"] = json!(framework));
         Self {
             stage,
-            old: Redis::start(),
-            new: Redis::start(),
+            old,
+            new,
             data,
         }
     }
@@ -53,10 +61,28 @@ impl World {
     /// Writes the move into the agents' files.
     fn edit(&self, rolling: bool) {
         let (from, to) = (self.old.addr().port(), self.new.addr().port());
-        let it = json!({
-            "id": 7, "role": "own", "data": self.data, "from": client(from), "to": client(to), "rolling": rolling,
-        });
+        self.edit_between(&client(from), &client(to), rolling);
+    }
+
+    fn edit_between(&self, from: &Value, to: &Value, rolling: bool) {
+        let it = json!({"id": 7, "role": "own", "data": self.data, "from": from, "to": to, "rolling": rolling});
         self.stage.files.edit(|file| file["moves"] = json!([it]));
+    }
+
+    /// Returns a client with a user that has only the permissions that the guide lists, and then `more`.
+    fn user(&self, server: &Redis, port: u16, more: &[&str]) -> Value {
+        let guide = include_str!("../../../../docs/guides/redis.md");
+        let (_, command) = guide.split_once("redis-cli ACL SETUSER shop").unwrap();
+        let (rules, _) = command.split_once("```").unwrap();
+        let rules = rules
+            .split([' ', '\n', '\\', '\''])
+            .filter(|it| !it.is_empty());
+        let mut set = vec!["ACL", "SETUSER", "shop", "on", ">secret"];
+        set.extend(rules.chain(more.iter().copied()));
+        let () = server.run(&set);
+        let password = self.stage.dir().join("shop-password");
+        std::fs::write(&password, "secret").unwrap();
+        json!({"host": "127.0.0.1", "port": port, "db": 0, "username": "shop", "password": {"$file": password}})
     }
 
     /// Waits until an agent reports that all data has moved.
@@ -70,6 +96,14 @@ async fn reported(agent: &Agent, wanted: impl Fn(&RoleMoveProgress) -> bool) -> 
         .until("a move", |status| status.moves.iter().any(&wanted))
         .await;
     status.moves.into_iter().find(wanted).unwrap()
+}
+
+/// Waits until an agent reports an error that contains `text`.
+async fn refused(agent: &Agent, text: &str) -> RoleMoveProgress {
+    let has_text = |it: &RoleMoveProgress| it.error.as_ref().is_some_and(|it| it.contains(text));
+    let progress = reported(agent, has_text).await;
+    assert!(!progress.done, "{progress:?}");
+    progress
 }
 
 /// Returns how many times each job ran, by its name and ID.
@@ -127,7 +161,7 @@ async fn waiting_jobs_of_each_state_run_once_on_the_new_server() {
         world.edit(false);
         let agent = world.stage.agent("a").start();
         let progress = world.done(&agent).await;
-        assert_eq!((progress.moved, progress.left), (9, 0), "{framework}");
+        assert_eq!((progress.moved, progress.left), (10, 0), "{framework}");
         let names = [
             "stalled", "first", "second", "urgent", "own", "soon", "parent", "child", "new",
             "newer",
@@ -159,7 +193,7 @@ async fn waiting_jobs_of_each_state_run_once_on_the_new_server() {
         agent.kill();
         world.old.restart_from_snapshot();
         let agent = world.stage.agent("b").start();
-        assert_eq!(world.done(&agent).await.moved, 9);
+        assert_eq!(world.done(&agent).await.moved, 10);
         after.tell(json!({"add": ["last", {}]})).await;
         after
             .until("the last job", |line| line["name"] == "last")
@@ -396,4 +430,19 @@ async fn a_lost_server_is_reported_and_blocks_no_other_move() {
     assert!(error.starts_with(&said), "{error}");
     let waiting: i64 = world.new.run(&["LLEN", "bull_shop:queue:q:wait"]);
     assert_eq!(waiting, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_relay_keeps_its_connections_from_being_idle() {
+    let data = json!({"messages": {"channel": "broadcast_shop:"}});
+    let world = World::new("cabloy4", data);
+    world.edit(true);
+    let _agent = world.stage.agent("a").start();
+    wait::until("pings to the old server", SOON, async || {
+        let stats: String = world.old.run(&["INFO", "commandstats"]);
+        let pings = stats.split("cmdstat_ping:calls=").nth(1);
+        let pings = pings.and_then(|it| it.split(',').next()?.parse().ok());
+        pings >= Some(6)
+    })
+    .await;
 }

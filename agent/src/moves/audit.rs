@@ -1,0 +1,334 @@
+//! Searches the old server at the end of a move, and says what each key is.
+//!
+//! This is the evidence for `done`. So it shares no code with the scripts that move data, and calls a key harmless only
+//! if it knows the key.
+
+use std::collections::BTreeSet;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+
+use super::server::{Error, Server, command};
+use super::{Mover, OWN};
+use crate::bullmq::scan::Scan;
+use crate::bullmq::version::BullMqVersion;
+
+/// Number of keys that are read at the same time.
+const KEYS_AT_ONCE: usize = 200;
+
+/// Number of keys that keep a move open, after which the search ends.
+const MAX_FINDINGS: u64 = 1_000;
+
+/// Maximum number of keys that a message names.
+const MAX_EXAMPLES: usize = 3;
+
+/// Maximum number of characters of such a key.
+const MAX_KEY_LENGTH: usize = 100;
+
+/// Keys of a queue that are no work, with their types. A name that ends with a colon is the start of a name. The jobs in
+/// `delayed` are judged by their own keys.
+const BOOKKEEPING: [(&str, &str); 17] = [
+    ("id", "string"),
+    ("pc", "string"),
+    ("meta", "hash"),
+    ("events", "stream"),
+    ("delay", "stream"),
+    ("marker", "zset"),
+    ("priority", "zset"),
+    ("completed", "zset"),
+    ("delayed", "zset"),
+    ("stalled", "set"),
+    ("stalled-check", "string"),
+    ("limiter", "string"),
+    ("limiter:", "string"),
+    ("limiter:", "hash"),
+    ("metrics:", "hash"),
+    ("metrics:", "list"),
+    ("de:", "string"),
+];
+
+/// Ends of the keys that belong to a job, with their types. `BullMQ` leaves some behind when it removes a job.
+const PARTS: [(&str, &str); 6] = [
+    (":lock", "string"),
+    (":logs", "list"),
+    (":dependencies", "set"),
+    (":processed", "hash"),
+    (":failed", "hash"),
+    (":unsuccessful", "zset"),
+];
+
+/// What a key on the old server is.
+#[derive(Debug)]
+enum Verdict {
+    /// It is gone, has moved, or is no work of its own.
+    Harmless,
+    Completed,
+    NativeSchedules(u64),
+    /// A worker has the lock of this job.
+    Running,
+    /// A job or a repeatable job in this queue.
+    Unfinished(String),
+    Unknown,
+}
+
+/// Keys with one verdict.
+#[derive(Debug, Default)]
+pub(super) struct Keys {
+    pub(super) count: u64,
+    examples: Vec<String>,
+}
+
+impl Keys {
+    fn add(&mut self, key: &[u8]) {
+        self.count += 1;
+        if self.examples.len() < MAX_EXAMPLES {
+            let name = String::from_utf8_lossy(key);
+            self.examples
+                .push(name.chars().take(MAX_KEY_LENGTH).collect());
+        }
+    }
+
+    /// Returns the keys for a message, such as `5, such as a, b, c`. `None` if there are none.
+    pub(super) fn text(&self) -> Option<String> {
+        let examples = self.examples.join(", ");
+        match self.count {
+            0 => None,
+            count if count == self.examples.len() as u64 => Some(examples),
+            MAX_FINDINGS.. => Some(format!("{MAX_FINDINGS} or more, such as {examples}")),
+            count => Some(format!("{count}, such as {examples}")),
+        }
+    }
+}
+
+/// Result of a search.
+#[derive(Debug, Default)]
+pub(super) struct Audit {
+    pub(super) completed: u64,
+    pub(super) native_schedules: u64,
+    pub(super) running: Keys,
+    pub(super) unfinished: Keys,
+    pub(super) unknown: Keys,
+    /// Queues of the unfinished jobs.
+    pub(super) queues: BTreeSet<String>,
+}
+
+impl Audit {
+    /// Returns the number of keys that keep the move open.
+    pub(super) fn open(&self) -> u64 {
+        self.running.count + self.unfinished.count + self.unknown.count
+    }
+
+    fn add(&mut self, key: &[u8], verdict: Verdict) {
+        match verdict {
+            Verdict::Harmless => {}
+            Verdict::Completed => self.completed += 1,
+            Verdict::NativeSchedules(count) => self.native_schedules += count,
+            Verdict::Running => self.running.add(key),
+            Verdict::Unfinished(queue) => {
+                self.unfinished.add(key);
+                self.queues.insert(queue);
+            }
+            Verdict::Unknown => self.unknown.add(key),
+        }
+    }
+}
+
+/// Knows what the keys of a move are.
+#[derive(Clone, Copy)]
+pub(super) enum Judge<'a> {
+    /// Start of the queues' keys, and their version.
+    Jobs(&'a str, BullMqVersion),
+    /// New server, and its hash of the copied keys.
+    Copies(&'a Server, &'a str),
+}
+
+impl Mover {
+    /// Judges each key that matches one of the patterns.
+    pub(super) async fn audit(
+        &mut self,
+        from: &Server,
+        patterns: &[String],
+        judge: Judge<'_>,
+    ) -> Result<Audit, Error> {
+        let mut audit = Audit::default();
+        for pattern in patterns {
+            let (mut scan, mut is_last) = (Scan::default(), false);
+            while !is_last && audit.open() < MAX_FINDINGS {
+                self.renew().await?;
+                let keys;
+                (keys, is_last) = from.scan(&mut scan, pattern).await?;
+                let judged = stream::iter(keys).map(|key| async move {
+                    let verdict = match judge {
+                        Judge::Jobs(root, version) => of_jobs(from, root, version, &key).await,
+                        Judge::Copies(to, copied) => of_copy(from, to, copied, &key).await,
+                    };
+                    verdict.map(|verdict| (key, verdict))
+                });
+                let judged: Vec<_> = judged.buffered(KEYS_AT_ONCE).try_collect().await?;
+                for (key, verdict) in judged {
+                    audit.add(&key, verdict);
+                }
+            }
+        }
+        Ok(audit)
+    }
+}
+
+async fn of_copy(from: &Server, to: &Server, copied: &str, key: &[u8]) -> Result<Verdict, Error> {
+    let exists = command("EXISTS", key);
+    let is_harmless = String::from_utf8_lossy(key).contains(OWN)
+        || to.query(command("HEXISTS", copied).arg(key)).await?
+        || to.query(&exists).await?
+        || !from.query::<bool>(&exists).await?;
+    Ok(if is_harmless {
+        Verdict::Harmless
+    } else {
+        Verdict::Unknown
+    })
+}
+
+async fn of_jobs(
+    server: &Server,
+    root: &str,
+    version: BullMqVersion,
+    key: &[u8],
+) -> Result<Verdict, Error> {
+    let Some(rest) = str::from_utf8(key)
+        .ok()
+        .and_then(|it| it.strip_prefix(root))
+    else {
+        return Ok(Verdict::Unknown);
+    };
+    if let Some(own) = rest.strip_prefix(OWN) {
+        let has_jobs = own.starts_with("moving");
+        return Ok(if has_jobs {
+            Verdict::Unknown
+        } else {
+            Verdict::Harmless
+        });
+    }
+    let kind: String = server.query(&command("TYPE", key)).await?;
+    if kind == "none" {
+        return Ok(Verdict::Harmless);
+    }
+    // Names of queues and IDs of jobs can both contain colons.
+    for (at, _) in rest.match_indices(':') {
+        let (queue, name) = (&rest[..at], &rest[at + 1..]);
+        let in_queue = InQueue {
+            server,
+            root,
+            version,
+            queue,
+        };
+        if let Some(verdict) = in_queue.judge(name, &kind).await? {
+            return Ok(verdict);
+        }
+    }
+    Ok(Verdict::Unknown)
+}
+
+/// Reads a key as part of a queue.
+struct InQueue<'a> {
+    server: &'a Server,
+    root: &'a str,
+    version: BullMqVersion,
+    queue: &'a str,
+}
+
+impl InQueue<'_> {
+    fn key(&self, name: &str) -> String {
+        format!("{}{}:{name}", self.root, self.queue)
+    }
+
+    async fn has(&self, set: &str, member: &str) -> Result<bool, Error> {
+        let mut score = command("ZSCORE", self.key(set));
+        let score: Option<Option<String>> = self.server.read(score.arg(member)).await?;
+        Ok(score.flatten().is_some())
+    }
+
+    /// Returns `None` if the queue has no such key.
+    async fn judge(&self, name: &str, kind: &str) -> Result<Option<Verdict>, Error> {
+        if kind == "hash" && self.has("completed", name).await? {
+            return Ok(Some(Verdict::Completed));
+        }
+        let names = [
+            "id",
+            "meta",
+            "events",
+            "wait",
+            "paused",
+            "delayed",
+            "repeat",
+            "completed",
+            "failed",
+            "active",
+        ];
+        let is_queue = command("EXISTS", &names.map(|it| self.key(it))[..]);
+        if !self.server.query::<bool>(&is_queue).await? {
+            return Ok(None);
+        }
+        if kind == "hash"
+            && let Some(verdict) = self.job(name).await?
+        {
+            return Ok(Some(verdict));
+        }
+        if (name, kind) == ("repeat", "zset") {
+            return self.repeatable_jobs().await.map(Some);
+        }
+        let is_named = |(known, of): &(&str, &str)| {
+            *of == kind && (name == *known || known.ends_with(':') && name.starts_with(known))
+        };
+        let is_part = |(end, of): &(&str, &str)| *of == kind && name.ends_with(end);
+        let is_harmless =
+            name.starts_with(OWN) || BOOKKEEPING.iter().any(is_named) || PARTS.iter().any(is_part);
+        Ok(is_harmless.then_some(Verdict::Harmless))
+    }
+
+    /// Judges a hash that is not a completed job. Returns `None` if it is no job.
+    async fn job(&self, id: &str) -> Result<Option<Verdict>, Error> {
+        let member = id.strip_prefix("repeat:");
+        if let Some(member) = member
+            && self.has("repeat", member).await?
+        {
+            // The set `repeat` is judged for it.
+            return Ok(Some(Verdict::Harmless));
+        }
+        let mut read = redis::pipe();
+        read.hexists(self.key(id), "data")
+            .hexists(self.key(id), "processedOn");
+        read.hget(self.key(id), "rjk")
+            .exists(self.key(&format!("{id}:lock")));
+        let (is_job, has_run, schedule, is_locked): (bool, bool, Option<String>, bool) =
+            self.server.query_all(&read).await?;
+        let is_native = member.is_some()
+            && self
+                .version
+                .is_native(self.queue, &schedule.unwrap_or_default());
+        Ok(if !is_job {
+            None
+        } else if is_locked {
+            Some(Verdict::Running)
+        } else if is_native && !has_run && self.has("delayed", id).await? {
+            Some(Verdict::Harmless)
+        } else {
+            Some(Verdict::Unfinished(self.queue.to_owned()))
+        })
+    }
+
+    async fn repeatable_jobs(&self) -> Result<Verdict, Error> {
+        let mut count = 0;
+        loop {
+            let mut read = command("ZRANGE", self.key("repeat"));
+            let members: Vec<Vec<u8>> = self.server.query(read.arg(count).arg(count + 999)).await?;
+            let is_native = |it: &Vec<u8>| {
+                self.version
+                    .is_native(self.queue, &String::from_utf8_lossy(it))
+            };
+            if members.is_empty() {
+                return Ok(Verdict::NativeSchedules(count));
+            } else if !members.iter().all(is_native) {
+                return Ok(Verdict::Unfinished(self.queue.to_owned()));
+            }
+            count += members.len() as u64;
+        }
+    }
+}

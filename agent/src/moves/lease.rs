@@ -1,0 +1,97 @@
+//! The lease of a move, and the progress that its holder stores beside it for the other agents.
+
+use std::time::Duration;
+
+use cabloy_crds::role_move::{MovedData, RoleMoveProgress};
+use tokio::time::Instant;
+
+use super::server::{Error, Server, script};
+use super::{Mover, POLL_INTERVAL, RETENTION, millis};
+
+/// Duration of the lease. If an agent dies, another one continues its moves after this time.
+const LEASE: Duration = Duration::from_secs(5);
+
+/// Ends a move. Agents of release `f8ae3f4` write `done` alone.
+const FINISH: &str =
+    "redis.call('HSET', KEYS[1], 'done', 1, 'verified', 1, 'left', 0, 'report', ARGV[1])
+redis.call('UNLINK', KEYS[2])";
+
+impl Mover {
+    /// Takes the lease. Renews it if necessary, and always if messages are about to move.
+    pub(super) async fn hold(&mut self, to: &Server, messages: u64) -> Result<(), Error> {
+        if self.shared.is_outdated() {
+            return Err(Error::Unable);
+        }
+        let lease = self.lease.as_ref();
+        if messages == 0 && lease.is_some_and(|(_, at)| at.elapsed() < POLL_INTERVAL) {
+            return Ok(());
+        }
+        let asked = Instant::now();
+        let state: (bool, u64, u64, bool, Option<String>) =
+            to.query(&self.lease_call(LEASE, messages)).await?;
+        let (is_mine, moved, left, is_done, report) = state;
+        if !is_mine || self.lease.is_none() {
+            let report = report.and_then(|it| serde_json::from_str(&it).ok());
+            let RoleMoveProgress { error, details, .. } = report.unwrap_or_default();
+            (self.progress.left, self.progress.error) = (left, error);
+            self.details = details.unwrap_or_default();
+        }
+        self.progress.moved = moved;
+        self.progress.done |= is_done;
+        if !is_mine {
+            self.lease = None;
+            self.show();
+            return Err(Error::Taken);
+        }
+        self.lease = Some((to.clone(), asked));
+        self.shared.metrics.moved.inc_by(messages);
+        Ok(())
+    }
+
+    /// Renews the lease if necessary.
+    pub(super) async fn renew(&mut self) -> Result<(), Error> {
+        let (to, _) = self.lease.clone().ok_or(Error::Taken)?;
+        self.hold(&to, 0).await
+    }
+
+    /// Lets another agent continue at once.
+    pub(super) async fn release(&mut self) {
+        let call = self.lease_call(Duration::from_millis(1), 0);
+        if let Some((to, _)) = self.lease.take() {
+            // If it fails, the lease expires.
+            let _: Result<redis::Value, _> = to.query(&call).await;
+        }
+    }
+
+    /// Records that nothing needs the old server any more.
+    pub(super) async fn finish(&mut self, to: &Server) -> Result<(), Error> {
+        (self.progress.left, self.progress.error) = (0, None);
+        let mut finish = script(FINISH, &[self.key("state"), self.key("copied")]);
+        to.query::<()>(finish.arg(self.report_text())).await?;
+        self.progress.done = true;
+        Ok(())
+    }
+
+    fn lease_call(&self, duration: Duration, messages: u64) -> redis::Cmd {
+        let kind = match (&self.wanted.data, self.wanted.rolling) {
+            (MovedData::Jobs { .. }, true) => "rolling",
+            (MovedData::Jobs { .. }, false) => "jobs",
+            (MovedData::Keys { .. } | MovedData::Messages { .. }, _) => "other",
+        };
+        // An agent that has just taken the lease first reads the report of the one before.
+        let report = self.lease.as_ref().map(|_| self.report_text());
+        let mut call = script(
+            include_str!("lease.lua"),
+            &[self.key("lease"), self.key("state")],
+        );
+        call.arg(&self.shared.identity.uid);
+        call.arg(millis(duration)).arg(millis(RETENTION));
+        call.arg(messages).arg(self.progress.left);
+        call.arg(report.unwrap_or_default()).arg(kind);
+        call
+    }
+
+    fn report_text(&self) -> String {
+        serde_json::to_string(&self.report()).unwrap_or_default()
+    }
+}

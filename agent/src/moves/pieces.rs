@@ -1,0 +1,178 @@
+//! Reads and copies keys that are too big for one command, without blocking a server.
+
+use redis::Cmd;
+use sha2::{Digest as _, Sha256};
+
+use super::Mover;
+use super::server::{Error, Server, command, script};
+
+/// Size of a piece that the reader aims at, in bytes.
+const PIECE_BYTES: usize = 256 * 1024;
+
+/// Maximum number of elements in a piece.
+const MAX_ELEMENTS: usize = 1_000;
+
+/// Time after which a server forgets the copy of an agent that has died, in milliseconds.
+const COPY_TTL_MS: u64 = 3_600_000;
+
+/// Type of a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    String,
+    List,
+    Set,
+    Hash,
+    SortedSet,
+}
+
+impl Kind {
+    /// Returns the commands that read a piece, add one, and count the elements.
+    fn commands(self) -> [&'static str; 3] {
+        match self {
+            Self::String => ["GETRANGE", "APPEND", "STRLEN"],
+            Self::List => ["LRANGE", "RPUSH", "LLEN"],
+            Self::Set => ["SSCAN", "SADD", "SCARD"],
+            Self::Hash => ["HSCAN", "HSET", "HLEN"],
+            Self::SortedSet => ["ZSCAN", "ZADD", "ZCARD"],
+        }
+    }
+}
+
+/// Position in a key.
+struct Reader<'a> {
+    server: &'a Server,
+    key: &'a [u8],
+    kind: Kind,
+    /// `None` after the last piece.
+    cursor: Option<u64>,
+    /// Number of elements in the next piece. It follows their size.
+    count: usize,
+}
+
+impl<'a> Reader<'a> {
+    /// Returns `None` if the key does not exist, or has a type that cannot be copied.
+    async fn open(server: &'a Server, key: &'a [u8]) -> Result<Option<Self>, Error> {
+        let kind = match &*server.query::<String>(&command("TYPE", key)).await? {
+            "string" => Kind::String,
+            "list" => Kind::List,
+            "set" => Kind::Set,
+            "hash" => Kind::Hash,
+            "zset" => Kind::SortedSet,
+            _ => return Ok(None),
+        };
+        Ok(Some(Self {
+            server,
+            key,
+            kind,
+            cursor: Some(0),
+            count: 4,
+        }))
+    }
+
+    /// Returns the next elements. Fields and members of sorted sets are followed by their values.
+    async fn next(&mut self) -> Result<Option<Vec<Vec<u8>>>, Error> {
+        let Some(cursor) = self.cursor else {
+            return Ok(None);
+        };
+        let mut read = command(self.kind.commands()[0], self.key);
+        read.arg(cursor);
+        let after = |count: usize| cursor + count as u64;
+        let piece: Vec<Vec<u8>> = match self.kind {
+            Kind::String => {
+                let bytes: Vec<u8> = self.server.query(read.arg(after(PIECE_BYTES) - 1)).await?;
+                self.cursor = (bytes.len() == PIECE_BYTES).then(|| after(PIECE_BYTES));
+                vec![bytes]
+            }
+            Kind::List => {
+                let piece: Vec<_> = self.server.query(read.arg(after(self.count) - 1)).await?;
+                self.cursor = (piece.len() == self.count).then(|| after(self.count));
+                piece
+            }
+            Kind::Set | Kind::Hash | Kind::SortedSet => {
+                let (next, piece) = self.server.query(read.arg("COUNT").arg(self.count)).await?;
+                self.cursor = (next != 0).then_some(next);
+                piece
+            }
+        };
+        let bytes: usize = piece.iter().map(Vec::len).sum();
+        let fitting = self.count * PIECE_BYTES / bytes.max(1);
+        self.count = fitting.clamp(1, MAX_ELEMENTS.min(self.count * 4));
+        Ok(Some(piece))
+    }
+
+    fn size(&self, key: &[u8]) -> Cmd {
+        command(self.kind.commands()[2], key)
+    }
+}
+
+impl Mover {
+    /// Copies a key to `copy` on the server `to`, where it expires unless the caller renames it. Returns whether the copy
+    /// has as many elements as the key has now.
+    pub(super) async fn copy_in_pieces(
+        &mut self,
+        (from, key): (&Server, &[u8]),
+        (to, copy): (&Server, &[u8]),
+    ) -> Result<bool, Error> {
+        to.query::<()>(&command("UNLINK", copy)).await?;
+        let Some(mut reader) = Reader::open(from, key).await? else {
+            return Ok(true);
+        };
+        while let Some(mut piece) = reader.next().await? {
+            self.renew().await?;
+            if reader.kind == Kind::SortedSet {
+                piece.reverse();
+            }
+            if !piece.is_empty() {
+                let mut write = redis::pipe();
+                write.cmd(reader.kind.commands()[1]).arg(copy).arg(piece);
+                write.cmd("PEXPIRE").arg(copy).arg(COPY_TTL_MS);
+                to.query_all::<()>(&write).await?;
+            }
+        }
+        Ok(from.query::<u64>(&reader.size(key)).await?
+            == to.query::<u64>(&reader.size(copy)).await?)
+    }
+
+    /// Returns a digest of a key of any size that is the same on all servers, or `None` if there is no such key.
+    pub(super) async fn digest(
+        &mut self,
+        server: &Server,
+        key: &[u8],
+    ) -> Result<Option<String>, Error> {
+        let code = "local value = read(KEYS[1]) return value and value[2] and digest(value)";
+        if let Some(digest) = server.query(&script(code, &[key])).await? {
+            return Ok(Some(digest));
+        }
+        let Some(mut reader) = Reader::open(server, key).await? else {
+            return Ok(None);
+        };
+        let (mut sum, mut position) = (0_u128, 0_u64);
+        while let Some(piece) = reader.next().await? {
+            self.renew().await?;
+            let has_pairs = matches!(reader.kind, Kind::Hash | Kind::SortedSet);
+            for entry in piece.chunks(if has_pairs { 2 } else { 1 }) {
+                sum = sum.wrapping_add(entry_digest(reader.kind, position, entry));
+                position += 1;
+            }
+        }
+        Ok(Some(format!("{sum:032x}")))
+    }
+}
+
+/// Returns the digest of an element, or of a field with its value. Only strings and lists have an order.
+fn entry_digest(kind: Kind, position: u64, entry: &[Vec<u8>]) -> u128 {
+    let mut hash = Sha256::new_with_prefix([kind as u8]);
+    match (kind, entry) {
+        (Kind::String | Kind::List, _) => hash.update(position.to_le_bytes()),
+        (Kind::SortedSet, [_, score]) => {
+            // Servers differ in the digits of scores.
+            let score: f64 = String::from_utf8_lossy(score).parse().unwrap_or(f64::NAN);
+            hash.update(score.to_le_bytes());
+        }
+        (_, [_, value]) => hash.update(Sha256::digest(value)),
+        _ => {}
+    }
+    hash.update(entry.first().map_or(&[][..], Vec::as_slice));
+    let bytes = hash.finalize().into_iter().take(16);
+    bytes.fold(0, |number, byte| number << 8 | u128::from(byte))
+}

@@ -1,0 +1,106 @@
+//! Tests of copies of unusual keys, and from unusual servers.
+
+use cabloy_testkit::redis::{Redis, Version};
+use cabloy_testkit::{require, wait};
+use serde_json::{Value, json};
+
+use super::{World, refused, reported};
+use crate::harness::SOON;
+
+/// Commands that add an element `i` to a key of each type, in Lua.
+const TYPES: [&str; 5] = [
+    "'HSET', key, i, string.rep('x', 100)",
+    "'SADD', key, 'member ' .. i",
+    "'ZADD', key, i / 10, 'member ' .. i",
+    "'RPUSH', key, i",
+    "'APPEND', key, string.rep(i % 10, 200)",
+];
+
+/// Returns the contents of all keys of the app in one order, with whether they expire.
+const CONTENTS: &str = "local all = {}
+for _, key in ipairs(redis.call('KEYS', 'auth_shop:[0-9]*')) do
+  local kind = redis.call('TYPE', key).ok
+  local parts = kind == 'string' and {redis.call('GET', key)} or kind == 'list' and redis.call('LRANGE', key, 0, -1)
+    or kind == 'zset' and redis.call('ZRANGE', key, 0, -1) or redis.call(kind == 'set' and 'SMEMBERS' or 'HGETALL', key)
+  if kind == 'set' or kind == 'hash' then table.sort(parts) end
+  table.insert(all, key .. ' ' .. redis.sha1hex(table.concat(parts, ',')) .. tostring(redis.call('PTTL', key) > 0))
+end
+table.sort(all)
+return all";
+
+fn keys() -> Value {
+    json!({"keys": {"patterns": ["auth_shop:*"]}})
+}
+
+/// Adds elements to the keys `auth_shop:<type>:<name>`.
+fn add(server: &Redis, name: &str, first: u32, last: u32) {
+    for (index, command) in TYPES.iter().enumerate() {
+        let script =
+            format!("local key = KEYS[1] for i = {first}, {last} do redis.call({command}) end");
+        let () = server.run(&["EVAL", &script, "1", &format!("auth_shop:{index}:{name}")]);
+    }
+}
+
+fn contents(server: &Redis) -> Vec<String> {
+    server.run(&["EVAL", CONTENTS, "0"])
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn copies_of_each_type_and_size_follow_their_originals_to_another_version() {
+    let new = Redis::builder().binary(require!(Version::V8_2.program()));
+    let world = World::with("cabloy4", keys(), Redis::start(), new.start());
+    let (old, new) = (&world.old, &world.new);
+    for (name, size) in [
+        ("small", 12),
+        ("grows", 12),
+        ("big", 3_000),
+        ("gone", 12),
+        ("big gone", 3_000),
+    ] {
+        add(old, name, 1, size);
+    }
+    let _: i64 = old.run(&["EXPIRE", "auth_shop:0:big", "600"]);
+    let user = world.user(new, new.addr().port(), &[]);
+    let from = world.user(old, old.addr().port(), &[]);
+    world.edit_between(&from, &user, true);
+    let agent = world.stage.agent("a").start();
+    reported(&agent, |it| it.moved == 25).await;
+    assert_eq!(contents(old), contents(new));
+
+    add(old, "small", 13, 13);
+    add(old, "grows", 13, 3_000);
+    add(old, "big", 3_001, 3_001);
+    for key in old.run::<Vec<String>>(&["KEYS", "*gone"]) {
+        let _: i64 = old.run(&["DEL", &key]);
+    }
+    wait::until("the copies to follow", SOON, async || {
+        contents(old) == contents(new)
+    })
+    .await;
+
+    // The app changes a big copy, so it stops following.
+    let _: i64 = new.run(&["HSET", "auth_shop:0:big", "own", "1"]);
+    let _: i64 = old.run(&["HSET", "auth_shop:0:big", "late", "1"]);
+    world.edit_between(&from, &user, false);
+    assert_eq!(world.done(&agent).await.moved, 25);
+    let fields: (bool, bool) = new.run(&["HMGET", "auth_shop:0:big", "own", "late"]);
+    assert_eq!(fields, (true, false));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_server_gives_its_keys_and_a_stream_keeps_the_move_open() {
+    let world = World::new("cabloy4", keys());
+    let binary = r"return redis.call(ARGV[1], 'auth_shop:\255\254', unpack(ARGV, 2))";
+    let () = world.old.run(&["EVAL", binary, "0", "SET", "token"]);
+    let _: String = world.old.run(&["XADD", "auth_shop:log", "*", "a", "b"]);
+    let () = world.old.run(&["CONFIG", "SET", "maxmemory", "1"]);
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    refused(&agent, "does not know: auth_shop:log;").await;
+    let _: i64 = world.old.run(&["DEL", "auth_shop:log"]);
+    assert_eq!(world.done(&agent).await.moved, 1);
+    assert_eq!(
+        world.new.run::<String>(&["EVAL", binary, "0", "GET"]),
+        "token"
+    );
+}

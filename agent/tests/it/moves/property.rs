@@ -1,0 +1,155 @@
+//! Moves random queues of the real `BullMQ` while agents die, connections break and servers are full. `moves.mjs` builds
+//! the queues, and checks with real workers that each job runs once. `make moves` runs further seeds.
+
+use std::process::Stdio;
+use std::time::Duration;
+
+use cabloy_testkit::process::child_command;
+use cabloy_testkit::redis::{Redis, Version};
+use cabloy_testkit::{npm, require, wait};
+use futures::{StreamExt as _, stream};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::time::timeout;
+
+use super::{FRAMEWORKS, MANY, World, jobs, reported};
+use crate::proxy::Proxy;
+
+const SERVERS: [Version; 3] = [Version::V7_0, Version::V8_2, Version::Valkey9_1];
+
+/// Number of seeds by default: each framework on each server, with and without workers during the move.
+const SEEDS: u64 = 12;
+
+/// Number of faults during a move.
+const FAULTS: usize = 4;
+
+/// Delay of each answer, so that faults hit the middle of a move.
+const LATENCY: Duration = Duration::from_millis(4);
+
+/// Returns a digest of each key that is not of the app's queues.
+const FOREIGN: &str = "local all = {}
+for _, key in ipairs(redis.call('KEYS', '*')) do
+  if string.sub(key, 1, 16) ~= 'bull_shop:queue:' then
+    local kind = redis.call('TYPE', key).ok
+    local value = kind == 'hash' and redis.call('HGETALL', key) or {redis.call('DUMP', key)}
+    table.sort(value)
+    table.insert(all, key .. ' ' .. redis.call('PTTL', key) .. ' ' .. redis.sha1hex(table.concat(value)))
+  end
+end
+table.sort(all)
+return all";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_job_of_random_queues_runs_once_after_a_move_with_faults() {
+    let mut programs = Vec::new();
+    for server in SERVERS {
+        programs.push(require!(server.program()));
+    }
+    let number = |name: &str| {
+        std::env::var(name)
+            .ok()
+            .map(|it| it.parse::<u64>().unwrap())
+    };
+    let first = number("MOVES_FROM").unwrap_or_default();
+    let seeds = first..first + number("MOVES_SEEDS").unwrap_or(SEEDS);
+    let run = |seed: u64| {
+        let program = |index: u64| programs[usize::try_from(index % 3).unwrap()].clone();
+        let [old, new] = [program(seed), program(seed + seed / SEEDS)];
+        async move {
+            check(
+                seed,
+                [old, new].map(|it| Redis::builder().binary(it).start()),
+            )
+            .await;
+        }
+    };
+    stream::iter(seeds).for_each_concurrent(3, run).await;
+}
+
+async fn check(seed: u64, [old, new]: [Redis; 2]) {
+    let mut random = StdRng::seed_from_u64(seed);
+    let (framework, _) = FRAMEWORKS[usize::from(seed % 2 == 1)];
+    let has_workers = seed % 4 >= 2;
+    let world = World::with(framework, jobs(), old, new);
+    let servers = [&world.old, &world.new];
+    let ports = servers.map(|it| it.addr().port());
+    let settings =
+        json!({"seed": seed, "framework": framework, "ports": ports, "hasWorkers": has_workers});
+    let mut node = tokio::process::Command::from(child_command("node"));
+    node.arg(npm::fixture("cabloyjs").join("moves.mjs"))
+        .arg(settings.to_string());
+    node.env("NODE_PATH", npm::modules("cabloyjs"))
+        .kill_on_drop(true);
+    let mut app = node
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(app.stdout.take().unwrap()).lines();
+    let mut said = async || -> Value {
+        let line = timeout(MANY, lines.next_line())
+            .await
+            .ok()
+            .and_then(|it| it.ok()?);
+        let line = line.unwrap_or_else(|| panic!("{settings}: no answer"));
+        serde_json::from_str(&line).unwrap()
+    };
+    let built = said().await;
+    assert_eq!(built["error"], Value::Null, "{settings}");
+    let foreign = || servers.map(|it| it.run::<Vec<String>>(&["EVAL", FOREIGN, "0"]));
+    let before = foreign();
+
+    let from = Proxy::start(world.old.addr(), LATENCY).await;
+    let to = Proxy::start(world.new.addr(), LATENCY).await;
+    let user = |server, proxy: &Proxy| world.user(server, proxy.addr().port(), &[]);
+    world.edit_between(&user(&world.old, &from), &user(&world.new, &to), false);
+    let start = |number: usize| world.stage.agent(&format!("a{number}")).uid("same").start();
+    let mut agent = start(0);
+    let state = "bull_shop:queue:cabloy-agent:move:7:state";
+    let is_done = || world.new.run::<bool>(&["HEXISTS", state, "done"]);
+    for number in 1..=FAULTS {
+        let due = world.old.commands_processed() + random.random_range(0..600);
+        let has_worked = async || world.old.commands_processed() >= due || is_done();
+        wait::until("the move to continue", MANY, has_worked).await;
+        match random.random_range(0..5) {
+            0 | 1 => {
+                agent.kill();
+                agent = start(number);
+            }
+            2 => {
+                _ = servers[random.random_range(0..2)]
+                    .run::<u64>(&["CLIENT", "KILL", "USER", "shop"]);
+            }
+            // Workers cannot finish their jobs on a full server, and would run them again.
+            3 if !has_workers => {
+                let () = world.new.run(&["CONFIG", "SET", "maxmemory", "1"]);
+                reported(&agent, |it| it.done || it.error.is_some()).await;
+                let () = world.new.run(&["CONFIG", "SET", "maxmemory", "0"]);
+            }
+            _ => world.old.run(&["CONFIG", "SET", "maxmemory", "1"]),
+        }
+    }
+    let ended = wait::try_until("the end of the move", MANY, async || {
+        let moves = agent.until("a move", |it| !it.moves.is_empty()).await.moves;
+        let text = format!("{moves:?}");
+        moves.into_iter().find(|it| it.done).ok_or(text)
+    });
+    let progress = ended
+        .await
+        .unwrap_or_else(|error| panic!("{settings}: {error}"));
+    let details = progress.details.unwrap();
+    let stay = json!({"completed": details.completed, "native": details.native_schedules});
+    assert_eq!(stay, built["stay"], "{settings}");
+    assert_eq!(foreign(), before, "{settings}");
+
+    world.old.flush();
+    let mut input = app.stdin.take().unwrap();
+    input.write_all(b"done\n").await.unwrap();
+    let checked = said().await;
+    assert_eq!(checked["error"], Value::Null, "{settings}");
+    println!(
+        "{settings}: {} moved, {details:?}, {checked}",
+        progress.moved
+    );
+}
