@@ -1,5 +1,5 @@
 # The commands of the project. CONTRIBUTING.md says when to use which.
-.PHONY: try unit test e2e nightly build lint sim check-model chaos soak operations bench demo image crds setup
+.PHONY: try unit test e2e nightly build lint sim check-model chaos soak moves operations bench demo image crds setup
 
 # Tests mostly wait, so more of them run than there are cores.
 export RUST_TEST_THREADS ?= 5
@@ -35,12 +35,13 @@ e2e: build
 	CABLOY_NOT_RUN=$(NOT_RUN) target/debug/cabloy-operations --each
 	$(report-not-run)
 
-# Simulator, chaos and operations with new seeds. SEED=… repeats a night.
+# Simulator, chaos, moves and operations with new seeds. SEED=… repeats a night.
 nightly: build
 	@seed=$(or $(SEED),$$(date +%s)); echo "nightly: SEED=$$seed"; set -ex; \
 		$(MAKE) --no-print-directory sim SEEDS=100000 FROM=$${seed}000000; \
 		$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$${seed}000000 ENGINE=1; \
 		$(MAKE) --no-print-directory chaos MINUTES=5 SEED=$$seed; \
+		$(MAKE) --no-print-directory moves FROM=$${seed}000; \
 		$(MAKE) --no-print-directory operations MINUTES=20 SEED=$$seed
 
 # Everything that tests need: programs, Kubernetes, npm packages, images. No test compiles or downloads.
@@ -49,13 +50,17 @@ build: setup
 	@target/debug/cabloy-test-cluster prepare & prepare=$$!; \
 		cargo test --workspace --locked --no-run --quiet && wait $$prepare
 
-lint: tests/docs/node_modules/.package-lock.json
+# JavaScript that is newer than release f8ae3f4. tests/lint/tsconfig.json lists the part of it that is no test.
+NEW_JS = $(shell git ls-files '*.js' '*.mjs' '*.cjs' | grep -vxFf tests/lint/exempt.txt)
+lint: tests/docs/node_modules/.package-lock.json tests/lint/node_modules/.package-lock.json
+	tests/lint/node_modules/.bin/eslint --config tests/lint/eslint.config.mjs $(NEW_JS)
+	tests/lint/node_modules/.bin/tsc --project tests/lint
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 	tests/docs/node_modules/.bin/markdownlint-cli2 --config tests/docs/.markdownlint-cli2.mjs $$(git ls-files '*.md')
 
-tests/docs/node_modules/.package-lock.json: tests/docs/package-lock.json
-	npm ci --prefix tests/docs --no-audit --no-fund
+tests/%/node_modules/.package-lock.json: tests/%/package-lock.json
+	npm ci --prefix tests/$* --ignore-scripts --no-audit --no-fund
 
 # The election in simulated worlds; one world with all that happens: cargo run -p cabloy-sim -- --seed N.
 # ENGINE=1: with the schedule engine on top of it. FROM is the first seed.
@@ -82,6 +87,11 @@ chaos: build
 soak: build
 	@RUST_BACKTRACE=0 target/debug/cabloy-soak --agent target/debug/cabloy-agent --minutes $(MINUTES) $(SOAK)
 
+# Moves of random queues of BullMQ while agents die, connections break and servers are full. FROM is the first seed.
+MOVES ?= 100
+moves: build
+	MOVES_FROM=$(FROM) MOVES_SEEDS=$(MOVES) node tests/run.mjs --test it -- moves::property
+
 # Random everyday operations on a real Kubernetes node. SEED=… repeats a sequence. OPERATIONS=--help lists all options.
 operations: build
 	@RUST_BACKTRACE=0 target/debug/cabloy-operations --minutes $(MINUTES) $(if $(SEED),--seed $(SEED)) $(OPERATIONS)
@@ -90,6 +100,7 @@ operations: build
 WHAT ?=
 MEASURED = $(if $(WHAT),$(measured-$(WHAT)),cabloy-agent cabloy-bench-elector cabloy-operator)
 measured-ticks = cabloy-agent
+measured-move = cabloy-agent
 measured-election = cabloy-bench-elector
 measured-operator = cabloy-operator
 measured-fleet = cabloy-agent cabloy-operator

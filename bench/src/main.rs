@@ -6,6 +6,7 @@ mod chart;
 mod election;
 mod fleet;
 mod machine;
+mod moves;
 mod operator;
 mod program;
 mod report;
@@ -50,6 +51,8 @@ enum Part {
     Operator,
     /// One resource with 10,000 pods
     Fleet,
+    /// A move of 200,000 jobs to another server, beside a script with BullMQ
+    Move,
 }
 
 /// Settings that all parts share.
@@ -87,6 +90,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Election => election::run(&settings)?,
             Part::Operator => operator::run(&settings).await?,
             Part::Fleet => fleet::run(&settings).await?,
+            Part::Move => moves::run(&settings).await?,
         };
         println!("\n{section}");
         sections.push(section);

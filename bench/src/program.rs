@@ -71,9 +71,18 @@ pub fn cpu(pid: u32) -> anyhow::Result<f64> {
 
 /// Returns the resident memory of a process in megabytes.
 pub fn memory(pid: u32) -> anyhow::Result<f64> {
+    megabytes(pid, "VmRSS:")
+}
+
+/// Returns the most resident memory that a process has had, in megabytes.
+pub fn peak_memory(pid: u32) -> anyhow::Result<f64> {
+    megabytes(pid, "VmHWM:")
+}
+
+fn megabytes(pid: u32, field: &'static str) -> anyhow::Result<f64> {
     let status = fs::read_to_string(Path::new("/proc").join(pid.to_string()).join("status"))?;
-    let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
+    let resident = status.lines().find_map(|line| line.strip_prefix(field));
     let kib = resident.and_then(|text| text.split_whitespace().next());
-    let kib: f64 = kib.context("VmRSS")?.parse()?;
+    let kib: f64 = kib.context(field)?.parse()?;
     Ok(kib * 1_024.0 / 1e6)
 }
