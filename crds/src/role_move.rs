@@ -98,7 +98,7 @@ pub struct MoveDetails {
     pub seconds_left: Option<u64>,
     /// Work on the old server that has to end first.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub waits_for: Option<String>,
+    pub awaited: Option<String>,
     /// Check that the new server does not allow.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,

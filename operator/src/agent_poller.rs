@@ -486,7 +486,7 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     status.moves.truncate(MAX_ITEMS);
     for progress in &mut status.moves {
         let details = progress.details.iter_mut();
-        let texts = details.flat_map(|it| [&mut it.waits_for, &mut it.warning]);
+        let texts = details.flat_map(|it| [&mut it.awaited, &mut it.warning]);
         texts.chain([&mut progress.error]).flatten().for_each(cut);
     }
     if leading_token(&status).is_some() && serde_json::to_vec(&status)?.len() > MAX_SUMMARY_BYTES {

@@ -196,8 +196,7 @@ impl Mover {
         self.details.completed = audit.completed;
         self.details.native_schedules = audit.native_schedules;
         let running = audit.running.text();
-        self.details.waits_for =
-            running.map(|jobs| format!("jobs that still run on {from}: {jobs}"));
+        self.details.awaited = running.map(|jobs| format!("jobs that still run on {from}: {jobs}"));
         if audit.open() == 0 {
             return Ok(Round::Done);
         }
@@ -257,7 +256,7 @@ impl Mover {
 
     /// Shows that the move makes progress, whatever has stopped it before.
     fn advance(&mut self) {
-        (self.progress.error, self.details.waits_for) = (None, None);
+        (self.progress.error, self.details.awaited) = (None, None);
         self.has_findings = false;
         self.show();
     }

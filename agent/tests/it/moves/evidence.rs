@@ -174,7 +174,7 @@ async fn a_script_that_fails_half_way_loses_no_job() {
     world.edit_between(&client(world.old.addr().port()), &to, false);
     let agent = world.stage.agent("a").start();
     let progress = reported(&agent, |it| {
-        it.details.iter().any(|it| it.waits_for.is_some())
+        it.details.iter().any(|it| it.awaited.is_some())
     })
     .await;
     assert_eq!(
@@ -185,7 +185,7 @@ async fn a_script_that_fails_half_way_loses_no_job() {
         progress
             .details
             .unwrap()
-            .waits_for
+            .awaited
             .unwrap()
             .ends_with(&format!("{QUEUE}:{id}"))
     );

@@ -9,6 +9,7 @@ use cabloy_testkit::certs::Authority;
 use cabloy_testkit::npm;
 use cabloy_testkit::process;
 use cabloy_testkit::redis::{Builder, Redis};
+use cabloy_testkit::wait::try_until_blocking;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
@@ -226,10 +227,15 @@ fn each_role_is_on_its_own_server() {
 
 /// Asserts that all connections of the app use its user and this database.
 fn assert_connections(role: &str, redis: &Redis, db: u32) {
-    let all = connections(redis);
     let wanted =
         |line: &String| line.contains(" user=shop ") && line.contains(&format!(" db={db} "));
-    assert!(!all.is_empty() && all.iter().all(wanted), "{role}: {all:?}");
+    // The server may not have noticed yet that an earlier connection of this test is closed.
+    let waited = try_until_blocking(role, crate::harness::SOON, || {
+        let all = connections(redis);
+        let is_right = !all.is_empty() && all.iter().all(wanted);
+        is_right.then_some(()).ok_or(format!("{all:?}"))
+    });
+    waited.unwrap();
 }
 
 fn assert_elsewhere_empty(role: &str, redis: &Redis, db: u32) {

@@ -79,7 +79,7 @@ fn report(
         );
         (ProblemKind::DataNotMoved, message)
     } else {
-        let mut message = match (rolling, progress, &details.waits_for) {
+        let mut message = match (rolling, progress, &details.awaited) {
             (true, ..) => "pods still use the old server".to_owned(),
             (false, _, Some(work)) => format!("waits for {work}"),
             (false, Some(_), None) => "in progress".to_owned(),
