@@ -2,6 +2,7 @@
 
 use std::io::{self, Read as _};
 use std::path::Path;
+use std::sync::LazyLock;
 
 use anyhow::anyhow;
 use cabloy_crds::CabloyCluster;
@@ -106,11 +107,13 @@ pub fn parse(object: Value) -> Result<CabloyCluster, Vec<String>> {
 
 /// Returns a message for each field that the schema of the resource lacks. The API server refuses them too.
 fn unknown_fields(spec: &Value) -> Vec<String> {
-    let versions = CabloyCluster::crd().spec.versions;
-    let schemas = versions.into_iter().filter_map(|version| version.schema);
-    let mut schemas = schemas.filter_map(|schema| schema.open_api_v3_schema?.properties);
+    static SPEC: LazyLock<Option<JSONSchemaProps>> = LazyLock::new(|| {
+        let versions = CabloyCluster::crd().spec.versions;
+        let mut schemas = versions.into_iter().filter_map(|version| version.schema);
+        schemas.find_map(|schema| schema.open_api_v3_schema?.properties?.remove("spec"))
+    });
     let mut unknown = Vec::new();
-    if let Some(schema) = schemas.next().as_ref().and_then(|it| it.get("spec")) {
+    if let Some(schema) = &*SPEC {
         compare(schema, spec, "spec", &mut unknown);
     }
     unknown

@@ -71,20 +71,25 @@ fn retry() -> BoxedStrategy<Value> {
     object(vec![], optional)
 }
 
-fn target() -> BoxedStrategy<Value> {
-    let header = ("[A-Za-z_-]{1,8}", "[ -~é]{0,8}").prop_map(|(name, value)| json!({name: value}));
+fn http_target() -> BoxedStrategy<Value> {
     let optional = vec![
         ("method", one_of(&json!(["GET", "POST", "PUT", "DELETE"]))),
-        ("headers", header.boxed()),
+        ("idempotent", one_of(&json!([true, false]))),
         ("body", one_of(&json!([{}, {"a": ["\"", null]}]))),
     ];
-    let http = object(vec![("path", path())], optional);
+    object(
+        vec![("http", object(vec![("path", path())], optional))],
+        vec![],
+    )
+}
+
+fn target() -> BoxedStrategy<Value> {
     let names = vec![
         ("module", text("[a-z]-[a-z]")),
         ("queueName", text("[a-z:é]{1,4}")),
     ];
     prop_oneof![
-        4 => object(vec![("http", http)], vec![]),
+        4 => http_target(),
         1 => object(vec![("queue", object(names, vec![]))], vec![]),
     ]
     .boxed()
@@ -119,13 +124,23 @@ fn schedule() -> BoxedStrategy<Value> {
 
 fn spec() -> BoxedStrategy<Value> {
     let list = |item, most| vec(item, 0..=most).prop_map(Value::from).boxed();
-    let task = vec![("name", text("[a-z]{5}")), ("target", target())];
+    let task = vec![("name", text("[a-z]{5}")), ("target", http_target())];
     let task = object(task, vec![("timeout", duration()), ("retry", retry())]);
-    let framework = one_of(&json!(["generic", "cabloy4", "vona"]));
-    let app = object(vec![("framework", framework)], vec![("healthPath", path())]);
+    let app = |app: Value| {
+        let with = move |more: Value| {
+            let fields = [&app, &more].map(|it| it.as_object().unwrap().clone());
+            Value::Object(fields.into_iter().flatten().collect())
+        };
+        object(vec![], vec![("healthPath", path())]).prop_map(with)
+    };
+    let app = prop_oneof![
+        app(json!({"framework": "generic"})),
+        app(json!({"framework": "cabloy4"})),
+        app(json!({"framework": "vona", "configMerge": true})),
+    ];
     let redis = json!({"host": "redis", "roles": {"redlock": {}, "queue": {}}});
     let required = vec![
-        ("app", app),
+        ("app", app.boxed()),
         ("workloads", Just(json!([{"name": "web"}])).boxed()),
         ("redis", Just(redis).boxed()),
         ("schedules", list(schedule(), 2)),
