@@ -9,8 +9,8 @@ const given = process.argv.slice(2);
 const end = given.indexOf('--');
 const [selected, args] = end < 0 ? [given, []] : [given.slice(0, end), given.slice(end + 1)];
 
-// Tests in this program have limits in milliseconds, so it runs alone.
-const ALONE = 'timing';
+// These programs run alone: one has limits in milliseconds, and the other needs a steady share of a core.
+const ALONE = ['timing', 'soak'];
 
 const options = ['--workspace', '--locked', '--no-run', '--message-format=json-render-diagnostics'];
 const build = spawnSync('cargo', ['test', ...options, ...selected], {
@@ -58,12 +58,12 @@ const run = async ({ folder, source, executable }) => {
 
 // The longest ones first: those of the agent, of the operator, and of the whole product.
 const byLength = (a, b) => (b.name === 'it') - (a.name === 'it') || (a.source < b.source ? -1 : 1);
-const queue = programs.filter(it => it.name !== ALONE).sort(byLength);
+const queue = programs.filter(it => !ALONE.includes(it.name)).sort(byLength);
 const lane = async () => {
   while (queue.length > 0) await run(queue.shift());
 };
 await Promise.all([lane(), lane()]);
-for (const program of programs.filter(it => it.name === ALONE)) await run(program);
+for (const program of programs.filter(it => ALONE.includes(it.name))) await run(program);
 
 if (failed.length > 0) {
   console.log(`error: ${failed.length} test programs failed:\n${failed.map(it => `    ${it}\n`).join('')}`);

@@ -36,7 +36,6 @@ mod scripts;
 mod sentinel;
 mod shutdown;
 mod signing;
-mod soak;
 mod startup_tasks;
 mod takeover;
 mod targets;

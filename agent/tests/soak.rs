@@ -1,4 +1,7 @@
 //! Runs a thousand schedules while leaders are killed and masters lose their data. `make soak` runs longer.
+//!
+//! This test has its own file, so that it runs alone. Pods of a Kubernetes node get the processor first, and can leave an
+//! agent too little of it for 140 ticks a second.
 
 use std::time::Duration;
 
