@@ -415,6 +415,9 @@ impl NodeSets {
                     .filter(|(_, core)| core.has_state() || !self.holds(Rule::FollowData))
                     .map(|(epoch, _)| epoch)
                     .max();
+                // If no set has state, the agent waits in the oldest one, as after its start. Only there can it report
+                // that the move is stuck.
+                let newest = newest.or_else(|| self.list.sets.keys().next().copied());
                 match newest.filter(|newest| *newest != current) {
                     Some(newest) => {
                         let mut events = vec![(current, Event::SetCandidacy(Candidacy::Withdrawn))];

@@ -30,6 +30,21 @@ fn the_ledger_moves_in_many_worlds() {
     move_ledgers(1000, RuleSets::with_engine());
 }
 
+/// In this world, the old and the new master both restart before the operator has seen the move end.
+#[test]
+fn a_move_ends_if_no_set_has_state_any_more() {
+    let seed = 1_798_261_726_006_730;
+    let (_, found) = run_all(
+        seed..seed + 1,
+        None,
+        Rules::default(),
+        Check::All,
+        |_| true,
+        |_| {},
+    );
+    assert_eq!(found.map(|(_, violation)| violation.to_string()), None);
+}
+
 fn move_ledgers(worlds: u64, rules: RuleSets) {
     let seeds = 0..worlds * PROFILES;
     let (sum, found) = run_all(seeds, Some(MOVES), rules, Check::All, |_| true, |_| {});
