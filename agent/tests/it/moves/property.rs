@@ -1,16 +1,18 @@
 //! Moves random queues of the real `BullMQ` while agents die, connections break and servers are full. `moves.mjs` builds
 //! the queues, and checks with real workers that each job runs once. `make moves` runs further seeds.
 
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::Stdio;
+use std::thread;
 use std::time::Duration;
 
-use cabloy_testkit::process::child_command;
+use cabloy_testkit::process::{child_command, spawn};
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::{npm, require, wait};
 use futures::{StreamExt as _, stream};
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use serde_json::{Value, json};
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::{FRAMEWORKS, MANY, World, jobs, reported};
@@ -76,22 +78,23 @@ async fn check(seed: u64, [old, new]: [Redis; 2]) {
     let ports = servers.map(|it| it.addr().port());
     let settings =
         json!({"seed": seed, "framework": framework, "ports": ports, "hasWorkers": has_workers});
-    let mut node = tokio::process::Command::from(child_command("node"));
+    let mut node = child_command("node");
     node.arg(npm::fixture("cabloyjs").join("moves.mjs"))
         .arg(settings.to_string());
-    node.env("NODE_PATH", npm::modules("cabloyjs"))
-        .kill_on_drop(true);
-    let mut app = node
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut lines = BufReader::new(app.stdout.take().unwrap()).lines();
+    node.env("NODE_PATH", npm::modules("cabloyjs"));
+    node.stdin(Stdio::piped()).stdout(Stdio::piped());
+    // A process of tokio would handle `SIGCHLD`, which interrupts the blocking reads of all tests.
+    let mut app = spawn(node).unwrap();
+    let (mut input, output) = (app.stdin.take().unwrap(), app.stdout.take().unwrap());
+    let (sender, mut lines) = mpsc::unbounded_channel();
+    let reader = thread::spawn(move || {
+        for line in BufReader::new(output).lines().map_while(Result::ok) {
+            _ = sender.send(line);
+        }
+        app.wait().unwrap();
+    });
     let mut said = async || -> Value {
-        let line = timeout(MANY, lines.next_line())
-            .await
-            .ok()
-            .and_then(|it| it.ok()?);
+        let line = timeout(MANY, lines.recv()).await.ok().flatten();
         let line = line.unwrap_or_else(|| panic!("{settings}: no answer"));
         serde_json::from_str(&line).unwrap()
     };
@@ -144,10 +147,10 @@ async fn check(seed: u64, [old, new]: [Redis; 2]) {
     assert_eq!(foreign(), before, "{settings}");
 
     world.old.flush();
-    let mut input = app.stdin.take().unwrap();
-    input.write_all(b"done\n").await.unwrap();
+    writeln!(input, "done").unwrap();
     let checked = said().await;
     assert_eq!(checked["error"], Value::Null, "{settings}");
+    reader.join().unwrap();
     println!(
         "{settings}: {} moved, {details:?}, {checked}",
         progress.moved
