@@ -230,12 +230,12 @@ fn assert_connections(role: &str, redis: &Redis, db: u32) {
     let wanted =
         |line: &String| line.contains(" user=shop ") && line.contains(&format!(" db={db} "));
     // The server may not have noticed yet that an earlier connection of this test is closed.
-    let waited = try_until_blocking(role, crate::harness::SOON, || {
+    let checked = try_until_blocking(role, crate::harness::SOON, || {
         let all = connections(redis);
         let is_right = !all.is_empty() && all.iter().all(wanted);
         is_right.then_some(()).ok_or(format!("{all:?}"))
     });
-    waited.unwrap();
+    checked.unwrap();
 }
 
 fn assert_elsewhere_empty(role: &str, redis: &Redis, db: u32) {
