@@ -210,12 +210,12 @@ async function check(orders) {
   for (const name of paused) await fresh[name].resume();
   for (const it of failed) await it.retry();
   for (const it of await all(['delayed'])) if (it.opts.delay === HOUR || it.attemptsMade > 0) await it.promote();
-  // A busy worker of BullMQ 2.4 can miss a new delayed job, even its own tick, and sleep until the next job.
-  if (!isV5) setInterval(() => names.forEach(name => fresh[name].add('wake', {})), 1000);
   const wanted = [...expected].filter(([name, it]) => it.runs && !dropped.has(name)).map(([name]) => name);
   const missing = () => wanted.filter(name => !runs.has(name));
   await until(() => `runs of ${inspect(missing())} ${wrong}`, () => missing().length === 0);
   await until(() => 'empty queues', async () => (await all(['wait', 'active', 'delayed', 'waiting-children', ...(isV5 ? ['prioritized'] : [])])).length === 0);
+  // A busy worker of BullMQ 2.4 can miss the tick that it has added itself, and sleep until the next job arrives.
+  if (!isV5) setInterval(() => names.forEach(name => fresh[name].add('wake', {})), 1000);
   for (const { name, queueName, isOften } of repeats) {
     const count = () => ticks.get(name)?.length ?? 0;
     const before = count();

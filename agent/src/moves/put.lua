@@ -73,6 +73,16 @@ local function has_other_tick(job, fields)
   return false
 end
 
+-- Returns whether a job has children, also if all of them have finished.
+local function is_parent(job)
+  for _, suffix in ipairs({':dependencies', ':processed', ':failed', ':unsuccessful'}) do
+    if job.values[suffix] or job.pieces[suffix] then
+      return true
+    end
+  end
+  return false
+end
+
 -- Returns whether this server has the same job.
 local function is_duplicate(job, fields, is_taken)
   local key, is_failed = job.prefix .. job.id, job.state == 'failed'
@@ -83,7 +93,7 @@ local function is_duplicate(job, fields, is_taken)
   elseif string.sub(job.id, 1, 7) == 'repeat:' and not is_failed then
     local is_replaced = is_new_tick(job.id, fields) and has_other_tick(job, fields)
     return is_taken or (is_replaced and job.state == 'delayed' and job.score / 0x1000 > now)
-  elseif is_failed or job.next or fields.parentKey or job.values[':dependencies'] or job.pieces[':dependencies'] then
+  elseif is_failed or job.next or fields.parentKey or is_parent(job) then
     -- People or other jobs wait for this very job.
     return false
   elseif other and not job.counted and not is_counted(job.id, other.opts) and is_open(key) then
