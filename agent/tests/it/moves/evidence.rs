@@ -76,6 +76,24 @@ async fn jobs_move_from_a_queue_without_settings_or_counter() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_parent_with_results_of_its_children_is_no_duplicate() {
+    let world = World::new("vona", jobs());
+    for (server, name) in [(&world.old, "parent"), (&world.new, "other")] {
+        let mut app = App::start("vona", server).await;
+        app.tell(json!({"stop": null})).await;
+        app.tell(json!({"add": [name, {"jobId": "same"}]})).await;
+    }
+    let results = format!("{QUEUE}:same:processed");
+    let _: i64 = world.old.run(&["HSET", &results, "child", "1"]);
+    world.edit(false);
+    let progress = world.done(&world.stage.agent("a").start()).await;
+    assert_eq!(
+        (progress.details.unwrap().renamed, waiting(&world.new)),
+        (1, 2)
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_move_from_a_server_without_queues_ends() {
     let world = World::new("vona", jobs());
     world.edit(false);
