@@ -6,7 +6,7 @@ use redis::{InfoDict, RedisResult, Value};
 use super::server::{Error, Server, command, script};
 use crate::masters::error::classify;
 
-/// Commands that a move of jobs needs on both servers, by the number of their arguments.
+/// Commands that a move of jobs needs on both servers. The index of a group is the number of their arguments.
 const COMMANDS: [&str; 5] = [
     "TIME",
     "EXISTS GET HGETALL HLEN INCR LLEN PERSIST PTTL SCAN SCARD SMEMBERS TYPE UNLINK ZCARD",

@@ -190,7 +190,8 @@ impl Mover {
         }
     }
 
-    /// Returns what follows from a search of the old server.
+    /// Returns `Done` if a search has found no work on the old server. Fails if a second search finds keys that no
+    /// worker will finish.
     fn conclude(&mut self, audit: &Audit, from: &Server) -> Result<Round, Error> {
         let from = from.address();
         self.details.completed = audit.completed;
@@ -217,7 +218,8 @@ impl Mover {
         )))
     }
 
-    /// Replaces a refusal by the missing permissions. In a script, Redis 7.0 does not name them.
+    /// Replaces a refusal by the missing permissions, unless it names one already, such as `+lpush`. In a script, Redis
+    /// 7.0 does not name them.
     async fn explain(&self, result: Result<(), Error>, servers: &[&Server]) -> Result<(), Error> {
         if let Err(Error::Refused(address, reason)) = &result
             && !reason.contains('+')

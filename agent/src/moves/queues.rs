@@ -148,7 +148,8 @@ impl Mover {
         from: &Server,
         queues: &mut Queues,
     ) -> Result<Vec<Queue>, Error> {
-        // Each added job raises `id`. `BullMQ` 2 writes `meta` only for a `Queue` object.
+        // Each added job raises `id`. `BullMQ` 2 writes `meta` only for a `Queue` object. The pattern matches both in one
+        // search, and a few other keys.
         let pattern = format!("{}*:[im][de]*", queues.root);
         let (mut scan, mut is_last) = (Scan::default(), false);
         while !is_last {
