@@ -227,8 +227,8 @@ impl Core {
         let leader = blocker.as_ref().map(|(owner, _)| owner.clone());
         let last_update = mem::replace(&mut self.last_update, LastUpdate::Follows(leader.clone()));
         if last_update != self.last_update {
-            if leader.is_some() {
-                self.hand_over.stepped_down_until = Instant::default();
+            if let Some(leader) = &leader {
+                self.hand_over.on_lock_owner(leader);
             }
             self.actions
                 .push(Action::Notify(ElectionUpdate::Following { leader }));

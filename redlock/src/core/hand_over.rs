@@ -6,9 +6,9 @@
 use std::time::Duration;
 
 use super::{Core, Purpose};
-use crate::Candidacy;
 use crate::clock::Instant;
 use crate::message::Request;
+use crate::{Candidacy, Owner};
 
 /// Minimum time between two requests for the lease, counted over all agents.
 const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
@@ -24,8 +24,21 @@ pub(super) struct HandOver {
     request_at: Instant,
     /// Earliest time at which this agent follows a request again.
     cooldown_until: Instant,
-    /// The agent does not campaign before this time, unless another agent has led in the meantime.
+    /// The agent does not campaign before this time, unless the successor has had the lock in the meantime.
     pub(super) stepped_down_until: Instant,
+    /// Agent that has asked for the lease. `None` if any agent may succeed this one.
+    successor: Option<String>,
+}
+
+impl HandOver {
+    /// Ends the wait if the lock has reached the successor. Another agent may hold it for a moment, because it has not
+    /// heard the request yet. Its release must not start a new race.
+    pub(super) fn on_lock_owner(&mut self, owner: &Owner) {
+        let is_owner = |name: &String| matches!(owner, Owner::Agent { agent, .. } if agent.to_string() == *name);
+        if self.successor.as_ref().is_none_or(is_owner) {
+            (self.stepped_down_until, self.successor) = (Instant::default(), None);
+        }
+    }
 }
 
 impl Core {
@@ -34,6 +47,8 @@ impl Core {
     pub(super) fn request_lease(&mut self) -> Instant {
         if self.now >= self.hand_over.request_at {
             self.hand_over.request_at = self.now + REQUEST_INTERVAL;
+            // The backoff of earlier campaigns could outlast the time for which the others wait.
+            self.failures = 0;
             for node in 0..self.nodes.len() {
                 let agent = self.agent.clone();
                 self.send(node, Request::AskForLease { agent }, Purpose::Observe);
@@ -53,15 +68,17 @@ impl Core {
         }
         if self.now >= self.hand_over.cooldown_until {
             self.hand_over.cooldown_until = self.now + REQUEST_COOLDOWN;
-            self.step_down();
-        } else if self.term_token().is_none() {
-            self.hand_over.stepped_down_until = self.now + STEP_DOWN_TIME;
+        } else if self.term_token().is_some() {
+            return;
         }
+        self.step_down();
+        self.hand_over.successor = Some(by.to_owned());
     }
 
     /// Resigns, and leaves the lease to others until one of them leads, or for [`STEP_DOWN_TIME`].
     pub(super) fn step_down(&mut self) {
         self.hand_over.stepped_down_until = self.now + STEP_DOWN_TIME;
+        self.hand_over.successor = None;
         self.resign();
     }
 }

@@ -15,9 +15,8 @@ use crate::simulation::{Due, PodId, Simulation, nanos};
 pub const SETTLES_WITHIN: u64 = 5;
 /// Maximum time for a handover, in percent of a ttl. The median is far lower.
 pub const HANDS_OVER_WITHIN: u64 = 80;
-/// Maximum time until the agent that asks for the lease gets it. A leader makes room at most every 5 s. In rare cases another
-/// agent takes the lock first, once or twice.
-const GIVES_WAY_WITHIN: Time = 17_000 * MS;
+/// Maximum time until the agent that asks for the lease gets it. A leader makes room at most every 5 s.
+const GIVES_WAY_WITHIN: Time = 7_000 * MS;
 
 impl Simulation {
     pub(crate) fn settle(&mut self) -> Result<(), Violation> {
