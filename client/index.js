@@ -4,6 +4,7 @@
 
 const { Accepted, Failure, answerTo, answerToError, forStore, json, refusal, replayed } = require('./lib/answer');
 const { checkFunction, checkNames, checkNumber, refuse } = require('./lib/check');
+const { findOf, renameOptions } = require('./lib/former');
 const { createMemoryStore } = require('./lib/memory');
 const { answerToParts, mapConcurrently, runPart } = require('./lib/parts');
 const { createRedisStore } = require('./lib/redis');
@@ -105,7 +106,8 @@ class Guard {
   /** Returns what is known about a run, and starts nothing. A restarted agent asks about its earlier calls. */
   async find(call) {
     // The method is optional in custom stores.
-    return typeof this.store.find === 'function' ? this.store.find(call) : { state: 'unknown' };
+    const find = findOf(this.store);
+    return find ? find.call(this.store, call) : { state: 'unknown' };
   }
 
   /** Returns the time for which a run is remembered. */
@@ -279,8 +281,9 @@ function koaAnswerToError(error) {
 }
 
 /** Creates a guard. README.md describes the options. */
-function createGuard(options = {}) {
+function createGuard(given = {}) {
   const where = 'createGuard';
+  const options = renameOptions(given);
   checkNames(where, options, OPTIONS);
   const {
     keyFile = KEY_FILE, toleranceMs = 5 * 60 * 1000, retentionMs = 3600 * 1000, bodyLimit = 1024 * 1024,

@@ -18,6 +18,7 @@ use crate::app::{health, keep_warm};
 use crate::config::files::LoadedConfig;
 use crate::config::reload::{self, ConfigPaths, ConfigState};
 use crate::election::{Elector, MasterSets, Pod, Role, Timing};
+use crate::former::{self, ControlPort};
 use crate::leader::engine::Engine;
 use crate::leader::recovery;
 use crate::lifecycle::drain::DrainSocket;
@@ -48,6 +49,8 @@ pub struct Options {
     pub state_dir: Option<PathBuf>,
     /// Address of `/status` and the other endpoints.
     pub listen: SocketAddr,
+    /// Former way to drain the agent.
+    pub control: ControlPort,
     /// Master in memory, in place of the Redis servers that elect the leader.
     pub memory_master: Option<MemoryMaster>,
 }
@@ -74,6 +77,7 @@ pub struct Agent {
     options: Options,
     status: TcpListener,
     control: Option<DrainSocket>,
+    control_port: Option<TcpListener>,
 }
 
 impl Agent {
@@ -93,6 +97,7 @@ impl Agent {
             None => None,
         };
         Ok(Self {
+            control_port: options.control.listen(&options.config_dir).await?,
             options,
             status,
             control,
@@ -116,6 +121,7 @@ impl Agent {
             options,
             status,
             control,
+            control_port,
         } = self;
         let (calls, electors) = (TaskTracker::new(), TaskTracker::new());
         let mut tasks = Supervisor::default();
@@ -165,6 +171,9 @@ impl Agent {
         let may_have_calls = control.as_ref().is_none_or(|it| it.found_predecessor);
         if let Some(control) = control {
             tasks.spawn("drain", control.serve(drain.clone(), end.clone()));
+        }
+        if let Some(port) = control_port {
+            tasks.spawn("control", former::serve(port, drain.clone(), end.clone()));
         }
         tasks.spawn(
             "election",

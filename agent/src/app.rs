@@ -109,6 +109,7 @@ pub struct AppClient {
     host: Option<String>,
     port: u16,
     health: Health,
+    conflict_means_running: bool,
 }
 
 /// Reason why there is no response. It never contains the request.
@@ -208,6 +209,7 @@ impl AppClient {
             host: app.host.clone(),
             port: app.port,
             health: app.health.clone(),
+            conflict_means_running: app.conflict_means_running,
         }
     }
 
@@ -306,7 +308,9 @@ impl AppClient {
                     Ok(response) => {
                         let kind = match &poll {
                             Some(_) => RequestKind::Poll,
-                            None if target.idempotent => RequestKind::Idempotent,
+                            None if target.idempotent || self.conflict_means_running => {
+                                RequestKind::Idempotent
+                            }
                             None => RequestKind::Plain,
                         };
                         interpret_response(self.framework, &response, kind, Timestamp::now())
@@ -719,6 +723,7 @@ mod tests {
 
     async fn called_through(port: u16, connections: &Arc<ConnectionPool>) -> Outcome {
         let app = AppClient {
+            conflict_means_running: false,
             framework: Framework::Generic,
             host: None,
             port,

@@ -14,6 +14,7 @@
 //! * [`lifecycle`] has the readiness of the pod, the drain and the shutdown.
 //! * [`telemetry`] has metrics and traces.
 //! * [`clock`] reads the time.
+//! * [`former`] has the forms of earlier releases.
 
 pub mod agent;
 pub mod app;
@@ -21,6 +22,7 @@ pub mod bullmq;
 pub mod clock;
 pub mod config;
 pub mod election;
+pub mod former;
 pub mod leader;
 pub mod lifecycle;
 pub mod masters;

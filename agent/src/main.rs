@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use cabloy_agent::agent::{Agent, Options};
-use cabloy_agent::lifecycle::drain;
+use cabloy_agent::former::ControlPort;
 use cabloy_agent::probe::{self, Probe};
 use cabloy_agent::state::Identity;
 use cabloy_crds::agent_config::HostPort;
@@ -33,6 +33,8 @@ enum Command {
         /// State folder of the agent (its --state-dir)
         #[arg(long, env = "CABLOY_STATE_DIR", default_value = STATE_DIR)]
         state_dir: PathBuf,
+        #[command(flatten)]
+        control: ControlPort,
     },
     /// Connects from this pod to the Redis servers of all roles, and prints which of them work
     Probe {
@@ -81,6 +83,8 @@ struct Run {
     /// Name of the agent outside Kubernetes. Default: host name and process ID
     #[arg(long, env = "CABLOY_AGENT_NAME", conflicts_with = "pod_name")]
     name: Option<String>,
+    #[command(flatten)]
+    control: ControlPort,
 }
 
 impl Run {
@@ -125,6 +129,7 @@ impl Run {
             pod_hash,
             elect,
             name,
+            control,
         } = self;
         let uid = pod_uid
             .filter(|uid| !uid.is_empty())
@@ -159,6 +164,7 @@ impl Run {
             secrets_dir,
             state_dir,
             listen,
+            control,
             memory_master: None,
         }
     }
@@ -197,7 +203,8 @@ async fn probe(server: Option<HostPort>, tls: bool, config_dir: &Path) -> anyhow
 async fn main() -> ExitCode {
     let done = match Cli::parse().command {
         Command::Run(run) => run.run().await,
-        Command::Drain { state_dir } => drain::drain(&state_dir)
+        Command::Drain { state_dir, control } => control
+            .drain(&state_dir)
             .await
             .context("the agent was not drained"),
         Command::Probe {

@@ -44,6 +44,11 @@ pub async fn serve_status(listener: TcpListener, shared: Arc<AgentState>, stop: 
         .route("/leader", get(leader))
         .route("/metrics", get(metrics))
         .with_state(shared);
+    serve(listener, router, stop).await;
+}
+
+/// Serves routes until `stop`.
+pub(crate) async fn serve(listener: TcpListener, router: Router, stop: CancellationToken) {
     let served = axum::serve(listener, router)
         .with_graceful_shutdown(stop.cancelled_owned())
         .await;

@@ -244,7 +244,7 @@ fn app_checks(app: &App, conditions: &[Condition]) -> Vec<Check> {
     let of_schedules = schedule_checks(app);
     let mut checks: Vec<_> = conditions
         .iter()
-        .filter(|it| !is_summary(&it.type_))
+        .filter(|it| !is_summary(&it.type_) && !cabloy_operator::former::is_condition(&it.type_))
         // The states of the schedules are newer than their condition, and the operator may be down.
         .filter(|it| {
             it.type_ != ConditionType::SchedulesHealthy.as_str()

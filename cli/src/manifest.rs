@@ -5,11 +5,12 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use anyhow::anyhow;
-use cabloy_crds::CabloyCluster;
+use cabloy_crds::former::Former;
+use cabloy_crds::{CabloyCluster, resource};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
     JSONSchemaProps, JSONSchemaPropsOrArray, JSONSchemaPropsOrBool,
 };
-use kube::{CustomResourceExt as _, Resource as _};
+use kube::Resource as _;
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -101,16 +102,20 @@ pub fn parse(object: Value) -> Result<CabloyCluster, Vec<String>> {
     if !unknown.is_empty() {
         return Err(unknown);
     }
-    serde_path_to_error::deserialize(object)
-        .map_err(|error| vec![format!("{}: {}", error.path(), error.inner())])
+    serde_path_to_error::deserialize(object).map_err(|error| {
+        vec![match &*error.path().to_string() {
+            // Errors of the spec name their field themselves.
+            "spec" => error.inner().to_string(),
+            path => format!("{path}: {}", error.inner()),
+        }]
+    })
 }
 
 /// Returns a message for each field that the schema of the resource lacks. The API server refuses them too.
 fn unknown_fields(spec: &Value) -> Vec<String> {
     static SPEC: LazyLock<Option<JSONSchemaProps>> = LazyLock::new(|| {
-        let versions = CabloyCluster::crd().spec.versions;
-        let mut schemas = versions.into_iter().filter_map(|version| version.schema);
-        schemas.find_map(|schema| schema.open_api_v3_schema?.properties?.remove("spec"))
+        let spec = "/spec/versions/0/schema/openAPIV3Schema/properties/spec";
+        JSONSchemaProps::deserialize(resource::crd().pointer(spec)?).ok()
     });
     let mut unknown = Vec::new();
     if let Some(schema) = &*SPEC {
@@ -142,8 +147,11 @@ fn compare(schema: &JSONSchemaProps, value: &Value, path: &str, unknown: &mut Ve
                     }
                     (None, Some(JSONSchemaPropsOrBool::Bool(true))) => {}
                     (None, _) => {
-                        let names = schema.properties.iter().flat_map(|it| it.keys());
-                        let instead = instead(name, names.map(String::as_str));
+                        let fields = schema.properties.iter().flatten();
+                        let fields = fields.filter(|(_, it)| {
+                            !it.description.as_deref().is_some_and(Former::is_deprecated)
+                        });
+                        let instead = instead(name, fields.map(|(name, _)| name.as_str()));
                         unknown.push(format!("{path}: there is no such field; {instead}"));
                     }
                 }

@@ -1,6 +1,7 @@
 'use strict';
 
 const { checkNames, checkNumber } = require('./check');
+const { look } = require('./former');
 const { isAccepted } = require('./answer');
 
 /** Returns milliseconds of a clock that nobody can set. */
@@ -80,7 +81,7 @@ function createMemoryStore(options = {}) {
   checkNames(where, options, ['maxEntries']);
   const { maxEntries = 10000 } = options;
   checkNumber(where, 'maxEntries', maxEntries, 1, 'the maximum number of remembered runs, such as 10000');
-  return new MemoryStore(maxEntries);
+  return Object.assign(new MemoryStore(maxEntries), { look });
 }
 
 module.exports = { createMemoryStore };

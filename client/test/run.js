@@ -724,6 +724,22 @@ test('invalid options are refused, and the error names a valid value', () => {
   }
 });
 
+test('marginMs is the former name of retentionMs', () => {
+  assert.strictEqual(guardWith({ marginMs: 7 }).retentionMs, 7);
+  assert.throws(() => guardWith({ marginMs: 7, retentionMs: 8 }), /remove marginMs/);
+  assert.throws(() => guardWith({ marginMs: -1 }), /is -1/);
+});
+
+test('look is the former name of find, in custom stores and in built-in ones', async () => {
+  const inner = createMemoryStore();
+  const call = { scope: 's', key: 'k', attempt: 1, keepMs: 1000 };
+  await inner.claim(call);
+  const wrapper = { claim: it => inner.claim(it), look: it => inner.look(it) };
+  assert.deepStrictEqual(await guardWith({ store: wrapper }).find(call), { state: 'running' });
+  const derived = Object.assign(createMemoryStore(), { look: async () => ({ state: 'running' }) });
+  assert.deepStrictEqual(await guardWith({ store: derived }).find(call), { state: 'running' });
+});
+
 async function main() {
   const has = name => modules.filter(folder => fs.existsSync(path.join(folder, name)));
   has('koa-bodyparser').forEach(testKoa);

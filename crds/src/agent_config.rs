@@ -19,6 +19,7 @@ pub use target::{
 pub use tracing::Tracing;
 
 use crate::enums::{CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, StartupRun};
+use crate::format::Format;
 pub use crate::redis_client::{
     ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
 };
@@ -30,6 +31,9 @@ use crate::workdays::Workdays;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AgentFile {
+    /// Format of the file.
+    #[serde(default)]
+    pub format: Format,
     /// `<namespace>/<cluster>`: name of the election, and part of its keys in Redis.
     pub cluster: String,
     /// App beside the agent.
@@ -74,6 +78,9 @@ pub struct AgentFile {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LeaderFile {
+    /// Format of the file.
+    #[serde(default)]
+    pub format: Format,
     /// See [`AgentFile::floor`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub floor: PersistedState,
@@ -90,6 +97,7 @@ impl AgentFile {
     #[must_use]
     pub fn split(mut self) -> (Self, LeaderFile) {
         let leader = LeaderFile {
+            format: Format,
             floor: std::mem::take(&mut self.floor),
             ended: std::mem::take(&mut self.ended),
             moves: std::mem::take(&mut self.moves),
@@ -102,6 +110,7 @@ impl AgentFile {
     pub fn join(
         self,
         LeaderFile {
+            format: _,
             floor,
             ended,
             moves,
@@ -138,6 +147,9 @@ pub struct App {
         skip_serializing_if = "is_default_max_concurrent_calls"
     )]
     pub max_concurrent_calls: u32,
+    /// Whether status 409 means that the run is in progress, also for routes that are not idempotent.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub conflict_means_running: bool,
 }
 
 /// Maximum number of calls that run at the same time, if the resource does not set it.
@@ -396,6 +408,9 @@ pub struct Startup {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BootFile {
+    /// Format of the file.
+    #[serde(default)]
+    pub format: Format,
     /// Name of the app. An app with another name does not start with this configuration.
     pub app: String,
     /// Framework of the app. It determines the format of the configuration.

@@ -12,6 +12,7 @@ pub mod cron;
 pub mod digest;
 pub mod duration;
 pub mod enums;
+pub mod format;
 pub mod former;
 pub mod judge;
 pub mod master_sets;

@@ -6,6 +6,11 @@
 //! Optional fields have no default in the schema. Otherwise the API server would store it, and existing objects would
 //! never get a better default of a later version. The accessors in these modules return the defaults.
 
+#![allow(
+    dead_code,
+    reason = "KubeSchema derives functions for a copy of the spec, and calls none"
+)]
+
 mod agent;
 mod app;
 mod calendar;
@@ -40,6 +45,7 @@ pub use workload::{Workload, WorkloadKind};
 pub use crate::enums::{
     BackoffKind, CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, StartupRun,
 };
+use crate::former::{self, Former};
 
 /// Specification of the `CabloyCluster`.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -62,7 +68,8 @@ pub use crate::enums::{
     validation = Rule::new("(has(self.spec.app.name) ? self.spec.app.name : self.metadata.name) == (has(oldSelf.spec.app.name) ? oldSelf.spec.app.name : oldSelf.metadata.name)")
         .message("spec.app.name is immutable, because all Redis keys of the app start with it: make another CabloyCluster for another app")
 )]
-#[serde(rename_all = "camelCase")]
+// `former` implements the traits of serde on top of the derived functions.
+#[serde(rename_all = "camelCase", remote = "Self")]
 #[x_kube(
     validation = Rule::new("!has(self.agent) || !has(self.agent.enabled) || self.agent.enabled || ((!has(self.schedules) || size(self.schedules) == 0) && (!has(self.startups) || size(self.startups) == 0))")
         .message("schedules and startups are run by the agent: set agent.enabled to true, or remove them"),
@@ -130,6 +137,9 @@ pub struct CabloyClusterSpec {
     /// What happens to the injected fields of the workloads when this resource is deleted. Default `Withdraw`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
+    /// What remains of former names after they were translated.
+    #[serde(skip)]
+    pub former: Former,
 }
 
 /// Secret in this namespace.
@@ -210,18 +220,25 @@ pub enum DeletionPolicy {
     Orphan,
 }
 
+/// Returns the `CustomResourceDefinition` as JSON.
+#[must_use]
+pub fn crd() -> serde_json::Value {
+    let mut crd = serde_json::json!(<CabloyCluster as kube::CustomResourceExt>::crd());
+    let schema = &mut crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+    former::add_to_schema(&mut schema["properties"]["spec"]);
+    crd
+}
+
 /// Returns the `CustomResourceDefinition` as YAML.
 ///
 /// # Errors
 /// Returns an error if the definition cannot be YAML. A test rules this out.
 pub fn crd_yaml() -> Result<String, serde_yaml::Error> {
-    use kube::CustomResourceExt;
-    serde_yaml::to_string(&CabloyCluster::crd())
+    serde_yaml::to_string(&crd())
 }
 
 #[cfg(test)]
 mod tests {
-    use kube::CustomResourceExt as _;
     use serde_json::Value;
 
     /// Calls `check` with path and schema of each field, and whether the field is required.
@@ -243,7 +260,7 @@ mod tests {
 
     #[test]
     fn descriptions_name_the_default_and_explain_each_value() {
-        let crd = serde_json::to_value(super::CabloyCluster::crd()).unwrap();
+        let crd = serde_json::json!(<super::CabloyCluster as kube::CustomResourceExt>::crd());
         let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"];
         let mut faults = Vec::new();
         for part in ["spec", "status"] {

@@ -11,6 +11,7 @@
 //! * [`safeguards`]: the safety rules, which a simulator can remove one by one
 
 pub mod core;
+mod former;
 pub mod gate;
 pub mod recovery;
 pub mod result_write;

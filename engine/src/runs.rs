@@ -45,6 +45,7 @@ pub struct ClaimData {
 #[serde(rename_all = "camelCase")]
 pub struct Outcome {
     /// Kind of the result.
+    #[serde(deserialize_with = "crate::former::outcome_kind")]
     pub kind: OutcomeKind,
     /// Reason of the failure in `CamelCase`. Empty if the attempt is done.
     #[serde(default)]

@@ -46,6 +46,7 @@ use self::status::{ConditionChange, Hold};
 use self::triggers::{Trigger, collected, controller};
 use self::validate::{ClusterRef, annotations, calendars};
 use crate::agent_poller::AgentPoller;
+use crate::former;
 use crate::metrics::Metrics;
 use crate::names::{FIELD_MANAGER, PAUSED};
 use crate::server::ServerState;
@@ -65,6 +66,9 @@ const RESYNC: Duration = Duration::from_mins(10);
 /// Interval between two attempts while a person has to act. The operator does not watch everything that they may
 /// correct.
 const STALLED_REQUEUE: Duration = Duration::from_mins(1);
+
+/// Interval between two attempts to remove a finalizer from a deleted resource.
+const FINALIZER_RETRY: Duration = Duration::from_secs(5);
 
 /// Interval between two counts of the resources for the metrics.
 const COUNT_INTERVAL: Duration = Duration::from_secs(5);
@@ -360,9 +364,14 @@ async fn reconcile_steps(
 ) -> Result<Action, Error> {
     scope.stores.ready().await.map_err(|_| Error::Stopped)?;
     let client = &scope.shared.client;
+    let can_go = former::remove_finalizer(client, resource.meta()).await;
     if resource.meta().deletion_timestamp.is_some() {
         // `cleanup` releases the workloads after the resource is gone.
-        return Ok(Action::await_change());
+        return Ok(if can_go {
+            Action::await_change()
+        } else {
+            Action::requeue(FINALIZER_RETRY)
+        });
     }
     let cluster = match &resource.0 {
         Ok(cluster) => cluster,
@@ -577,7 +586,11 @@ fn requeue_interval(status: &CabloyClusterStatus, now: Timestamp) -> Duration {
         let stored = status.schedules.iter().filter_map(ScheduleStatus::stored);
         let overdue = stored.filter_map(|it| it.overdue_in(now));
         overdue.fold(status::TICK_STATUS_INTERVAL, Duration::min)
-    } else if status.conditions.iter().any(|it| it.type_ == "Stalled") {
+    } else if status
+        .conditions
+        .iter()
+        .any(|it| it.type_ == "Stalled" && it.status == "True")
+    {
         STALLED_REQUEUE
     } else {
         RESYNC

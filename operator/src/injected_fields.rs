@@ -6,7 +6,7 @@
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 
-use crate::names::INJECTED_FIELDS;
+use crate::{former, names::INJECTED_FIELDS, workload::LiveWorkload};
 
 /// Fields that the operator adds to a pod template.
 #[derive(Clone, Debug, PartialEq)]
@@ -19,6 +19,13 @@ impl InjectedFields {
         serde_json::from_str(boot.data.as_ref()?.get(INJECTED_FIELDS)?)
             .ok()
             .map(Self)
+    }
+
+    /// Returns the fields in a workload, if they are known. `boot` is the `ConfigMap` that it names.
+    #[must_use]
+    pub fn of(live: &LiveWorkload, boot: Option<&ConfigMap>) -> Option<Self> {
+        boot.and_then(Self::read)
+            .or_else(|| former::injected_fields(live, boot))
     }
 
     /// Returns the agent's container, if there is one.

@@ -5,7 +5,7 @@
 //!   whose runs have no result.
 //! * [`workload`] is a Deployment, `StatefulSet` or `DaemonSet`. [`injected_fields`] finds the operator's fields in it.
 //! * [`signing`] makes the keys that sign calls to the app.
-//! * [`names`] has all labels and annotations.
+//! * [`names`] has all labels and annotations. [`former`] has the forms of earlier releases.
 //! * [`cli`] has the flags. [`lease`] elects the active operator. [`server`] and [`metrics`] report its state.
 
 pub mod agent_poller;
@@ -13,6 +13,7 @@ pub mod cli;
 pub mod controller;
 #[cfg(test)]
 mod fake_api;
+pub mod former;
 pub mod injected_fields;
 pub mod lease;
 pub mod metrics;

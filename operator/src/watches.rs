@@ -259,6 +259,7 @@ where
 
 fn prune_workload<K>(workload: &mut PartialObjectMeta<K>) {
     let prefix = prefix();
+    crate::former::label_claim(&mut workload.metadata);
     if let Some(labels) = &mut workload.metadata.labels {
         labels.retain(|name, _| name == CLAIMED_BY);
     }

@@ -5,6 +5,7 @@ use std::fmt;
 use cabloy_crds::{names::AGENT_CONTAINER, resource::WorkloadKind};
 use serde_json::Value;
 
+use crate::former;
 use crate::names::{BOOT_CONFIG_MAP, CLAIMED_BY, INJECT, SECRETS_CHANGED_AT};
 
 /// Default of `terminationGracePeriodSeconds` in Kubernetes.
@@ -79,11 +80,8 @@ impl LiveWorkload {
     /// Returns the UID of the resource that has claimed the workload.
     #[must_use]
     pub fn claimed_by(&self) -> Option<&str> {
-        self.0
-            .get("metadata")?
-            .get("labels")?
-            .get(CLAIMED_BY)?
-            .as_str()
+        let label = self.0["metadata"]["labels"][CLAIMED_BY].as_str();
+        label.or_else(|| former::claim(&self.0))
     }
 
     /// Returns whether the owner of the workload forbids the injected fields.

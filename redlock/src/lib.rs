@@ -18,6 +18,7 @@
 
 pub mod clock;
 pub mod core;
+mod former;
 pub mod ledger;
 pub mod message;
 pub mod model;
@@ -106,9 +107,9 @@ impl Owner {
 
     fn parse_agent(value: &str) -> Option<Self> {
         let (agent, token) = value.rsplit_once(':')?;
-        let mut parts = agent.split('/');
+        let mut parts = agent.splitn(3, '/');
         let (pod, uid, process) = (parts.next()?, parts.next()?, parts.next()?);
-        if parts.next().is_some() {
+        if process.contains('/') && !former::is_process_with_revision(process) {
             return None;
         }
         Some(Self::Agent {
@@ -182,7 +183,7 @@ mod tests {
 
     #[test]
     fn another_clients_lock_stays_what_it_is() {
-        for value in ["", "x", "a/b:1", "a/b/c/1:2", "a/b/c:x"] {
+        for value in ["", "x", "a/b:1", "a/b/c/d/1:2", "a/b/c:x"] {
             assert_eq!(Owner::parse(value), Owner::Other(value.to_owned()));
         }
     }

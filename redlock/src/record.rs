@@ -8,6 +8,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::former;
 use crate::rule::{Rule, Rules};
 
 /// Data of the engine as JSON text. This crate does not read it.
@@ -216,7 +217,8 @@ impl Record {
     /// Fails if the text was not written by [`Record::encode`] or by the scripts.
     pub fn decode(id: &str, stored: &str) -> Result<Self, InvalidRecord> {
         let decode = || {
-            let mut parts = stored.splitn(4, ' ');
+            let translated = former::record(stored).transpose()?;
+            let mut parts = translated.as_deref().unwrap_or(stored).splitn(4, ' ');
             let mut number = || {
                 let number = parts.next().and_then(|part| part.parse().ok());
                 number.ok_or_else(|| serde_json::Error::custom("a number is missing"))

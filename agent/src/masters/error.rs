@@ -4,6 +4,7 @@ use std::error::Error;
 use std::io;
 use std::sync::Arc;
 
+use cabloy_crds::format::Format;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_redlock::ErrorKind;
 use redis::RedisError;
@@ -238,6 +239,11 @@ pub(crate) fn classify(error: &RedisError) -> NodeError {
         (*reason).to_owned()
     } else if needs_password {
         "the server needs a password: write passwordSecretRef".to_owned()
+    } else if says("NEWERFORMAT") {
+        let (number, own) = (text.split(' ').next_back().unwrap_or("?"), Format::NUMBER);
+        format!(
+            "a newer version wrote its ledger in format {number}, and this version reads up to format {own}"
+        )
     } else if code == "BUSY" || text.contains(" is busy running a ") {
         // A refused `SELECT` has no code, only the text.
         BUSY.to_owned()

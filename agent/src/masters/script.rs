@@ -25,6 +25,7 @@ macro_rules! script {
         static $name: LazyLock<Script> = LazyLock::new(|| {
             Script::new(concat!(
                 include_str!("lua/prelude.lua"),
+                include_str!("lua/former.lua"),
                 include_str!($file)
             ))
         });

@@ -140,8 +140,18 @@ spec:
                     - Manual
                     nullable: true
                     type: string
+                  version:
+                    description: 'Deprecated: agent.version selects no image any more. Agents get the operator''s version at once if it names that version: remove it, and see agent.update.'
+                    maxLength: 128
+                    nullable: true
+                    type: string
                 type: object
               app:
+                anyOf:
+                - required:
+                  - framework
+                - required:
+                  - generation
                 description: The app that the workloads run.
                 properties:
                   beanPath:
@@ -210,6 +220,13 @@ spec:
                     - vona
                     - generic
                     type: string
+                  generation:
+                    description: 'Deprecated: write framework, and cabloy4 instead of v4. That also changes some defaults: see docs/guides/upgrade.md.'
+                    enum:
+                    - v4
+                    - vona
+                    - generic
+                    type: string
                   healthPath:
                     description: |-
                       Path that answers a GET with 2xx while the app is healthy. Default: the echo route of CabloyJS for cabloy4. For
@@ -220,6 +237,21 @@ spec:
                     x-kubernetes-validations:
                     - message: must be a path that begins with '/', such as /healthz
                       rule: self.matches('^/[^\\s#]*$')
+                  instances:
+                    description: 'Deprecated: write tenants.'
+                    items:
+                      maxLength: 128
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: set
+                    x-kubernetes-validations:
+                    - message: 'must be the names of tenants: letters, digits, ''.'', ''_'' and ''-''; the default one needs no name here'
+                      rule: self.all(i, i.matches('^[A-Za-z0-9][A-Za-z0-9._-]*$'))
+                  mergesConfig:
+                    description: 'Deprecated: write configMerge.'
+                    nullable: true
+                    type: boolean
                   name:
                     description: |-
                       Name in the app's package.json. All Redis keys of the app start with it, so it is immutable. Default: the name
@@ -237,9 +269,7 @@ spec:
                     minimum: 1.0
                     nullable: true
                     type: integer
-                    x-kubernetes-validations:
-                    - message: '7070 is the port of the agent in the same pod: let the app listen on another port'
-                      rule: self != 7070
+                    x-kubernetes-validations: []
                   tenants:
                     description: |-
                       Tenants (subdomains) to warm up, besides the default tenant and those that schedules name. Default: none.
@@ -259,20 +289,27 @@ spec:
                       takes no jobs. Default `true` for cabloy4. Other frameworks do not need it.
                     nullable: true
                     type: boolean
-                required:
-                - framework
                 type: object
                 x-kubernetes-validations:
                 - message: 'configMerge is for framework vona: remove it'
-                  rule: '!has(self.configMerge) || !self.configMerge || self.framework == ''vona'''
+                  rule: '!(has(self.configMerge) || has(self.mergesConfig)) || !(has(self.mergesConfig) ? (self.mergesConfig) : self.configMerge) || (has(self.generation) ? (self.generation == ''v4'' ? ''cabloy4'' : self.generation) : self.framework) == ''vona'''
                 - message: 'configFrom is merged into the configuration of framework cabloy4, and of vona with configMerge: remove it, or set one of these'
-                  rule: '!has(self.configFrom) || size(self.configFrom) == 0 || self.framework == ''cabloy4'' || (has(self.configMerge) && self.configMerge)'
+                  rule: '!has(self.configFrom) || size(self.configFrom) == 0 || (has(self.generation) ? (self.generation == ''v4'' ? ''cabloy4'' : self.generation) : self.framework) == ''cabloy4'' || ((has(self.configMerge) || has(self.mergesConfig)) && (has(self.mergesConfig) ? (self.mergesConfig) : self.configMerge))'
                 - message: 'beanPath is the route of CabloyJS'' integration module, and framework generic has none: remove it, or set another framework'
-                  rule: '!has(self.beanPath) || self.framework != ''generic'''
+                  rule: '!has(self.beanPath) || (has(self.generation) ? (self.generation == ''v4'' ? ''cabloy4'' : self.generation) : self.framework) != ''generic'''
                 - message: 'warmUp and tenants are for framework cabloy4, whose processes wait for a first request: remove them'
-                  rule: (!has(self.warmUp) && !has(self.tenants)) || self.framework == 'cabloy4'
+                  rule: '(!has(self.warmUp) && !(has(self.tenants) || has(self.instances))) || (has(self.generation) ? (self.generation == ''v4'' ? ''cabloy4'' : self.generation) : self.framework) == ''cabloy4'''
                 - message: 'tenants lists the tenants to warm up: remove it, or set warmUp to true'
-                  rule: '!has(self.tenants) || !has(self.warmUp) || self.warmUp'
+                  rule: '!(has(self.tenants) || has(self.instances)) || !has(self.warmUp) || self.warmUp'
+                - message: 'generation is the former name of framework: remove generation'
+                  rule: '!has(self.generation) || !has(self.framework)'
+                - message: 'instances is the former name of tenants: remove instances'
+                  rule: '!has(self.instances) || !has(self.tenants)'
+                - message: 'mergesConfig is the former name of configMerge: remove mergesConfig'
+                  rule: '!has(self.mergesConfig) || !has(self.configMerge)'
+                - fieldPath: .port
+                  message: '7070 is the port of the agent in the same pod: let the app listen on another port'
+                  rule: has(self.generation) || !has(self.port) || self.port != 7070
               calendars:
                 description: 'Calendars with public holidays, for schedules that run on working days only. Default: none.'
                 items:
@@ -347,10 +384,11 @@ spec:
                 description: |-
                   Protection of the schedules that the app itself declares. A rolling update of CabloyJS can delete them. `Guard`:
                   agents watch them and restore them. `Ignore`: agents leave them alone. Default `Guard` for cabloy4 and vona, if
-                  pods have agents and the roles that hold the schedules have a server.
+                  pods have agents and the roles that hold the schedules have a server. `Off` is deprecated: write Ignore instead of Off.
                 enum:
                 - Guard
                 - Ignore
+                - Off
                 nullable: true
                 type: string
               redis:
@@ -790,8 +828,6 @@ spec:
                       x-kubernetes-validations:
                       - message: 'connections stands alone: write host, port, db and credentials at each connection it names'
                         rule: '!has(self.connections) || !(has(self.connection) || has(self.host) || has(self.port) || has(self.db) || has(self.username) || has(self.passwordSecretRef) || has(self.tls) || has(self.keyPrefix))'
-                      - message: 'write either connection or host: a role with a host inherits nothing from a connection'
-                        rule: '!has(self.host) || !has(self.connection)'
                       - message: 'username needs passwordSecretRef: add it, or remove username'
                         rule: '!has(self.username) || has(self.passwordSecretRef)'
                     description: |-
@@ -891,6 +927,9 @@ spec:
                         rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
                       - message: must be between 1s and 8760h
                         rule: duration(self) >= duration('1s') && duration(self) <= duration('8760h')
+                    instances:
+                      description: 'Deprecated: write tenants.'
+                      x-kubernetes-preserve-unknown-fields: true
                     jitter:
                       description: Maximum delay of a tick, to spread load. The same tick always has the same delay. Default 0s.
                       maxLength: 20
@@ -914,6 +953,13 @@ spec:
                         `Retry`: it is retried as often as `retry` allows, even if the first attempt still runs in the app. Default `Fail`.
                       enum:
                       - Fail
+                      - Retry
+                      nullable: true
+                      type: string
+                    onUnknown:
+                      description: 'Deprecated: write onTimeout, and Fail instead of Skip.'
+                      enum:
+                      - Skip
                       - Retry
                       nullable: true
                       type: string
@@ -1080,9 +1126,16 @@ spec:
                               x-kubernetes-validations:
                               - message: must be a path that begins with '/', such as /api/shop/report/nightly; host and port are those of the app beside the agent
                                 rule: self.matches('^/[^\\s#]*$')
+                            remembersRuns:
+                              description: 'Deprecated: write idempotent.'
+                              nullable: true
+                              type: boolean
                           required:
                           - path
                           type: object
+                          x-kubernetes-validations:
+                          - message: 'remembersRuns is the former name of idempotent: remove remembersRuns'
+                            rule: '!has(self.remembersRuns) || !has(self.idempotent)'
                         queue:
                           description: Job for a queue of the app.
                           nullable: true
@@ -1212,6 +1265,8 @@ spec:
                     rule: '!has(self.timeZone) || has(self.cron)'
                   - message: 'calendar goes with cron: remove it, or write a cron expression'
                     rule: '!has(self.calendar) || has(self.cron)'
+                  - message: 'onUnknown is the former name of onTimeout: remove onUnknown'
+                    rule: '!has(self.onUnknown) || !has(self.onTimeout)'
                 maxItems: 500
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1305,6 +1360,13 @@ spec:
                       - OncePerPod
                       nullable: true
                       type: string
+                    scope:
+                      description: 'Deprecated: write run, and OncePerRevision instead of Cluster, and OncePerPod instead of Instance.'
+                      enum:
+                      - Cluster
+                      - Instance
+                      nullable: true
+                      type: string
                     target:
                       description: 'Target of the task: either `http` or `bean`.'
                       properties:
@@ -1364,9 +1426,16 @@ spec:
                               x-kubernetes-validations:
                               - message: must be a path that begins with '/', such as /api/shop/report/nightly; host and port are those of the app beside the agent
                                 rule: self.matches('^/[^\\s#]*$')
+                            remembersRuns:
+                              description: 'Deprecated: write idempotent.'
+                              nullable: true
+                              type: boolean
                           required:
                           - path
                           type: object
+                          x-kubernetes-validations:
+                          - message: 'remembersRuns is the former name of idempotent: remove remembersRuns'
+                            rule: '!has(self.remembersRuns) || !has(self.idempotent)'
                       type: object
                       x-kubernetes-validations:
                       - message: 'exactly one of http and bean must be written: a queue or a broadcast does not report when the work is done'
@@ -1389,7 +1458,9 @@ spec:
                   - message: 'after must not name the task itself: remove it'
                     rule: '!has(self.after) || !(self.name in self.after)'
                   - message: 'revision goes with run: OncePerRevision. Remove it, because OncePerPod runs at each start of a pod'
-                    rule: '!has(self.revision) || !has(self.run) || self.run == ''OncePerRevision'''
+                    rule: '!has(self.revision) || !(has(self.run) || has(self.scope)) || (has(self.scope) ? (self.scope == ''Instance'' ? ''OncePerPod'' : self.scope == ''Cluster'' ? ''OncePerRevision'' : self.scope) : self.run) == ''OncePerRevision'''
+                  - message: 'scope is the former name of run: remove scope'
+                    rule: '!has(self.scope) || !has(self.run)'
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1459,25 +1530,28 @@ spec:
             - message: 'schedules and startups need a leader, and the leader is elected on role redlock: add redis.roles.redlock, or a connection named default'
               rule: ((!has(self.schedules) || size(self.schedules) == 0) && (!has(self.startups) || size(self.startups) == 0)) || has(self.redis.host) || (has(self.redis.connections) && 'default' in self.redis.connections) || (has(self.redis.roles) && 'redlock' in self.redis.roles)
             - message: 'nativeSchedules: Guard is for the schedules of CabloyJS, and framework generic has none: remove it, or write Ignore'
-              rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || self.app.framework != ''generic'''
+              rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || (has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'''
             - message: 'nativeSchedules: Guard is the agents'' work: set agent.enabled to true, or write Ignore'
               rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || !has(self.agent) || !has(self.agent.enabled) || self.agent.enabled'
             - message: 'nativeSchedules: Guard needs the roles cache, queue and redlock: add them to redis.roles, or a connection named default'
-              rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || self.app.framework != ''cabloy4'' || has(self.redis.host) || (has(self.redis.connections) && ''default'' in self.redis.connections) || (has(self.redis.roles) && [''cache'', ''queue'', ''redlock''].all(r, r in self.redis.roles))'
+              rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || (has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''cabloy4'' || has(self.redis.host) || (has(self.redis.connections) && ''default'' in self.redis.connections) || (has(self.redis.roles) && [''cache'', ''queue'', ''redlock''].all(r, r in self.redis.roles))'
             - message: 'nativeScheduleHistory is the guard''s work: set nativeSchedules to Guard, or remove it'
               rule: '!has(self.nativeScheduleHistory) || !has(self.nativeSchedules) || self.nativeSchedules == ''Guard'''
             - message: 'workloads[].nodeOptions is for the preload, which framework generic does without: remove it'
-              rule: self.app.framework != 'generic' || self.workloads.all(w, !has(w.nodeOptions))
+              rule: '(has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'' || self.workloads.all(w, !has(w.nodeOptions))'
             - message: 'the targets bean, queue and broadcast are those of CabloyJS, and framework generic has none: write target.http, or another framework'
-              rule: self.app.framework != 'generic' || !has(self.schedules) || self.schedules.all(s, has(s.target.http))
+              rule: '(has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'' || !has(self.schedules) || self.schedules.all(s, has(s.target.http))'
             - message: 'the target bean is one of CabloyJS, and framework generic has none: write target.http, or another framework'
-              rule: self.app.framework != 'generic' || !has(self.startups) || self.startups.all(s, !has(s.target.bean))
+              rule: '(has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'' || !has(self.startups) || self.startups.all(s, !has(s.target.bean))'
             - message: 'warm-up is the name of the startup task that warms up an app of framework cabloy4: write another name, or set app.warmUp to false'
-              rule: '!has(self.startups) || self.app.framework != ''cabloy4'' || (has(self.app.warmUp) && !self.app.warmUp) || self.startups.all(s, s.name != ''warm-up'')'
+              rule: '!has(self.startups) || (has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''cabloy4'' || (has(self.app.warmUp) && !self.app.warmUp) || self.startups.all(s, s.name != ''warm-up'')'
             - message: 'schedules[].calendar must name one of calendars: correct the name, or add the calendar'
               rule: '!has(self.schedules) || self.schedules.all(s, !has(s.calendar) || (has(self.calendars) && self.calendars.exists(c, c.name == s.calendar)))'
             - message: 'startups[].after must name other tasks of startups: correct the name, or add the task'
               rule: '!has(self.startups) || self.startups.all(s, !has(s.after) || s.after.all(a, self.startups.exists(t, t.name == a)))'
+            - fieldPath: .redis.roles
+              message: 'write either connection or host: a role with a host inherits nothing from a connection'
+              rule: has(self.app.generation) || !has(self.redis.roles) || self.redis.roles.all(r, !has(self.redis.roles[r].host) || !has(self.redis.roles[r].connection))
           status:
             description: Observed state of the `CabloyCluster`.
             nullable: true

@@ -57,10 +57,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 
 {{/* Permissions of the operator in each namespace. It cannot read Secrets, but it can create them for the signing keys. */}}
 {{- define "cabloy-operator.rules" -}}
-# CabloyClusters
+# CabloyClusters. The operator patches them only to remove the finalizer of an earlier release.
 - apiGroups: [cabloy.io]
   resources: [cabloyclusters]
-  verbs: [get, list, watch]
+  verbs: [get, list, watch, patch]
 - apiGroups: [cabloy.io]
   resources: [cabloyclusters/status]
   verbs: [get, patch]

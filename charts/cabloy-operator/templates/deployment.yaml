@@ -7,7 +7,11 @@ metadata:
     {{- include "cabloy-operator.labels" . | nindent 4 }}
 spec:
   # One replica works, and another takes over if it ends. Apps run without any operator.
-  replicas: {{ .Values.replicas }}
+  replicas: {{ include "cabloy-operator.replicas" . }}
+  {{- if include "cabloy-operator.replacesFormat1" . }}
+  strategy:
+    type: Recreate
+  {{- end }}
   selector:
     matchLabels:
       {{- include "cabloy-operator.selectorLabels" . | nindent 6 }}
@@ -47,7 +51,9 @@ spec:
             - --agent-image={{ .Values.agent.image.repository }}
             - --agent-version={{ .Values.agent.image.tag | default .Chart.AppVersion }}
             - --agent-pull-policy={{ .Values.agent.image.pullPolicy }}
+            {{- if include "cabloy-operator.hasAgentResources" . }}
             - {{ printf "--agent-resources=%s" (toJson .Values.agent.resources) | quote }}
+            {{- end }}
             - --listen=0.0.0.0:8080
             - --lease={{ .Release.Namespace }}/{{ include "cabloy-operator.fullname" . }}
             - --concurrency={{ .Values.concurrency }}

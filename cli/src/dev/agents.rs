@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use cabloy_agent::agent::{Agent, Options};
+use cabloy_agent::former::ControlPort;
 use cabloy_agent::masters::memory::MemoryMaster;
 use cabloy_agent::state::Identity;
 use cabloy_crds::agent_status::AgentStatus;
@@ -97,6 +98,7 @@ impl Agents {
             secrets_dir: self.shared.config_dir.join("secrets"),
             state_dir: None,
             listen: (Ipv4Addr::LOCALHOST, 0).into(),
+            control: ControlPort::default(),
             memory_master: self.shared.memory_master.clone(),
         };
         let runtime = Builder::new_multi_thread()

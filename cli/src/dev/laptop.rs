@@ -97,6 +97,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
             .collect(),
     };
     AgentFile {
+        format: cabloy_crds::format::Format,
         cluster: format!(
             "{}/{}",
             validated.identity.namespace, validated.identity.name

@@ -192,7 +192,11 @@ pub struct ScheduleStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_tick: Option<String>,
     /// Result of that run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::former::verdict"
+    )]
     pub last_result: Option<Verdict>,
     /// Error of that run.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -233,7 +233,7 @@ fn remembered(context: StepContext<'_>) -> Remembered {
                     .insert(run_key, Record::clone(record));
             }
             Some((name, None)) => {
-                let state = record.data.parse().map_err(|error| error.to_string());
+                let state = ScheduleState::read(&record.data).map_err(|error| error.to_string());
                 states.insert(name.to_owned(), state);
             }
             None => {}

@@ -30,6 +30,7 @@ use cabloy_crds::enums::Overlap;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 
+use crate::former;
 use crate::runs::{ClaimData, NextStep, Policy, Run, RunSummary, truncate_to_ms};
 use crate::safeguards::{Rule, Rules};
 
@@ -121,15 +122,20 @@ fn policy(schedule: &Schedule) -> Policy {
     }
 }
 
-/// Returns a hash of a schedule's settings. Manual runs do not change it.
-fn digest(schedule: &Schedule) -> String {
-    let text = Schedule {
+/// Returns the settings of a schedule. Manual runs do not change them.
+fn settings(schedule: &Schedule) -> Schedule {
+    Schedule {
         triggers: Vec::new(),
         backfills: Vec::new(),
         rewind: None,
         ..schedule.clone()
-    };
-    digest::hex(&[serde_json::json!(text).to_string().as_bytes()], 16)
+    }
+}
+
+/// Returns a hash of a schedule's settings.
+fn digest(schedule: &Schedule) -> String {
+    let text = serde_json::json!(settings(schedule)).to_string();
+    digest::hex(&[text.as_bytes()], 16)
 }
 
 impl ActiveSchedule {
@@ -246,7 +252,10 @@ impl ActiveSchedule {
         let mut starts_again = self.state.rule != rule || self.state.suspended != suspended;
         (self.state.rule, self.state.suspended) = (rule, suspended);
         for stopped in [&mut self.state.disabled, &mut self.state.paused] {
-            starts_again |= stopped.take_if(|digest| *digest != self.digest).is_some();
+            let is_edited = |digest: &mut String| {
+                *digest != self.digest && *digest != former::digest(&settings(&self.schedule))
+            };
+            starts_again |= stopped.take_if(is_edited).is_some();
         }
         if starts_again && self.rules.hold(Rule::NotBeforeEffective) {
             self.state.low_water = self.state.low_water.max(now);

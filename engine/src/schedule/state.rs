@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use cabloy_crds::agent_status::{MAX_RESULTS, MissedTicks, TickResult, Verdict};
+use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -65,6 +66,14 @@ pub struct ScheduleState {
 }
 
 impl ScheduleState {
+    /// Reads the state that a leader of any release has stored.
+    ///
+    /// # Errors
+    /// The data is no state.
+    pub fn read(data: &Data) -> serde_json::Result<Self> {
+        crate::former::state(data).map_or_else(|| data.parse(), Ok)
+    }
+
     /// Creates the state of a new schedule.
     #[must_use]
     pub fn new(created: Timestamp, now: Timestamp, rule: String, suspended: bool) -> Self {

@@ -7,7 +7,9 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use cabloy_crds::{digest::hex, problem::ProblemKind, role_move::RoleMove};
+use cabloy_crds::{
+    digest::hex, format::Format, names::BOOT_FILE, problem::ProblemKind, role_move::RoleMove,
+};
 use futures::StreamExt as _;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use kube::{
@@ -455,8 +457,14 @@ async fn try_remove_injection(
         }
         None => None,
     };
+    let file = boot
+        .as_ref()
+        .and_then(|it| it.data.as_ref()?.get(BOOT_FILE));
+    if let Some(Ok(file)) = file.map(|text| serde_json::from_str(text)) {
+        Format::check(&file).map_err(kube::Error::SerdeError)?;
+    }
     let mut own = live.0.clone();
-    match boot.as_ref().and_then(InjectedFields::read) {
+    match InjectedFields::of(&live, boot.as_ref()) {
         Some(fields) => fields.remove_from(&mut own),
         // The ConfigMap was deleted. The API server also knows the fields.
         None => remove_owned_fields(&api, reference, &live).await?,

@@ -163,10 +163,11 @@ impl Cleanup {
             return remove_injection(&self.client, cluster, workload).await;
         }
         tracing::info!(%workload, cluster = cluster.name, "leaves the injected fields in place");
-        let released = json!({ "metadata": {
+        let mut released = json!({ "metadata": {
                 "labels": { CLAIMED_BY: null },
                 "annotations": { ON_DELETION: null },
             } });
+        crate::former::remove_claim(&mut released);
         let api = workload_api(&self.client, &cluster.namespace, workload.kind);
         match api
             .patch_metadata(

@@ -8,7 +8,8 @@ use std::{
 use cabloy_crds::{
     agent_config::{AgentFile, BootFile, RoleFile},
     agent_status::AgentStatus,
-    names::{AGENT_FILE, BOOT_FILE, LEADER_FILE},
+    format,
+    names::{AGENT_FILE, BOOT_FILE, LEADER_FILE, REDLOCK_ROLE},
     resource::{CabloyClusterSpec, WorkloadKind},
 };
 use jiff::Timestamp;
@@ -26,7 +27,11 @@ use kube::{
 use crate::{
     agent_poller::{AgentPod, AgentPoller, PollResult},
     controller::validate::ClusterRef,
-    names::{BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map},
+    former,
+    names::{
+        BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map,
+        role_config_map,
+    },
     terminated_pods::terminated_pods,
     watches::{DEPLOYMENT_REVISION, Stores},
     workload::{LiveWorkload, WorkloadRef},
@@ -122,6 +127,8 @@ pub struct ObservedState {
     pub ended: BTreeMap<String, Timestamp>,
     /// Workloads from which the injected fields were removed too often.
     pub over_removal_limit: BTreeSet<WorkloadRef>,
+    /// Whether the resource uses names of an earlier release. Then it also gets the conditions of that release.
+    pub has_former_names: bool,
 }
 
 impl ObservedState {
@@ -173,7 +180,7 @@ pub async fn dereference(
         .map(|live| live.uid().to_owned())
         .collect();
     let agent_map = read_config_map(client, identity, &agent_config_map(&identity.name)).await?;
-    let agent_file = match &agent_map {
+    let mut agent_file = match &agent_map {
         Some(map) => {
             let leader = parse(map, LEADER_FILE)?;
             parse::<AgentFile>(map, AGENT_FILE)?.map(|file| match leader {
@@ -196,8 +203,14 @@ pub async fn dereference(
     let of_pods = pods.iter().filter_map(|pod| pod.boot_config_map.as_deref());
     let of_workloads = workloads.values().flatten().filter_map(LiveWorkload::boot);
     let boots: BTreeSet<_> = of_pods.chain(of_workloads).collect();
-    for boot in boots.into_iter().filter_map(|name| config_maps.get(name)) {
-        check_boot(boot)?;
+    let boots = boots.iter().filter_map(|name| config_maps.get(*name));
+    boots.clone().try_for_each(check_boot)?;
+    if let Some(file) = &mut agent_file
+        && agent_map.as_ref().is_some_and(former::lacks_masters)
+    {
+        let name = role_config_map(&identity.name, REDLOCK_ROLE);
+        let role_map = read_config_map(client, identity, &name).await?;
+        former::add_masters(file, role_map.as_ref(), boots);
     }
     let leader = agents.leader(&identity.namespace, &identity.name);
     let reports = if agent_file.as_ref().is_some_and(is_between_masters) && leader.is_none() {
@@ -226,6 +239,7 @@ pub async fn dereference(
         pods,
         workloads,
         over_removal_limit: BTreeSet::new(),
+        has_former_names: !spec.former.hints.is_empty(),
     })
 }
 
@@ -287,7 +301,7 @@ async fn read_config_map(
 fn parse<T: serde::de::DeserializeOwned>(map: &ConfigMap, file: &str) -> Result<Option<T>, Error> {
     let is_own = map.labels().contains_key(CLUSTER_LABEL);
     let text = map.data.as_ref().and_then(|data| data.get(file));
-    match text.map(|text| serde_json::from_str(text)).transpose() {
+    match text.map(|text| format::read(text)).transpose() {
         // Step 4 reports a foreign `ConfigMap` as a conflict.
         Err(_) if !is_own => Ok(None),
         read => read.map_err(|source| Error::UnreadableFile {

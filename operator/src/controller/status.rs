@@ -7,6 +7,7 @@
 mod agents;
 mod guard;
 mod redlock_move;
+mod repeated;
 mod role_moves;
 mod schedules;
 mod workloads;
@@ -223,6 +224,12 @@ pub fn compute(
             .filter(|type_| types.contains(type_) || has_finding(**type_))
             .map(|type_| condition(*type_, &findings, found)),
     );
+    if found.has_former_names {
+        drafts.extend(repeated::conditions(
+            result, &types, &status, &findings, found,
+        ));
+        drafts.extend(repeated::summaries(&drafts));
+    }
     let changes = drafts
         .iter()
         .filter_map(|draft| change(draft, before))
@@ -530,6 +537,9 @@ pub fn not_reconciled(
             reason,
             message,
         ));
+    }
+    if crate::former::has_conditions(&status) {
+        drafts.extend(repeated::summaries(&drafts));
     }
     let old = status.conditions.iter().find(|old| old.type_ == "Ready");
     let change = old

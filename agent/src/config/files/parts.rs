@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use cabloy_crds::agent_config::{AgentFile, HttpTarget, LeaderFile, Retry, Startup, Target};
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::{Gate, Method, StartupRun};
+use cabloy_crds::format;
 use cabloy_crds::names::{AGENT_FILE, LEADER_FILE};
 use cabloy_crds::problem::ProblemKind;
 use serde::de::DeserializeOwned;
@@ -81,7 +82,7 @@ fn leave_out(file: &mut AgentFile, part: Part, message: &str) {
 }
 
 fn agent_file(text: &str, errors: &mut Vec<(Part, String)>) -> serde_json::Result<AgentFile> {
-    let mut json: Value = serde_json::from_str(text)?;
+    let mut json = format::json(text)?;
     let [schedules, startups, moves] =
         ["schedules", "startups", "moves"].map(|it| take_list(&mut json, it));
     let mut take = |field: &str| json.as_object_mut()?.remove(field);
@@ -106,7 +107,7 @@ fn agent_file(text: &str, errors: &mut Vec<(Part, String)>) -> serde_json::Resul
 }
 
 fn leader_file(text: &str, problems: &mut Vec<Problem>) -> serde_json::Result<LeaderFile> {
-    let mut json: Value = serde_json::from_str(text)?;
+    let mut json = format::json(text)?;
     let moves = take_list(&mut json, "moves");
     let mut file: LeaderFile = serde_json::from_value(json)?;
     for (index, json) in moves.into_iter().enumerate() {
@@ -166,7 +167,7 @@ fn gate(task: &Value) -> Gate {
 /// Returns why a pod must wait although nothing of its `agent.json` can run: the file names a task that pods wait for,
 /// or it is too broken to tell.
 pub(super) fn blocked_gate(agent: &str) -> Option<Problem> {
-    let json: Result<Value, _> = serde_json::from_str(agent);
+    let json = format::json(agent);
     let subject = match json.as_ref().map(|it| &it["startups"]) {
         Ok(Value::Null) => return None,
         Ok(Value::Array(tasks)) => {

@@ -6,7 +6,7 @@ if not intact or (owner and not mine) or token <= promised then
     return answer(false)
 end
 promised = token
-redis.call('HSET', KEYS[2], 'promised', ARGV[2])
+redis.call('HSET', KEYS[2], 'promised', ARGV[2], 'format', FORMAT)
 take(ARGV[3], ARGV[5])
 publish('held ' .. ARGV[5] .. ' ' .. ARGV[3])
 return answer(true)

@@ -2,7 +2,13 @@
 -- Numbers are stored as text, because Lua formats large ones as floating point. Tokens stay below 2^53, so comparisons
 -- are exact.
 local time = redis.call('TIME')
-local memory = redis.call('HMGET', KEYS[2], 'run', 'mark', 'promised', 'marked_run', 'marked', 'led', 'lease')
+local memory = redis.call('HMGET', KEYS[2], 'run', 'mark', 'promised', 'marked_run', 'marked', 'led', 'lease', 'format', 'epoch')
+
+-- The format of the state, as in `Format::NUMBER`. A newer one might be misunderstood, so no script goes on.
+local FORMAT = '2'
+if memory[8] and (tonumber(memory[8]) or math.huge) > tonumber(FORMAT) then
+    return redis.error_reply('NEWERFORMAT ' .. memory[8])
+end
 
 -- If the server does not tell scripts its run ID, its state counts as its own. Then a restart with old data is unnoticed.
 local info = redis.pcall('INFO', 'server')

@@ -10,7 +10,7 @@ for i = 6, #ARGV, 2 do
     redis.call('HSET', KEYS[3], ARGV[i], ARGV[i + 1])
 end
 redis.call('HSET', KEYS[2], 'run', run, 'mark', mark, 'promised', ARGV[4], 'led', ARGV[5],
-    'lease', taken or '')
+    'lease', taken or '', 'format', FORMAT)
 intact = true
 led = ARGV[5] == '1'
 promised = tonumber(ARGV[4])

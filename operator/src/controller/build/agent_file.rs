@@ -6,6 +6,8 @@ use cabloy_crds::{
     agent_config::{AgentFile, PersistedState, Revision},
     agent_status::StartupState,
     digest::hex,
+    format::Format,
+    former,
     names::REDLOCK_ROLE,
     resource::StartupRun,
     role_move::RoleMove,
@@ -41,6 +43,7 @@ pub(super) fn agent_file(
     let token = floor_before.token.max(highest_token(found));
     let election = with_master_sets(&agent.election, masters, found);
     let file = AgentFile {
+        format: Format,
         cluster: format!(
             "{}/{}",
             validated.identity.namespace, validated.identity.name
@@ -172,9 +175,13 @@ fn revisions(
                     revision.hash.clone()
                 }
                 (None, None) => {
-                    let text = serde_json::to_string(&written)?;
                     let image = image(validated, found, revision);
-                    hex(&[image.as_bytes(), text.as_bytes()], 12)
+                    let hash = |text: String| hex(&[image.as_bytes(), text.as_bytes()], 12);
+                    // A task that has run under its former field names does not run again.
+                    match written.map(former::task_text).transpose()?.map(hash) {
+                        Some(former) if is_known(found, &task.name, &former) => former,
+                        _ => hash(serde_json::to_string(&written)?),
+                    }
                 }
             };
             let rerun = validated.reruns.get(&task.name).filter(|_| newest);
@@ -192,6 +199,20 @@ fn revisions(
         );
     }
     Ok(revisions)
+}
+
+/// Returns whether the present file names this revision of a task.
+fn is_known(found: &ObservedState, task: &str, revision: &str) -> bool {
+    found.agent_file.as_ref().is_some_and(|file| {
+        let finished = file.floor.startups.get(task).into_iter().flatten();
+        let listed = file
+            .revisions
+            .values()
+            .filter_map(|it| it.startups.get(task));
+        finished
+            .chain(listed)
+            .any(|it| it.split(RERUN_SEPARATOR).next() == Some(revision))
+    })
 }
 
 /// Returns whether agents have started a task before the operator described this revision.

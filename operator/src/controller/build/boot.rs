@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cabloy_crds::{
     agent_config::{BootFile, to_text},
     digest::hex,
+    format::Format,
     names::{APP_CONFIG_DIR, BOOT_FILE, PRELOAD_FILE},
     resource::Framework,
 };
@@ -56,6 +57,7 @@ impl BootConfig {
 /// Renders the files that the app's processes read.
 pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfig> {
     let file = BootFile {
+        format: Format,
         app: validated.app.name.clone(),
         framework: validated.app.framework,
         roles: validated

@@ -206,7 +206,7 @@ fn injection(
     }
 
     let present = live.boot().and_then(|name| found.config_maps.get(name));
-    let injected = present.and_then(InjectedFields::read);
+    let injected = InjectedFields::of(live, present);
     // The boot ConfigMap was deleted, so the injected fields are unknown here. They would look like conflicts. The API
     // server still knows who owns them.
     let is_record_lost = live.boot().is_some() && injected.is_none();
@@ -248,7 +248,7 @@ fn injection(
     let is_kept = live.boot() != Some(&rendered.name_any())
         && is_same_workload
         && (is_same_redis || validated.on_redis_change == OnRedisChange::Manual)
-        && !(is_same_redis && updates_now(validated, workload, live));
+        && !(is_same_redis && target.updates_now(live));
     let (fields, config_map) = match injected.filter(|_| is_kept) {
         Some(injected) => (injected, None),
         None => (
@@ -289,12 +289,6 @@ fn injection(
         });
     }
     Ok((patch(validated, workload, live, &fields), notes, config_map))
-}
-
-/// Returns whether a rollout is running that may include the new agent, so that it causes no further restart.
-fn updates_now(validated: &ValidatedCluster, workload: &Workload, live: &LiveWorkload) -> bool {
-    let update = validated.agent.as_ref().map(|agent| agent.update);
-    update == Some(AgentUpdate::WithRollout) && live.is_rolling(workload.reference.kind)
 }
 
 /// Returns whether the first rollout with the injected fields is still to finish.
@@ -512,6 +506,18 @@ impl Target<'_> {
             "metadata": { "labels": { CLUSTER_LABEL: cluster }, "annotations": annotations },
             "spec": pod,
         })
+    }
+
+    /// Returns whether the user asks for the new agent, or a rollout is running that may include it without a further
+    /// restart.
+    fn updates_now(&self, live: &LiveWorkload) -> bool {
+        let update = self.validated.agent.as_ref().map(|agent| agent.update);
+        let asked = self.validated.spec.former.agent_version.as_ref();
+        let is_other = live
+            .agent_image()
+            .is_some_and(|it| it != self.agent_image());
+        update == Some(AgentUpdate::WithRollout) && live.is_rolling(self.workload.reference.kind)
+            || asked == Some(&self.settings.agent_version) && is_other
     }
 
     /// Returns the image of a newly injected agent.

@@ -184,8 +184,8 @@ pub fn build(
     // Pods of an older revision may still start, and their agents need the file.
     let has_agent = |name: &String| {
         let config_map = found.config_maps.get(name);
-        let fields = config_map.and_then(InjectedFields::read);
-        fields.is_some_and(|fields| fields.agent().is_some())
+        let fields = config_map.map(InjectedFields::read);
+        fields.is_some_and(|fields| fields.is_none_or(|known| known.agent().is_some()))
     };
     if used.iter().any(has_agent) {
         used.insert(agent_config_map(&identity.name));

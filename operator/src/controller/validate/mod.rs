@@ -191,7 +191,6 @@ pub fn validate(
     spec: &CabloyClusterSpec,
 ) -> Result<ValidatedCluster, Vec<ValidationError>> {
     let mut refusals = Vec::new();
-    let mut warnings = Vec::new();
     let CabloyClusterSpec {
         app,
         workloads,
@@ -204,7 +203,9 @@ pub fn validate(
         startups,
         rollout,
         deletion_policy,
+        former,
     } = spec;
+    let mut warnings = Vec::new();
     check_name(identity, &mut refusals);
     check_app(app, &mut refusals);
     let app_name = app.name(&identity.name);
@@ -212,7 +213,8 @@ pub fn validate(
 
     let default_agent = Agent::default();
     let agent = agent.as_ref().unwrap_or(&default_agent);
-    let roles = roles::resolve(app, redis, &mut refusals, &mut warnings);
+    let roles = roles::resolve(app, redis, former, &mut refusals, &mut warnings);
+    warnings.extend(former.hints.iter().cloned());
     for role in &roles {
         let name = role_config_map(&identity.name, &role.name);
         if name.len() > MAX_NAME {
@@ -302,6 +304,7 @@ pub fn validate(
                 .max_concurrent_calls
                 .and_then(|limit| u32::try_from(limit).ok())
                 .unwrap_or(agent_config::MAX_CONCURRENT_CALLS),
+            conflict_means_running: former.conflict_means_running(),
         },
         config_from: app
             .config_from

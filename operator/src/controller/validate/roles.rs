@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::{
     agent_config::{ClientEndpoint, Endpoint, RedisClient, RoleFile},
+    former::Former,
     names::{
         BROADCAST_ROLE, CACHE_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE, WORKER_ROLE,
     },
@@ -80,6 +81,7 @@ pub(super) fn has_one_connection(app: &App) -> bool {
 pub(super) fn resolve(
     app: &App,
     redis: &Redis,
+    former: &Former,
     refusals: &mut Vec<ValidationError>,
     warnings: &mut Vec<String>,
 ) -> Vec<ResolvedRole> {
@@ -109,13 +111,14 @@ pub(super) fn resolve(
     let left_out = Role::default();
     let mut wanted: BTreeMap<&str, &Role> = BTreeMap::new();
     if redis.default_connection().is_some() {
-        wanted.extend(known.iter().map(|name| (*name, &left_out)));
+        let implied = known.iter().filter(|name| former.implies_role(name));
+        wanted.extend(implied.map(|name| (*name, &left_out)));
     }
     wanted.extend(redis.roles.iter().map(|(name, role)| (name.as_str(), role)));
 
     let mut roles = Vec::new();
     for (name, role) in wanted {
-        if let Some(meant) = misspelled(name, known) {
+        if let Some(meant) = misspelled(name, known).filter(|_| !former.allows_similar_roles()) {
             refusals.push(ValidationError::invalid(
                 format!("redis.roles.{name}"),
                 format!("there is no such role: did you mean {meant}?"),

@@ -88,8 +88,10 @@ impl Workload {
             }
         }
         let file = AgentFile {
+            format: cabloy_crds::format::Format,
             cluster: "prod/shop".to_owned(),
             app: App {
+                conflict_means_running: false,
                 max_concurrent_calls: MAX_CONCURRENT_CALLS,
                 name: "shop".to_owned(),
                 framework: Framework::Generic,

@@ -174,6 +174,7 @@ apiVersion: v1
 data:
   agent.json: |
     {
+      "format": 2,
       "cluster": "prod/mall",
       "app": {
         "name": "shop",
@@ -440,7 +441,9 @@ data:
       }
     }
   leader.json: |
-    {}
+    {
+      "format": 2
+    }
 kind: ConfigMap
 metadata:
   labels:
@@ -463,6 +466,7 @@ data:
     }
   boot.json: |
     {
+      "format": 2,
       "app": "shop",
       "framework": "cabloy4",
       "roles": [

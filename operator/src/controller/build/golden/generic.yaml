@@ -41,6 +41,7 @@ apiVersion: v1
 data:
   boot.json: |
     {
+      "format": 2,
       "app": "shop",
       "framework": "generic",
       "roles": [

@@ -136,6 +136,7 @@ apiVersion: v1
 data:
   agent.json: |
     {
+      "format": 2,
       "cluster": "prod/mall",
       "app": {
         "name": "shop",
@@ -206,7 +207,9 @@ data:
       }
     }
   leader.json: |
-    {}
+    {
+      "format": 2
+    }
 kind: ConfigMap
 metadata:
   labels:
@@ -225,6 +228,7 @@ data:
     }
   boot.json: |
     {
+      "format": 2,
       "app": "shop",
       "framework": "cabloy4",
       "roles": [

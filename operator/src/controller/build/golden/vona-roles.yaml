@@ -41,6 +41,7 @@ apiVersion: v1
 data:
   agent.json: |
     {
+      "format": 2,
       "cluster": "prod/mall",
       "app": {
         "name": "shop",
@@ -66,7 +67,9 @@ data:
       }
     }
   leader.json: |
-    {}
+    {
+      "format": 2
+    }
 kind: ConfigMap
 metadata:
   labels:
@@ -79,6 +82,7 @@ apiVersion: v1
 data:
   boot.json: |
     {
+      "format": 2,
       "app": "shop",
       "framework": "vona",
       "roles": [

@@ -41,6 +41,7 @@ apiVersion: v1
 data:
   agent.json: |
     {
+      "format": 2,
       "cluster": "prod/mall",
       "app": {
         "name": "shop",
@@ -78,7 +79,9 @@ data:
       }
     }
   leader.json: |
-    {}
+    {
+      "format": 2
+    }
 kind: ConfigMap
 metadata:
   labels:
@@ -91,6 +94,7 @@ apiVersion: v1
 data:
   boot.json: |
     {
+      "format": 2,
       "app": "shop",
       "framework": "vona",
       "roles": [

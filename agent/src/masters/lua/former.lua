@@ -1,0 +1,69 @@
+-- Follows the prelude, and adapts it to the state of release 21eef43 (format 1). No other script knows that format.
+
+-- A record of format 1 is one JSON object, whose numbers are text: token `t`, sequence number `s` and attempt `a`.
+---@param record string
+---@return string
+local function translate(record)
+    if string.sub(record, 1, 1) ~= '{' then
+        return record
+    end
+    ---@type table<string, any>
+    local json = cjson.decode(record)
+    local start = json.t .. ' ' .. json.s .. ' 1 '
+    json.t, json.s, json.a = nil, nil, tonumber(json.a)
+    return start .. cjson.encode(json)
+end
+
+local present_numbers, present_decode, present_replace = numbers, decode, replace
+
+---@param record string
+numbers = function(record)
+    return present_numbers(translate(record))
+end
+
+---@param record string
+decode = function(record)
+    return present_decode(translate(record))
+end
+
+---@param record string
+---@param json table
+replace = function(record, json)
+    return present_replace(translate(record), json)
+end
+
+-- Only format 1 wrote the field `epoch`. Its state stays as it is until a newer agent gets the lock.
+if memory[9] and not memory[8] then
+    -- Its records have no mark of their seed.
+    intact = memory[1] == run
+    mark = intact and memory[2] or mark
+
+    -- Its agents resign and do not campaign while the key `stand` names a revision that is newer than their own.
+    ---@param ttl integer
+    local function keep_former_agents_out(ttl)
+        local revision = '999999999999'
+        redis.call('SET', string.sub(KEYS[1], 1, -#'lock' - 1) .. 'stand', revision, 'PX', ttl)
+        redis.call('PUBLISH', ARGV[1], string.format('stand %d %s', ttl, revision))
+    end
+
+    local present_publish, present_take = publish, take
+
+    -- They do not understand a request for the lease.
+    ---@param message string
+    publish = function(message)
+        if string.find(message, '^wanted ') then
+            keep_former_agents_out(5000)
+        end
+        present_publish(message)
+    end
+
+    -- They cannot read what is written from now on, so they must not take the lock any more.
+    ---@param value string
+    ---@param ttl string
+    take = function(value, ttl)
+        redis.call('HSET', KEYS[3], 'seed', mark)
+        keep_former_agents_out(24 * 3600 * 1000)
+        present_take(value, ttl)
+    end
+end
+

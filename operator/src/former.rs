@@ -1,0 +1,288 @@
+//! Forms of release `21eef43` (format 1). No other file of this crate knows them.
+
+use cabloy_crds::{
+    CabloyCluster, CabloyClusterStatus,
+    agent_config::{AgentFile, MasterSet, RoleFile},
+    former::is_format_1,
+    names::{AGENT_CONTAINER, AGENT_FILE, BOOT_DIR, BOOT_FILE, CLIENT_FILE, REDLOCK_ROLE},
+    problem::{ConditionType, ProblemKind},
+};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::{
+    Api, Client,
+    api::{ApiResource, DynamicObject, ObjectMeta, Patch, PatchParams},
+};
+use serde_json::{Value, json};
+
+use crate::{
+    controller::validate::ValidatedCluster,
+    injected_fields::InjectedFields,
+    names::{
+        BOOT_CONFIG_MAP, BOOT_VOLUME, CLAIMED_BY, CLUSTER_LABEL, SECRETS_CHANGED_AT, SECRETS_VOLUME,
+    },
+    workload::{LiveWorkload, has_name},
+};
+
+const FINALIZER: &str = "cabloy.io/withdraw";
+
+/// Annotation of a pod template whose `preStop` hook was injected.
+const PAUSE: &str = "cabloy.io/pause";
+
+const NO_TOKEN_VOLUME: &str = "cabloy-no-token";
+
+/// Removes the finalizer from a resource. Returns whether it is gone.
+pub(crate) async fn remove_finalizer(client: &Client, resource: &ObjectMeta) -> bool {
+    let all = resource.finalizers.as_deref().unwrap_or_default();
+    let others: Vec<_> = all.iter().filter(|it| *it != FINALIZER).collect();
+    if others.len() == all.len() {
+        return true;
+    }
+    let namespace = resource.namespace.as_deref().unwrap_or_default();
+    let kind = ApiResource::erase::<CabloyCluster>(&());
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, &kind);
+    let patch = json!({ "metadata": { "finalizers": others, "resourceVersion": resource.resource_version } });
+    let name = resource.name.as_deref().unwrap_or_default();
+    let removed = api
+        .patch_metadata(name, &PatchParams::default(), &Patch::Merge(patch))
+        .await;
+    let removed =
+        removed.inspect_err(|error| tracing::warn!(%error, "finalizer {FINALIZER} stays for now"));
+    removed.is_ok()
+}
+
+/// Returns the claim of a workload. It was an annotation.
+pub(crate) fn claim(workload: &Value) -> Option<&str> {
+    workload["metadata"]["annotations"][CLAIMED_BY].as_str()
+}
+
+/// Copies the claim of a watched workload to its label.
+pub(crate) fn label_claim(workload: &mut ObjectMeta) {
+    if let Some(uid) = workload
+        .annotations
+        .as_ref()
+        .and_then(|it| it.get(CLAIMED_BY))
+    {
+        let labels = workload.labels.get_or_insert_default();
+        labels.entry(CLAIMED_BY.to_owned()).or_insert(uid.clone());
+    }
+}
+
+/// Adds the removal of the claim to a merge patch of a workload.
+pub(crate) fn remove_claim(patch: &mut Value) {
+    patch["metadata"]["annotations"][CLAIMED_BY] = Value::Null;
+}
+
+fn file<T: serde::de::DeserializeOwned>(map: &ConfigMap, name: &str) -> Option<T> {
+    serde_json::from_str(map.data.as_ref()?.get(name)?).ok()
+}
+
+/// Returns whether `agent.json` in this `ConfigMap` lacks the masters of its election.
+pub(crate) fn lacks_masters(agent_map: &ConfigMap) -> bool {
+    file(agent_map, AGENT_FILE).is_some_and(|it| is_format_1(&it))
+}
+
+/// Adds the masters to an `agent.json` of format 1. Its agents used those of role `redlock`, with the keys of epoch 0.
+/// With any other epoch, old and new agents would both lead.
+pub(crate) fn add_masters<'a>(
+    agent_file: &mut AgentFile,
+    role_map: Option<&ConfigMap>,
+    mut boot_maps: impl Iterator<Item = &'a ConfigMap>,
+) {
+    let of_role = role_map.and_then(|map| file(map, CLIENT_FILE));
+    let of_boot = || boot_maps.find_map(|map| file(map, &format!("{REDLOCK_ROLE}.json")));
+    if let Some(RoleFile::Masters(masters)) = of_role.or_else(of_boot) {
+        agent_file.election.sets = vec![MasterSet { epoch: 0, masters }];
+    }
+}
+
+/// Finds the injected fields by their names. A boot `ConfigMap` of format 1 does not list them.
+pub(crate) fn injected_fields(
+    live: &LiveWorkload,
+    boot: Option<&ConfigMap>,
+) -> Option<InjectedFields> {
+    let template = &live.0["spec"]["template"];
+    let (metadata, pod) = (&template["metadata"], &template["spec"]);
+    let is_ours = |item: &Value| {
+        let name = item["name"].as_str().unwrap_or_default();
+        let names = [
+            BOOT_VOLUME,
+            SECRETS_VOLUME,
+            NO_TOKEN_VOLUME,
+            "cabloy-signing",
+            "cabloy-state",
+            "cabloy-config",
+        ];
+        names.contains(&name) || name.starts_with("cabloy-app-config-")
+    };
+    let items = |list: &Value, is_ours: &dyn Fn(&Value) -> bool| {
+        let items = list.as_array().into_iter().flatten();
+        items.filter(|it| is_ours(it)).cloned().collect::<Vec<_>>()
+    };
+    let has_pause = !metadata["annotations"][PAUSE].is_null();
+    let is_former = match boot {
+        Some(boot) => file(boot, BOOT_FILE).is_some_and(|it| is_format_1(&it)),
+        None => {
+            has_pause || !items(&pod["volumes"], &|it| has_name(it, NO_TOKEN_VOLUME)).is_empty()
+        }
+    };
+    let app = |container: &Value| {
+        let mounts = items(&container["volumeMounts"], &is_ours);
+        let env = items(&container["env"], &|it| {
+            let is_preload = it["value"]
+                .as_str()
+                .is_some_and(|it| it.starts_with(&format!("--require {BOOT_DIR}/")));
+            has_name(it, "CABLOY_BOOT_DIR") || has_name(it, "NODE_OPTIONS") && is_preload
+        });
+        let mut app = json!({ "name": container["name"], "env": env, "volumeMounts": mounts });
+        if has_pause {
+            app["lifecycle"] = json!({ "preStop": container["lifecycle"]["preStop"] });
+        }
+        mounts
+            .iter()
+            .any(|it| has_name(it, BOOT_VOLUME))
+            .then_some(app)
+    };
+    let annotations = [BOOT_CONFIG_MAP, SECRETS_CHANGED_AT, PAUSE]
+        .map(|it| (it, metadata["annotations"][it].clone()));
+    is_former.then(|| {
+        InjectedFields(json!({
+            "metadata": {
+                "labels": { CLUSTER_LABEL: metadata["labels"][CLUSTER_LABEL] },
+                "annotations": Value::from_iter(annotations),
+            },
+            "spec": {
+                "initContainers": items(&pod["initContainers"], &|it| has_name(it, AGENT_CONTAINER)),
+                "containers": Value::from_iter(live.containers().iter().filter_map(app)),
+                "volumes": items(&pod["volumes"], &is_ours),
+            },
+        }))
+    })
+}
+
+/// Condition of format 1. It shows some of the problems that a present condition shows.
+pub(crate) struct Condition {
+    pub(crate) type_: &'static str,
+    pub(crate) problems: &'static [ProblemKind],
+    /// Present condition. Without evidence for it, there is none for this one.
+    pub(crate) evidence: ConditionType,
+    /// Reason if there is no problem.
+    pub(crate) reason: &'static str,
+    pub(crate) applies: fn(&ValidatedCluster) -> bool,
+}
+
+const fn condition(
+    type_: &'static str,
+    reason: &'static str,
+    problems: &'static [ProblemKind],
+) -> Condition {
+    Condition {
+        type_,
+        problems,
+        evidence: ConditionType::AgentsHealthy,
+        reason,
+        applies: |it| it.agent.is_some(),
+    }
+}
+
+const fn of_redis(type_: &'static str, problems: &'static [ProblemKind]) -> Condition {
+    Condition {
+        evidence: ConditionType::RedisHealthy,
+        ..condition(type_, "Fine", problems)
+    }
+}
+
+/// Conditions of format 1 that resources with its field names still get.
+pub(crate) const CONDITIONS: &[Condition] = {
+    use ProblemKind as Kind;
+    &[
+        condition("AgentsReachable", "Reachable", &[Kind::NoAnswer]),
+        condition("CredentialsAvailable", "Fine", &[Kind::MissingSecret]),
+        condition(
+            "CallsSigned",
+            "Signed",
+            &[Kind::MissingSigningKey, Kind::InvalidSigningKey],
+        ),
+        of_redis(
+            "RedisReachable",
+            &[
+                Kind::Unreachable,
+                Kind::Timeout,
+                Kind::Loading,
+                Kind::TlsFailed,
+                Kind::WrongPassword,
+                Kind::NoPermission,
+                Kind::ReadOnlyMaster,
+                Kind::OutOfMemory,
+                Kind::UnexpectedAnswer,
+            ],
+        ),
+        of_redis("RedisConfigured", &[Kind::RedisConfiguration]),
+        of_redis(
+            "StateKept",
+            &[Kind::LostMemory, Kind::StateLost, Kind::MastersMissing],
+        ),
+        Condition {
+            applies: |it| {
+                it.agent
+                    .as_ref()
+                    .is_some_and(|agent| agent.tracing.is_some())
+            },
+            ..condition("TracesExported", "Fine", &[Kind::SpansNotExported])
+        },
+        Condition {
+            evidence: ConditionType::SchedulesHealthy,
+            applies: |it| it.guard.is_some(),
+            ..condition("NativeSchedulesGuarded", "Guarded", &[Kind::NotGuarded])
+        },
+        Condition {
+            evidence: ConditionType::SchedulesHealthy,
+            applies: |it| it.takeover.is_some(),
+            // Pods that are being replaced may still run the native schedule.
+            ..condition(
+                "SchedulesTakenOver",
+                "TakenOver",
+                &[Kind::NotTakenOver, Kind::RollingOut],
+            )
+        },
+        Condition {
+            evidence: ConditionType::WorkloadsApplied,
+            ..condition("UpdateAvailable", "UpToDate", &[Kind::UpdateAvailable])
+        },
+    ]
+};
+
+impl Condition {
+    /// Returns status and reason with this problem, or without any.
+    pub(crate) fn verdict(&self, problem: Option<ProblemKind>) -> (&'static str, &'static str) {
+        match problem {
+            Some(ProblemKind::UpdateAvailable) => ("True", "NewVersion"),
+            None if self.problems == [ProblemKind::UpdateAvailable] => ("False", self.reason),
+            Some(problem) => ("False", problem.as_str()),
+            None => ("True", self.reason),
+        }
+    }
+}
+
+/// Returns whether a condition belongs to format 1. It repeats what other conditions say.
+#[must_use]
+pub fn is_condition(type_: &str) -> bool {
+    CONDITIONS.iter().any(|it| it.type_ == type_)
+}
+
+/// Returns type and reason of `Reconciling` and `Stalled` where they are False. Format 1 reported them then too.
+/// `is_true` tells which of them is True.
+pub(crate) fn false_summaries(is_true: impl Fn(&str) -> bool) -> Vec<(&'static str, &'static str)> {
+    if is_true("Reconciling") {
+        vec![("Stalled", "InProgress")]
+    } else if is_true("Stalled") {
+        vec![("Reconciling", "Blocked")]
+    } else {
+        vec![("Reconciling", "Done"), ("Stalled", "Done")]
+    }
+}
+
+/// Returns whether a status has the conditions of format 1.
+pub(crate) fn has_conditions(status: &CabloyClusterStatus) -> bool {
+    let mut conditions = status.conditions.iter();
+    conditions.any(|it| matches!(&*it.type_, "Reconciling" | "Stalled") && it.status == "False")
+}

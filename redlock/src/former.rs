@@ -1,0 +1,54 @@
+//! Forms of release `21eef43` (format 1). No other file of this crate knows them.
+
+use serde::Deserialize;
+use serde::de::Error as _;
+use serde_json::Value;
+
+/// Translates a stored record of format 1, which was a single JSON object with all numbers as text. Returns `None` for
+/// any other record.
+pub(crate) fn record(stored: &str) -> Option<serde_json::Result<String>> {
+    let translate = || {
+        let mut json: Value = serde_json::from_str(stored)?;
+        let number = |field: &str| {
+            let text = <&str>::deserialize(&json[field])?;
+            text.parse::<u64>().map_err(serde_json::Error::custom)
+        };
+        let (token, seq, attempt) = (number("t")?, number("s")?, number("a")?);
+        json["a"] = attempt.into();
+        // Only the scripts read the digit that announces results.
+        Ok(format!("{token} {seq} 1 {json}"))
+    };
+    stored.starts_with('{').then(translate)
+}
+
+/// Returns whether the last part of a lock's value has format 1: `<process>/<revision>`. The revision then counts as a
+/// part of the process, so that the value keeps its text.
+pub(crate) fn is_process_with_revision(text: &str) -> bool {
+    let parts = text.split_once('/');
+    parts.is_some_and(|(_, revision)| revision.parse::<u64>().is_ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Owner;
+    use crate::record::Record;
+
+    #[test]
+    fn a_record_of_format_1_keeps_its_numbers_and_results() {
+        let old = r#"{"a":"2","s":"7","r":{"n1":"0{}"},"d":"[]","t":"1798236387632","n":"n2"}"#;
+        assert_eq!(
+            Record::decode("id", old).unwrap().encode(),
+            r#"1798236387632 7 1 {"a":2,"n":"n2","d":"[]","r":{"n1":"0{}"}}"#
+        );
+        assert!(Record::decode("id", r#"{"a":"x"}"#).is_err());
+    }
+
+    #[test]
+    fn a_lock_of_format_1_belongs_to_an_agent_and_keeps_its_text() {
+        let value = "web-0/uid/process/3:17";
+        let owner = Owner::parse(value);
+        assert!(matches!(&owner, Owner::Agent { agent, token: 17 } if agent.pod == "web-0"));
+        assert_eq!(owner.to_string(), value);
+        assert!(matches!(Owner::parse("a/b/c/d:1"), Owner::Other(_)));
+    }
+}
