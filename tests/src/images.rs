@@ -90,16 +90,7 @@ pub struct Images {
 pub fn development(dir: &Path) -> Result<Images> {
     let write = |target: &str| {
         let program = process::program(&format!("cabloy-{target}"))?;
-        let inside = format!("/cabloy-{target}");
-        let tar = dir.join(format!("cabloy-{target}.tar"));
-        Image::new(&own_image(target))
-            .program_at(&inside, &program)?
-            .text("/etc/nsswitch.conf", "hosts: files dns\n")?
-            .user("65532:65532")
-            .entrypoint(&[&inside])
-            .command(&["run"])
-            .write(&tar)?;
-        anyhow::Ok(tar)
+        of_program(&program, &own_image(target), dir)
     };
     Ok(Images {
         agent_tar: write("agent")?,
@@ -107,6 +98,26 @@ pub fn development(dir: &Path) -> Result<Images> {
         cli_tar: None,
         version: VERSION,
     })
+}
+
+/// Writes an image called `name` with the agent or the operator into `dir`. Returns its tar file.
+///
+/// # Errors
+/// Fails if a file cannot be read or written.
+pub fn of_program(program: &Path, name: &str, dir: &Path) -> Result<PathBuf> {
+    let file = program.file_name().unwrap_or_default();
+    let (inside, tar) = (
+        format!("/{}", file.display()),
+        dir.join(file).with_extension("tar"),
+    );
+    Image::new(name)
+        .program_at(&inside, program)?
+        .text("/etc/nsswitch.conf", "hosts: files dns\n")?
+        .user("65532:65532")
+        .entrypoint(&[&inside])
+        .command(&["run"])
+        .write(&tar)?;
+    Ok(tar)
 }
 
 /// Returns the full name of one of the project's own images.

@@ -13,6 +13,7 @@ pub mod load;
 pub mod oci;
 pub mod operations;
 pub mod prepare;
+pub mod releases;
 pub mod supervisor;
 pub mod testbed;
 pub mod tools;

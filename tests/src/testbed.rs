@@ -93,21 +93,28 @@ pub async fn import_images(cluster: &Cluster) {
     }
 }
 
+/// Folder of the chart.
+pub const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../charts/cabloy-operator");
+
 async fn install_chart(cluster: &Cluster) {
-    let chart = concat!(env!("CARGO_MANIFEST_DIR"), "/../charts/cabloy-operator");
     let args = [
         "upgrade",
         "--install",
         "cabloy",
-        chart,
-        "--namespace",
-        OPERATOR_NAMESPACE,
+        CHART,
         "--create-namespace",
-        "--wait",
-        "--timeout",
-        "2m",
+        "--reset-values",
     ];
-    let _ = cluster.helm(&args).await.success();
+    helm(cluster, &args).await;
+}
+
+/// Runs Helm in the namespace of the operator, and waits until the operator is ready.
+///
+/// # Panics
+/// Panics if Helm fails.
+pub async fn helm(cluster: &Cluster, args: &[&str]) {
+    let common = ["--namespace", OPERATOR_NAMESPACE, "--wait", "--timeout=2m"];
+    let _ = cluster.helm(&[args, &common].concat()).await.success();
 }
 
 /// A call that the test app received, as the app recorded it.

@@ -1,15 +1,17 @@
 //! Tests of agents of the last release beside new ones. Pods keep their agent until the next deploy.
 
-use cabloy_testkit::{release, require};
+use cabloy_testkit::port::free_port;
+use cabloy_testkit::release::Release;
+use cabloy_testkit::require;
 use serde_json::json;
 
-use crate::harness::{Call, Stage, schedule, skipped, startup};
+use crate::harness::{Answer, Call, Stage, schedule, skipped, startup};
 use crate::leadership::{PERIOD_MS, assert_none_lost_or_doubled};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
 async fn old_and_new_agents_take_over_from_each_other() {
-    let old = require!(release::last_agent());
+    let old = require!(Release::last()).agent();
     let stage = Stage::new(3);
     stage.files.edit(|file| {
         file["schedules"] = json!([schedule("a", PERIOD_MS)]);
@@ -40,4 +42,82 @@ async fn old_and_new_agents_take_over_from_each_other() {
         .partition(|call| call.path == "/migrate");
     assert_eq!(migrations.len(), 1, "{migrations:#?}");
     assert_none_lost_or_doubled(&ticks, skipped);
+}
+
+/// Writes an `agent.json` of format 1, with a schedule and a migration for revisions `a` and `b`.
+fn write_format_1(stage: &Stage) {
+    let mut task = startup("migrate");
+    task.as_object_mut().unwrap().remove("run");
+    task["scope"] = json!("Cluster");
+    let mut tick = schedule("a", PERIOD_MS);
+    tick.as_object_mut().unwrap().remove("onTimeout");
+    tick["onUnknown"] = json!("Skip");
+    stage.files.edit(|file| {
+        file["app"] =
+            json!({"name": "shop", "generation": "generic", "port": 1, "health": {"tcp": {}}});
+        (file["schedules"], file["startups"]) = (json!([tick]), json!([task]));
+        file["revisions"] = json!({
+            "a": {"number": 1, "startups": {"migrate": "1"}},
+            "b": {"number": 2, "startups": {"migrate": "2"}},
+        });
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_a_file_of_format_1_status_409_means_that_the_run_is_in_progress() {
+    let stage = Stage::new(1);
+    write_format_1(&stage);
+    stage.answer(
+        "/migrate",
+        Answer::Script(vec![Answer::Status(409), Answer::Status(200)]),
+    );
+    let agent = stage
+        .agent("a")
+        .pod("b")
+        .control_port(free_port().unwrap())
+        .start();
+    agent.until_ready().await;
+    let calls = stage
+        .calls()
+        .into_iter()
+        .filter(|call| call.path == "/migrate");
+    assert_eq!(calls.map(|call| call.attempt).collect::<Vec<_>>(), [1, 1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "nightly"]
+async fn nightly_agents_of_format_1_give_way_to_a_new_one_that_has_a_migration_to_run() {
+    let old = require!(Release::of("21eef43")).agent();
+    let stage = Stage::new(3);
+    write_format_1(&stage);
+    let agent = |name, revision| {
+        stage
+            .agent(name)
+            .pod(revision)
+            .control_port(free_port().unwrap())
+    };
+    let ticks_of = async |names: &[&str]| {
+        let is_theirs = |call: &&Call| names.contains(&&*call.agent) && call.path == "/a";
+        let enough = |calls: &[Call]| calls.iter().filter(is_theirs).count() >= 20;
+        stage
+            .calls_until(&format!("ticks of {names:?}"), enough)
+            .await;
+    };
+    let _old = ["a", "b"].map(|name| agent(name, "a").program(&old).start());
+    ticks_of(&["a", "b"]).await;
+    let new = [agent("c", "b").start()];
+    ticks_of(&["c"]).await;
+    let skipped = skipped(&new).await;
+    let (migrations, ticks): (Vec<_>, Vec<_>) = stage
+        .calls()
+        .into_iter()
+        .partition(|call| call.path == "/migrate");
+    assert_eq!(migrations.len(), 2, "{migrations:#?}");
+    assert_none_lost_or_doubled(&ticks, skipped);
+    assert!(
+        ticks
+            .iter()
+            .skip_while(|call| call.agent != "c")
+            .all(|call| call.agent == "c")
+    );
 }

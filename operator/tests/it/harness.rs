@@ -8,7 +8,7 @@ use cabloy_crds::CabloyCluster;
 use cabloy_testkit::process::{Process, child_command, program};
 use cabloy_testkit::wait::until;
 use cabloy_tests::cluster::{Cluster, Namespace};
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, ReplicaSet, StatefulSet};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, ResourceQuota, Secret};
 use k8s_openapi::api::events::v1::Event;
@@ -245,6 +245,7 @@ impl Stage {
             "event" => ApiResource::erase::<Event>(&()),
             "lease" => ApiResource::erase::<Lease>(&()),
             "pod" => ApiResource::erase::<Pod>(&()),
+            "replicaset" => ApiResource::erase::<ReplicaSet>(&()),
             "resourcequota" => ApiResource::erase::<ResourceQuota>(&()),
             "secret" => ApiResource::erase::<Secret>(&()),
             "statefulset" => ApiResource::erase::<StatefulSet>(&()),

@@ -40,7 +40,7 @@ fn write_files(folder: &Path, manifests: &str) {
 #[tokio::test]
 #[ignore = "e2e"]
 async fn agents_of_the_last_release_read_the_files_of_this_operator() {
-    let program = require!(release::last_agent());
+    let program = require!(release::Release::last()).agent();
     for manifests in FILES {
         let folder = TempDir::with_prefix("cabloy-agent-").unwrap();
         write_files(folder.path(), manifests);

@@ -14,6 +14,7 @@ mod injection;
 mod last_release;
 mod reconcile;
 mod redis;
+mod releases;
 mod schedules;
 mod signing;
 mod status;

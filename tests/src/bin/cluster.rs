@@ -50,8 +50,10 @@ enum Task {
     Build,
     /// Fill the cache with everything that tests need, so that no test compiles or downloads.
     Prepare,
-    /// Build the agent of the last release, which only the long tests need.
+    /// Build the programs of the last release, which only the long tests need.
     PrepareRelease,
+    /// Record the samples and the public names of a release in releases/<commit>.
+    RecordRelease { commit: String },
     /// Print what this machine lacks to run a Kubernetes node.
     Doctor,
     /// Connect each client of the listener on stdin with an address. Internal.
@@ -83,9 +85,10 @@ fn main() -> ExitCode {
         Task::Prepare => cabloy_tests::prepare::prepare(),
         Task::PrepareRelease => {
             // The tests report a missing commit.
-            _ = cabloy_testkit::release::last_agent();
+            _ = cabloy_testkit::release::Release::last();
             Ok(())
         }
+        Task::RecordRelease { commit } => run(cabloy_tests::releases::record(&commit)),
         Task::Doctor => supervisor::check_node()
             .map(|()| println!("a node can run here"))
             .map_err(Into::into),

@@ -10,12 +10,12 @@ use serde_json::{Value, json};
 
 use crate::ticks::{assert_each_second_once, more_ticks, ticking};
 
-fn migration(path: &str) -> Value {
+pub(crate) fn migration(path: &str) -> Value {
     json!([{"name": "migrate", "retry": {"limit": 1}, "target": {"http": {"path": path}}}])
 }
 
 /// Returns the start and end events of all migrations, each with the version of the app.
-async fn migrations(stage: &Testbed) -> Vec<(String, String)> {
+pub(crate) async fn migrations(stage: &Testbed) -> Vec<(String, String)> {
     let calls = stage.calls().await.into_iter();
     calls
         .filter(|call| call.path == "/migrate")

@@ -20,3 +20,4 @@ mod rolling_update;
 mod startups;
 mod takeover;
 mod ticks;
+mod upgrades;

@@ -481,6 +481,11 @@ impl Start<'_> {
         self
     }
 
+    pub fn control_port(mut self, port: u16) -> Self {
+        self.args.push(format!("--control-port={port}"));
+        self
+    }
+
     pub fn elect(mut self, elect: bool) -> Self {
         self.args.extend(["--elect".into(), elect.to_string()]);
         self

@@ -1,0 +1,425 @@
+//! The two promises: what was written against a release keeps working, and what it stored opens whole.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::process::Command;
+
+use cabloy_crds::agent_status::AgentStatus;
+use cabloy_crds::{CabloyCluster, format};
+use cabloy_operator::controller::validate::{ClusterRef, validate};
+use cabloy_testkit::cache::checkout;
+use cabloy_testkit::process::{program, succeed};
+use cabloy_testkit::release;
+use cabloy_testkit::wait::until;
+use cabloy_tests::cluster::{Cluster, Namespace, Shape};
+use cabloy_tests::releases::{LocalPod, Sample, names, open_crd};
+use serde::Deserialize as _;
+use serde_json::{Value, json};
+
+use crate::harness::{Operator, SOON, Stage, crd, install, text};
+
+/// The only release that may have retired names, and whose workloads roll.
+const FORMAT_1: &str = "21eef43";
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn named<'a>(list: &'a Value, name: &str) -> &'a Value {
+    let is_it = |it: &&Value| it["name"] == name || it["metadata"]["name"] == name;
+    items(list).find(is_it).unwrap_or(&Value::Null)
+}
+
+/// Returns the fields of `agent.json` and `leader.json`, with their present names.
+fn agent_file(config_maps: &Value) -> Value {
+    let data = &named(config_maps, "shop-agent")["data"];
+    let files = ["agent.json", "leader.json"]
+        .into_iter()
+        .filter_map(|it| data[it].as_str());
+    let fields = files.flat_map(|it| format::json(it).unwrap().as_object().unwrap().clone());
+    fields.collect()
+}
+
+/// Returns the paths of the values in `old` that `new` lacks or has changed.
+fn lost(path: &str, old: &Value, new: &Value) -> Vec<String> {
+    let below = |key: &str, old, new| lost(&format!("{path}.{key}"), old, new);
+    match old {
+        Value::Object(fields) => fields
+            .iter()
+            .flat_map(|(key, old)| below(key, old, &new[key]))
+            .collect(),
+        Value::Array(all) => (0..all.len())
+            .flat_map(|it| below(&it.to_string(), &all[it], &new[it]))
+            .collect(),
+        _ => Vec::from_iter((old != new).then(|| format!("{path}: {old} is now {new}"))),
+    }
+}
+
+#[test]
+fn no_public_name_of_any_release_is_gone() {
+    let agent = program("cabloy-agent").unwrap();
+    let guide = fs::read_to_string(checkout().join("docs/guides/upgrade.md")).unwrap();
+    for commit in release::all() {
+        let read = |file| fs::read_to_string(Sample::of(commit).path(file));
+        let (all, retired) = (
+            read("names.txt").unwrap(),
+            read("retired.txt").unwrap_or_default(),
+        );
+        assert!(
+            commit == FORMAT_1 || retired.is_empty(),
+            "{commit} may retire nothing"
+        );
+        let retired = retired
+            .lines()
+            .map(|line| line.split_once(": ").expect("a reason").0);
+        let retired: BTreeSet<_> = retired.collect();
+        let mut missing = names::missing(&all, &checkout(), agent.parent().unwrap()).unwrap();
+        for name in &retired {
+            assert!(missing.contains(name), "{name} is retired without need");
+            missing.retain(|it| it != name && !it.starts_with(&format!("{name}.")));
+        }
+        assert!(missing.is_empty(), "gone since {commit}: {missing:#?}");
+        for name in retired {
+            let word = name.rsplit([' ', '.']).next().unwrap();
+            assert!(
+                guide.contains(&format!("{word}`")),
+                "the upgrade guide lacks {name}"
+            );
+        }
+    }
+}
+
+/// Returns the examples of a release, without what its own operator refused: Redis Cluster, in one example of format 1.
+fn examples(sample: &Sample) -> Value {
+    let mut examples = sample.json("examples.json", "home").unwrap();
+    for example in examples.as_array_mut().unwrap() {
+        let redis = &mut example["spec"]["redis"];
+        if redis.pointer("/connections/wide/cluster").is_some() {
+            redis["connections"]["wide"] = json!({"host": "wide"});
+        }
+    }
+    examples
+}
+
+#[test]
+fn examples_and_reports_of_each_release_are_understood() {
+    for commit in release::all() {
+        let sample = Sample::of(commit);
+        let examples = examples(&sample);
+        assert!(items(&examples).count() >= 3);
+        for example in items(&examples) {
+            let resource = CabloyCluster::deserialize(example).unwrap();
+            let validated = validate(&ClusterRef::of(&resource.metadata), &resource.spec).unwrap();
+            let has_hint = validated
+                .warnings
+                .iter()
+                .any(|it| it.contains("is deprecated: write"));
+            assert_eq!(
+                has_hint,
+                commit == FORMAT_1,
+                "{commit}: {:?}",
+                validated.warnings
+            );
+        }
+        let report = sample.json("status.json", "home").unwrap();
+        let read = json!(AgentStatus::deserialize(&report).unwrap());
+        for part in ["election", "schedules", "startups", "problems"] {
+            assert_eq!(lost(part, &report[part], &read[part]), [""; 0], "{commit}");
+        }
+    }
+}
+
+/// Runs this agent on the files and on the ledger of a release. Its history continues, and nothing repeats.
+async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
+    let before = sample.json("status.json", namespace).unwrap();
+    let pod = LocalPod::new().await.unwrap();
+    pod.store_ledger(sample.json("ledger.json", namespace).unwrap())
+        .unwrap();
+    pod.mount(config_maps).unwrap();
+    let revisions = agent_file(config_maps)["revisions"].take();
+    let mut revisions = revisions.as_object().unwrap().iter();
+    let (hash, _) = revisions.find(|(_, it)| it["outdated"] != true).unwrap();
+    let agent = program("cabloy-agent").unwrap();
+    let process = pod.start(&agent, "new", hash).unwrap();
+    let done = |status: &Value| {
+        named(&status["schedules"], "tick")["done"]
+            .as_u64()
+            .unwrap_or_default()
+    };
+    let now = until("further ticks", SOON, async || {
+        let now = pod.status().await;
+        let has_ticked = pod.calls("/tick") >= 3 && done(&now) >= done(&before) + 3;
+        has_ticked
+            .then_some(now.clone())
+            .ok_or_else(|| format!("{now:#}{}", process.log_tail(10)))
+    })
+    .await;
+    for path in ["/migrate", "/report", "/fails", "/gone"] {
+        assert_eq!(pod.calls(path), 0, "{path} ran again");
+    }
+    assert_eq!(pod.calls("/warm"), 1);
+    assert!(now["election"]["token"].as_u64() > before["election"]["token"].as_u64());
+    assert!(
+        !now["problems"].to_string().contains("StateLost"),
+        "{now:#}"
+    );
+    for (name, fields) in [
+        ("tick", &["created"][..]),
+        ("report", &["done", "results"]),
+        ("fails", &["failed", "results"]),
+    ] {
+        let [before, now] = [&before, &now].map(|it| named(&it["schedules"], name));
+        for field in fields {
+            assert!(!before[field].is_null(), "{name}.{field}");
+            assert_eq!(lost(field, &before[field], &now[field]), [""; 0], "{name}");
+        }
+    }
+    let port = pod.control_port.to_string();
+    let drain = move || succeed(Command::new(agent).args(["drain", "--control-port", &port]));
+    tokio::task::spawn_blocking(drain).await.unwrap().unwrap();
+    assert_eq!(pod.status().await["election"]["leading"], false);
+}
+
+#[tokio::test]
+async fn an_agent_opens_the_files_and_the_ledger_of_each_release() {
+    for commit in release::all() {
+        let sample = Sample::of(commit);
+        let mut maps = sample.json("objects.json", "home").unwrap()["configMaps"].take();
+        // Without the operator's memory, only the ledger knows what has run.
+        for map in maps.as_array_mut().unwrap() {
+            for file in ["/data/agent.json", "/data/leader.json"] {
+                if let Some(text) = map.pointer_mut(file) {
+                    *text = json!(text.as_str().unwrap().replace("\"floor\"", "\"forgotten\""));
+                }
+            }
+        }
+        ledger_opens(&sample, "home", &maps).await;
+    }
+}
+
+#[tokio::test]
+async fn an_agent_reports_a_ledger_of_a_newer_format_and_changes_nothing() {
+    let sample = Sample::of(release::all().last().unwrap());
+    let pod = LocalPod::new().await.unwrap();
+    let mut ledger = sample.json("ledger.json", "home").unwrap();
+    let mut hashes = ledger.as_object_mut().unwrap().iter_mut();
+    hashes.find(|(key, _)| key.ends_with(":node")).unwrap().1["format"] = json!("3");
+    pod.store_ledger(ledger).unwrap();
+    let before = pod.ledger();
+    pod.mount(&sample.json("objects.json", "home").unwrap()["configMaps"])
+        .unwrap();
+    let _agent = pod
+        .start(&program("cabloy-agent").unwrap(), "new", "new")
+        .unwrap();
+    until("the problem", SOON, async || {
+        let problems = pod.status().await["problems"].to_string();
+        problems
+            .contains("wrote its ledger in format 3,")
+            .then_some(())
+            .ok_or(problems)
+    })
+    .await;
+    assert_eq!(pod.ledger(), before);
+    assert_eq!((pod.calls("/tick"), pod.calls("/migrate")), (0, 0));
+}
+
+/// Waits until the resource is gone, and the workload is as its owner wrote it.
+async fn is_deleted(stage: &Stage) {
+    until("resource and injected fields to go", SOON, async || {
+        let resource = stage.get("cabloycluster", "shop").await;
+        let workload = stage.get("deployment", "shop-web").await.to_string();
+        let is_clean = !workload.contains("cabloy") && !workload.contains("preStop");
+        (resource.is_null() && is_clean && workload.contains("TZ"))
+            .then_some(())
+            .ok_or(workload)
+    })
+    .await;
+}
+
+/// Starts this operator on the stored objects of a release. They keep their meaning.
+async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namespace) {
+    let sample = Sample::of(commit);
+    let old = sample.json("objects.json", &namespace).unwrap();
+    let operator = Operator::start(cluster, &namespace, "1.0.0").await;
+    let stage = Stage::new(cluster, namespace, operator).await;
+    let reason = if commit == FORMAT_1 {
+        "Applied"
+    } else {
+        "UpdateAvailable"
+    };
+    stage
+        .await_condition("shop", "AgentsHealthy", "Unknown", "NoAgents")
+        .await;
+    stage
+        .await_condition("shop", "WorkloadsApplied", "True", reason)
+        .await;
+    stage.settle("shop").await;
+
+    let revisions = stage.list("replicaset").await;
+    assert_eq!(
+        revisions.len(),
+        1 + usize::from(commit == FORMAT_1),
+        "{commit}"
+    );
+    for revision in &revisions {
+        let app = &revision["spec"]["template"]["spec"]["containers"][0];
+        assert_eq!(
+            app["lifecycle"],
+            old["workload"]["spec"]["template"]["spec"]["containers"][0]["lifecycle"]
+        );
+        assert!(app["lifecycle"]["preStop"].is_object());
+    }
+    let maps = json!(stage.list("configmap").await);
+    for map in
+        items(&old["configMaps"]).filter(|it| text(&it["metadata"]["name"]).contains("-redis-"))
+    {
+        let now = named(&maps, &text(&map["metadata"]["name"]));
+        assert_eq!(
+            lost("role", &map["data"], &now["data"]),
+            [""; 0],
+            "{commit}"
+        );
+    }
+    let (mut before, now) = (agent_file(&old["configMaps"]), agent_file(&maps));
+    let [migration] = &before["floor"]["startups"]["migrate"]
+        .as_array()
+        .unwrap()
+        .clone()[..]
+    else {
+        panic!("{commit} has not finished one migration");
+    };
+    // The hashes of revisions depend on the version of Kubernetes.
+    before["revisions"] = json!({});
+    assert_eq!(lost("agent.json", &before, &now), [""; 0], "{commit}");
+    assert_eq!(now["format"], 2);
+    for revision in now["revisions"].as_object().unwrap().values() {
+        assert_eq!(&revision["startups"]["migrate"], migration, "{commit}");
+    }
+    let resource = stage.get("cabloycluster", "shop").await;
+    assert_eq!(resource["spec"], old["resource"]["spec"], "{commit}");
+    assert!(resource["metadata"]["finalizers"].is_null());
+    let types = |it: &Value| {
+        items(&it["status"]["conditions"])
+            .map(|it| text(&it["type"]))
+            .collect::<BTreeSet<_>>()
+    };
+    let (before, now) = (types(&old["resource"]), types(&resource));
+    assert!(
+        now == before || commit == FORMAT_1 && now.is_superset(&before),
+        "{before:?} {now:?}"
+    );
+    let without_agents =
+        items(&resource["status"]["conditions"]).filter(|it| it["status"] == "True");
+    let without_agents: Vec<_> = without_agents.map(|it| text(&it["type"])).collect();
+    assert_eq!(
+        without_agents,
+        ["Reconciling", "Accepted", "WorkloadsApplied", "DataMoved"]
+    );
+
+    // The agents find the ledger under the same keys.
+    ledger_opens(&sample, &stage.namespace, &maps).await;
+    stage
+        .kubectl(&["delete", "cabloycluster", "shop", "--timeout=30s"])
+        .await;
+    is_deleted(&stage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_operator_opens_the_stored_objects_of_each_release() {
+    // The CRD changes, so this test has its own API server. It ends with the process.
+    let cluster = &*Box::leak(Box::new(Cluster::start(Shape::ControlPlane).unwrap()));
+    install(cluster, &open_crd(&crd()).unwrap()).await;
+    let mut stored = Vec::new();
+    for commit in release::all().chain([FORMAT_1]) {
+        let namespace = cluster.namespace("release").await;
+        Sample::of(commit)
+            .restore(cluster, &namespace)
+            .await
+            .unwrap();
+        stored.push((commit, namespace));
+    }
+    let (_, deleted) = stored.pop().unwrap();
+    let delete = [
+        "delete",
+        "cabloycluster",
+        "shop",
+        "--wait=false",
+        "--namespace",
+        &deleted,
+    ];
+    let _ = cluster.kubectl(&delete).await.success();
+    install(cluster, &crd()).await;
+
+    for (commit, namespace) in stored {
+        let sample = Sample::of(commit);
+        for example in items(&examples(&sample)) {
+            let mut example = example.clone();
+            example["metadata"]["namespace"] = json!("default");
+            let create = ["create", "--dry-run=server", "--filename=-"];
+            let _ = cluster
+                .kubectl_with(&create, &example.to_string())
+                .await
+                .success();
+        }
+        values_work(cluster, &sample).await;
+        objects_open(cluster, commit, namespace).await;
+    }
+    // This resource was deleted before the upgrade, and still waits for its finalizer.
+    let operator = Operator::start(cluster, &deleted, "1.0.0").await;
+    is_deleted(&Stage::new(cluster, deleted, operator).await).await;
+    cluster.stop().unwrap();
+}
+
+/// Renders the chart as `helm upgrade --reuse-values` does: with the values of the release instead of its own. The
+/// operator must accept its arguments.
+async fn values_work(cluster: &Cluster, sample: &Sample) {
+    let folder = tempfile::tempdir().unwrap();
+    let (chart, values) = (
+        checkout().join("charts/cabloy-operator"),
+        sample.path("values.json"),
+    );
+    let [folder, chart, values] = [folder.path(), &chart, &values].map(|it| it.display());
+    let render = format!(
+        "cd '{folder}'; cp -R '{chart}' chart; cp '{values}' chart/values.yaml
+        helm template cabloy chart --kube-version=1.33.0 --show-only=templates/deployment.yaml"
+    );
+    let deployment: Value = serde_yaml::from_str(&cluster.shell(&render).await.success()).unwrap();
+    assert!(deployment["spec"]["replicas"].as_u64() >= Some(1));
+    let args = items(&deployment["spec"]["template"]["spec"]["containers"][0]["args"]).map(text);
+    let args = ["cabloy-operator".to_owned()].into_iter().chain(args);
+    <cabloy_operator::cli::Cli as clap::Parser>::try_parse_from(args).unwrap();
+}
+
+#[tokio::test]
+async fn the_operator_reports_files_of_a_newer_format_and_changes_nothing() {
+    let stage = Stage::set("newer").await;
+    stage.apply(&crate::harness::deployment("web")).await;
+    stage.apply(&crate::harness::shop(&json!({}))).await;
+    stage.await_agent("deployment", "web").await;
+    stage.settle("shop").await;
+    let maps = stage.config_maps().await;
+    let boot = maps
+        .values()
+        .find_map(|it| it["boot.json"].as_str())
+        .unwrap();
+    for file in [
+        boot,
+        &text(&maps["shop-agent"]["agent.json"]),
+        &text(&maps["shop-agent"]["leader.json"]),
+    ] {
+        assert_eq!(serde_json::from_str::<Value>(file).unwrap()["format"], 2);
+    }
+    let newer = json!({"data": {"agent.json": r#"{"format": 3}"#}}).to_string();
+    stage
+        .kubectl(&["patch", "configmap", "shop-agent", "--patch", &newer])
+        .await;
+    let before = stage.config_maps().await;
+    stage
+        .edit(&json!({"redis": {"roles": {"cache": {"db": 2}}}}))
+        .await;
+    let message = stage
+        .await_condition("shop", "Ready", "False", "UnreadableFile")
+        .await;
+    assert!(message.contains("in format 3"), "{message}");
+    assert_eq!(stage.config_maps().await, before);
+}
