@@ -38,7 +38,7 @@ pub enum Invariant {
     Liveness,
     /// After a leader hands over, the next one leads soon (I6).
     HandOver,
-    /// After an edit of the masters, the newest set gets the ledger within a time limit.
+    /// After an edit of the masters, the newest set gets the ledger within a time limit. A mistyped one does not.
     Moved,
     /// A waiting agent sends each node at most one command per `ttl` (I8).
     IdleCost,

@@ -71,6 +71,7 @@ const CONTROLS: &[(Rule, u64, Option<u64>, &[Invariant])] = &[
     // Rules for moving the ledger.
     (Rule::OwnKeys, 500, MOVES, &[ClaimsKnown, Moved]),
     (Rule::FollowData, 500, MOVES, &[Moved]),
+    (Rule::NewNodesFirst, 500, MOVES, &[Moved]),
     (Rule::StopClaims, 2000, MOVES, &[ClaimsKnown]),
     (Rule::StopWhenClosed, 500, MOVES, SPLIT),
     (Rule::RefuseResults, 1000, MOVES, &[ResultsKnown]),
@@ -88,9 +89,6 @@ const CONTROLS: &[(Rule, u64, Option<u64>, &[Invariant])] = &[
 const OTHERS: &[Rule] = &[
     // Only schedules depend on the time of day: `engine.rs`.
     Rule::MedianTime,
-    // Without it, schedules stop while a new node is down. Here all nodes work at the end, so the ledger moves after all.
-    // `a_mistyped_host_leaves_the_ledger_where_it_is_until_the_next_edit` in `agent/tests` shows the harm.
-    Rule::NewNodesFirst,
 ];
 
 #[test]

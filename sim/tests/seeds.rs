@@ -33,15 +33,23 @@ fn the_ledger_moves_in_many_worlds() {
 /// In this world, the old and the new master both restart before the operator has seen the move end.
 #[test]
 fn a_move_ends_if_no_set_has_state_any_more() {
-    let seed = 1_798_261_726_006_730;
-    let (_, found) = run_all(
-        seed..seed + 1,
-        None,
-        Rules::default(),
-        Check::All,
-        |_| true,
-        |_| {},
-    );
+    holds_in(1_798_261_726_006_730, Rules::default().into());
+}
+
+/// In this world, an agent hears of the release before it hears of the request, and holds the lock for a moment.
+#[test]
+fn an_agent_that_asks_for_the_lease_does_not_lose_it_to_a_passing_lock() {
+    holds_in(49_909, Rules::default().into());
+}
+
+/// In this world, a machine stands still with its clock between a claim and its call.
+#[test]
+fn only_a_paused_machine_calls_after_a_final_result() {
+    holds_in(1_798_261_726_000_672, RuleSets::with_engine());
+}
+
+fn holds_in(seed: u64, rules: RuleSets) {
+    let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
     assert_eq!(found.map(|(_, violation)| violation.to_string()), None);
 }
 

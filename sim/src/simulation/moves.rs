@@ -11,6 +11,7 @@ use cabloy_crds::master_sets::{PolledAgent, with_master_sets};
 use cabloy_redlock::core::NodeId;
 use cabloy_redlock::model::ModelNode;
 use cabloy_redlock::node_sets::{Epoch, NodeList};
+use cabloy_redlock::record::NEXT;
 use cabloy_redlock::rule::Rule;
 
 use crate::clock::{Clock, MS, Time};
@@ -166,6 +167,7 @@ impl Simulation {
                 self.plan_in(next, Due::Move(MoveStep::Edit));
             }
             MoveStep::Poll => {
+                self.closed_for_existing_masters()?;
                 self.poll();
                 let next = self.random_delay(300);
                 self.plan_in(next, Due::Move(MoveStep::Poll));
@@ -178,6 +180,26 @@ impl Simulation {
                     let actions = self.pods[pod].election.inspect_all(now);
                     return self.execute(pod, actions);
                 }
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that no ledger is closed for a set with a mistyped host. No schedule would run until the next edit.
+    fn closed_for_existing_masters(&self) -> Result<(), Violation> {
+        let records = self
+            .nodes
+            .iter()
+            .filter_map(|node| node.model.state().record(NEXT));
+        for next in records.filter_map(|record| record.data.parse::<Epoch>().ok()) {
+            if self.masters.addresses[self.sets[&next].clone()]
+                .iter()
+                .any(is_mistyped)
+            {
+                return broken(
+                    Invariant::Moved,
+                    format!("the ledger is closed for set {next}, which has a mistyped host"),
+                );
             }
         }
         Ok(())

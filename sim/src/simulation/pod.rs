@@ -34,7 +34,7 @@ pub(crate) struct Pod {
     /// The process is paused, alone or with its machine.
     pub(crate) stopped: bool,
     /// Time at which its machine last resumed.
-    resumed: Time,
+    pub(crate) resumed: Time,
     /// Events that arrive during a pause.
     pub(crate) backlog: Vec<Due>,
     timers: BTreeMap<(Epoch, Timer), (Instant, u64)>,

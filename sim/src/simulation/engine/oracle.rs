@@ -31,6 +31,8 @@ pub(crate) struct RunOracle {
     callers: BTreeMap<u64, (PodId, u32)>,
     /// Nonces of claims, and the number of losses when they were sent.
     sent: BTreeMap<String, u64>,
+    /// Nonces of claims, with the agent that sent them and the time.
+    senders: BTreeMap<String, (PodId, Time)>,
     losses: u64,
     /// True if a pod's gate is open.
     open: BTreeMap<PodId, bool>,
@@ -330,6 +332,9 @@ impl Simulation {
         self.log_event(|| format!("a{pod} claims {} #{} as {}", put.id, put.attempt, put.nonce));
         let losses = self.run_oracle.losses;
         self.run_oracle.sent.insert(put.nonce.clone(), losses);
+        self.run_oracle
+            .senders
+            .insert(put.nonce.clone(), (pod, self.now));
     }
 
     /// Checks a call under a token, and records its attempt.
@@ -365,7 +370,9 @@ impl Simulation {
             return Ok(());
         }
         // With clocks that stop and jump, a paused agent may call when the deadline has passed for everyone else.
-        let timely = self.plan.clocks != Clocks::Jump;
+        let sender = self.run_oracle.senders.get(&attempt.nonce);
+        let has_slept = sender.is_some_and(|(pod, sent)| self.pods[*pod].resumed > *sent);
+        let timely = self.plan.clocks != Clocks::Jump && !has_slept;
         let run = self.run_oracle.runs.entry(id.clone()).or_default();
         if run.is_final && timely {
             return broken(
@@ -506,10 +513,16 @@ impl Simulation {
         }
         let (slack, way) = (self.slack(), i128::from(nanos(self.plan.ttl)));
         let until = |next: &Timetable| next.since + slack + if next.calm { 0 } else { 4 * way };
+        // Only the pause of a machine, which lasts up to three leases, lets a leader's clock fall behind.
+        let behind = if self.plan.clocks == Clocks::Kept {
+            way
+        } else {
+            3 * way
+        };
         let is_of = |(at, table): (usize, &Timetable)| {
             let fits = |every: u64| tick.as_nanosecond() % i128::from(every * MS) == 0;
             table.every.is_some_and(fits)
-                && tick.as_nanosecond() >= table.since - slack - 3 * way
+                && tick.as_nanosecond() >= table.since - slack - behind
                 && tables
                     .get(at + 1)
                     .is_none_or(|next| tick.as_nanosecond() <= until(next))
