@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::election_harness::{
-    Agent, LOCK, LONG, SOON, TIMING, TTL, Terms, commands_run, follows, leader, listen, masters,
-    now, servers, stalled_in, start, start_with, watch_stalls,
+    Agent, LOCK, LONG, SOON, TIMING, TTL, Terms, commands_run, despite_stalls, follows, leader,
+    listen, masters, now, servers, stalled_in, start, start_with, watch_stalls,
 };
 use cabloy_agent::election::ledger::{FinishError, Put, PutError, RunResult};
 use cabloy_agent::election::{Candidacy, ErrorKind, MasterSets, NodeStatus, Owner, Role};
@@ -33,38 +33,42 @@ fn result(nonce: &str, done: bool) -> RunResult {
 
 #[tokio::test]
 async fn three_agents_have_one_leader() {
-    let servers = servers::<3>();
-    let terms = Terms::default();
-    let agents = start::<3>(&masters(&servers), &terms);
-    let (first, term) = leader(&agents).await;
-    let stalls = watch_stalls(&servers);
-    let name = &agents[first].name;
-    for agent in agents.iter().filter(|agent| agent.name != *name) {
-        follows(agent, name).await;
-        assert!(!agent.leads() || term.lost().is_cancelled());
-    }
-    // The leader keeps the lock for two more leases by renewing it.
-    tokio::time::sleep(TTL * 2).await;
-    let (begin, end) = (format!("{name}/uid-{name}/"), format!(":{}", term.token()));
-    // A busy server may have missed the last renewal.
-    wait::until("the lock on healthy servers", SOON, async || {
-        let status = agents[first].status();
-        let lock: Option<String> = servers[0].run(&["GET", LOCK]);
-        let is_held = status.lease_remaining > Some(TTL / 3)
-            && lock.is_some_and(|it| it.starts_with(&begin) && it.ends_with(&end));
-        let is_healthy =
-            |node: &NodeStatus| node.reachable && node.error.is_none() && node.warning.is_none();
-        if term.lost().is_cancelled() || is_held && status.nodes.iter().all(is_healthy) {
-            Ok(())
-        } else {
-            Err(format!("{status:#?}"))
+    despite_stalls(async || {
+        let servers = servers::<3>();
+        let terms = Terms::default();
+        let agents = start::<3>(&masters(&servers), &terms);
+        let (first, term) = leader(&agents).await;
+        let stalls = watch_stalls(&servers);
+        let name = &agents[first].name;
+        for agent in agents.iter().filter(|agent| agent.name != *name) {
+            follows(agent, name).await;
+            assert!(!agent.leads() || term.lost().is_cancelled());
         }
+        // The leader keeps the lock for two more leases by renewing it.
+        tokio::time::sleep(TTL * 2).await;
+        let (begin, end) = (format!("{name}/uid-{name}/"), format!(":{}", term.token()));
+        // A busy server may have missed the last renewal.
+        wait::until("the lock on healthy servers", SOON, async || {
+            let status = agents[first].status();
+            let lock: Option<String> = servers[0].run(&["GET", LOCK]);
+            let is_held = status.lease_remaining > Some(TTL / 3)
+                && lock.is_some_and(|it| it.starts_with(&begin) && it.ends_with(&end));
+            let is_healthy = |node: &NodeStatus| {
+                node.reachable && node.error.is_none() && node.warning.is_none()
+            };
+            if term.lost().is_cancelled() || is_held && status.nodes.iter().all(is_healthy) {
+                Ok(())
+            } else {
+                Err(format!("{status:#?}"))
+            }
+        })
+        .await;
+        let count = terms.lock().unwrap().len();
+        stalled_in(&term, stalls)?;
+        assert_eq!(count, 1);
+        Some(())
     })
     .await;
-    let count = terms.lock().unwrap().len();
-    if stalled_in(&term, stalls).is_some() {
-        assert_eq!(count, 1);
-    }
 }
 
 #[tokio::test]
@@ -136,38 +140,39 @@ async fn shutdown_resigns_and_ends_every_task() {
 
 #[tokio::test]
 async fn one_dead_node_of_three_does_not_matter() {
-    let servers = servers::<3>();
-    let terms = Terms::default();
-    let agents = start::<2>(&masters(&servers), &terms);
-    let (first, term) = leader(&agents).await;
-    let stalls = watch_stalls(&servers);
-    servers[0].kill();
-    wait::until("the node to be missed", SOON, async || {
-        !agents[first].status().nodes[0].reachable
-    })
-    .await;
-    tokio::time::sleep(TTL * 2).await;
-    let ledger = agents[first].elector.ledger();
-    let put = ledger.put(&term, vec![claim("run", 1)]).await;
-    if stalled_in(&term, stalls).is_none() {
-        return;
-    }
-    assert_eq!(put, [Ok(())]);
+    despite_stalls(async || {
+        let servers = servers::<3>();
+        let terms = Terms::default();
+        let agents = start::<2>(&masters(&servers), &terms);
+        let (first, term) = leader(&agents).await;
+        let stalls = watch_stalls(&servers);
+        servers[0].kill();
+        wait::until("the node to be missed", SOON, async || {
+            !agents[first].status().nodes[0].reachable
+        })
+        .await;
+        tokio::time::sleep(TTL * 2).await;
+        let ledger = agents[first].elector.ledger();
+        let put = ledger.put(&term, vec![claim("run", 1)]).await;
+        stalled_in(&term, stalls)?;
+        assert_eq!(put, [Ok(())]);
 
-    // The server returns without data, and the leader restores it. After that, any other server may fail.
-    let stalls = watch_stalls(&servers);
-    servers[0].restart_empty();
-    wait::until("the lock on the node that came back", SOON, async || {
-        servers[0].run::<Option<String>>(&["GET", LOCK]).is_some()
+        // The server returns without data, and the leader restores it. After that, any other server may fail.
+        let stalls = watch_stalls(&servers);
+        servers[0].restart_empty();
+        wait::until("the lock on the node that came back", SOON, async || {
+            servers[0].run::<Option<String>>(&["GET", LOCK]).is_some()
+        })
+        .await;
+        servers[1].kill();
+        let put = ledger.put(&term, vec![claim("other", 1)]).await;
+        tokio::time::sleep(TTL * 2).await;
+        let count = terms.lock().unwrap().len();
+        stalled_in(&term, stalls)?;
+        assert_eq!((put, count), (vec![Ok(())], 1));
+        Some(())
     })
     .await;
-    servers[1].kill();
-    let put = ledger.put(&term, vec![claim("other", 1)]).await;
-    tokio::time::sleep(TTL * 2).await;
-    let count = terms.lock().unwrap().len();
-    if stalled_in(&term, stalls).is_some() {
-        assert_eq!((put, count), (vec![Ok(())], 1));
-    }
 }
 
 #[tokio::test]
@@ -547,33 +552,35 @@ async fn an_eviction_policy_is_warned_of() {
 
 #[tokio::test]
 async fn a_follower_costs_nearly_nothing() {
-    let servers = servers::<3>();
-    let terms = Terms::default();
-    let agents = start::<5>(&masters(&servers), &terms);
-    let (first, term) = leader(&agents).await;
-    let name = agents[first].name.clone();
-    for agent in agents.iter().filter(|agent| agent.name != name) {
-        follows(agent, &name).await;
-    }
-    listen(&servers, agents.len()).await;
-    let (stalls, from) = (watch_stalls(&servers), now());
-    let before: Vec<_> = servers.iter().map(commands_run).collect();
-    tokio::time::sleep(TTL * 4).await;
-    let after: Vec<_> = servers.iter().map(commands_run).collect();
-    let took = now().since(from);
-    let Some(stalled) = stalled_in(&term, stalls) else {
-        return;
-    };
-    // The leader renews at most every 9/30 of a lease, and more often while servers are late. Followers must add no calls
-    // to that.
-    let renewals = took.div_duration_f64(TIMING.renewal() * 9 / 10);
-    let repeated = stalled.div_duration_f64(TIMING.node_timeout() / 2);
-    let leads = renewals + repeated + 1.0;
-    for (before, after) in before.iter().zip(after) {
-        let calls = after - before;
-        println!("{calls} calls in {took:?}; the leader alone makes at most {leads}");
-        assert!(f64::from(calls) <= leads, "the followers ask: {calls}");
-    }
+    despite_stalls(async || {
+        let servers = servers::<3>();
+        let terms = Terms::default();
+        let agents = start::<5>(&masters(&servers), &terms);
+        let (first, term) = leader(&agents).await;
+        let name = agents[first].name.clone();
+        for agent in agents.iter().filter(|agent| agent.name != name) {
+            follows(agent, &name).await;
+        }
+        listen(&servers, agents.len()).await;
+        let (stalls, from) = (watch_stalls(&servers), now());
+        let before: Vec<_> = servers.iter().map(commands_run).collect();
+        tokio::time::sleep(TTL * 4).await;
+        let after: Vec<_> = servers.iter().map(commands_run).collect();
+        let took = now().since(from);
+        let stalled = stalled_in(&term, stalls)?;
+        // The leader renews at most every 9/30 of a lease, and more often while servers are late. Followers must add no calls
+        // to that.
+        let renewals = took.div_duration_f64(TIMING.renewal() * 9 / 10);
+        let repeated = stalled.div_duration_f64(TIMING.node_timeout() / 2);
+        let leads = renewals + repeated + 1.0;
+        for (before, after) in before.iter().zip(after) {
+            let calls = after - before;
+            println!("{calls} calls in {took:?}; the leader alone makes at most {leads}");
+            assert!(f64::from(calls) <= leads, "the followers ask: {calls}");
+        }
+        Some(())
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::time::Duration;
 
 use crate::election_harness::{
-    Agent, LOCK, TTL, Terms, masters, now, servers, stalled_in, watch_stalls,
+    Agent, LOCK, TTL, Terms, despite_stalls, masters, now, servers, stalled_in, watch_stalls,
 };
 use cabloy_agent::clock::Instant;
 use cabloy_agent::election::{Owner, Role, Term};
@@ -113,77 +113,83 @@ async fn waits(agent: &Agent) {
 }
 
 async fn it_respects_our_lock(library: &str) {
-    let servers = servers::<3>();
-    let mut theirs = Library::start(library, &servers);
-    let agent = start(&servers);
-    let stalls = watch_stalls(&servers);
-    let term = leads(&agent).await;
-    // The library tries to acquire the lock, but the agent keeps it.
-    let answers = [(); 5].map(|()| theirs.tell("acquire 1000"));
-    // The library waits longer than one lease. It gets the lock only when the agent releases it.
-    theirs.begin("wait 60000");
-    _ = tokio::time::timeout(TTL * 2, term.lost().cancelled()).await;
-    // On a busy machine, one server may have missed a renewal.
-    let value = |server: &Redis| server.run::<Option<String>>(&["GET", LOCK]);
-    let values: Vec<_> = servers.iter().filter_map(value).collect();
-    let ours = values
-        .iter()
-        .filter(|value| value.ends_with(&format!(":{}", term.token())))
-        .count();
-    if stalled_in(&term, stalls).is_none() {
-        return;
-    }
-    let is_refusal =
-        |answer: &String| answer.starts_with("LockError") || answer.starts_with("ExecutionError");
-    assert!(answers.iter().all(is_refusal), "{answers:?}");
-    assert!(ours >= 2, "{values:?}");
-    let stopped = now();
-    agent.stop().await;
-    let (answer, at) = theirs.answer();
-    assert_eq!(answer, "done");
-    assert!(at > stopped);
+    despite_stalls(async || {
+        let servers = servers::<3>();
+        let mut theirs = Library::start(library, &servers);
+        let agent = start(&servers);
+        let stalls = watch_stalls(&servers);
+        let term = leads(&agent).await;
+        // The library tries to acquire the lock, but the agent keeps it.
+        let answers = [(); 5].map(|()| theirs.tell("acquire 1000"));
+        // The library waits longer than one lease. It gets the lock only when the agent releases it.
+        theirs.begin("wait 60000");
+        _ = tokio::time::timeout(TTL * 2, term.lost().cancelled()).await;
+        // On a busy machine, one server may have missed a renewal.
+        let value = |server: &Redis| server.run::<Option<String>>(&["GET", LOCK]);
+        let values: Vec<_> = servers.iter().filter_map(value).collect();
+        let ours = values
+            .iter()
+            .filter(|value| value.ends_with(&format!(":{}", term.token())))
+            .count();
+        stalled_in(&term, stalls)?;
+        let is_refusal = |answer: &String| {
+            answer.starts_with("LockError") || answer.starts_with("ExecutionError")
+        };
+        assert!(answers.iter().all(is_refusal), "{answers:?}");
+        assert!(ours >= 2, "{values:?}");
+        let stopped = now();
+        agent.stop().await;
+        let (answer, at) = theirs.answer();
+        assert_eq!(answer, "done");
+        assert!(at > stopped);
 
-    // Check that the library can acquire the lock now. So it failed before only because of the agent.
-    assert_eq!(theirs.tell("release"), "done");
-    assert_eq!(theirs.tell("acquire 60000"), "done");
+        // Check that the library can acquire the lock now. So it failed before only because of the agent.
+        assert_eq!(theirs.tell("release"), "done");
+        assert_eq!(theirs.tell("acquire 60000"), "done");
+        Some(())
+    })
+    .await;
 }
 
 async fn its_lock_is_respected(library: &str) {
-    let servers = servers::<3>();
-    let mut theirs = Library::start(library, &servers);
-    // The library extends its lock beyond the first expiry. After the extension, the agent gets the lock.
-    assert_eq!(theirs.tell("acquire 4000"), "done");
-    let agent = start(&servers);
-    waits(&agent).await;
-    let (stalls, extended) = (watch_stalls(&servers), now());
-    assert_eq!(theirs.tell("extend 5000"), "done");
-    let term = leads(&agent).await;
-    let (held, stalled) = (term.since().since(extended), stalls.finish());
-    assert!(
-        held > Duration::from_millis(4900) && held < Duration::from_millis(6500) + stalled,
-        "{held:?}, {stalled:?} of it the machine stood still"
-    );
-    println!("{library}: we lead {held:?} after an extension by 5 s");
-    let stalls = watch_stalls(&servers);
-    let answer = theirs.tell("acquire 1000");
-    if stalled_in(&term, stalls).is_some() {
+    despite_stalls(async || {
+        let servers = servers::<3>();
+        let mut theirs = Library::start(library, &servers);
+        // The library extends its lock beyond the first expiry. After the extension, the agent gets the lock.
+        assert_eq!(theirs.tell("acquire 4000"), "done");
+        let agent = start(&servers);
+        waits(&agent).await;
+        let (stalls, extended) = (watch_stalls(&servers), now());
+        assert_eq!(theirs.tell("extend 5000"), "done");
+        let term = leads(&agent).await;
+        let (held, stalled) = (term.since().since(extended), stalls.finish());
+        assert!(
+            held > Duration::from_millis(4900) && held < Duration::from_millis(6500) + stalled,
+            "{held:?}, {stalled:?} of it the machine stood still"
+        );
+        println!("{library}: we lead {held:?} after an extension by 5 s");
+        let stalls = watch_stalls(&servers);
+        let answer = theirs.tell("acquire 1000");
+        stalled_in(&term, stalls)?;
         assert_ne!(answer, "done");
-    }
-    agent.stop().await;
+        agent.stop().await;
 
-    // After a release, the agent gets the lock immediately, or at the latest when it would have expired.
-    assert_eq!(theirs.tell("wait 4000"), "done");
-    let agent = start(&servers);
-    waits(&agent).await;
-    let released = now();
-    assert_eq!(theirs.tell("release"), "done");
-    let next = leads(&agent).await;
-    assert!(next.since() > released && next.token() > term.token());
-    println!(
-        "{library}: we lead {:?} after a release",
-        next.since().since(released)
-    );
-    agent.stop().await;
+        // After a release, the agent gets the lock immediately, or at the latest when it would have expired.
+        assert_eq!(theirs.tell("wait 4000"), "done");
+        let agent = start(&servers);
+        waits(&agent).await;
+        let released = now();
+        assert_eq!(theirs.tell("release"), "done");
+        let next = leads(&agent).await;
+        assert!(next.since() > released && next.token() > term.token());
+        println!(
+            "{library}: we lead {:?} after a release",
+            next.since().since(released)
+        );
+        agent.stop().await;
+        Some(())
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

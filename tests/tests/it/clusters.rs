@@ -266,9 +266,15 @@ async fn killed_supervisor(info: &Info) {
 #[tokio::test]
 #[ignore = "e2e"]
 async fn a_killed_test_takes_its_cluster_along() {
+    // The test runs itself as a child process, which starts a control plane and waits until it is killed.
+    if std::env::var_os("HOLD_CLUSTER").is_some() {
+        println!("{}", serde_json::json!(Cluster::control_plane().info()));
+        std::future::pending::<()>().await;
+    }
+    let name = "clusters::a_killed_test_takes_its_cluster_along";
     let mut test = Command::new(std::env::current_exe().expect("this test"))
         .env("HOLD_CLUSTER", "1")
-        .args(["--exact", "clusters::holds_a_control_plane", "--nocapture"])
+        .args(["--exact", name, "--ignored", "--nocapture"])
         .stdout(Stdio::piped())
         .spawn()
         .expect("this test");
@@ -285,19 +291,6 @@ async fn a_killed_test_takes_its_cluster_along() {
         nothing(&leftovers(&info))
     })
     .await;
-}
-
-/// Starts a control plane and waits. Another test runs this one as a child process and kills it.
-#[test]
-fn holds_a_control_plane() {
-    if std::env::var_os("HOLD_CLUSTER").is_none() {
-        return;
-    }
-    let cluster = Cluster::control_plane();
-    println!("{}", serde_json::to_string(cluster.info()).expect("JSON"));
-    loop {
-        std::thread::park();
-    }
 }
 
 #[test]

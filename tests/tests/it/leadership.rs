@@ -6,7 +6,7 @@ use std::time::Duration;
 use cabloy_crds::agent_status::{AgentStatus, Verdict};
 use cabloy_testkit::wait::until;
 use cabloy_tests::require_node;
-use cabloy_tests::testbed::{OPERATOR, POD, SERVERS, Testbed, shop_manifest};
+use cabloy_tests::testbed::{Call, OPERATOR, POD, SERVERS, Testbed, shop_manifest};
 use serde_json::json;
 
 use crate::ticks::{assert_each_second_once, more_ticks, ticking, ticks};
@@ -17,9 +17,9 @@ async fn a_resource_becomes_roles_agents_one_leader_and_ticks() {
     let stage = Testbed::new(cluster, "main", &[&SERVERS[..], &["redis-other"]].concat()).await;
     stage.app(3, "1").await;
     stage.rolled_out("deployment/shop-web").await;
-    stage
-        .apply(&shop_manifest(&json!({"schedules": ticking()})))
-        .await;
+    // Such a lease outlasts a stall of the machine, so the leader stays.
+    let spec = json!({"schedules": ticking(), "agent": {"election": {"ttl": "30s"}}});
+    stage.apply(&shop_manifest(&spec)).await;
 
     stage.condition("Ready", "True", "", POD).await;
     let (leader, token) = until("the leader in the status", OPERATOR, async || {
@@ -44,11 +44,23 @@ async fn a_resource_becomes_roles_agents_one_leader_and_ticks() {
     stage
         .condition("AgentsHealthy", "True", "Healthy", OPERATOR)
         .await;
+    // The first rollout may have had other leaders, each with a lower token.
+    let owners: BTreeSet<_> = calls
+        .iter()
+        .map(|call| (call.token.unwrap(), &call.pod))
+        .collect();
+    let tokens: BTreeSet<_> = owners.iter().map(|(token, _)| token).collect();
+    assert_eq!(
+        tokens.len(),
+        owners.len(),
+        "each token has one pod: {owners:?}"
+    );
+    let is_leader = |call: &&Call| call.token == Some(token) && call.pod == leader;
+    let starts = calls.iter().filter(|call| call.event == "start");
+    let since: Vec<_> = starts.skip_while(|call| !is_leader(call)).collect();
     assert!(
-        calls
-            .iter()
-            .all(|call| call.pod == leader || call.token != Some(token)),
-        "a busy machine may change the leader, but each token has one pod: {calls:?}"
+        since.len() >= 5 && since.iter().all(is_leader),
+        "only the leader calls: {calls:?}"
     );
     assert!(
         calls.iter().all(|call| call.key

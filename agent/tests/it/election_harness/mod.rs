@@ -201,6 +201,18 @@ pub fn stalled_in(term: &Term, stalls: StallMonitor) -> Option<Duration> {
     (!is_over).then_some(stalled)
 }
 
+/// Runs a test that returns `None` if a stall of the machine has ended its term, until it gets through.
+pub async fn despite_stalls(test: impl AsyncFn() -> Option<()>) {
+    for _ in 0..5 {
+        if test().await.is_some() {
+            return;
+        }
+    }
+    let thread = std::thread::current();
+    let reason = "the machine stalled in each of five runs";
+    cabloy_testkit::skip::not_run(thread.name().unwrap_or_default(), &reason);
+}
+
 /// Waits until one of the agents leads. Returns its index and its term.
 pub async fn leader<'a>(agents: impl IntoIterator<Item = &'a Agent>) -> (usize, Term) {
     let leading = agents.into_iter().enumerate().map(|(index, agent)| {
