@@ -186,12 +186,7 @@ impl Agent {
                 end.clone(),
             ),
         );
-        tasks.spawn(
-            "heartbeat",
-            guard::heartbeat::send_heartbeats(shared.clone(), end.clone()),
-        );
-        tasks.spawn("guard", guard::guard_schedules(shared.clone(), end.clone()));
-        tasks.spawn("moves", moves::carry_out_moves(shared.clone(), end.clone()));
+        spawn_redis_work(&mut tasks, &shared, &end);
         if may_have_calls {
             let recovered = recovery::recover_calls(shared.clone(), calls.clone(), end.clone());
             let end = end.clone();
@@ -200,10 +195,6 @@ impl Agent {
                 end.cancelled().await;
             });
         }
-        tasks.spawn(
-            "takeover",
-            takeover::take_over_schedules(shared.clone(), end.clone()),
-        );
         let released = drain.released.clone();
         tasks.spawn(
             "leadership",
@@ -216,16 +207,7 @@ impl Agent {
         };
         tracing::info!("shutting down");
         drain.resign().await;
-        calls.close();
-        if tokio::time::timeout(CALL_GRACE_PERIOD, calls.wait())
-            .await
-            .is_err()
-        {
-            tracing::warn!(
-                calls = calls.len(),
-                "some calls have no result yet; their deadlines still apply"
-            );
-        }
+        await_calls(&calls).await;
         end_election.cancel();
         end.cancel();
         electors.close();
@@ -236,6 +218,34 @@ impl Agent {
         // In a pod, the app has ended by now. Outside, it may continue to run, and nothing else would delete the file.
         drain_file.remove();
         result
+    }
+}
+
+/// Starts the tasks that work on the app's own data in Redis.
+fn spawn_redis_work(tasks: &mut Supervisor, shared: &Arc<AgentState>, end: &CancellationToken) {
+    tasks.spawn(
+        "heartbeat",
+        guard::heartbeat::send_heartbeats(shared.clone(), end.clone()),
+    );
+    tasks.spawn("guard", guard::guard_schedules(shared.clone(), end.clone()));
+    tasks.spawn("moves", moves::carry_out_moves(shared.clone(), end.clone()));
+    tasks.spawn(
+        "takeover",
+        takeover::take_over_schedules(shared.clone(), end.clone()),
+    );
+}
+
+/// Waits for the results of open calls, for a limited time.
+async fn await_calls(calls: &TaskTracker) {
+    calls.close();
+    if tokio::time::timeout(CALL_GRACE_PERIOD, calls.wait())
+        .await
+        .is_err()
+    {
+        tracing::warn!(
+            calls = calls.len(),
+            "some calls have no result yet; their deadlines still apply"
+        );
     }
 }
 

@@ -58,26 +58,7 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
     let doctor = args.cluster.command("doctor");
     let cluster = args.cluster.connect().await?;
     let id = user_request::id(&cluster.user().await, Timestamp::now());
-    let request = match (args.name.strip_prefix("startup/"), tick) {
-        (Some(_), Some(_)) => {
-            return Err(Failure::Usage(
-                "a startup task has no ticks: remove --tick".into(),
-            ));
-        }
-        (Some(task), None) => UserRequest::Startup {
-            task: task.to_owned(),
-            id: id.clone(),
-        },
-        (None, Some(tick)) => UserRequest::Tick {
-            schedule: args.name,
-            tick,
-            id: id.clone(),
-        },
-        (None, None) => UserRequest::Run {
-            schedule: args.name,
-            id: id.clone(),
-        },
-    };
+    let request = request(args.name, tick, id.clone())?;
     if let UserRequest::Run { schedule, .. } | UserRequest::Tick { schedule, .. } = &request
         // A user who may only patch the resource can still ask for a run.
         && let Ok(app) = cluster.read(&cluster.resource().await?, 1).await
@@ -156,6 +137,27 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
             print(&format!("waits: {why}; `{doctor}` shows problems"));
         }
     }
+}
+
+/// Returns the request for a schedule, or for `startup/<task>`.
+fn request(name: String, tick: Option<Timestamp>, id: String) -> Result<UserRequest, Failure> {
+    Ok(match (name.strip_prefix("startup/"), tick) {
+        (Some(_), Some(_)) => {
+            return Err(Failure::Usage(
+                "a startup task has no ticks: remove --tick".into(),
+            ));
+        }
+        (Some(task), None) => UserRequest::Startup {
+            task: task.to_owned(),
+            id,
+        },
+        (None, Some(tick)) => UserRequest::Tick {
+            schedule: name,
+            tick,
+            id,
+        },
+        (None, None) => UserRequest::Run { schedule: name, id },
+    })
 }
 
 /// Prints a line with the time of this computer.

@@ -509,7 +509,8 @@ mod resource {
     }
 }
 
-#[cfg(all(test, feature = "crd"))]
+#[cfg(test)]
+#[cfg(feature = "crd")]
 mod tests {
     use super::*;
     use crate::CabloyClusterSpec;
@@ -607,7 +608,10 @@ mod tests {
                 "revisions": {"a": {"number": 1}, "b": {"number": 2}, "c": {"number": 3}},
             });
             let file: AgentFile = crate::format::read(&file.to_string()).unwrap();
-            Vec::from_iter(file.revisions.into_values().map(|it| it.outdated))
+            file.revisions
+                .into_values()
+                .map(|it| it.outdated)
+                .collect::<Vec<_>>()
         };
         assert_eq!(outdated(Value::Null), [true, true, false]);
         let flags = json!({"role": "cache", "keys": "*"});

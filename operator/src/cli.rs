@@ -128,17 +128,7 @@ impl Run {
         let shutdown = CancellationToken::new();
         let mut tasks = JoinSet::new();
         let metrics = Arc::new(Metrics::default());
-        let mut scopes: Vec<_> = self
-            .watch_namespaces
-            .into_iter()
-            .filter(|name| !name.is_empty())
-            .map(Some)
-            .collect();
-        scopes.sort();
-        scopes.dedup();
-        if scopes.is_empty() {
-            scopes.push(None);
-        }
+        let scopes = scopes(self.watch_namespaces);
         let health = ServerState::new(metrics.clone());
         let listener = server::bind(self.listen)
             .await
@@ -223,6 +213,21 @@ impl Run {
         lease.release().await;
         ended
     }
+}
+
+/// Returns the namespaces to watch. `None` stands for all.
+fn scopes(namespaces: Vec<String>) -> Vec<Option<String>> {
+    let mut scopes: Vec<_> = namespaces
+        .into_iter()
+        .filter(|name| !name.is_empty())
+        .map(Some)
+        .collect();
+    scopes.sort();
+    scopes.dedup();
+    if scopes.is_empty() {
+        scopes.push(None);
+    }
+    scopes
 }
 
 /// Waits until one of the tasks ends, and returns the reason.

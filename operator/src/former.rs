@@ -152,7 +152,7 @@ pub(crate) fn injected_fields(
             },
             "spec": {
                 "initContainers": items(&pod["initContainers"], &|it| has_name(it, AGENT_CONTAINER)),
-                "containers": Value::from_iter(live.containers().iter().filter_map(app)),
+                "containers": live.containers().iter().filter_map(app).collect::<Value>(),
                 "volumes": items(&pod["volumes"], &is_ours),
             },
         }))

@@ -165,6 +165,10 @@ impl ModelNode {
     }
 
     /// Executes a request at the time `now` of the node's clock. Returns the reply and the published messages.
+    #[expect(
+        clippy::too_many_lines,
+        reason = "one arm for each script that it imitates"
+    )]
     pub fn apply(&mut self, now: Instant, request: &Request) -> (Reply, Vec<NodeMessage>) {
         self.limit_lock(now);
         let mut messages = Vec::new();

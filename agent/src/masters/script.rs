@@ -192,7 +192,25 @@ pub async fn run<C: ConnectionLike + Clone>(
             .map(|(call, part)| put(connection, call, part));
         return merge_replies(try_join_all(parts).await?);
     }
-    let (script, mut call);
+    let (script, call) = encode(keys, request)?;
+    let (mut reply, body) = parse(invoke(connection, script, &call).await?)?;
+    let returns_records = matches!(
+        request,
+        Request::Read { .. } | Request::Peek { .. } | Request::ReadStale { .. }
+    );
+    if returns_records && reply.accepted {
+        reply.body = Body::Records(records(body)?);
+    } else if matches!(request, Request::Finish { .. })
+        && matches!(body, Value::Array(values) if !values.is_empty())
+    {
+        reply.body = Body::Closed;
+    }
+    Ok(reply)
+}
+
+/// Returns the script of a request other than a put, and its call.
+fn encode(keys: &Keys, request: &Request) -> RedisResult<(&'static Script, Cmd)> {
+    let (script, mut call): (&Script, _);
     match request {
         Request::Grant {
             token,
@@ -276,19 +294,7 @@ pub async fn run<C: ConnectionLike + Clone>(
             call.arg(*token).arg(*seq).arg(&ids[..]);
         }
     }
-    let (mut reply, body) = parse(invoke(connection, script, &call).await?)?;
-    let returns_records = matches!(
-        request,
-        Request::Read { .. } | Request::Peek { .. } | Request::ReadStale { .. }
-    );
-    if returns_records && reply.accepted {
-        reply.body = Body::Records(records(body)?);
-    } else if matches!(request, Request::Finish { .. })
-        && matches!(body, Value::Array(values) if !values.is_empty())
-    {
-        reply.body = Body::Closed;
-    }
-    Ok(reply)
+    Ok((script, call))
 }
 
 /// Executes a script. Loads it if the server has forgotten it since the connection was opened.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_status::{
     AgentStatus, AppFailure, AppStatus, ConfigStatus, ElectionStatus, MasterStatus, NextMasters,
-    Problem, RevisionStatus, ScheduleStatus, SigningStatus, StartupState,
+    Problem, RevisionStatus, ScheduleStatus, SigningStatus, StartupState, StartupStatus,
 };
 use cabloy_crds::former::reported_kind;
 use cabloy_crds::judge::{Evidence, Judgement, judge};
@@ -17,6 +17,7 @@ use jiff::Timestamp;
 
 use super::{AgentState, ShownTerm, move_key};
 use crate::clock::{Clock, SystemClock};
+use crate::config::reload::ConfigState;
 use crate::election::{Elector, NodeStatus, Obstacle, Owner, Role};
 use crate::masters::error::problem_kind;
 
@@ -99,17 +100,7 @@ impl AgentState {
                 .filter(|_| self.traces.settings().is_some()),
         );
         problems.extend(board.warm_up_problem.clone());
-        let failed = board
-            .startups
-            .iter()
-            .filter(|it| it.state == StartupState::Failed);
-        problems.extend(failed.map(|it| {
-            problem(
-                ProblemKind::StartupFailed,
-                format!("{}: {}", it.name, it.message),
-                Some(format!("startups.{}", it.name)),
-            )
-        }));
+        problems.extend(startup_problems(&board.startups));
         let moves = config.loaded.iter().flat_map(|it| &it.file.moves);
         AgentStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -120,20 +111,7 @@ impl AgentState {
             revision: RevisionStatus {
                 hash: self.identity.environment.hash().to_owned(),
             },
-            config: ConfigStatus {
-                hash: config.loaded.as_ref().map(|it| it.hash.clone()),
-                loaded_at: config.loaded_at,
-                roles: config
-                    .loaded
-                    .as_ref()
-                    .map(|it| it.roles.clone())
-                    .unwrap_or_default(),
-                error: config
-                    .problems
-                    .first()
-                    .map(|it| format!("{}: {}", it.reason, it.message)),
-                secrets_at: config.secrets_at,
-            },
+            config: config_status(&config),
             app,
             signing: SigningStatus {
                 keys: signing.keys(),
@@ -205,6 +183,36 @@ impl AgentState {
             }),
             awaits_agents: status.awaits_agents,
         }
+    }
+}
+
+fn startup_problems(startups: &[StartupStatus]) -> impl Iterator<Item = Problem> {
+    let failed = startups
+        .iter()
+        .filter(|it| it.state == StartupState::Failed);
+    failed.map(|it| {
+        problem(
+            ProblemKind::StartupFailed,
+            format!("{}: {}", it.name, it.message),
+            Some(format!("startups.{}", it.name)),
+        )
+    })
+}
+
+fn config_status(config: &ConfigState) -> ConfigStatus {
+    ConfigStatus {
+        hash: config.loaded.as_ref().map(|it| it.hash.clone()),
+        loaded_at: config.loaded_at,
+        roles: config
+            .loaded
+            .as_ref()
+            .map(|it| it.roles.clone())
+            .unwrap_or_default(),
+        error: config
+            .problems
+            .first()
+            .map(|it| format!("{}: {}", it.reason, it.message)),
+        secrets_at: config.secrets_at,
     }
 }
 

@@ -182,6 +182,7 @@ pub struct Snapshot {
 }
 
 impl Default for Metrics {
+    #[expect(clippy::too_many_lines, reason = "one entry for each metric")]
     fn default() -> Self {
         let mut metrics = Self {
             ticks: Family::default(),

@@ -275,41 +275,9 @@ async fn beans_of_a_real_app_of_vona_run_for_its_tenants() {
 /// Runs beans from a real agent. Returns the event that the bean recorded for `south`.
 async fn an_agent_has_them_run(stage: &Stage, app: &App, key_file: &Path) -> Event {
     // Each process starts a tenant at the first call for it. This may take longer than the agent waits, so do it first.
-    let all = json!({"module": "fx-probe", "name": "schedule.report", "instances": "All"});
-    // Two tenants that start at the same time can block each other in the database. Then the first attempt fails.
-    let done = json!({"data": {"done": ["", "north", "south"]}});
-    for id in ["prod/shop/first@a", "prod/shop/first@b"] {
-        let mut attempt = 0;
-        wait::until("all tenants to have started", FIRST_CALL, async || {
-            attempt += 1;
-            let first = app.call(id, attempt, &all, |_| {}).await;
-            if (first.status, &first.body) == (200, &done) {
-                Ok(())
-            } else {
-                Err(first.body)
-            }
-        })
-        .await;
-    }
+    start_tenants(app).await;
     app.fail(&["north"]);
-    let schedules = [
-        ("default", bean("schedule.report", &json!("Default"))),
-        ("all", bean("schedule.report", &json!("All"))),
-        ("some", bean("schedule.report", &json!(["", "south"]))),
-        (
-            "closed",
-            bean("schedule.report", &json!(["south", "closed", "nowhere"])),
-        ),
-        ("nobody", bean("schedule.nobody", &json!("Default"))),
-        (
-            "nowhere",
-            json!({"bean": {"path": "/api/cabloy/nowhere/run", "module": "m", "name": "n"}}),
-        ),
-        (
-            "elsewhere",
-            json!({"bean": {"path": "/api/cabloy/agent/elsewhere", "module": "m", "name": "n"}}),
-        ),
-    ];
+    let schedules = bean_targets();
     stage.files.edit(|file| {
         file["app"]["framework"] = json!(app.framework);
         let of = |(name, target): &(&str, Value)| {
@@ -379,6 +347,76 @@ async fn an_agent_has_them_run(stage: &Stage, app: &App, key_file: &Path) -> Eve
         "and none for closed"
     );
 
+    assert_eq!(begun(&reports, &key("closed")), counts([("south", 1)]));
+    assert_refusals(&status);
+
+    let all = key("all");
+    let south = reports
+        .iter()
+        .find(|it| text(it, "run/key") == all && text(it, "subdomain") == "south")
+        .unwrap();
+    assert_eq!(
+        text(south, "instance"),
+        "south",
+        "the bean works on the data of that instance"
+    );
+    assert!(south.more["run"]["token"].as_u64().unwrap() > 0);
+
+    let done = |status: &AgentStatus| {
+        status
+            .startups
+            .iter()
+            .any(|task| task.state == StartupState::Done)
+    };
+    agent.until("the startup task", done).await;
+    assert_eq!(ran(), before + 1);
+    south.clone()
+}
+
+async fn start_tenants(app: &App) {
+    let all = json!({"module": "fx-probe", "name": "schedule.report", "instances": "All"});
+    // Two tenants that start at the same time can block each other in the database. Then the first attempt fails.
+    let done = json!({"data": {"done": ["", "north", "south"]}});
+    for id in ["prod/shop/first@a", "prod/shop/first@b"] {
+        let mut attempt = 0;
+        wait::until("all tenants to have started", FIRST_CALL, async || {
+            attempt += 1;
+            let first = app.call(id, attempt, &all, |_| {}).await;
+            if (first.status, &first.body) == (200, &done) {
+                Ok(())
+            } else {
+                Err(first.body)
+            }
+        })
+        .await;
+    }
+}
+
+/// Returns the targets of schedules, by their names.
+fn bean_targets() -> [(&'static str, Value); 7] {
+    [
+        ("default", bean("schedule.report", &json!("Default"))),
+        ("all", bean("schedule.report", &json!("All"))),
+        ("some", bean("schedule.report", &json!(["", "south"]))),
+        (
+            "closed",
+            bean("schedule.report", &json!(["south", "closed", "nowhere"])),
+        ),
+        ("nobody", bean("schedule.nobody", &json!("Default"))),
+        (
+            "nowhere",
+            json!({"bean": {"path": "/api/cabloy/nowhere/run", "module": "m", "name": "n"}}),
+        ),
+        (
+            "elsewhere",
+            json!({"bean": {"path": "/api/cabloy/agent/elsewhere", "module": "m", "name": "n"}}),
+        ),
+    ]
+}
+
+/// Checks the results of the schedules whose tenant, bean or route does not exist.
+fn assert_refusals(status: &AgentStatus) {
+    let result = |name: &str| result_of(status, name).unwrap();
     let locked = result("closed");
     assert_eq!(
         (locked.verdict, &*locked.reason),
@@ -391,7 +429,6 @@ async fn an_agent_has_them_run(stage: &Stage, app: &App, key_file: &Path) -> Eve
             .contains("closed: the tenant is disabled; nowhere: the tenant does not exist"),
         "{locked:?}"
     );
-    assert_eq!(begun(&reports, &key("closed")), counts([("south", 1)]));
     let nobody = result("nobody");
     assert_eq!(
         (nobody.verdict, &*nobody.reason),
@@ -416,28 +453,6 @@ async fn an_agent_has_them_run(stage: &Stage, app: &App, key_file: &Path) -> Eve
             "{missing:?}"
         );
     }
-
-    let all = key("all");
-    let south = reports
-        .iter()
-        .find(|it| text(it, "run/key") == all && text(it, "subdomain") == "south")
-        .unwrap();
-    assert_eq!(
-        text(south, "instance"),
-        "south",
-        "the bean works on the data of that instance"
-    );
-    assert!(south.more["run"]["token"].as_u64().unwrap() > 0);
-
-    let done = |status: &AgentStatus| {
-        status
-            .startups
-            .iter()
-            .any(|task| task.state == StartupState::Done)
-    };
-    agent.until("the startup task", done).await;
-    assert_eq!(ran(), before + 1);
-    south.clone()
 }
 
 /// Checks that the app refuses calls without a valid signature.

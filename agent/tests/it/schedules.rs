@@ -160,18 +160,7 @@ async fn ticks_wait_run_together_or_take_each_other_s_place() {
     const PERIOD: i64 = 500;
     let stage = Stage::new(3);
     stage.files.edit(|file| {
-        let overlapping = [
-            ("one", "BufferOne"),
-            ("buffer", "BufferAll"),
-            ("all", "AllowAll"),
-            ("other", "CancelOther"),
-        ];
-        let schedules = overlapping.map(|(name, overlap)| {
-            let mut schedule = schedule(name, PERIOD);
-            schedule["overlap"] = json!(overlap);
-            schedule
-        });
-        file["schedules"] = json!(schedules);
+        file["schedules"] = one_of_each_overlap(PERIOD);
     });
     for path in ["/one", "/buffer", "/all", "/other"] {
         stage.answer(path, Answer::Hang);
@@ -269,6 +258,21 @@ async fn ticks_wait_run_together_or_take_each_other_s_place() {
     let calls = stage.calls();
     let keys: BTreeSet<_> = calls.iter().map(|call| &call.key).collect();
     assert_eq!(keys.len(), calls.len(), "none is called twice");
+}
+
+fn one_of_each_overlap(period: i64) -> serde_json::Value {
+    let overlapping = [
+        ("one", "BufferOne"),
+        ("buffer", "BufferAll"),
+        ("all", "AllowAll"),
+        ("other", "CancelOther"),
+    ];
+    let schedules = overlapping.map(|(name, overlap)| {
+        let mut schedule = schedule(name, period);
+        schedule["overlap"] = json!(overlap);
+        schedule
+    });
+    json!(schedules)
 }
 
 #[tokio::test(flavor = "multi_thread")]

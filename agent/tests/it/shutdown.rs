@@ -147,46 +147,7 @@ async fn a_draining_app_finishes_its_work_and_starts_none() {
     done(0).await;
 
     // An agent that drains and then restarts cancels the shutdown.
-    let mut kept = [
-        Connection::open(pod.port()).await,
-        Connection::open(pod.port()).await,
-    ];
-    agent.drain();
-    for connection in &mut kept {
-        wait::until(
-            "the connection to be let go",
-            crate::harness::SOON,
-            async || {
-                let head = connection.post(PING, &json!({})).await;
-                if head.contains("connection: close") {
-                    Ok(())
-                } else {
-                    Err(head)
-                }
-            },
-        )
-        .await;
-    }
-    agent.kill();
-    let agent = stage
-        .agent_beside("b", pod.port())
-        .state_dir(&marks)
-        .start();
-    agent.until_ready().await;
-    let mut kept = Connection::open(pod.port()).await;
-    wait::until(
-        "connections to be kept again",
-        crate::harness::SOON,
-        async || {
-            let head = kept.post(PING, &json!({})).await;
-            if head.contains("connection: close") {
-                kept = Connection::open(pod.port()).await;
-                return Err(head);
-            }
-            Ok(())
-        },
-    )
-    .await;
+    let agent = drain_and_restart(&stage, agent, &marks).await;
     push(&pod, 1, 0).await;
     done(1).await;
 
@@ -232,6 +193,50 @@ async fn a_draining_app_finishes_its_work_and_starts_none() {
     assert_eq!(left(&redis), (0, 1), "{:?}", pod.events());
     let refused = TcpStream::connect(("127.0.0.1", pod.port())).await;
     assert!(refused.is_err());
+}
+
+/// Drains an agent, and replaces it. The app closes its connections in between, and keeps them afterwards.
+async fn drain_and_restart(
+    stage: &Stage,
+    agent: crate::harness::Agent,
+    marks: &Path,
+) -> crate::harness::Agent {
+    let port = agent.app_port();
+    let mut kept = [Connection::open(port).await, Connection::open(port).await];
+    agent.drain();
+    for connection in &mut kept {
+        wait::until(
+            "the connection to be let go",
+            crate::harness::SOON,
+            async || {
+                let head = connection.post(PING, &json!({})).await;
+                if head.contains("connection: close") {
+                    Ok(())
+                } else {
+                    Err(head)
+                }
+            },
+        )
+        .await;
+    }
+    agent.kill();
+    let agent = stage.agent_beside("b", port).state_dir(marks).start();
+    agent.until_ready().await;
+    let mut kept = Connection::open(port).await;
+    wait::until(
+        "connections to be kept again",
+        crate::harness::SOON,
+        async || {
+            let head = kept.post(PING, &json!({})).await;
+            if head.contains("connection: close") {
+                kept = Connection::open(port).await;
+                return Err(head);
+            }
+            Ok(())
+        },
+    )
+    .await;
+    agent
 }
 
 /// Tests an app with `agent.enabled: false`. Its first sign of the shutdown is SIGTERM.

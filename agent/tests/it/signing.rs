@@ -114,34 +114,7 @@ async fn an_app_verifies_its_agent_and_keys_change_while_both_run() {
         has("/retried", Some("2")) && has("/jobs/1", None)
     })
     .await;
-    let calls = app.calls().await;
-    for call in &calls {
-        assert_eq!(call.verified, [true, false], "{call:?}");
-        assert!(call.forged.iter().all(|verified| !verified), "{call:?}");
-        // A poll of an accepted run has no idempotency key.
-        let id = call.id.as_deref().unwrap();
-        assert!(id.starts_with("prod/shop/"), "{id}");
-        assert!(
-            call.key
-                .as_ref()
-                .is_none_or(|key| *key == format!("\"{id}\"")),
-            "{call:?}"
-        );
-    }
-    assert!(
-        calls.iter().any(|call| call.body.contains("Übermut")),
-        "bytes are signed, whatever they stand for"
-    );
-    let again = calls
-        .iter()
-        .find(|call| call.attempt.as_deref() == Some("2"))
-        .unwrap();
-    assert!(
-        calls
-            .iter()
-            .any(|call| call.attempt.as_deref() == Some("1") && call.id == again.id),
-        "one run, one id"
-    );
+    assert_signed_by_first_key(&app).await;
 
     // The new key is added to the old one, and then replaces it.
     write(&format!("{}\n{}\n", KEYS[1], KEYS[0]));
@@ -193,6 +166,37 @@ async fn an_app_verifies_its_agent_and_keys_change_while_both_run() {
             && !shown.contains("C2FVsBQI")
             && !shown.contains("tooshort"),
         "{shown}"
+    );
+}
+
+async fn assert_signed_by_first_key(app: &App) {
+    let calls = app.calls().await;
+    for call in &calls {
+        assert_eq!(call.verified, [true, false], "{call:?}");
+        assert!(call.forged.iter().all(|verified| !verified), "{call:?}");
+        // A poll of an accepted run has no idempotency key.
+        let id = call.id.as_deref().unwrap();
+        assert!(id.starts_with("prod/shop/"), "{id}");
+        assert!(
+            call.key
+                .as_ref()
+                .is_none_or(|key| *key == format!("\"{id}\"")),
+            "{call:?}"
+        );
+    }
+    assert!(
+        calls.iter().any(|call| call.body.contains("Übermut")),
+        "bytes are signed, whatever they stand for"
+    );
+    let again = calls
+        .iter()
+        .find(|call| call.attempt.as_deref() == Some("2"))
+        .unwrap();
+    assert!(
+        calls
+            .iter()
+            .any(|call| call.attempt.as_deref() == Some("1") && call.id == again.id),
+        "one run, one id"
     );
 }
 

@@ -204,81 +204,7 @@ async fn each_run_is_one_trace_and_its_call_the_parent_of_what_the_app_does() {
     let keys: BTreeSet<_> = traced.iter().map(|call| &call.key).collect();
     assert_eq!(roots(&spans).count(), keys.len(), "one trace a run");
     for call in &traced {
-        let (root, own) = spans_of(&spans, call);
-        let of_trace: Vec<_> = spans
-            .iter()
-            .filter(|span| span.trace == root.trace)
-            .collect();
-        let count = |name: &str| of_trace.iter().filter(|span| span.name == name).count();
-        let path = &call.path;
-        assert_eq!(own.name, format!("POST {path}"));
-        assert_eq!(
-            (own.kind.as_str(), root.kind.as_str()),
-            ("Client", "Internal")
-        );
-        assert_eq!(own.attributes["cabloy.attempt"], call.attempt);
-        assert_eq!(own.attributes["url.path"], path.as_str(), "and no query");
-        assert_eq!(root.pod, "a");
-        assert_eq!(root.attributes["cabloy.cluster"], "prod/shop");
-        // The run has the time of the masters' clocks, and the call that of the pod's clock.
-        assert!(
-            root.start <= own.start + CLOCK_ERROR && own.end <= root.end + CLOCK_ERROR,
-            "{root:?} {own:?}"
-        );
-        let attempts = calls.iter().filter(|it| it.key == call.key).count();
-        assert_eq!(root.attributes["cabloy.attempts"], attempts);
-        if path == "/warm" {
-            assert_eq!(
-                (count("claim"), count("record")),
-                (0, 0),
-                "it is in no ledger"
-            );
-            assert_eq!(root.attributes["cabloy.startup"], "warm");
-            continue;
-        }
-        assert_eq!(
-            (count("claim"), count("record"), count(&own.name)),
-            (attempts, attempts, attempts),
-            "{of_trace:#?}"
-        );
-        assert_eq!(root.attributes["cabloy.fencing_token"], call.token.unwrap());
-        if path == "/migrate" {
-            assert_eq!(
-                (
-                    &root.attributes["cabloy.startup"],
-                    &root.attributes["cabloy.revision"]
-                ),
-                (&json!("migrate"), &json!("none"))
-            );
-            continue;
-        }
-        let tick: Timestamp = call.headers["ce-time"].parse().unwrap();
-        assert_eq!(
-            root.start,
-            tick.as_microsecond(),
-            "it begins when it was due"
-        );
-        assert_eq!(root.attributes["cabloy.tick"], tick.to_string());
-        assert!(root.attributes["cabloy.lateness"].as_f64().unwrap() >= 0.0);
-        let (verdict, status) = if path == "/refused" {
-            ("Failed", "Error")
-        } else {
-            ("Done", "Unset")
-        };
-        assert_eq!(
-            (&root.attributes["cabloy.verdict"], root.status.as_str()),
-            (&json!(verdict), status)
-        );
-        if path == "/refused" {
-            assert_eq!(root.attributes["error.type"], "NotInThisVersion");
-            assert!(
-                root.message.starts_with("NotInThisVersion: 404"),
-                "{}",
-                root.message
-            );
-        }
-        let failed = path == "/refused" || path == "/retried" && call.attempt == 1;
-        assert_eq!(own.status, if failed { "Error" } else { "Unset" });
+        assert_traced(call, &calls, &spans);
     }
     assert!(
         traced
@@ -287,6 +213,85 @@ async fn each_run_is_one_trace_and_its_call_the_parent_of_what_the_app_does() {
     );
     let all = format!("{spans:?}");
     assert!(!all.contains("secret"), "a query may hold anything");
+}
+
+/// Checks the trace of one call.
+fn assert_traced(call: &Call, calls: &[Call], spans: &[Span]) {
+    let (root, own) = spans_of(spans, call);
+    let of_trace: Vec<_> = spans
+        .iter()
+        .filter(|span| span.trace == root.trace)
+        .collect();
+    let count = |name: &str| of_trace.iter().filter(|span| span.name == name).count();
+    let path = &call.path;
+    assert_eq!(own.name, format!("POST {path}"));
+    assert_eq!(
+        (own.kind.as_str(), root.kind.as_str()),
+        ("Client", "Internal")
+    );
+    assert_eq!(own.attributes["cabloy.attempt"], call.attempt);
+    assert_eq!(own.attributes["url.path"], path.as_str(), "and no query");
+    assert_eq!(root.pod, "a");
+    assert_eq!(root.attributes["cabloy.cluster"], "prod/shop");
+    // The run has the time of the masters' clocks, and the call that of the pod's clock.
+    assert!(
+        root.start <= own.start + CLOCK_ERROR && own.end <= root.end + CLOCK_ERROR,
+        "{root:?} {own:?}"
+    );
+    let attempts = calls.iter().filter(|it| it.key == call.key).count();
+    assert_eq!(root.attributes["cabloy.attempts"], attempts);
+    if path == "/warm" {
+        assert_eq!(
+            (count("claim"), count("record")),
+            (0, 0),
+            "it is in no ledger"
+        );
+        assert_eq!(root.attributes["cabloy.startup"], "warm");
+        return;
+    }
+    assert_eq!(
+        (count("claim"), count("record"), count(&own.name)),
+        (attempts, attempts, attempts),
+        "{of_trace:#?}"
+    );
+    assert_eq!(root.attributes["cabloy.fencing_token"], call.token.unwrap());
+    if path == "/migrate" {
+        assert_eq!(
+            (
+                &root.attributes["cabloy.startup"],
+                &root.attributes["cabloy.revision"]
+            ),
+            (&json!("migrate"), &json!("none"))
+        );
+        return;
+    }
+    let tick: Timestamp = call.headers["ce-time"].parse().unwrap();
+    assert_eq!(
+        root.start,
+        tick.as_microsecond(),
+        "it begins when it was due"
+    );
+    assert_eq!(root.attributes["cabloy.tick"], tick.to_string());
+    assert!(root.attributes["cabloy.lateness"].as_f64().unwrap() >= 0.0);
+    let (verdict, status) = if path == "/refused" {
+        ("Failed", "Error")
+    } else {
+        ("Done", "Unset")
+    };
+    assert_eq!(
+        (&root.attributes["cabloy.verdict"], root.status.as_str()),
+        (&json!(verdict), status)
+    );
+    if path == "/refused" {
+        assert_eq!(root.attributes["error.type"], "NotInThisVersion");
+        assert!(
+            root.message.starts_with("NotInThisVersion: 404"),
+            "{}",
+            root.message
+        );
+    }
+    let failed = path == "/refused" || path == "/retried" && call.attempt == 1;
+    assert_eq!(own.status, if failed { "Error" } else { "Unset" });
 }
 
 #[tokio::test]
@@ -402,23 +407,7 @@ async fn a_missing_collector_delays_no_tick_and_is_used_once_it_is_back() {
     stage
         .files
         .edit(|file| file["tracing"]["sampleRatio"] = json!(0.0));
-    let unsampled = |calls: &[Call]| {
-        calls
-            .iter()
-            .any(|it| it.headers["traceparent"].ends_with("-00"))
-    };
-    let calls = stage
-        .calls_until("a call that is not sampled", unsampled)
-        .await;
-    let first = calls
-        .iter()
-        .find(|it| it.headers["traceparent"].ends_with("-00"))
-        .unwrap();
-    let (trace, after) = (first.headers["traceparent"][3..35].to_owned(), calls.len());
-    stage
-        .calls_until("ten more", |calls| calls.len() > after + 10)
-        .await;
-    assert!(collector.spans().iter().all(|span| span.trace != trace));
+    assert_not_sampled(&stage, &collector).await;
 
     stage
         .files
@@ -459,4 +448,25 @@ async fn a_missing_collector_delays_no_tick_and_is_used_once_it_is_back() {
         .await;
     agent.terminate();
     assert!(agent.exit().await.success());
+}
+
+/// Waits for a call that is not sampled, and checks that it has no spans.
+async fn assert_not_sampled(stage: &Stage, collector: &Collector) {
+    let unsampled = |calls: &[Call]| {
+        calls
+            .iter()
+            .any(|it| it.headers["traceparent"].ends_with("-00"))
+    };
+    let calls = stage
+        .calls_until("a call that is not sampled", unsampled)
+        .await;
+    let first = calls
+        .iter()
+        .find(|it| it.headers["traceparent"].ends_with("-00"))
+        .unwrap();
+    let (trace, after) = (first.headers["traceparent"][3..35].to_owned(), calls.len());
+    stage
+        .calls_until("ten more", |calls| calls.len() > after + 10)
+        .await;
+    assert!(collector.spans().iter().all(|span| span.trace != trace));
 }

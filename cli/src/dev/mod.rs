@@ -146,62 +146,80 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
     let (mut poll, mut reread) = (interval(POLL_INTERVAL), interval(READ_INTERVAL));
     loop {
         tokio::select! {
-            _ = interrupt.recv() => break,
-            _ = terminate.recv() => break,
-            _ = poll.tick() => {
-                agents.restart().await?;
-                let status = agents.poll().await;
-                log.new_lines(&status, session.file()).iter().for_each(print);
-                let app = state::app(session.cluster(), &status, Timestamp::now());
-                log.new_states(&app.schedules).iter().for_each(print);
-                state.send_replace(app);
-            }
-            _ = reread.tick(), if !is_stdin => {
-                // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
-                let now = manifest::text(&file).map_err(|error| error.to_string());
-                if now != applied && now == last_read {
-                    let read = now.as_ref().map_err(|error| vec![format!("it cannot be read: {error}")]);
-                    print(&edit(&name, read.and_then(|text| session.apply(text))));
-                    applied.clone_from(&now);
-                    let known = std::mem::replace(&mut hints, session.hints(&signing_key_file));
-                    hints.iter().filter(|hint| !known.contains(hint)).for_each(print);
+                    _ = interrupt.recv() => break,
+                    _ = terminate.recv() => break,
+                    _ = poll.tick() => {
+                        agents.restart().await?;
+                        let status = agents.poll().await;
+                        log.new_lines(&status, session.file()).iter().for_each(print);
+                        let app = state::app(session.cluster(), &status, Timestamp::now());
+                        log.new_states(&app.schedules).iter().for_each(print);
+                        state.send_replace(app);
+                    }
+                    _ = reread.tick(), if !is_stdin => {
+                        // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
+                        let now = manifest::text(&file).map_err(|error| error.to_string());
+                        if now != applied && now == last_read {
+                            let read = now.as_ref().map_err(|error| vec![format!("it cannot be read: {error}")]);
+                            print(&edit(&name, read.and_then(|text| session.apply(text))));
+                            applied.clone_from(&now);
+                            let known = std::mem::replace(&mut hints, session.hints(&signing_key_file));
+                            hints.iter().filter(|hint| !known.contains(hint)).for_each(print);
+                        }
+                        last_read = now;
+                    }
+                    Some(LaptopRequest { request, answer }) = received.recv() => {
+                        // The browser may have gone.
+                        _ = answer.send(session.request(&request));
+                    }
+                    Some(command) = next(&mut input) => match command.trim() {
+        "q" => break,
+        command => obey(command, &mut session, &mut agents, &mut log, &state.borrow(), print),
+                    },
                 }
-                last_read = now;
-            }
-            Some(LaptopRequest { request, answer }) = received.recv() => {
-                // The browser may have gone.
-                _ = answer.send(session.request(&request));
-            }
-            Some(command) = next(&mut input) => match command.split_whitespace().collect::<Vec<_>>()[..] {
-                [] => {}
-                ["q"] => break,
-                ["k"] => match agents.kill_leader() {
-                    Some(name) => {
-                        log.forget_leader();
-                        print(&Line::good(name, "killed, as by kill -9; it starts again in 5 s"));
-                    }
-                    None => print(&Line::bad("k", "no agent leads")),
-                },
-                ["r", name] => match session.request(&session.run(name)) {
-                    Ok(()) => {
-                        let app = state.borrow();
-                        let schedule = app.schedules.iter().find(|it| it.name == name);
-                        let warning = schedule.and_then(Schedule::open_run_warning);
-                        warning.inspect(|it| print(&Line::bad(name, it)));
-                        print(&Line::good(name, "asked for"));
-                    }
-                    Err(failure) => print(&Line::bad("r", failure.to_string())),
-                },
-                ["rewind"] => match session.request(&UserRequest::Rewind { id: user_request::id("dev", Timestamp::now()) }) {
-                    Ok(()) => print(&Line::good("rewind", "asked for")),
-                    Err(failure) => print(&Line::bad("rewind", failure.to_string())),
-                },
-                _ => print(&Line::bad(command, "write k, r NAME, rewind or q")),
-            },
-        }
     }
     agents.stop().await;
     Ok(())
+}
+
+/// Carries out a command that the user has typed.
+fn obey(
+    command: &str,
+    session: &mut Session,
+    agents: &mut Agents,
+    log: &mut Log,
+    app: &crate::app::App,
+    print: impl Fn(&Line),
+) {
+    match command.split_whitespace().collect::<Vec<_>>()[..] {
+        [] => {}
+        ["k"] => match agents.kill_leader() {
+            Some(name) => {
+                log.forget_leader();
+                print(&Line::good(
+                    name,
+                    "killed, as by kill -9; it starts again in 5 s",
+                ));
+            }
+            None => print(&Line::bad("k", "no agent leads")),
+        },
+        ["r", name] => match session.request(&session.run(name)) {
+            Ok(()) => {
+                let schedule = app.schedules.iter().find(|it| it.name == name);
+                let warning = schedule.and_then(Schedule::open_run_warning);
+                warning.inspect(|it| print(&Line::bad(name, it)));
+                print(&Line::good(name, "asked for"));
+            }
+            Err(failure) => print(&Line::bad("r", failure.to_string())),
+        },
+        ["rewind"] => match session.request(&UserRequest::Rewind {
+            id: user_request::id("dev", Timestamp::now()),
+        }) {
+            Ok(()) => print(&Line::good("rewind", "asked for")),
+            Err(failure) => print(&Line::bad("rewind", failure.to_string())),
+        },
+        _ => print(&Line::bad(command, "write k, r NAME, rewind or q")),
+    }
 }
 
 /// Describes the result of an edit.

@@ -428,6 +428,10 @@ async fn check_editors(cluster: &Cluster) {
 /// Installs the chart over a CRD that kubectl applied, creates the resource from the notes, upgrades, uninstalls and
 /// installs again.
 #[tokio::test]
+#[expect(
+    clippy::too_many_lines,
+    reason = "each step needs the release that the step before has left"
+)]
 async fn install_upgrade_uninstall() {
     let cluster = Cluster::start(Shape::ControlPlane).unwrap();
     let namespace = cluster.namespace("cabloy-system").await;
@@ -536,7 +540,8 @@ async fn install_upgrade_uninstall() {
     // The operator has each permission that it needs. For each, a similar one that it does not need is denied.
     for (verb, resource, allowed) in [
         ("patch", "cabloyclusters.cabloy.io/status", true),
-        ("patch", "cabloyclusters.cabloy.io", false),
+        ("patch", "cabloyclusters.cabloy.io", true),
+        ("update", "cabloyclusters.cabloy.io", false),
         ("update", "cabloyclusters.cabloy.io/finalizers", false),
         ("delete", "cabloyclusters.cabloy.io", false),
         ("patch", "deployments.apps", true),

@@ -120,25 +120,6 @@ async fn failures_become_aggregated_events() {
     let app = pod.app.try_clone().expect("a listener can be shared");
     let failure = "HTTP/1.1 500 Internal Server Error\r\ncontent-length: 0\r\n\r\n";
     let app = tokio::spawn(answer_always(app, failure.to_owned()));
-    let events = async || -> BTreeMap<(String, String), (u64, String)> {
-        let told = stage.list("event").await;
-        let about_work = told
-            .into_iter()
-            .filter(|it| text(&it["action"]).starts_with("Run"));
-        about_work
-            .map(|it| {
-                assert_eq!(
-                    (text(&it["type"]), text(&it["regarding"]["name"])),
-                    ("Warning".into(), "shop".into())
-                );
-                let count = it["series"]["count"].as_u64().unwrap_or(1);
-                (
-                    (text(&it["action"]), text(&it["reason"])),
-                    (count, text(&it["note"])),
-                )
-            })
-            .collect()
-    };
     let expected = [
         ("RunSchedule/often", "TickFailed"),
         ("RunSchedule/once", "TickFailed"),
@@ -149,7 +130,7 @@ async fn failures_become_aggregated_events() {
         "an Event of each kind, and a second one of the series",
         Duration::from_secs(100),
         async || {
-            let all = events().await;
+            let all = events(&stage).await;
             let kinds = expected
                 .iter()
                 .all(|(action, reason)| all.contains_key(&((*action).into(), (*reason).into())));
@@ -200,4 +181,25 @@ async fn failures_become_aggregated_events() {
     )
     .await;
     app.abort();
+}
+
+/// Returns count and note of the Events about runs, by action and reason.
+async fn events(stage: &Stage) -> BTreeMap<(String, String), (u64, String)> {
+    let told = stage.list("event").await;
+    let about_work = told
+        .into_iter()
+        .filter(|it| text(&it["action"]).starts_with("Run"));
+    about_work
+        .map(|it| {
+            assert_eq!(
+                (text(&it["type"]), text(&it["regarding"]["name"])),
+                ("Warning".into(), "shop".into())
+            );
+            let count = it["series"]["count"].as_u64().unwrap_or(1);
+            (
+                (text(&it["action"]), text(&it["reason"])),
+                (count, text(&it["note"])),
+            )
+        })
+        .collect()
 }

@@ -409,6 +409,7 @@ impl ModelState {
     }
 
     /// Takes a step. Returns `false` if the state is unchanged.
+    #[expect(clippy::too_many_lines, reason = "one arm for each kind of step")]
     pub fn take_step(&mut self, step: Step) -> bool {
         if let Some(agent) = self.whose(step)
             && self.turn != Some(agent)

@@ -451,20 +451,7 @@ impl Simulation {
             let mut model = ModelNode::new(&format!("n{id}"), rules);
             model.hides_run_id = hides_one_of.is_some() && id == 0;
             if world.plan.seeded {
-                let now = clock.read(0);
-                let incarnation = model
-                    .apply(now, &Request::PrepareSeed { mark: "0".into() })
-                    .0
-                    .incarnation;
-                model.apply(
-                    now,
-                    &Request::Seed {
-                        incarnation,
-                        promised: 0,
-                        led: true,
-                        records: [].into(),
-                    },
-                );
+                seed_empty(&mut model, clock.read(0));
             }
             let intact = world.plan.seeded;
             world.nodes.push(Server::new(model, clock, intact));
@@ -843,6 +830,23 @@ impl Simulation {
         }
         Ok(())
     }
+}
+
+/// Gives a node an empty ledger under which an agent has led.
+fn seed_empty(model: &mut ModelNode, now: cabloy_redlock::clock::Instant) {
+    let incarnation = model
+        .apply(now, &Request::PrepareSeed { mark: "0".into() })
+        .0
+        .incarnation;
+    model.apply(
+        now,
+        &Request::Seed {
+            incarnation,
+            promised: 0,
+            led: true,
+            records: [].into(),
+        },
+    );
 }
 
 /// Returns whether a request may arrive twice. After a flush, a node cannot tell a repeated `PrepareSeed` from a new

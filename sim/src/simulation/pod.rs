@@ -240,6 +240,7 @@ impl Simulation {
     }
 
     /// Delivers an event to a running agent.
+    #[expect(clippy::too_many_lines, reason = "one arm for each kind of event")]
     pub(crate) fn reach(&mut self, due: Due) -> Result<(), Violation> {
         match due {
             Due::Reply {

@@ -123,6 +123,7 @@ pub fn work(world: &World, stop: &StopSignal, faults: Faults) -> anyhow::Result<
 }
 
 /// Injects a fault, and ends it after its duration. Returns whether that was possible.
+#[expect(clippy::too_many_lines, reason = "one arm for each kind of fault")]
 fn inject(world: &World, stop: &StopSignal, fault: &Fault) -> anyhow::Result<bool> {
     let lasts = Fault::span(fault.lasts, world.plan.ttl);
     let hold = || _ = stop.rest(lasts);

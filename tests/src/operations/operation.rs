@@ -258,6 +258,10 @@ impl Operations {
         Operation { kind, script, cure }
     }
 
+    #[expect(
+        clippy::too_many_lines,
+        reason = "one script for each kind of operation"
+    )]
     fn harmless(&mut self, kind: Kind) -> String {
         let random = &mut self.random;
         match kind {

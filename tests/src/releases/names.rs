@@ -76,7 +76,7 @@ pub fn of(source: &Path, programs: &Path) -> Result<Names> {
             json_fields(&format!("{kind} "), name, &types, &mut names)?;
         }
     }
-    let headers = r#"(?s)(?:fn headers\b.*?\n *\}\n\n|const ONLY_IF_KNOWN[^;]*)"#;
+    let headers = r"(?s)(?:fn headers\b.*?\n *\}\n\n|const ONLY_IF_KNOWN[^;]*)";
     for part in Regex::new(headers)?.find_iter(&code["agent"]) {
         names.extend(found(
             "header",
@@ -184,7 +184,7 @@ fn help(program: &Path, command: &[&str], names: &mut Names) -> Result<()> {
         let kind = format!("flag {name} {}", &flag[2]);
         let details = details
             .captures_iter(&flag[3])
-            .flat_map(|it| it.get(1).or(it.get(2)));
+            .filter_map(|it| it.get(1).or(it.get(2)));
         let details = details
             .chain(flag.get(1))
             .flat_map(|it| it.as_str().split(','));
@@ -257,7 +257,7 @@ fn json_fields(
         let name = rename
             .captures(&member[1])
             .map_or_else(|| camel_case(&member[2]), |it| it[1].to_owned());
-        let Some(type_) = member.get(3) else {
+        let Some(written) = member.get(3) else {
             names.insert(format!("{path} = {name}"));
             continue;
         };
@@ -266,7 +266,7 @@ fn json_fields(
         } else {
             format!("{path}.{name}")
         };
-        for inner in type_.as_str().split(|c: char| !c.is_alphanumeric()) {
+        for inner in written.as_str().split(|c: char| !c.is_alphanumeric()) {
             json_fields(&path, inner, types, names)?;
         }
         names.insert(path.trim_end().to_owned());

@@ -228,12 +228,48 @@ async fn commands_show_and_control_the_schedules_of_a_cluster() {
         .expect(&plan, 0, "Deployment shop-web   1 pod restarts")
         .await;
 
+    assert_dashboard(&stage, folder.path()).await;
+
+    let kubeconfig = folder.path().join("kubeconfig");
+    write_viewer(&stage, &kubeconfig).await;
+    let viewer = User {
+        kubeconfig: &kubeconfig,
+        namespace: stage.namespace(),
+    };
+    viewer
+        .await_answer(&["status"], 0, &["you lack the right to get pods/proxy"])
+        .await;
+    for command in [&["run", "restock"][..], &["suspend", "restock"], &plan] {
+        viewer.expect(command, 3, "you lack a right").await;
+    }
+}
+
+/// Writes the kubeconfig of a user with the role `view`.
+async fn write_viewer(stage: &Testbed, kubeconfig: &Path) {
+    let cluster_role = ["--clusterrole=view", "--serviceaccount"];
+    let account = format!("{}:default", stage.namespace());
+    let bind = [
+        &["create", "rolebinding", "view"],
+        &cluster_role[..],
+        &[&account],
+    ]
+    .concat();
+    stage.kubectl(&bind).await;
+    let viewer = stage
+        .cluster
+        .kubeconfig_of(stage.namespace(), "default")
+        .await;
+    fs::write(kubeconfig, serde_yaml::to_string(&viewer).unwrap()).unwrap();
+}
+
+/// Checks that the dashboard shows the failed run.
+async fn assert_dashboard(stage: &Testbed, folder: &Path) {
     // The page is about the only app of the namespace.
-    let log = folder.path().join("log");
+    let log = folder.join("log");
     let mut command = child_command(program("cabloy").unwrap());
     command
         .args(["dashboard", "--namespace", stage.namespace()])
-        .env("KUBECONFIG", cluster.kubeconfig());
+        .env("KUBECONFIG", stage.cluster.kubeconfig());
     let _dashboard = Process::spawn("dashboard", command, &log).unwrap();
     let address = until("an address", OPERATOR, async || {
         let log = fs::read_to_string(&log).unwrap();
@@ -248,29 +284,6 @@ async fn commands_show_and_control_the_schedules_of_a_cluster() {
         is_there.then_some(()).ok_or(page)
     })
     .await;
-
-    let cluster_role = ["--clusterrole=view", "--serviceaccount"];
-    let account = format!("{}:default", stage.namespace());
-    let bind = [
-        &["create", "rolebinding", "view"],
-        &cluster_role[..],
-        &[&account],
-    ]
-    .concat();
-    stage.kubectl(&bind).await;
-    let kubeconfig = folder.path().join("kubeconfig");
-    let viewer = cluster.kubeconfig_of(stage.namespace(), "default").await;
-    fs::write(&kubeconfig, serde_yaml::to_string(&viewer).unwrap()).unwrap();
-    let viewer = User {
-        kubeconfig: &kubeconfig,
-        namespace: stage.namespace(),
-    };
-    viewer
-        .await_answer(&["status"], 0, &["you lack the right to get pods/proxy"])
-        .await;
-    for command in [&["run", "restock"][..], &["suspend", "restock"], &plan] {
-        viewer.expect(command, 3, "you lack a right").await;
-    }
 }
 
 /// Returns a page of the dashboard, as a browser that has opened its address.

@@ -45,47 +45,7 @@ async fn an_edited_role_reaches_agents_at_once_and_rolls_only_what_must() {
     };
     let (before, pods) = (versions().await, names().await);
 
-    // Kubelet updates files once a minute by itself. The fastest of several edits counts, because the machine may be
-    // busy with other tests.
-    let mut quickest = Duration::MAX;
-    for db in 1..=3 {
-        let server = format!("redis-other:6379/{db}");
-        let (stalls, edited) = (StallMonitor::watch([]), SystemTime::now());
-        let cache = json!({"host": "redis-other", "db": db});
-        stage
-            .edit(&json!({"redis": {"roles": {"cache": cache}}}))
-            .await;
-        let loaded = until(
-            &format!("{server} at all agents"),
-            Duration::from_secs(30),
-            async || {
-                let agents = stage.agents().await;
-                let told =
-                    |agent: &AgentStatus| {
-                        agent.config.roles.get("cache").is_some_and(|servers| {
-                            servers.as_slice() == std::slice::from_ref(&server)
-                        })
-                    };
-                (agents.len() == 2 && agents.iter().all(told))
-                    .then(|| {
-                        agents
-                            .iter()
-                            .filter_map(|agent| agent.config.loaded_at)
-                            .max()
-                    })
-                    .flatten()
-            },
-        )
-        .await;
-        let loaded = SystemTime::from(loaded);
-        let stalled = stalls.between(edited, loaded);
-        let took = loaded.duration_since(edited).unwrap_or_default();
-        quickest = quickest.min(took.saturating_sub(stalled));
-    }
-    assert!(
-        quickest < Duration::from_secs(10),
-        "the quickest edit was at all agents after {quickest:?}"
-    );
+    assert_edits_arrive(&stage).await;
 
     let after = versions().await;
     let changed: BTreeSet<_> = before
@@ -147,6 +107,52 @@ async fn an_edited_role_reaches_agents_at_once_and_rolls_only_what_must() {
     stage.edit(&json!({"schedules": [tock]})).await;
     more_ticks(&stage, "/tock", 2).await;
     assert_eq!(names().await, pods);
+}
+
+/// Edits role `cache` three times, and checks the times that docs/resource.md states.
+async fn assert_edits_arrive(stage: &Testbed) {
+    // Kubelet updates files once a minute by itself. The fastest of several edits counts, because the machine may be
+    // busy with other tests.
+    let mut quickest = Duration::MAX;
+    for db in 1..=3 {
+        let server = format!("redis-other:6379/{db}");
+        let (stalls, edited) = (StallMonitor::watch([]), SystemTime::now());
+        let cache = json!({"host": "redis-other", "db": db});
+        stage
+            .edit(&json!({"redis": {"roles": {"cache": cache}}}))
+            .await;
+        let loaded = until(
+            &format!("{server} at all agents"),
+            Duration::from_secs(30),
+            async || {
+                let agents = stage.agents().await;
+                let told =
+                    |agent: &AgentStatus| {
+                        agent.config.roles.get("cache").is_some_and(|servers| {
+                            servers.as_slice() == std::slice::from_ref(&server)
+                        })
+                    };
+                (agents.len() == 2 && agents.iter().all(told))
+                    .then(|| {
+                        agents
+                            .iter()
+                            .filter_map(|agent| agent.config.loaded_at)
+                            .max()
+                    })
+                    .flatten()
+            },
+        )
+        .await;
+        let loaded = SystemTime::from(loaded);
+        let stalled = stalls.between(edited, loaded);
+        let took = loaded.duration_since(edited).unwrap_or_default();
+        println!("an edit took {took:?}, {stalled:?} of it the machine stood still");
+        quickest = quickest.min(took.saturating_sub(stalled));
+    }
+    assert!(
+        quickest < Duration::from_secs(10),
+        "the quickest edit was at all agents after {quickest:?}"
+    );
 }
 
 #[tokio::test]

@@ -146,7 +146,7 @@ async fn nightly_an_upgrade_from_format_1_rolls_once_and_repeats_nothing() {
         stage.app(2, "1").await;
         let mut startups = migration("/migrate");
         startups[0]["scope"] = json!("Cluster");
-        let app = json!({"generation": "generic", "healthPath": "/healthz"});
+        let app = json!({"name": "shop", "generation": "generic", "healthPath": "/healthz"});
         stage
             .apply(&shop_manifest(
                 &json!({"app": app, "schedules": ticking(), "startups": startups}),

@@ -222,39 +222,7 @@ fn check_target(framework: Framework, target: &Target) -> Vec<FieldError> {
                 ),
             ])
         }
-        Target::Queue(QueueTarget {
-            prefix,
-            queue,
-            module,
-            queue_name,
-            ..
-        }) => failed_checks([
-            (
-                foreign,
-                ".target.queue",
-                "framework generic has no queues: write http, or cabloy4 or vona as app.framework",
-            ),
-            (
-                prefix.is_empty(),
-                ".target.queue.prefix",
-                "write the prefix of the app's queues, such as bull_shop:queue",
-            ),
-            (
-                queue.is_empty() || queue.contains(':'),
-                ".target.queue.queue",
-                "write the queue's name in Redis, such as -||shop-report||render; it has no colons",
-            ),
-            (
-                module.is_empty(),
-                ".target.queue.module",
-                "write the module's name",
-            ),
-            (
-                queue_name.is_empty(),
-                ".target.queue.queueName",
-                "write the queue's name",
-            ),
-        ]),
+        Target::Queue(queue) => check_queue(foreign, queue),
         Target::Broadcast(BroadcastTarget {
             channel,
             module,
@@ -301,6 +269,43 @@ fn check_target(framework: Framework, target: &Target) -> Vec<FieldError> {
             ])
         }
     }
+}
+
+fn check_queue(foreign: bool, target: &QueueTarget) -> Vec<FieldError> {
+    let QueueTarget {
+        prefix,
+        queue,
+        module,
+        queue_name,
+        ..
+    } = target;
+    failed_checks([
+        (
+            foreign,
+            ".target.queue",
+            "framework generic has no queues: write http, or cabloy4 or vona as app.framework",
+        ),
+        (
+            prefix.is_empty(),
+            ".target.queue.prefix",
+            "write the prefix of the app's queues, such as bull_shop:queue",
+        ),
+        (
+            queue.is_empty() || queue.contains(':'),
+            ".target.queue.queue",
+            "write the queue's name in Redis, such as -||shop-report||render; it has no colons",
+        ),
+        (
+            module.is_empty(),
+            ".target.queue.module",
+            "write the module's name",
+        ),
+        (
+            queue_name.is_empty(),
+            ".target.queue.queueName",
+            "write the queue's name",
+        ),
+    ])
 }
 
 fn failed_checks<const N: usize>(

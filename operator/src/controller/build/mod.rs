@@ -158,37 +158,13 @@ pub fn build(
     }
 
     let boot = boot::boot(validated)?;
-    let mut used: BTreeSet<String> = found
-        .revisions
-        .iter()
-        .filter_map(|revision| revision.boot.clone())
-        .collect();
-    used.extend(
-        found
-            .workloads
-            .values()
-            .flatten()
-            .filter_map(|live| live.boot().map(str::to_owned)),
-    );
-    // A terminating pod can outlive its revision. Its boot `ConfigMap` names the servers that it still uses.
-    let pods = found.pods.iter();
-    used.extend(pods.filter_map(|pod| pod.boot_config_map.clone()));
+    let used = used_config_maps(identity, found);
     let mut workloads = Vec::new();
     for workload in &validated.workloads {
         let (plan, config_map) =
             injection::plan(validated, workload, &boot, &moves.open, found, settings);
         workloads.push((workload.reference.clone(), plan));
         config_maps.extend(config_map);
-    }
-
-    // Pods of an older revision may still start, and their agents need the file.
-    let has_agent = |name: &String| {
-        let config_map = found.config_maps.get(name);
-        let fields = config_map.map(InjectedFields::read);
-        fields.is_some_and(|fields| fields.is_none_or(|known| known.agent().is_some()))
-    };
-    if used.iter().any(has_agent) {
-        used.insert(agent_config_map(&identity.name));
     }
 
     let wanted: BTreeSet<_> = config_maps
@@ -226,6 +202,35 @@ pub fn build(
         signing_secret,
         moves,
     })
+}
+
+/// Returns the names of the `ConfigMaps` that existing workloads, revisions and pods need.
+fn used_config_maps(identity: &ClusterRef, found: &ObservedState) -> BTreeSet<String> {
+    let mut used: BTreeSet<String> = found
+        .revisions
+        .iter()
+        .filter_map(|revision| revision.boot.clone())
+        .collect();
+    used.extend(
+        found
+            .workloads
+            .values()
+            .flatten()
+            .filter_map(|live| live.boot().map(str::to_owned)),
+    );
+    // A terminating pod can outlive its revision. Its boot `ConfigMap` names the servers that it still uses.
+    let pods = found.pods.iter();
+    used.extend(pods.filter_map(|pod| pod.boot_config_map.clone()));
+    // Pods of an older revision may still start, and their agents need the file.
+    let has_agent = |name: &String| {
+        let config_map = found.config_maps.get(name);
+        let fields = config_map.map(InjectedFields::read);
+        fields.is_some_and(|fields| fields.is_none_or(|known| known.agent().is_some()))
+    };
+    if used.iter().any(has_agent) {
+        used.insert(agent_config_map(&identity.name));
+    }
+    used
 }
 
 fn config_map(identity: &ClusterRef, name: String, data: BTreeMap<String, String>) -> ConfigMap {

@@ -215,15 +215,7 @@ pub fn validate(
     let agent = agent.as_ref().unwrap_or(&default_agent);
     let roles = roles::resolve(app, redis, former, &mut refusals, &mut warnings);
     warnings.extend(former.hints.iter().cloned());
-    for role in &roles {
-        let name = role_config_map(&identity.name, &role.name);
-        if name.len() > MAX_NAME {
-            refusals.push(ValidationError::invalid(
-                format!("redis.roles.{}", role.name),
-                format!("its ConfigMap {name} would have more than {MAX_NAME} characters: write a shorter name"),
-            ));
-        }
-    }
+    check_config_map_names(identity, &roles, &mut refusals);
 
     let role_data = role_data::resolve(app, app_name, redis, &roles, &mut refusals);
     let guard = guard::resolve(
@@ -239,8 +231,7 @@ pub fn validate(
     let takeover = takeover::resolve(app, app_name, schedules, &roles, &mut refusals);
     let tasks = startups
         .iter()
-        .map(|task| (task.name.clone(), task.clone()))
-        .collect();
+        .map(|task| (task.name.clone(), task.clone()));
     let context = targets::TargetContext {
         app,
         app_name,
@@ -249,9 +240,8 @@ pub fn validate(
     let calendars = calendars::resolve(calendars, &mut refusals);
     let (schedules, mut startups) =
         schedules::resolve(&context, &calendars, schedules, startups, &mut refusals);
-    let cluster_tasks = startups
-        .iter()
-        .any(|task| task.run == StartupRun::OncePerRevision);
+    let mut runs = startups.iter().map(|task| task.run);
+    let cluster_tasks = runs.any(|run| run == StartupRun::OncePerRevision);
     let needs_leader = !schedules.is_empty() || cluster_tasks || guards;
     warm_up::check(app, &startups, &mut refusals);
     let has_work = !schedules.is_empty() || !startups.is_empty() || guards;
@@ -261,31 +251,12 @@ pub fn validate(
             "schedules, startups and the guard of nativeSchedules are the agent's work: set it to true, or remove them",
         ));
     }
-    if needs_leader
-        && !roles
-            .iter()
-            .any(|role| role.name == cabloy_crds::names::REDLOCK_ROLE)
-    {
-        refusals.push(ValidationError::invalid(
-            "redis.roles.redlock",
-            "schedules, startups and the guard of nativeSchedules need a leader, and the leader is elected on role redlock: add it, or a connection named default",
-        ));
+    if needs_leader {
+        check_redlock_role(&roles, &mut refusals);
     }
 
     let plan = agent.enabled().then(|| agent_plan(agent));
-    if plan.as_ref().is_some_and(|it| it.election.ttl_ms < 1_000) {
-        refusals.push(ValidationError::invalid(
-            "agent.election.ttl",
-            "must be at least 1s",
-        ));
-    }
-    let wrong = plan
-        .iter()
-        .filter_map(|plan| plan.tracing.as_ref())
-        .flat_map(agent_config::Tracing::validation_errors);
-    refusals.extend(wrong.map(|(field, message)| {
-        ValidationError::invalid(format!("agent.tracing.{field}"), message)
-    }));
+    check_agent(plan.as_ref(), &mut refusals);
 
     if !refusals.is_empty() {
         return Err(refusals);
@@ -294,18 +265,7 @@ pub fn validate(
     Ok(ValidatedCluster {
         identity: identity.clone(),
         spec: spec.clone(),
-        app: agent_config::App {
-            name: app_name.to_owned(),
-            framework: app.framework,
-            host: None,
-            port: app.port(),
-            health: health(app.framework, app.health_path.as_deref()),
-            max_concurrent_calls: agent
-                .max_concurrent_calls
-                .and_then(|limit| u32::try_from(limit).ok())
-                .unwrap_or(agent_config::MAX_CONCURRENT_CALLS),
-            conflict_means_running: former.conflict_means_running(),
-        },
+        app: called_app(spec, app_name, agent),
         config_from: app
             .config_from
             .iter()
@@ -319,7 +279,7 @@ pub fn validate(
         agent: plan,
         schedules,
         startups,
-        tasks,
+        tasks: tasks.collect(),
         on_redis_change: rollout
             .as_ref()
             .and_then(|rollout| rollout.on_redis_change)
@@ -334,6 +294,67 @@ pub fn validate(
         reruns: BTreeMap::new(),
         abandoned_moves: BTreeSet::new(),
     })
+}
+
+fn check_config_map_names(
+    identity: &ClusterRef,
+    roles: &[ResolvedRole],
+    refusals: &mut Vec<ValidationError>,
+) {
+    for role in roles {
+        let name = role_config_map(&identity.name, &role.name);
+        if name.len() > MAX_NAME {
+            refusals.push(ValidationError::invalid(
+                format!("redis.roles.{}", role.name),
+                format!("its ConfigMap {name} would have more than {MAX_NAME} characters: write a shorter name"),
+            ));
+        }
+    }
+}
+
+fn check_redlock_role(roles: &[ResolvedRole], refusals: &mut Vec<ValidationError>) {
+    if !roles
+        .iter()
+        .any(|role| role.name == cabloy_crds::names::REDLOCK_ROLE)
+    {
+        refusals.push(ValidationError::invalid(
+            "redis.roles.redlock",
+            "schedules, startups and the guard of nativeSchedules need a leader, and the leader is elected on role redlock: add it, or a connection named default",
+        ));
+    }
+}
+
+fn check_agent(plan: Option<&AgentSettings>, refusals: &mut Vec<ValidationError>) {
+    if plan.is_some_and(|it| it.election.ttl_ms < 1_000) {
+        refusals.push(ValidationError::invalid(
+            "agent.election.ttl",
+            "must be at least 1s",
+        ));
+    }
+    let wrong = plan
+        .iter()
+        .filter_map(|plan| plan.tracing.as_ref())
+        .flat_map(agent_config::Tracing::validation_errors);
+    refusals.extend(wrong.map(|(field, message)| {
+        ValidationError::invalid(format!("agent.tracing.{field}"), message)
+    }));
+}
+
+/// Returns the app as the agent calls it.
+fn called_app(spec: &CabloyClusterSpec, app_name: &str, agent: &Agent) -> agent_config::App {
+    let app = &spec.app;
+    agent_config::App {
+        name: app_name.to_owned(),
+        framework: app.framework,
+        host: None,
+        port: app.port(),
+        health: health(app.framework, app.health_path.as_deref()),
+        max_concurrent_calls: agent
+            .max_concurrent_calls
+            .and_then(|limit| u32::try_from(limit).ok())
+            .unwrap_or(agent_config::MAX_CONCURRENT_CALLS),
+        conflict_means_running: spec.former.conflict_means_running(),
+    }
 }
 
 fn agent_plan(agent: &Agent) -> AgentSettings {

@@ -103,37 +103,7 @@ fn schedule(
     let field = |part: &str| format!("schedules[{name}].{part}");
     let mut refuse = |refusal: ValidationError| refusals.push(refusal);
 
-    if expression.is_some() == every.is_some() {
-        refuse(ValidationError::invalid(
-            field("cron"),
-            "exactly one of cron and every must be written",
-        ));
-    }
-    if let Some(expression) = expression
-        && let Err(error) = cron::parse(expression)
-    {
-        refuse(ValidationError::invalid(field("cron"), error.to_string()));
-    }
-    if time_zone.is_some() && expression.is_none() {
-        refuse(ValidationError::invalid(
-            field("timeZone"),
-            "goes with cron: remove it, because every counts from the Unix epoch",
-        ));
-    }
-    if let Some(zone) = time_zone
-        && let Err(error) = cron::time_zone(zone)
-    {
-        refuse(ValidationError::invalid(
-            field("timeZone"),
-            error.to_string(),
-        ));
-    }
-    if calendar.is_some() && expression.is_none() {
-        refuse(ValidationError::invalid(
-            field("calendar"),
-            "goes with cron: remove it, or write a cron expression",
-        ));
-    }
+    check_cron(schedule, &field, &mut refuse);
     let workdays = calendar
         .as_ref()
         .and_then(|name| calendars.get(name.as_str()));
@@ -197,6 +167,52 @@ fn schedule(
         takes_over: takes_over.clone(),
         target: target?,
     })
+}
+
+/// Checks the cron expression, and the fields that go with it.
+fn check_cron(
+    schedule: &Schedule,
+    field: &impl Fn(&str) -> String,
+    refuse: &mut impl FnMut(ValidationError),
+) {
+    let Schedule {
+        cron: expression,
+        every,
+        time_zone,
+        calendar,
+        ..
+    } = schedule;
+    if expression.is_some() == every.is_some() {
+        refuse(ValidationError::invalid(
+            field("cron"),
+            "exactly one of cron and every must be written",
+        ));
+    }
+    if let Some(expression) = expression
+        && let Err(error) = cron::parse(expression)
+    {
+        refuse(ValidationError::invalid(field("cron"), error.to_string()));
+    }
+    if time_zone.is_some() && expression.is_none() {
+        refuse(ValidationError::invalid(
+            field("timeZone"),
+            "goes with cron: remove it, because every counts from the Unix epoch",
+        ));
+    }
+    if let Some(zone) = time_zone
+        && let Err(error) = cron::time_zone(zone)
+    {
+        refuse(ValidationError::invalid(
+            field("timeZone"),
+            error.to_string(),
+        ));
+    }
+    if calendar.is_some() && expression.is_none() {
+        refuse(ValidationError::invalid(
+            field("calendar"),
+            "goes with cron: remove it, or write a cron expression",
+        ));
+    }
 }
 
 fn resolved_catch_up(catch_up: Option<&CatchUp>) -> agent_config::CatchUp {

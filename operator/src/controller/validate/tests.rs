@@ -468,6 +468,7 @@ fn assert_refused(cases: impl IntoIterator<Item = (Value, &'static str, &'static
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn targets_that_cannot_be_are_refused() {
     let of = |kind: &str, mut target: Value, over: Value| {
         target
@@ -660,6 +661,7 @@ fn targets_that_cannot_be_are_refused() {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn errors_name_the_field_and_the_fix() {
     let http = json!({ "http": { "path": "/x" } });
     let role = |name: &str, role: Value| json!({ "redis": { "connections": { "default": { "host": "redis" }, "b": { "host": "b" } }, "roles": { name: role } } });

@@ -37,6 +37,10 @@ require("http").request({ host, port: 7002, path, method: "POST", headers: { hos
 
 #[tokio::test]
 #[ignore = "e2e"]
+#[expect(
+    clippy::too_many_lines,
+    reason = "the app takes minutes to start, so all steps share one"
+)]
 async fn a_real_app_has_each_role_where_the_resource_says_and_works_without_a_visitor() {
     let cluster = require_node!();
     require!(cabloy::available());
