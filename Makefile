@@ -1,13 +1,13 @@
 # The commands of the project. CONTRIBUTING.md says when to use which.
-.PHONY: try unit test e2e nightly build lint sim check-model chaos soak moves operations bench demo image crds setup
+.PHONY: try unit test e2e nightly build lint sim check-model chaos soak moves operations bench demo image crds release setup
 
 # Tests mostly wait, so more of them run than there are cores.
 export RUST_TEST_THREADS ?= 5
 
-# Tests that could not run say so in this file, by name and reason.
+# Tests that could not run say so in this file, by name and reason. With CI=true, that fails the run.
 NOT_RUN := $(CURDIR)/target/not-run
 report-not-run = @if [ -s $(NOT_RUN) ]; then \
-		echo "$$(sort -u $(NOT_RUN) | wc -l) tests did not run:"; sort -u $(NOT_RUN); \
+		echo "$$(sort -u $(NOT_RUN) | wc -l) tests did not run:"; sort -u $(NOT_RUN); [ "$(CI)" != true ]; \
 	else echo "0 tests did not run"; fi
 
 # A sample app with schedules on this computer. Needs Rust and Node.js. Ctrl-C ends it.
@@ -26,17 +26,20 @@ test: build
 	CABLOY_NOT_RUN=$(NOT_RUN) node tests/run.mjs
 	$(report-not-run)
 
-# Chaos, soak, full node scenarios, negative controls, all simulated worlds, the Dockerfile, agents of the last release,
-# and each kind of operation once. Nothing is drawn, so that a failure has to do with the change.
+# Chaos, soak, full node scenarios, negative controls, all simulated worlds, the Dockerfile, the upgrade from the last
+# release, and each kind of operation once. Nothing is drawn, so that a failure has to do with the change.
 e2e: build
 	@rm -f $(NOT_RUN)
 	target/debug/cabloy-test-cluster prepare-release
-	CABLOY_NOT_RUN=$(NOT_RUN) RUST_TEST_THREADS=2 node tests/run.mjs -- --ignored
-	CABLOY_NOT_RUN=$(NOT_RUN) target/debug/cabloy-operations --each
+	CABLOY_NOT_RUN=$(NOT_RUN) RUST_TEST_THREADS=2 THEN='target/debug/cabloy-operations --each' \
+		node tests/run.mjs -- --ignored --skip nightly_
 	$(report-not-run)
 
-# Simulator, chaos, moves and operations with new seeds. SEED=… repeats a night.
+# The upgrade from format 1. Then simulator, chaos, moves and operations with new seeds. SEED=… repeats a night.
 nightly: build
+	@rm -f $(NOT_RUN)
+	CABLOY_NOT_RUN=$(NOT_RUN) node tests/run.mjs --test it -- --ignored nightly_
+	$(report-not-run)
 	@seed=$(or $(SEED),$$(date +%s)); echo "nightly: SEED=$$seed"; set -ex; \
 		$(MAKE) --no-print-directory sim SEEDS=100000 FROM=$${seed}000000; \
 		$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$${seed}000000 ENGINE=1; \
@@ -50,11 +53,9 @@ build: setup
 	@target/debug/cabloy-test-cluster prepare & prepare=$$!; \
 		cargo test --workspace --locked --no-run --quiet && wait $$prepare
 
-# JavaScript that is newer than release f8ae3f4. tests/lint/tsconfig.json lists the part of it that is no test.
-NEW_JS = $(shell git ls-files '*.js' '*.mjs' '*.cjs' | grep -vxFf tests/lint/exempt.txt)
-lint: tests/docs/node_modules/.package-lock.json tests/lint/node_modules/.package-lock.json
-	tests/lint/node_modules/.bin/eslint --config tests/lint/eslint.config.mjs $(NEW_JS)
-	tests/lint/node_modules/.bin/tsc --project tests/lint
+# Rust, its dependencies, Markdown, and the JavaScript, shell, Go and Lua that is newer than release f8ae3f4.
+lint: setup tests/docs/node_modules/.package-lock.json tests/lint/node_modules/.package-lock.json
+	tests/lint/run.sh
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 	tests/docs/node_modules/.bin/markdownlint-cli2 --config tests/docs/.markdownlint-cli2.mjs $$(git ls-files '*.md')
@@ -124,6 +125,12 @@ crds:
 	cargo run -p cabloy-crds --features crd --bin crdgen > target/cabloyclusters.yaml
 	cp target/cabloyclusters.yaml crds/cabloyclusters.yaml
 	cp target/cabloyclusters.yaml charts/cabloy-operator/files/cabloyclusters.yaml
+
+# Records the samples and public names of a release in releases/, from its real programs. COMMIT=… names it.
+COMMIT ?= HEAD
+release: setup
+	cargo build --workspace --locked --bins
+	target/debug/cabloy-test-cluster record-release $(COMMIT)
 
 # Installs missing packages on Debian, as root. Elsewhere, tests say what they need.
 setup:

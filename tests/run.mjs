@@ -1,7 +1,8 @@
 // Runs all test programs, two at a time, because most tests wait. `cargo test` runs one after another.
-// Arguments are those of `cargo test`: `node tests/run.mjs --lib -- --ignored`.
+// Arguments are those of `cargo test`: `node tests/run.mjs --lib -- --ignored`. A command in THEN runs after them.
 
 import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { basename, dirname, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 
@@ -32,13 +33,14 @@ const programs = build.stdout
     executable: it.executable,
   }));
 
+const isLongSimulation = folder => basename(folder) === 'sim' && args.includes('--ignored');
+
 // Runs a program, and prints each test when it has ended. The rest of the output follows at the end if a test failed.
 const failed = [];
 const run = async ({ folder, source, executable }) => {
   // Long simulations must not take the processor from tests that depend on time. Short ones keep their priority, because
   // they would hardly advance on a busy machine.
-  const isLongSimulation = basename(folder) === 'sim' && args.includes('--ignored');
-  const command = isLongSimulation ? ['nice', '-n', '19', executable] : [executable];
+  const command = isLongSimulation(folder) ? ['nice', '-n', '19', executable] : [executable];
   const [program, ...first] = [...command, ...args];
   const child = spawn(program, first, { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] });
   const status = new Promise((resolve, reject) => child.on('error', reject).on('close', resolve));
@@ -58,12 +60,19 @@ const run = async ({ folder, source, executable }) => {
 
 // The longest ones first: those of the agent, of the operator, and of the whole product.
 const byLength = (a, b) => (b.name === 'it') - (a.name === 'it') || (a.source < b.source ? -1 : 1);
-const queue = programs.filter(it => !ALONE.includes(it.name)).sort(byLength);
-const lane = async () => {
-  while (queue.length > 0) await run(queue.shift());
+const queue = programs.filter(it => !ALONE.includes(it.name) && !isLongSimulation(it.folder)).sort(byLength);
+const lane = async waiting => {
+  while (waiting.length > 0) await run(waiting.shift());
 };
-await Promise.all([lane(), lane()]);
+// Long simulations use the processor whenever all else waits.
+const simulations = lane(programs.filter(it => isLongSimulation(it.folder)));
+await Promise.all([lane(queue), lane(queue)]);
 for (const program of programs.filter(it => ALONE.includes(it.name))) await run(program);
+if (process.env.THEN) {
+  const [status] = await once(spawn(process.env.THEN, { shell: true, stdio: 'inherit' }), 'close');
+  if (status !== 0) failed.push(process.env.THEN);
+}
+await simulations;
 
 if (failed.length > 0) {
   console.log(`error: ${failed.length} test programs failed:\n${failed.map(it => `    ${it}\n`).join('')}`);

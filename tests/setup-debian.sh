@@ -14,6 +14,7 @@ containerd runc containernetworking-plugins iptables iproute2 util-linux
 buildah debootstrap
 gcc git make
 chromium fonts-noto-cjk
+shellcheck lua-check
 "
 
 # Redis of other versions comes in packages of PyPI.

@@ -1,0 +1,49 @@
+#!/bin/sh
+# Checks the dependencies of Rust, and all files in other languages except those that exempt.txt lists.
+set -eu
+cd "$(dirname "$0")/../.."
+lint=tests/lint
+
+# Programs that Debian lacks come from conda-forge, unless the machine has them.
+tools=${CABLOY_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}}/cabloy/lint-tools
+PATH=$PATH:$tools/bin
+has() { command -v "$1" >/dev/null; }
+if has micromamba && ! { has cargo-deny && has lua-language-server; }; then
+    micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge \
+        cargo-deny=0.19 lua-language-server=3.17
+fi
+for tool in cargo-deny lua-language-server luacheck shellcheck; do
+    has $tool || { echo "$tool is missing: install it, or micromamba and Debian's packages (make setup)" >&2; exit 1; }
+done
+
+# Prints the files that match these patterns and are not exempt, also those that are not committed yet.
+new() {
+    git ls-files --cached --others --exclude-standard -- "$@" | grep -vxFf $lint/exempt.txt || true
+}
+# Leaves out the files of tests, which need no types.
+without_tests() {
+    grep -vE '^testkit/|(^|/)tests?/' || true
+}
+work=$(mktemp -d)
+trap 'rm -rf "$work" $lint/tsconfig.files.json' EXIT
+
+# The check for advisories needs the network.
+cargo deny --locked --log-level error check bans licenses sources
+
+new '*.js' '*.mjs' '*.cjs' | xargs -r $lint/node_modules/.bin/eslint --config $lint/eslint.config.mjs
+files=$(new '*.js' '*.mjs' '*.cjs' | without_tests | sed 's|.*|"../../&"|' | paste -sd,)
+echo "{\"extends\": \"./tsconfig.json\", \"files\": [$files]}" >$lint/tsconfig.files.json
+$lint/node_modules/.bin/tsc --project $lint/tsconfig.files.json
+
+new '*.sh' '.ci/*' | xargs -r shellcheck
+
+new '*.go' | xargs -r gofmt -l | if grep .; then exit 1; fi
+new '*.go' | xargs -r dirname | sort -u | xargs -I {} go -C {} vet .
+
+new '*.lua' | xargs -r luacheck --quiet --config $lint/luacheckrc
+mkdir "$work/lua"
+new '*.lua' | without_tests | while read -r file; do
+    cp "$file" "$work/lua/$(echo "$file" | tr / -)"
+done
+lua-language-server --check "$work/lua" --checklevel Warning --logpath "$work/log" --metapath "$work/meta" \
+    --configpath "$PWD/$lint/luarc.json" >"$work/report" || { cat "$work/report"; exit 1; }
