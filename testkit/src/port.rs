@@ -6,6 +6,7 @@
 
 use std::fs::{self, File, TryLockError};
 use std::net::{Ipv4Addr, TcpListener};
+use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::{env, io};
 
@@ -22,7 +23,7 @@ static ALLOCATED: Mutex<(Vec<File>, Option<u16>)> = Mutex::new((Vec::new(), None
 pub fn free_port() -> io::Result<u16> {
     let mut got = ALLOCATED.lock().unwrap_or_else(PoisonError::into_inner);
     let (locks, next) = &mut *got;
-    let folder = env::temp_dir().join("cabloy-ports");
+    let folder = lock_folder();
     fs::create_dir_all(&folder)?;
     // Each process starts at a different port, so that a port that was just released is not reused at once.
     let begin = next.unwrap_or_else(|| PORTS.start + own_place());
@@ -50,6 +51,12 @@ pub fn free_port() -> io::Result<u16> {
     )))
 }
 
+/// Returns the folder of the lock files. Each user has one, because others may not write to it.
+fn lock_folder() -> PathBuf {
+    let user = rustix::process::geteuid().as_raw();
+    env::temp_dir().join(format!("cabloy-ports-{user}"))
+}
+
 /// Returns the offset of the first port that this process tries.
 fn own_place() -> u16 {
     let places = u32::from(PORTS.end - PORTS.start);
@@ -75,12 +82,7 @@ mod tests {
     fn ports_of_other_processes_are_skipped() {
         let first = free_port().unwrap();
         // A file lock belongs to the open file, not to the process.
-        let other = File::create(
-            env::temp_dir()
-                .join("cabloy-ports")
-                .join((first + 1).to_string()),
-        )
-        .unwrap();
+        let other = File::create(lock_folder().join((first + 1).to_string())).unwrap();
         let is_ours = other.try_lock().is_ok();
         let listens = free_port()
             .ok()
