@@ -1042,3 +1042,37 @@ async fn the_name_of_the_app_cannot_be_changed() {
         "{error}"
     );
 }
+
+#[tokio::test]
+async fn rules_hold_for_former_names_too() {
+    let client = Cluster::control_plane().client().await;
+    install(&client).await;
+    let former = |generation| json!({"framework": null, "generation": generation});
+    let bean = || target(&json!({"bean": {"module": "a-b", "name": "schedule.c"}}));
+    assert!(
+        admit(&client, "default", &with(&with_app(&former("v4"), bean())))
+            .await
+            .is_ok()
+    );
+    for (changes, message) in [
+        (with_app(&former("generic"), bean()), "generic"),
+        (app(&json!({"framework": null})), "framework"),
+        (app(&json!({"generation": "v4"})), "remove generation"),
+        (
+            schedule(&json!({"onUnknown": "Skip", "onTimeout": "Fail"})),
+            "remove onUnknown",
+        ),
+        (
+            startup(&json!({"scope": "Instance", "revision": "1"})),
+            "revision",
+        ),
+    ] {
+        let error = admit(&client, "default", &with(&changes))
+            .await
+            .unwrap_err();
+        assert!(
+            error.contains(message) && !error.contains("no such key"),
+            "{error}"
+        );
+    }
+}

@@ -10,7 +10,7 @@ use super::{Ended, NODES, Pod, modules};
 /// Name of the fault, the change that causes it, and the expected error message.
 pub(super) type Case = (&'static str, fn(&mut Pod), &'static str);
 
-const CABLOY4: [Case; 31] = [
+const CABLOY4: [Case; 33] = [
     (
         "no boot.json",
         |pod| fs::remove_file(pod.path("boot/boot.json")).unwrap(),
@@ -35,6 +35,21 @@ const CABLOY4: [Case; 31] = [
         "a framework to come",
         |pod| pod.boot(|boot| boot["framework"] = "v9".into()),
         "<pod>/boot/boot.json: framework is none of cabloy4, vona, generic; see the conditions of the CabloyCluster (kubectl describe cabloycluster)",
+    ),
+    (
+        "a format to come",
+        |pod| pod.boot(|boot| boot["format"] = 3.into()),
+        "<pod>/boot/boot.json: format is 3: a newer version wrote it, and this script reads up to format 2; see the conditions of the CabloyCluster (kubectl describe cabloycluster)",
+    ),
+    (
+        "format 1 is read up to its fault",
+        |pod| {
+            pod.write(
+                "boot/boot.json",
+                &json!({"app": "shop", "generation": "v4", "roles": ["queue"]}),
+            )
+        },
+        "<pod>/boot/queue.json: is missing; see the conditions of the CabloyCluster (kubectl describe cabloycluster)",
     ),
     (
         "roles are no names",

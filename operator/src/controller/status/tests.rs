@@ -896,3 +896,58 @@ fn native_schedules_that_were_put_back_are_worth_one_event() {
         (None, None)
     );
 }
+
+#[test]
+fn former_conditions_repeat_the_problems_and_cause_no_events() {
+    let mut troubled = leader("a");
+    troubled.problems = vec![problem(ProblemKind::WrongPassword, "redis:6379")];
+    let found = ObservedState {
+        has_former_names: true,
+        ..found(vec![troubled])
+    };
+    let update = WorkloadNotice::UpdateAvailable {
+        present: "agent:1".into(),
+        available: "agent:2".into(),
+    };
+    let applied = applied(WorkloadOutcome::Applied {
+        live: live(2),
+        notes: vec![update],
+    });
+    let (status, changes) = compute_from(&json!({}), &found, &applied, None);
+    for (type_, expected) in [
+        ("RedisReachable", "False:WrongPassword"),
+        ("StateKept", "True:Fine"),
+        ("AgentsReachable", "True:Reachable"),
+        ("UpdateAvailable", "True:NewVersion"),
+        ("TracesExported", ""),
+        ("Stalled", "True:WrongPassword"),
+        ("Reconciling", "False:Blocked"),
+    ] {
+        assert_eq!(condition(&status, type_), expected, "{type_}");
+    }
+    assert!(
+        !changes
+            .iter()
+            .any(|it| crate::former::is_condition(it.type_)),
+        "{changes:?}"
+    );
+
+    let (paused, _) = not_reconciled(
+        &identity(),
+        Hold::Paused,
+        "Paused",
+        "",
+        Some(&status),
+        now(),
+    );
+    assert_eq!(condition(&paused, "Reconciling"), "False:Blocked");
+    let renamed = ObservedState {
+        has_former_names: false,
+        ..found
+    };
+    let (status, _) = compute_from(&json!({}), &renamed, &applied, Some(&status));
+    assert_eq!(
+        ["RedisReachable", "Reconciling"].map(|it| condition(&status, it)),
+        ["", ""]
+    );
+}

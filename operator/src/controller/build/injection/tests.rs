@@ -674,3 +674,15 @@ fn a_refused_pause_names_the_field_that_removes_it() {
     assert!(refused(message).ends_with("; write app.drain.pause: 0s"));
     assert!(refused("exceeded quota").ends_with("exceeded quota"));
 }
+
+#[test]
+fn a_former_agent_version_updates_agents_only_to_the_version_of_the_operator() {
+    let asks_for = |version| sound(&json!({ "agent": { "version": version } }));
+    let mut world = World::with_app(&json!({}));
+    world.reconcile(&asks_for("1.0.0"));
+    world.settings.agent_version = "2.0.0".into();
+    for (version, image) in [("1.0.0", "repo/agent:1.0.0"), ("2.0.0", "repo/agent:2.0.0")] {
+        world.reconcile(&asks_for(version));
+        assert_eq!(world.agent()["image"], image);
+    }
+}
