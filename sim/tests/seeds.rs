@@ -36,7 +36,7 @@ fn a_move_ends_if_no_set_has_state_any_more() {
     holds_in(1_798_261_726_006_730, Rules::default().into());
 }
 
-/// In this world, an agent hears of the release before it hears of the request, and holds the lock for a moment.
+/// In this world, an agent receives the release before the request, and holds the lock for a moment.
 #[test]
 fn an_agent_that_asks_for_the_lease_does_not_lose_it_to_a_passing_lock() {
     holds_in(49_909, Rules::default().into());

@@ -478,10 +478,8 @@ fn until_blocked(redis: &Redis) {
 #[test]
 fn the_clock_of_a_redis_can_be_moved() {
     let library = require!(clock::library());
-    for (version, program) in Version::ALL
-        .into_iter()
-        .filter_map(|version| Some((version, version.program().ok()?)))
-    {
+    for version in Version::ALL {
+        let program = require!(version.program());
         let redis = Redis::builder()
             .binary(program)
             .movable_clock(&library)

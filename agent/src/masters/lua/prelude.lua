@@ -4,7 +4,7 @@
 local time = redis.call('TIME')
 local memory = redis.call('HMGET', KEYS[2], 'run', 'mark', 'promised', 'marked_run', 'marked', 'led', 'lease', 'format', 'epoch')
 
--- The format of the state, as in `Format::NUMBER`. A newer one might be misunderstood, so no script goes on.
+-- The format of the state, as in `Format::NUMBER`. A newer one might be misunderstood, so each script ends here.
 local FORMAT = '2'
 if memory[8] and (tonumber(memory[8]) or math.huge) > tonumber(FORMAT) then
     return redis.error_reply('NEWERFORMAT ' .. memory[8])

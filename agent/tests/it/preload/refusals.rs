@@ -47,7 +47,7 @@ const CABLOY4: [Case; 33] = [
             pod.write(
                 "boot/boot.json",
                 &json!({"app": "shop", "generation": "v4", "roles": ["queue"]}),
-            )
+            );
         },
         "<pod>/boot/queue.json: is missing; see the conditions of the CabloyCluster (kubectl describe cabloycluster)",
     ),
