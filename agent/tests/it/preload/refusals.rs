@@ -46,10 +46,10 @@ const CABLOY4: [Case; 33] = [
         |pod| {
             pod.write(
                 "boot/boot.json",
-                &json!({"app": "shop", "generation": "v4", "roles": ["queue"]}),
+                &json!({"app": "shop", "generation": "v4", "roles": ["cache"]}),
             );
         },
-        "<pod>/boot/queue.json: is missing; see the conditions of the CabloyCluster (kubectl describe cabloycluster)",
+        "<pod>/boot/cache.json: is missing; see the conditions of the CabloyCluster (kubectl describe cabloycluster)",
     ),
     (
         "roles are no names",
