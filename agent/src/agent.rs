@@ -49,8 +49,8 @@ pub struct Options {
     pub state_dir: Option<PathBuf>,
     /// Address of `/status` and the other endpoints.
     pub listen: SocketAddr,
-    /// Former way to drain the agent.
-    pub control: ControlPort,
+    /// Deprecated loopback port of `POST /drain`.
+    pub control_port: ControlPort,
     /// Master in memory, in place of the Redis servers that elect the leader.
     pub memory_master: Option<MemoryMaster>,
 }
@@ -97,7 +97,7 @@ impl Agent {
             None => None,
         };
         Ok(Self {
-            control_port: options.control.listen(&options.config_dir).await?,
+            control_port: options.control_port.listen(&options.config_dir).await?,
             options,
             status,
             control,

@@ -34,7 +34,7 @@ enum Command {
         #[arg(long, env = "CABLOY_STATE_DIR", default_value = STATE_DIR)]
         state_dir: PathBuf,
         #[command(flatten)]
-        control: ControlPort,
+        control_port: ControlPort,
     },
     /// Connects from this pod to the Redis servers of all roles, and prints which of them work
     Probe {
@@ -84,7 +84,7 @@ struct Run {
     #[arg(long, env = "CABLOY_AGENT_NAME", conflicts_with = "pod_name")]
     name: Option<String>,
     #[command(flatten)]
-    control: ControlPort,
+    control_port: ControlPort,
 }
 
 impl Run {
@@ -129,7 +129,7 @@ impl Run {
             pod_hash,
             elect,
             name,
-            control,
+            control_port,
         } = self;
         let uid = pod_uid
             .filter(|uid| !uid.is_empty())
@@ -164,7 +164,7 @@ impl Run {
             secrets_dir,
             state_dir,
             listen,
-            control,
+            control_port,
             memory_master: None,
         }
     }
@@ -203,7 +203,10 @@ async fn probe(server: Option<HostPort>, tls: bool, config_dir: &Path) -> anyhow
 async fn main() -> ExitCode {
     let done = match Cli::parse().command {
         Command::Run(run) => run.run().await,
-        Command::Drain { state_dir, control } => control
+        Command::Drain {
+            state_dir,
+            control_port,
+        } => control_port
             .drain(&state_dir)
             .await
             .context("the agent was not drained"),

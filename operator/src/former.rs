@@ -76,8 +76,8 @@ fn file<T: serde::de::DeserializeOwned>(map: &ConfigMap, name: &str) -> Option<T
     serde_json::from_str(map.data.as_ref()?.get(name)?).ok()
 }
 
-/// Returns whether `agent.json` in this `ConfigMap` lacks the masters of its election.
-pub(crate) fn lacks_masters(agent_map: &ConfigMap) -> bool {
+/// Returns whether `agent.json` in this `ConfigMap` has format 1.
+pub(crate) fn has_agent_file_of_format_1(agent_map: &ConfigMap) -> bool {
     file(agent_map, AGENT_FILE).is_some_and(|it| is_format_1(&it))
 }
 
@@ -102,7 +102,7 @@ pub(crate) fn injected_fields(
 ) -> Option<InjectedFields> {
     let template = &live.0["spec"]["template"];
     let (metadata, pod) = (&template["metadata"], &template["spec"]);
-    let is_ours = |item: &Value| {
+    let is_our_volume = |item: &Value| {
         let name = item["name"].as_str().unwrap_or_default();
         let names = [
             BOOT_VOLUME,
@@ -114,9 +114,9 @@ pub(crate) fn injected_fields(
         ];
         names.contains(&name) || name.starts_with("cabloy-app-config-")
     };
-    let items = |list: &Value, is_ours: &dyn Fn(&Value) -> bool| {
+    let items = |list: &Value, wanted: &dyn Fn(&Value) -> bool| {
         let items = list.as_array().into_iter().flatten();
-        items.filter(|it| is_ours(it)).cloned().collect::<Vec<_>>()
+        items.filter(|it| wanted(it)).cloned().collect::<Vec<_>>()
     };
     let has_pause = !metadata["annotations"][PAUSE].is_null();
     let is_former = match boot {
@@ -125,8 +125,11 @@ pub(crate) fn injected_fields(
             has_pause || !items(&pod["volumes"], &|it| has_name(it, NO_TOKEN_VOLUME)).is_empty()
         }
     };
+    if !is_former {
+        return None;
+    }
     let app = |container: &Value| {
-        let mounts = items(&container["volumeMounts"], &is_ours);
+        let mounts = items(&container["volumeMounts"], &is_our_volume);
         let env = items(&container["env"], &|it| {
             let is_preload = it["value"]
                 .as_str()
@@ -144,19 +147,17 @@ pub(crate) fn injected_fields(
     };
     let annotations = [BOOT_CONFIG_MAP, SECRETS_CHANGED_AT, PAUSE]
         .map(|it| (it, metadata["annotations"][it].clone()));
-    is_former.then(|| {
-        InjectedFields(json!({
-            "metadata": {
-                "labels": { CLUSTER_LABEL: metadata["labels"][CLUSTER_LABEL] },
-                "annotations": Value::from_iter(annotations),
-            },
-            "spec": {
-                "initContainers": items(&pod["initContainers"], &|it| has_name(it, AGENT_CONTAINER)),
-                "containers": live.containers().iter().filter_map(app).collect::<Value>(),
-                "volumes": items(&pod["volumes"], &is_ours),
-            },
-        }))
-    })
+    Some(InjectedFields(json!({
+        "metadata": {
+            "labels": { CLUSTER_LABEL: metadata["labels"][CLUSTER_LABEL] },
+            "annotations": Value::from_iter(annotations),
+        },
+        "spec": {
+            "initContainers": items(&pod["initContainers"], &|it| has_name(it, AGENT_CONTAINER)),
+            "containers": live.containers().iter().filter_map(app).collect::<Value>(),
+            "volumes": items(&pod["volumes"], &is_our_volume),
+        },
+    })))
 }
 
 /// Condition of format 1. It shows some of the problems that a present condition shows.

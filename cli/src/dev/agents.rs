@@ -98,7 +98,7 @@ impl Agents {
             secrets_dir: self.shared.config_dir.join("secrets"),
             state_dir: None,
             listen: (Ipv4Addr::LOCALHOST, 0).into(),
-            control: ControlPort::default(),
+            control_port: ControlPort::default(),
             memory_master: self.shared.memory_master.clone(),
         };
         let runtime = Builder::new_multi_thread()

@@ -146,44 +146,44 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
     let (mut poll, mut reread) = (interval(POLL_INTERVAL), interval(READ_INTERVAL));
     loop {
         tokio::select! {
-                    _ = interrupt.recv() => break,
-                    _ = terminate.recv() => break,
-                    _ = poll.tick() => {
-                        agents.restart().await?;
-                        let status = agents.poll().await;
-                        log.new_lines(&status, session.file()).iter().for_each(print);
-                        let app = state::app(session.cluster(), &status, Timestamp::now());
-                        log.new_states(&app.schedules).iter().for_each(print);
-                        state.send_replace(app);
-                    }
-                    _ = reread.tick(), if !is_stdin => {
-                        // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
-                        let now = manifest::text(&file).map_err(|error| error.to_string());
-                        if now != applied && now == last_read {
-                            let read = now.as_ref().map_err(|error| vec![format!("it cannot be read: {error}")]);
-                            print(&edit(&name, read.and_then(|text| session.apply(text))));
-                            applied.clone_from(&now);
-                            let known = std::mem::replace(&mut hints, session.hints(&signing_key_file));
-                            hints.iter().filter(|hint| !known.contains(hint)).for_each(print);
-                        }
-                        last_read = now;
-                    }
-                    Some(LaptopRequest { request, answer }) = received.recv() => {
-                        // The browser may have gone.
-                        _ = answer.send(session.request(&request));
-                    }
-                    Some(command) = next(&mut input) => match command.trim() {
-        "q" => break,
-        command => obey(command, &mut session, &mut agents, &mut log, &state.borrow(), print),
-                    },
+            _ = interrupt.recv() => break,
+            _ = terminate.recv() => break,
+            _ = poll.tick() => {
+                agents.restart().await?;
+                let status = agents.poll().await;
+                log.new_lines(&status, session.file()).iter().for_each(print);
+                let app = state::app(session.cluster(), &status, Timestamp::now());
+                log.new_states(&app.schedules).iter().for_each(print);
+                state.send_replace(app);
+            }
+            _ = reread.tick(), if !is_stdin => {
+                // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
+                let now = manifest::text(&file).map_err(|error| error.to_string());
+                if now != applied && now == last_read {
+                    let read = now.as_ref().map_err(|error| vec![format!("it cannot be read: {error}")]);
+                    print(&edit(&name, read.and_then(|text| session.apply(text))));
+                    applied.clone_from(&now);
+                    let known = std::mem::replace(&mut hints, session.hints(&signing_key_file));
+                    hints.iter().filter(|hint| !known.contains(hint)).for_each(print);
                 }
+                last_read = now;
+            }
+            Some(LaptopRequest { request, answer }) = received.recv() => {
+                // The browser may have gone.
+                _ = answer.send(session.request(&request));
+            }
+            Some(command) = next(&mut input) => match command.trim() {
+                "q" => break,
+                command => run_command(command, &mut session, &mut agents, &mut log, &state.borrow(), print),
+            },
+        }
     }
     agents.stop().await;
     Ok(())
 }
 
 /// Carries out a command that the user has typed.
-fn obey(
+fn run_command(
     command: &str,
     session: &mut Session,
     agents: &mut Agents,

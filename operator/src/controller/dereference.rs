@@ -206,7 +206,10 @@ pub async fn dereference(
     let boots = boots.iter().filter_map(|name| config_maps.get(*name));
     boots.clone().try_for_each(check_boot)?;
     if let Some(file) = &mut agent_file
-        && agent_map.as_ref().is_some_and(former::lacks_masters)
+        && file.election.sets.is_empty()
+        && agent_map
+            .as_ref()
+            .is_some_and(former::has_agent_file_of_format_1)
     {
         let name = role_config_map(&identity.name, REDLOCK_ROLE);
         let role_map = read_config_map(client, identity, &name).await?;
