@@ -191,11 +191,11 @@ impl Dashboard {
             .route("/{app}/ask", get(request_page).post(post_request))
             .route(
                 "/assets/app.css",
-                get(async || asset("text/css", include_str!("../../assets/app.css"))),
+                get(async || asset("text/css", include_str!("../assets/app.css"))),
             )
             .route(
                 "/assets/app.js",
-                get(async || asset("text/javascript", include_str!("../../assets/app.js"))),
+                get(async || asset("text/javascript", include_str!("../assets/app.js"))),
             )
             .fallback(async |view: View| view.message(StatusCode::NOT_FOUND, view.w.not_found, ""))
             .layer(middleware::from_fn_with_state(self.shared.clone(), check))
