@@ -10,9 +10,7 @@ use cabloy_crds::{
     problem::{ConditionType, ProblemKind},
     resource::{NativeSchedulesStatus, RoleMoveStatus, RoleStatus, StartupStatus},
 };
-use cabloy_operator::controller::validate::{
-    ClusterRef, ValidatedCluster, ValidationError, annotations, validate,
-};
+use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, validate};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1 as core;
 use kube::ResourceExt as _;
@@ -223,11 +221,17 @@ pub fn validated(
     cluster: &CabloyCluster,
     now: Timestamp,
 ) -> Result<ValidatedCluster, Vec<ValidationError>> {
-    let mut validated = validate(&ClusterRef::of(&cluster.metadata), &cluster.spec)?;
     let status = cluster.status.as_ref();
-    let accepted = status.map_or(&[][..], |it| &it.accepted_requests);
-    annotations::apply(&mut validated, cluster.annotations(), accepted, now);
-    Ok(validated)
+    let requests = Requests {
+        annotations: cluster.annotations(),
+        accepted: status.map_or(&[], |it| &it.accepted_requests),
+    };
+    validate(
+        &ClusterRef::of(&cluster.metadata),
+        &cluster.spec,
+        requests,
+        now,
+    )
 }
 
 /// Returns the agent that leads. If two claim to, it is the one with the newer term.

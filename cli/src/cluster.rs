@@ -2,8 +2,9 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use cabloy_crds::{CabloyCluster, agent_status::AgentStatus, names::AGENT_PORT};
-use cabloy_operator::names::CLUSTER_LABEL;
+use cabloy_crds::{
+    CabloyCluster, agent_status::AgentStatus, names::AGENT_PORT, object_names::CLUSTER_LABEL,
+};
 use clap::Args;
 use futures::future::join_all;
 use jiff::Timestamp;

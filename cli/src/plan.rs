@@ -9,18 +9,17 @@ use cabloy_crds::{
     CabloyCluster,
     agent_config::{RedisClient, Schedule},
     enums::StartupRun,
+    object_names::FIELD_MANAGER,
     resource::StartupTask,
 };
 use cabloy_operator::{
     agent_poller::AgentPoller,
-    controller::{
-        build::{Prepared, Settings, WorkloadPlan, build},
-        dereference::{ObservedState, dereference, workload_api},
-        validate::{ClusterRef, ResolvedRole, ValidatedCluster},
-    },
-    names::FIELD_MANAGER,
+    controller::dereference::{dereference, workload_api},
     watches::{self, Watches},
-    workload::{DEFAULT_GRACE_PERIOD, WorkloadRef},
+};
+use cabloy_plan::{
+    ClusterRef, DEFAULT_GRACE_PERIOD, ObservedState, Prepared, ResolvedRole, Settings,
+    ValidatedCluster, WorkloadPlan, WorkloadRef, build,
 };
 use clap::{Args, ValueEnum};
 use futures::{Stream, StreamExt as _};

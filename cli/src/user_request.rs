@@ -5,9 +5,12 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use anyhow::anyhow;
-use cabloy_crds::{CabloyCluster, agent_config::Schedule as Plan};
+use cabloy_crds::{
+    CabloyCluster,
+    agent_config::Schedule as Plan,
+    object_names::{BACKFILL, PAUSED, RERUN, REWIND, SUSPEND, TRIGGER},
+};
 use cabloy_engine::schedule::Timetable;
-use cabloy_operator::names::{BACKFILL, PAUSED, RERUN, REWIND, SUSPEND, TRIGGER};
 use jiff::{Timestamp, ToSpan as _, civil::DateTime, tz::TimeZone};
 use kube::ResourceExt as _;
 

@@ -17,6 +17,7 @@ pub mod former;
 pub mod judge;
 pub mod master_sets;
 pub mod names;
+pub mod object_names;
 pub mod problem;
 pub mod redis_client;
 pub mod request_path;

@@ -3,6 +3,7 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use anyhow::Context as _;
+use cabloy_plan::Settings;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use k8s_openapi::api::core::v1::ResourceRequirements;
 use kube::Client;
@@ -16,7 +17,7 @@ use tracing::Instrument as _;
 use tracing_subscriber::EnvFilter;
 
 use crate::{
-    controller::{self, OperatorContext, build::Settings},
+    controller::{self, OperatorContext},
     lease::LeaseLock,
     metrics::Metrics,
     server::{self, ServerState},

@@ -9,7 +9,6 @@
 //! [`cleanup`] releases the workloads of deleted resources.
 
 pub mod apply;
-pub mod build;
 pub mod cleanup;
 pub mod dereference;
 pub mod events;
@@ -17,13 +16,17 @@ mod pause;
 pub mod removal_tracker;
 pub mod status;
 mod triggers;
-pub mod validate;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use cabloy_crds::{CabloyCluster, CabloyClusterStatus, resource::ScheduleStatus};
+use cabloy_crds::{
+    CabloyCluster, CabloyClusterStatus,
+    object_names::{FIELD_MANAGER, PAUSED},
+    resource::ScheduleStatus,
+};
+use cabloy_plan::{ClusterRef, ObservedState, Settings};
 use futures::{StreamExt as _, TryStreamExt as _};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ObjectReference;
@@ -37,18 +40,14 @@ use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 
 use self::apply::WriteCache;
-use self::build::Settings;
 use self::cleanup::{Cleanup, DeletionPolicies};
-use self::dereference::ObservedState;
 use self::events::{FailureEvent, ReportedFailures, change_event};
 use self::removal_tracker::RemovalTracker;
 use self::status::{ConditionChange, Hold};
 use self::triggers::{Trigger, collected, controller};
-use self::validate::{ClusterRef, annotations, calendars};
 use crate::agent_poller::AgentPoller;
 use crate::former;
 use crate::metrics::Metrics;
-use crate::names::{FIELD_MANAGER, PAUSED};
 use crate::server::ServerState;
 use crate::watches::{GuardedCluster, Stores, watch};
 
@@ -93,7 +92,7 @@ pub enum Error {
     Dereference(#[from] dereference::Error),
     /// Step 3 failed.
     #[error(transparent)]
-    Build(#[from] build::Error),
+    Build(#[from] cabloy_plan::BuildError),
     /// Step 4 failed.
     #[error(transparent)]
     Apply(#[from] apply::Error),
@@ -413,15 +412,14 @@ async fn reconcile_steps(
     found.over_removal_limit = workloads_over_removal_limit(scope, identity, &found);
 
     // validate (no client)
-    let validated = match validate::validate(identity, &cluster.spec) {
-        Ok(mut validated) => {
-            let before = last_status(scope, identity, cluster.status.as_ref());
-            let accepted = before.map(|it| it.accepted_requests).unwrap_or_default();
-            let annotations = resource.annotations();
-            annotations::apply(&mut validated, annotations, &accepted, Timestamp::now());
-            calendars::warn_of_missing_years(&mut validated, Timestamp::now());
-            validated
-        }
+    let before = last_status(scope, identity, cluster.status.as_ref());
+    let requests = cabloy_plan::Requests {
+        annotations: resource.annotations(),
+        accepted: &before.map(|it| it.accepted_requests).unwrap_or_default(),
+    };
+    let validated = match cabloy_plan::validate(identity, &cluster.spec, requests, Timestamp::now())
+    {
+        Ok(validated) => validated,
         Err(refusals) => {
             let result = status::Result::Refused(&refusals);
             return update_status(cluster, identity, &found, &result, scope).await;
@@ -429,7 +427,7 @@ async fn reconcile_steps(
     };
 
     // build (no client)
-    let prepared = build::build(&validated, &found, &scope.shared.settings)?;
+    let prepared = cabloy_plan::build(&validated, &found, &scope.shared.settings)?;
 
     // apply (client)
     let applied = apply::apply(client, &scope.cache, identity, &found, prepared).await?;
@@ -465,7 +463,7 @@ fn workloads_over_removal_limit(
     scope: &Context,
     identity: &ClusterRef,
     found: &ObservedState,
-) -> BTreeSet<crate::workload::WorkloadRef> {
+) -> BTreeSet<cabloy_plan::WorkloadRef> {
     let mut memory = scope.memory();
     let removals = &mut memory.entry(identity.uid.clone()).or_default().removals;
     let now = Instant::now();

@@ -4,9 +4,11 @@ use cabloy_crds::{
     CabloyCluster, CabloyClusterStatus,
     agent_config::{AgentFile, MasterSet, RoleFile},
     former::is_format_1,
-    names::{AGENT_CONTAINER, AGENT_FILE, BOOT_DIR, BOOT_FILE, CLIENT_FILE, REDLOCK_ROLE},
+    names::{AGENT_FILE, CLIENT_FILE, REDLOCK_ROLE},
+    object_names::CLAIMED_BY,
     problem::{ConditionType, ProblemKind},
 };
+use cabloy_plan::ValidatedCluster;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{
     Api, Client,
@@ -14,21 +16,7 @@ use kube::{
 };
 use serde_json::{Value, json};
 
-use crate::{
-    controller::validate::ValidatedCluster,
-    injected_fields::InjectedFields,
-    names::{
-        BOOT_CONFIG_MAP, BOOT_VOLUME, CLAIMED_BY, CLUSTER_LABEL, SECRETS_CHANGED_AT, SECRETS_VOLUME,
-    },
-    workload::{LiveWorkload, has_name},
-};
-
 const FINALIZER: &str = "cabloy.io/withdraw";
-
-/// Annotation of a pod template whose `preStop` hook was injected.
-const PAUSE: &str = "cabloy.io/pause";
-
-const NO_TOKEN_VOLUME: &str = "cabloy-no-token";
 
 /// Removes the finalizer from a resource. Returns whether it is gone.
 pub(crate) async fn remove_finalizer(client: &Client, resource: &ObjectMeta) -> bool {
@@ -48,11 +36,6 @@ pub(crate) async fn remove_finalizer(client: &Client, resource: &ObjectMeta) -> 
     let removed =
         removed.inspect_err(|error| tracing::warn!(%error, "finalizer {FINALIZER} stays for now"));
     removed.is_ok()
-}
-
-/// Returns the claim of a workload. It was an annotation.
-pub(crate) fn claim(workload: &Value) -> Option<&str> {
-    workload["metadata"]["annotations"][CLAIMED_BY].as_str()
 }
 
 /// Copies the claim of a watched workload to its label.
@@ -93,71 +76,6 @@ pub(crate) fn add_masters<'a>(
     if let Some(RoleFile::Masters(masters)) = of_role.or_else(of_boot) {
         agent_file.election.sets = vec![MasterSet { epoch: 0, masters }];
     }
-}
-
-/// Finds the injected fields by their names. A boot `ConfigMap` of format 1 does not list them.
-pub(crate) fn injected_fields(
-    live: &LiveWorkload,
-    boot: Option<&ConfigMap>,
-) -> Option<InjectedFields> {
-    let template = &live.0["spec"]["template"];
-    let (metadata, pod) = (&template["metadata"], &template["spec"]);
-    let is_our_volume = |item: &Value| {
-        let name = item["name"].as_str().unwrap_or_default();
-        let names = [
-            BOOT_VOLUME,
-            SECRETS_VOLUME,
-            NO_TOKEN_VOLUME,
-            "cabloy-signing",
-            "cabloy-state",
-            "cabloy-config",
-        ];
-        names.contains(&name) || name.starts_with("cabloy-app-config-")
-    };
-    let items = |list: &Value, wanted: &dyn Fn(&Value) -> bool| {
-        let items = list.as_array().into_iter().flatten();
-        items.filter(|it| wanted(it)).cloned().collect::<Vec<_>>()
-    };
-    let has_pause = !metadata["annotations"][PAUSE].is_null();
-    let is_former = match boot {
-        Some(boot) => file(boot, BOOT_FILE).is_some_and(|it| is_format_1(&it)),
-        None => {
-            has_pause || !items(&pod["volumes"], &|it| has_name(it, NO_TOKEN_VOLUME)).is_empty()
-        }
-    };
-    if !is_former {
-        return None;
-    }
-    let app = |container: &Value| {
-        let mounts = items(&container["volumeMounts"], &is_our_volume);
-        let env = items(&container["env"], &|it| {
-            let is_preload = it["value"]
-                .as_str()
-                .is_some_and(|it| it.starts_with(&format!("--require {BOOT_DIR}/")));
-            has_name(it, "CABLOY_BOOT_DIR") || has_name(it, "NODE_OPTIONS") && is_preload
-        });
-        let mut app = json!({ "name": container["name"], "env": env, "volumeMounts": mounts });
-        if has_pause {
-            app["lifecycle"] = json!({ "preStop": container["lifecycle"]["preStop"] });
-        }
-        mounts
-            .iter()
-            .any(|it| has_name(it, BOOT_VOLUME))
-            .then_some(app)
-    };
-    let annotations = [BOOT_CONFIG_MAP, SECRETS_CHANGED_AT, PAUSE]
-        .map(|it| (it, metadata["annotations"][it].clone()));
-    Some(InjectedFields(json!({
-        "metadata": {
-            "labels": { CLUSTER_LABEL: metadata["labels"][CLUSTER_LABEL] },
-            "annotations": Value::from_iter(annotations),
-        },
-        "spec": {
-            "initContainers": items(&pod["initContainers"], &|it| has_name(it, AGENT_CONTAINER)),
-            "containers": live.containers().iter().filter_map(app).collect::<Value>(),
-            "volumes": items(&pod["volumes"], &is_our_volume),
-        },
-    })))
 }
 
 /// Condition of format 1. It shows some of the problems that a present condition shows.

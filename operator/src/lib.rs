@@ -9,17 +9,15 @@
 //! * [`cli`] has the flags. [`lease`] elects the active operator. [`server`] and [`metrics`] report its state.
 
 pub mod agent_poller;
+mod api_error;
 pub mod cli;
 pub mod controller;
 #[cfg(test)]
 mod fake_api;
 pub mod former;
-pub mod injected_fields;
 pub mod lease;
 pub mod metrics;
-pub mod names;
 pub mod server;
 pub mod signing;
 pub mod terminated_pods;
 pub mod watches;
-pub mod workload;

@@ -9,7 +9,12 @@ use std::{
 };
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use cabloy_crds::{CabloyCluster, names::SIGNING_KEY};
+use cabloy_crds::{
+    CabloyCluster,
+    names::SIGNING_KEY,
+    object_names::{FIELD_MANAGER, agent_config_map},
+};
+use cabloy_plan::{ClusterRef, labels};
 use k8s_openapi::{
     api::core::v1::{ConfigMap, Secret},
     apimachinery::pkg::apis::meta::v1::OwnerReference,
@@ -21,10 +26,7 @@ use kube::{
 use rand::Rng as _;
 use secrecy::{ExposeSecret as _, SecretString};
 
-use crate::{
-    controller::{apply::refusal, build::labels, validate::ClusterRef},
-    names::{FIELD_MANAGER, agent_config_map},
-};
+use crate::api_error::refusal;
 
 /// Length of a key in bytes. Standard Webhooks requires 24 to 64.
 const KEY_BYTES: usize = 32;

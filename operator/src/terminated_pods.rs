@@ -5,12 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_status::AwaitedPod;
+use cabloy_crds::{agent_status::AwaitedPod, object_names::BOOT_VOLUME};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{Container, ContainerState, Pod};
 use kube::{Api, Client, ResourceExt as _};
-
-use crate::names::BOOT_VOLUME;
 
 /// Minimum time between a claim and the end of the container.
 ///

@@ -36,7 +36,7 @@ use serde_json::json;
 use tokio::sync::watch::error::RecvError;
 
 pub use self::packed_store::PackedStore;
-use crate::names::{
+use cabloy_crds::object_names::{
     BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, REDIS_INPUTS,
     WORKLOAD_INPUTS, boot_prefix, prefix,
 };

@@ -6,12 +6,14 @@ use std::io;
 use std::path::Path;
 use std::str::FromStr;
 
-use cabloy_crds::agent_config::{
-    AgentFile, Election, HostPort, PersistedState, RedisClient, Revision, Target, to_text,
+use cabloy_crds::{
+    agent_config::{
+        AgentFile, Election, HostPort, PersistedState, RedisClient, Revision, Target, to_text,
+    },
+    enums::{Framework, StartupRun},
+    names::{AGENT_FILE, role_file},
 };
-use cabloy_crds::enums::{Framework, StartupRun};
-use cabloy_crds::names::{AGENT_FILE, role_file};
-use cabloy_operator::controller::validate::ValidatedCluster;
+use cabloy_plan::ValidatedCluster;
 
 /// Revision of all agents of `cabloy dev`.
 pub const REVISION: &str = "dev";
@@ -177,20 +179,15 @@ pub fn describe(target: &Target) -> String {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_operator::controller::validate::{ClusterRef, validate};
     use serde_json::json;
 
     use super::*;
     use crate::manifest;
 
     fn file(text: &str) -> AgentFile {
-        let cluster = manifest::parse(manifest::find(text, None).unwrap()).unwrap();
-        let identity = ClusterRef {
-            namespace: "dev".into(),
-            name: "shop".into(),
-            ..ClusterRef::default()
-        };
-        let mut validated = validate(&identity, &cluster.spec).unwrap();
+        let mut cluster = manifest::parse(manifest::find(text, None).unwrap()).unwrap();
+        cluster.metadata.namespace = Some("dev".into());
+        let mut validated = crate::app::validated(&cluster, jiff::Timestamp::UNIX_EPOCH).unwrap();
         validated.reruns.insert("migrate".into(), "2".into());
         let laptop = Laptop {
             host: None,

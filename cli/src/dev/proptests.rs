@@ -2,14 +2,11 @@
 
 use std::fs;
 
-use cabloy_crds::CabloyCluster;
-use cabloy_operator::{
-    controller::{
-        build::{Settings, build},
-        dereference::ObservedState,
-    },
-    names::{agent_config_map, role_config_map},
+use cabloy_crds::{
+    CabloyCluster,
+    object_names::{agent_config_map, role_config_map},
 };
+use cabloy_plan::{ObservedState, Settings, build};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ResourceRequirements;
 use kube::ResourceExt as _;

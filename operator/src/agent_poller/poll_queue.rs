@@ -12,6 +12,7 @@ use std::{
 
 use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, StartupState};
 use cabloy_crds::role_move::MoveDetails;
+use cabloy_plan::PollResult;
 use jiff::Timestamp;
 
 /// Interval between two polls of an agent.
@@ -54,26 +55,6 @@ pub struct Target {
     pub kind: (String, bool),
     /// Address of the agent.
     pub address: SocketAddr,
-}
-
-/// Result of polling an agent.
-#[derive(Clone, Debug, PartialEq)]
-pub enum PollResult {
-    /// The agent has answered. This is the last answer.
-    Answered(Arc<AgentStatus>),
-    /// The agent is unreachable. This is the last error.
-    Failed(String),
-}
-
-impl PollResult {
-    /// Returns the answer, if there is one.
-    #[must_use]
-    pub fn status(&self) -> Option<&AgentStatus> {
-        match self {
-            Self::Answered(status) => Some(status),
-            Self::Failed(_) => None,
-        }
-    }
 }
 
 /// Polling state of an agent.

@@ -8,7 +8,16 @@ use std::{
 };
 
 use cabloy_crds::{
-    digest::hex, format::Format, names::BOOT_FILE, problem::ProblemKind, role_move::RoleMove,
+    digest::hex,
+    format::Format,
+    names::BOOT_FILE,
+    object_names::{CLAIMED_BY, CLUSTER_LABEL, CONFIG_SYNCED, FIELD_MANAGER, ON_DELETION},
+    problem::ProblemKind,
+    role_move::RoleMove,
+};
+use cabloy_plan::{
+    AgentPod, Blocked, ClusterRef, InjectedFields, LiveWorkload, ObservedState, PollResult,
+    Prepared, RoleMoves, WorkloadNotice, WorkloadPlan, WorkloadRef,
 };
 use futures::StreamExt as _;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
@@ -19,16 +28,9 @@ use kube::{
 use serde_json::{Value, json};
 
 use crate::{
-    agent_poller::{AgentPod, PollResult},
-    controller::{
-        build::{Blocked, Prepared, RoleMoves, WorkloadNotice, WorkloadPlan},
-        dereference::{ObservedState, workload_api},
-        validate::ClusterRef,
-    },
-    injected_fields::InjectedFields,
-    names::{CLAIMED_BY, CLUSTER_LABEL, CONFIG_SYNCED, FIELD_MANAGER, ON_DELETION},
+    api_error::refusal,
+    controller::dereference::workload_api,
     signing::{self, SecretOutcome},
-    workload::{LiveWorkload, WorkloadRef},
 };
 
 /// Maximum number of concurrent writes for one resource.
@@ -385,22 +387,6 @@ async fn apply_workload(
             None => Err(failed(error)),
         },
     }
-}
-
-/// Returns the message if the error concerns only this workload.
-///
-/// Examples are a denial by a webhook, a policy or a quota, a missing permission, and a webhook that does not answer.
-/// Other errors concern the API server. They are temporary.
-pub(crate) fn refusal(error: &kube::Error) -> Option<&str> {
-    let kube::Error::Api(status) = error else {
-        return None;
-    };
-    let is_refused = match status.code {
-        404 | 409 | 429 => false,
-        400..500 => true,
-        _ => status.message.contains("failed calling webhook"),
-    };
-    is_refused.then_some(&status.message)
 }
 
 fn to_live(object: DynamicObject) -> kube::Result<LiveWorkload> {

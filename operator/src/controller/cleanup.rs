@@ -12,8 +12,10 @@ use std::{
 
 use cabloy_crds::{
     CabloyCluster,
+    object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION},
     resource::{DeletionPolicy, WorkloadKind},
 };
+use cabloy_plan::{ClusterRef, WorkloadRef};
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{
     Api, Client, Resource, ResourceExt as _,
@@ -31,11 +33,8 @@ use crate::{
         apply::{self, config_maps, remove_injection},
         dereference::workload_api,
         events, pause,
-        validate::ClusterRef,
     },
-    names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION},
     watches::{GuardedCluster, Stores},
-    workload::WorkloadRef,
 };
 
 /// Interval between two checks of the stores.

@@ -10,7 +10,14 @@ use cabloy_crds::{
     agent_status::AgentStatus,
     format,
     names::{AGENT_FILE, BOOT_FILE, LEADER_FILE, REDLOCK_ROLE},
+    object_names::{
+        BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map,
+        role_config_map,
+    },
     resource::{CabloyClusterSpec, WorkloadKind},
+};
+use cabloy_plan::{
+    AgentPod, ClusterRef, LiveWorkload, ObservedRevision, ObservedState, PollResult, WorkloadRef,
 };
 use jiff::Timestamp;
 use k8s_openapi::api::{
@@ -25,16 +32,10 @@ use kube::{
 };
 
 use crate::{
-    agent_poller::{AgentPod, AgentPoller, PollResult},
-    controller::validate::ClusterRef,
+    agent_poller::AgentPoller,
     former,
-    names::{
-        BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map,
-        role_config_map,
-    },
     terminated_pods::terminated_pods,
     watches::{DEPLOYMENT_REVISION, Stores},
-    workload::{LiveWorkload, WorkloadRef},
 };
 
 /// Reason why the state could not be read. The variant's name is the reason of the Event.
@@ -80,62 +81,6 @@ impl Error {
             Self::ReadConfigMap { .. } => "ReadConfigMap",
             Self::UnreadableFile { .. } => "UnreadableFile",
         }
-    }
-}
-
-/// `ReplicaSet` or `ControllerRevision` with the injected fields.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ObservedRevision {
-    /// UID of the workload.
-    pub owner: String,
-    /// Hash in the labels of the pods.
-    pub hash: String,
-    /// Revision number. Newer revisions have higher numbers.
-    pub number: u64,
-    /// Boot `ConfigMap` of the pods.
-    pub boot: Option<String>,
-    /// Names and images of the containers.
-    pub containers: Vec<(String, String)>,
-}
-
-/// State of all objects related to a resource.
-#[derive(Clone, Debug, Default)]
-pub struct ObservedState {
-    /// Workloads that the resource lists or has claimed. `None` if a workload does not exist.
-    pub workloads: BTreeMap<WorkloadRef, Option<LiveWorkload>>,
-    /// Workloads that the resource has claimed.
-    pub claimed: BTreeSet<WorkloadRef>,
-    /// Names of other resources that have claimed one of the workloads, by UID.
-    pub others: BTreeMap<String, String>,
-    /// Revisions of the workloads.
-    pub revisions: Vec<ObservedRevision>,
-    /// `ConfigMaps` of the resource.
-    pub config_maps: BTreeMap<String, ConfigMap>,
-    /// The agents' present configuration.
-    pub agent_file: Option<AgentFile>,
-    /// Resource version of the `ConfigMap` with the agents' configuration.
-    pub agent_file_version: Option<String>,
-    /// Time at which the state was read.
-    pub at: Timestamp,
-    /// Pods of the resource.
-    pub pods: Vec<AgentPod>,
-    /// Last results of the polled agents, by UID of the pod.
-    pub reports: BTreeMap<String, PollResult>,
-    /// Last answer of the agent that leads.
-    pub leader: Option<Arc<AgentStatus>>,
-    /// Terminated pods for whose attempts a leader waits, by UID. Attempts claimed up to this time have ended.
-    pub ended: BTreeMap<String, Timestamp>,
-    /// Workloads from which the injected fields were removed too often.
-    pub over_removal_limit: BTreeSet<WorkloadRef>,
-    /// Whether the resource uses names of an earlier release. Then it also gets the conditions of that release.
-    pub has_former_names: bool,
-}
-
-impl ObservedState {
-    /// Returns the workload, if it exists.
-    #[must_use]
-    pub fn live(&self, reference: &WorkloadRef) -> Option<&LiveWorkload> {
-        self.workloads.get(reference)?.as_ref()
     }
 }
 
@@ -408,7 +353,7 @@ pub fn pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
         .pods
         .state_filter(|pod| belongs(pod, identity))
         .iter()
-        .filter_map(|pod| AgentPod::of(pod))
+        .filter_map(|pod| AgentPod::of(pod, Timestamp::now()))
         .collect();
     pods.sort_by(|one, other| one.name.cmp(&other.name));
     pods

@@ -12,9 +12,9 @@ use cabloy_crds::resource::PutBackStatus;
 use kube::runtime::events::{Event, EventType};
 
 pub use self::failures::{FailureEvent, ReportedFailures};
-use crate::controller::build::WorkloadNotice;
+use cabloy_plan::{WorkloadNotice, WorkloadRef};
+
 use crate::controller::status::ConditionChange;
-use crate::workload::WorkloadRef;
 
 /// Maximum length of a note in bytes. The API server rejects longer ones.
 const MAX_NOTE: usize = 1_024;

@@ -3,17 +3,18 @@
 //! The deletion of a paused resource changes no pod. If no operator runs at that time, only the workloads can tell the
 //! next one.
 
-use cabloy_crds::resource::WorkloadKind;
+use cabloy_crds::{
+    object_names::{ON_DELETION, PAUSED},
+    resource::WorkloadKind,
+};
+use cabloy_plan::{ClusterRef, WorkloadRef};
 use kube::api::{ObjectMeta, Patch, PatchParams};
 use kube::runtime::reflector::ObjectRef;
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::dereference::{claimed, workload_api};
-use super::validate::ClusterRef;
-use crate::names::{ON_DELETION, PAUSED};
 use crate::watches::{GuardedCluster, Stores};
-use crate::workload::WorkloadRef;
 
 /// Value of the annotation [`ON_DELETION`] during a pause.
 const MARK: &str = "OrphanWhilePaused";

@@ -19,9 +19,11 @@ use cabloy_crds::{
     agent_config::RedisClient,
     judge::Health,
     names::REDLOCK_ROLE,
+    object_names::{FIELD_MANAGER, role_config_map},
     problem::{ConditionType, ProblemKind, Severity},
     resource::{RoleStatus, ScheduleStatus},
 };
+use cabloy_plan::{ClusterRef, ObservedState, ValidatedCluster, ValidationError};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{
@@ -30,14 +32,7 @@ use kube::{
 };
 use serde_json::json;
 
-use crate::{
-    controller::{
-        apply::Applied,
-        dereference::ObservedState,
-        validate::{ClusterRef, ValidatedCluster, ValidationError},
-    },
-    names::{FIELD_MANAGER, role_config_map},
-};
+use crate::controller::apply::Applied;
 
 /// Interval between two writes of the status if only ticks have passed.
 pub const TICK_STATUS_INTERVAL: Duration = Duration::from_secs(30);
@@ -619,7 +614,7 @@ fn without_ticks(status: &CabloyClusterStatus) -> CabloyClusterStatus {
 }
 
 fn roles(validated: &ValidatedCluster) -> Vec<RoleStatus> {
-    let status = |role: &crate::controller::validate::ResolvedRole| RoleStatus {
+    let status = |role: &cabloy_plan::ResolvedRole| RoleStatus {
         name: role.name.clone(),
         config_map: role_config_map(&validated.identity.name, &role.name),
         endpoints: role.clients().iter().map(RedisClient::server).collect(),

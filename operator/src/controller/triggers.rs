@@ -4,7 +4,10 @@ use std::collections::HashSet;
 use std::hash::Hash;
 use std::time::Duration;
 
-use cabloy_crds::resource::WorkloadKind;
+use cabloy_crds::{
+    object_names::{CLAIMED_BY, CLUSTER_LABEL},
+    resource::WorkloadKind,
+};
 use futures::{Stream, StreamExt as _};
 use kube::runtime::controller::{Config, Controller};
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -14,7 +17,6 @@ use tokio::sync::mpsc;
 
 use super::OperatorContext;
 use crate::agent_poller::AgentPoller;
-use crate::names::{CLAIMED_BY, CLUSTER_LABEL};
 use crate::watches::{GuardedCluster, Stores, Watches};
 
 /// Interval in which triggers for the same resource are combined.

@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, HashSet};
 use std::marker::PhantomData;
 use std::sync::{Arc, PoisonError, RwLock};
 
+use cabloy_crds::object_names::CLUSTER_LABEL;
 use kube::runtime::watcher::Event;
 use kube::{Resource, ResourceExt as _};
 use serde::{Serialize, de::DeserializeOwned};
-
-use crate::names::CLUSTER_LABEL;
 
 /// Objects by namespace and name.
 type Objects = BTreeMap<(String, String), Packed>;

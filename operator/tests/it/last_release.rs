@@ -15,8 +15,8 @@ use crate::harness::{SOON, text};
 
 /// Files of an operator that uses all fields.
 const FILES: [&str; 2] = [
-    include_str!("../../src/controller/build/golden/cabloy4.yaml"),
-    include_str!("../../src/controller/build/golden/vona-roles.yaml"),
+    include_str!("../../../plan/src/build/golden/cabloy4.yaml"),
+    include_str!("../../../plan/src/build/golden/vona-roles.yaml"),
 ];
 
 /// Writes the agent's files from the `ConfigMaps`, as kubelet does.

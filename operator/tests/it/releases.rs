@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::{CabloyCluster, format};
-use cabloy_operator::controller::validate::{ClusterRef, validate};
+use cabloy_crds::{CabloyCluster, agent_status::AgentStatus, format};
+use cabloy_plan::{ClusterRef, validate};
 use cabloy_testkit::cache::checkout;
 use cabloy_testkit::process::{program, succeed};
 use cabloy_testkit::release;
@@ -109,7 +108,18 @@ fn examples_and_reports_of_each_release_are_understood() {
         assert!(items(&examples).count() >= 3);
         for example in items(&examples) {
             let resource = CabloyCluster::deserialize(example).unwrap();
-            let validated = validate(&ClusterRef::of(&resource.metadata), &resource.spec).unwrap();
+            let requests = cabloy_plan::Requests {
+                annotations: &[].into(),
+                accepted: &[],
+            };
+            let identity = ClusterRef::of(&resource.metadata);
+            let validated = validate(
+                &identity,
+                &resource.spec,
+                requests,
+                jiff::Timestamp::UNIX_EPOCH,
+            )
+            .unwrap();
             let has_hint = validated
                 .warnings
                 .iter()

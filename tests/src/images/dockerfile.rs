@@ -13,7 +13,7 @@ use super::{
 };
 
 /// Files and folders of the checkout that the images are built from.
-const SOURCES: [&str; 15] = [
+const SOURCES: [&str; 16] = [
     ".dockerignore",
     "Cargo.lock",
     "Cargo.toml",
@@ -25,6 +25,7 @@ const SOURCES: [&str; 15] = [
     "crds",
     "engine",
     "operator",
+    "plan",
     "redlock",
     "sim/Cargo.toml",
     "testkit/Cargo.toml",

@@ -70,6 +70,9 @@ pub fn of(source: &Path, programs: &Path) -> Result<Names> {
         }
     }
     code.insert("crds", product_code(&source.join("crds/src"))?);
+    if source.join("plan").exists() {
+        code.insert("plan", product_code(&source.join("plan/src"))?);
+    }
     for (kind, folder, name) in JSON {
         if let Some(own) = code.get(folder) {
             let types = serialized_types(&format!("{}{own}", code["crds"]))?;

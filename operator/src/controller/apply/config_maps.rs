@@ -4,7 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::names::CLIENT_FILE;
+use cabloy_crds::{
+    names::CLIENT_FILE,
+    object_names::{CLUSTER_LABEL, FIELD_MANAGER, boot_prefix},
+};
+use cabloy_plan::{Blocked, ClusterRef, FLAT_KEYS, ObservedState, WorkloadRef};
 use futures::{StreamExt as _, TryStreamExt as _};
 use k8s_openapi::api::{
     apps::v1::{ControllerRevision, ReplicaSet},
@@ -16,16 +20,9 @@ use kube::{
 };
 use serde_json::{Value, json};
 
-use super::{Error, WRITE_CONCURRENCY, WorkloadOutcome, refusal};
-use crate::{
-    controller::{
-        build::{Blocked, FLAT_KEYS},
-        dereference::{self, ObservedState},
-        validate::ClusterRef,
-    },
-    names::{CLUSTER_LABEL, FIELD_MANAGER, boot_prefix},
-    workload::WorkloadRef,
-};
+use super::{Error, WRITE_CONCURRENCY, WorkloadOutcome};
+use crate::api_error::refusal;
+use crate::controller::dereference;
 
 /// Result of writing `ConfigMaps`.
 #[derive(Debug, Default)]

@@ -10,13 +10,9 @@ use cabloy_crds::{
     problem::ProblemKind,
     resource::{LeaderStatus, StartupStatus},
 };
+use cabloy_plan::{AgentPod, LiveWorkload, ObservedState, PollResult};
 
 use super::{Finding, finding, guard};
-use crate::{
-    agent_poller::{AgentPod, PollResult},
-    controller::dereference::ObservedState,
-    workload::LiveWorkload,
-};
 
 /// Returns the pods whose agents should answer.
 pub(super) fn expected(found: &ObservedState) -> impl Iterator<Item = &AgentPod> {

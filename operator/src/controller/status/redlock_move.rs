@@ -4,12 +4,10 @@ use cabloy_crds::{
     agent_config::{MasterSet, RedisClient},
     agent_status::ElectionStatus,
     names::REDLOCK_ROLE,
+    object_names::ABANDON_MOVE,
     resource::RedlockMoveStatus,
 };
-
-use crate::{
-    agent_poller::PollResult, controller::dereference::ObservedState, names::ABANDON_MOVE,
-};
+use cabloy_plan::{ObservedState, PollResult};
 
 /// Returns the running move, according to `agent.json` and the agents.
 pub(super) fn redlock_move(found: &ObservedState) -> Option<RedlockMoveStatus> {
@@ -122,11 +120,12 @@ mod tests {
         agent_status::{AgentStatus, MasterStatus, NextMasters, Problem},
         problem::ProblemKind,
     };
+    use cabloy_plan::AgentPod;
     use serde_json::json;
 
     use super::*;
     use crate::controller::events::redlock_move_change;
-    use crate::{agent_poller::AgentPod, controller::status::write_interval};
+    use crate::controller::status::write_interval;
 
     fn found(election: &serde_json::Value, status: ElectionStatus) -> ObservedState {
         let file = json!({

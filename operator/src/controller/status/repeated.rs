@@ -1,9 +1,10 @@
 //! Repeats the findings in the conditions that [`former`] lists. They cause no Events.
 
 use cabloy_crds::{CabloyClusterStatus, problem::ConditionType};
+use cabloy_plan::ObservedState;
 
 use super::{Draft, Finding, Result, draft, lack_of_evidence};
-use crate::{controller::dereference::ObservedState, former};
+use crate::former;
 
 /// Returns the former conditions of a resource that has the present ones of these `types`.
 pub(super) fn conditions(

@@ -1,16 +1,14 @@
 //! Reports moves of data to other Redis servers.
 
 use cabloy_crds::{
+    object_names::ABANDON_MOVE,
     problem::ProblemKind,
     resource::{RedlockMoveStatus, RoleMoveStatus},
     role_move::{MovedData, RoleMove, RoleMoveProgress},
 };
+use cabloy_plan::{ObservedState, ValidatedCluster, progress};
 
 use super::{Finding, finding};
-use crate::{
-    controller::{build::progress, dereference::ObservedState, validate::ValidatedCluster},
-    names::ABANDON_MOVE,
-};
 
 /// Error of a move that only an agent of release `f8ae3f4` calls done.
 const UNVERIFIED: &str = "the move is not verified, because the agents are of an earlier release, which leaves failed \

@@ -11,10 +11,10 @@ use cabloy_crds::{
     problem::ProblemKind,
     resource::ScheduleStatus,
 };
+use cabloy_plan::{ClusterRef, ObservedState};
 use jiff::Timestamp;
 
 use super::{Finding, finding};
-use crate::controller::{dereference::ObservedState, validate::ClusterRef};
 
 /// Judges the schedules, updates them in `status`, and returns their problems.
 ///

@@ -5,23 +5,45 @@ use cabloy_crds::{
         self, AgentStatus, ElectionStatus, MasterStatus, NextMasters, Problem, SigningStatus,
         StartupState, TickResult, Verdict,
     },
+    object_names::BOOT_CONFIG_MAP,
     resource::WorkloadKind,
     role_move::{RoleMove, RoleMoveProgress},
+};
+use cabloy_plan::{
+    AgentPod, Blocked, LiveWorkload, PollResult, RoleMoves, WorkloadNotice, WorkloadRef,
 };
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{
-    agent_poller::{AgentPod, PollResult},
-    controller::{
-        apply::WorkloadOutcome,
-        build::{Blocked, RoleMoves, WorkloadNotice},
-        events::put_back,
-        validate::tests::{identity, sound},
-    },
-    names::BOOT_CONFIG_MAP,
-    workload::{LiveWorkload, WorkloadRef},
-};
+use crate::controller::{apply::WorkloadOutcome, events::put_back};
+
+fn identity() -> ClusterRef {
+    ClusterRef {
+        namespace: "prod".into(),
+        name: "mall".into(),
+        uid: "uid-of-mall".into(),
+        generation: 7,
+    }
+}
+
+/// Returns a minimal valid resource, with the fields of `over` replaced.
+fn sound(over: &Value) -> ValidatedCluster {
+    let mut spec = json!({
+        "app": { "name": "shop", "framework": "cabloy4" },
+        "workloads": [{ "name": "web" }],
+        "redis": { "host": "redis" },
+        "nativeSchedules": "Ignore",
+    });
+    spec.as_object_mut()
+        .unwrap()
+        .extend(over.as_object().unwrap().clone());
+    let requests = cabloy_plan::Requests {
+        annotations: &BTreeMap::new(),
+        accepted: &[],
+    };
+    let spec = serde_json::from_value(spec).unwrap();
+    cabloy_plan::validate(&identity(), &spec, requests, now()).unwrap()
+}
 
 fn now() -> Timestamp {
     "2026-01-02T03:04:05.678Z".parse().unwrap()

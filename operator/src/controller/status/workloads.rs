@@ -1,15 +1,10 @@
 //! Reports whether workloads have their configuration, and how far their rollouts are.
 
 use cabloy_crds::{names::AGENT_CONTAINER, problem::ProblemKind, resource::WorkloadStatus};
+use cabloy_plan::{LiveWorkload, WorkloadNotice, WorkloadRef};
 
 use super::{Finding, finding};
-use crate::{
-    controller::{
-        apply::{Applied, WorkloadOutcome},
-        build::WorkloadNotice,
-    },
-    workload::{LiveWorkload, WorkloadRef},
-};
+use crate::controller::apply::{Applied, WorkloadOutcome};
 
 /// Returns the problems of all workloads.
 pub(super) fn findings(applied: &Applied) -> Vec<Finding> {

@@ -13,12 +13,17 @@ use cabloy_crds::{
         FORMER_SECRETS_DIR, LEADER_FILE, PRELOAD_FILE, REDLOCK_ROLE, SECRETS_DIR, SIGNING_DIR,
         SIGNING_KEY, STATE_DIR, role_file,
     },
+    object_names::{
+        BOOT_CONFIG_MAP, BOOT_VOLUME, CLAIMED_BY, CLUSTER_LABEL, INJECT, ON_DELETION, REDIS_INPUTS,
+        SECRETS_CHANGED_AT, SECRETS_VOLUME, WORKLOAD_INPUTS, agent_config_map, role_config_map,
+        signing_secret,
+    },
     problem::ProblemKind,
     resource::{AgentUpdate, DeletionPolicy, Drain, OnRedisChange, Role, WorkloadKind},
     role_move::RoleMove,
 };
 use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
-use kube::ResourceExt as _;
+use kube_core::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::{
@@ -28,16 +33,9 @@ use super::{
     pre_stop, probes, secrets,
 };
 use crate::{
-    controller::{
-        dereference::ObservedState,
-        validate::{AgentSettings, Secret, ValidatedCluster, Workload},
-    },
     injected_fields::InjectedFields,
-    names::{
-        BOOT_CONFIG_MAP, BOOT_VOLUME, CLAIMED_BY, CLUSTER_LABEL, INJECT, ON_DELETION, REDIS_INPUTS,
-        SECRETS_CHANGED_AT, SECRETS_VOLUME, WORKLOAD_INPUTS, agent_config_map, role_config_map,
-        signing_secret,
-    },
+    observed::ObservedState,
+    validate::{AgentSettings, Secret, ValidatedCluster, Workload},
     workload::LiveWorkload,
 };
 

@@ -3,10 +3,11 @@
 //! The boot `ConfigMap` stores the fields exactly as they were applied. So any version of the operator can remove them,
 //! and removes nothing else.
 
+use cabloy_crds::object_names::INJECTED_FIELDS;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 
-use crate::{former, names::INJECTED_FIELDS, workload::LiveWorkload};
+use crate::{former, workload::LiveWorkload};
 
 /// Fields that the operator adds to a pod template.
 #[derive(Clone, Debug, PartialEq)]
@@ -25,7 +26,7 @@ impl InjectedFields {
     #[must_use]
     pub fn of(live: &LiveWorkload, boot: Option<&ConfigMap>) -> Option<Self> {
         boot.and_then(Self::read)
-            .or_else(|| former::injected_fields(live, boot))
+            .or_else(|| former::injected_fields(&live.0, boot).map(Self))
     }
 
     /// Returns the agent's container, if there is one.

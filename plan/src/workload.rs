@@ -2,11 +2,14 @@
 
 use std::fmt;
 
-use cabloy_crds::{names::AGENT_CONTAINER, resource::WorkloadKind};
+use cabloy_crds::{
+    names::AGENT_CONTAINER,
+    object_names::{BOOT_CONFIG_MAP, CLAIMED_BY, INJECT, SECRETS_CHANGED_AT},
+    resource::WorkloadKind,
+};
 use serde_json::Value;
 
 use crate::former;
-use crate::names::{BOOT_CONFIG_MAP, CLAIMED_BY, INJECT, SECRETS_CHANGED_AT};
 
 /// Default of `terminationGracePeriodSeconds` in Kubernetes.
 pub const DEFAULT_GRACE_PERIOD: i64 = 30;

@@ -1,10 +1,10 @@
-//! Step 2 (no client): checks the resource, and fills in all defaults.
+//! Checks the resource, and fills in all defaults.
 //!
 //! The rules of the API server run again here, because a resource may be older than a rule. After this step,
 //! [`ValidatedCluster`] replaces the resource.
 
-pub mod annotations;
-pub mod calendars;
+mod annotations;
+mod calendars;
 mod connection;
 mod guard;
 mod role_data;
@@ -28,6 +28,7 @@ use cabloy_crds::{
     },
 };
 use cabloy_redlock::Timing;
+use jiff::Timestamp;
 use k8s_openapi::{
     api::core::v1::ResourceRequirements, apimachinery::pkg::apis::meta::v1::ObjectMeta,
 };
@@ -36,10 +37,9 @@ pub use connection::Secret;
 pub use role_data::RoleData;
 pub use roles::ResolvedRole;
 
-use crate::{
-    names::{MAX_NAME, role_config_map},
-    workload::WorkloadRef,
-};
+use cabloy_crds::object_names::{MAX_NAME, role_config_map};
+
+use crate::workload::WorkloadRef;
 
 /// Identity of a resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -89,7 +89,8 @@ impl ValidationError {
         }
     }
 
-    pub(crate) fn invalid(field: impl Into<String>, message: impl Into<String>) -> Self {
+    /// Creates an error for a field.
+    pub fn invalid(field: impl Into<String>, message: impl Into<String>) -> Self {
         Self::Invalid {
             field: field.into(),
             message: message.into(),
@@ -182,11 +183,32 @@ impl ValidatedCluster {
     }
 }
 
-/// Validates `spec`, and fills in defaults.
+/// Requests of people in the annotations of a resource, such as manual runs.
+#[derive(Clone, Copy, Debug)]
+pub struct Requests<'a> {
+    /// Annotations of the resource.
+    pub annotations: &'a BTreeMap<String, String>,
+    /// Requests that were valid before, from the status.
+    pub accepted: &'a [String],
+}
+
+/// Validates `spec`, fills in defaults, and applies the requests.
 ///
 /// # Errors
 /// Returns all problems, in the order of the fields.
 pub fn validate(
+    identity: &ClusterRef,
+    spec: &CabloyClusterSpec,
+    requests: Requests<'_>,
+    now: Timestamp,
+) -> Result<ValidatedCluster, Vec<ValidationError>> {
+    let mut validated = resolve(identity, spec)?;
+    annotations::apply(&mut validated, requests.annotations, requests.accepted, now);
+    calendars::warn_of_missing_years(&mut validated, now);
+    Ok(validated)
+}
+
+fn resolve(
     identity: &ClusterRef,
     spec: &CabloyClusterSpec,
 ) -> Result<ValidatedCluster, Vec<ValidationError>> {

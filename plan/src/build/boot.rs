@@ -7,17 +7,15 @@ use cabloy_crds::{
     digest::hex,
     format::Format,
     names::{APP_CONFIG_DIR, BOOT_FILE, PRELOAD_FILE},
+    object_names::{INJECTED_FIELDS, boot_prefix},
     resource::Framework,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use crate::{
-    controller::validate::{ClusterRef, ValidatedCluster},
-    names::{INJECTED_FIELDS, boot_prefix},
-};
+use crate::validate::{ClusterRef, ValidatedCluster};
 
 /// Preload script for `CabloyJS` apps.
-const PRELOAD: &str = include_str!("../../../preload/preload.cjs");
+const PRELOAD: &str = include_str!("../../../operator/preload/preload.cjs");
 
 /// Files that the app's processes read at startup.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -13,8 +13,8 @@ use cabloy_crds::{
 };
 
 use super::former_secrets::former_client;
-use crate::controller::{
-    dereference::ObservedState,
+use crate::{
+    observed::ObservedState,
     validate::{ResolvedRole, RoleData, ValidatedCluster},
 };
 
@@ -322,20 +322,19 @@ mod tests {
 
     use cabloy_crds::agent_status::AgentStatus;
     use jiff::{SignedDuration, Timestamp};
-    use kube::ResourceExt as _;
+    use kube_core::ResourceExt as _;
     use proptest::prelude::*;
     use serde_json::{Value, json};
 
     use super::*;
     use crate::{
-        agent_poller::{AgentPod, PollResult},
-        controller::{
-            build::{
-                WorkloadPlan, build,
-                tests::{agent_file, settings},
-            },
-            validate::tests::sound,
+        build::{
+            WorkloadPlan, build,
+            tests::{agent_file, settings},
         },
+        observed::PollResult,
+        pod::AgentPod,
+        validate::tests::sound,
         workload::{LiveWorkload, WorkloadRef},
     };
 

@@ -1,18 +1,18 @@
 use std::{collections::BTreeMap, sync::Arc};
 
-use cabloy_crds::agent_status::{AgentStatus, ConfigStatus, RevisionStatus};
+use cabloy_crds::{
+    agent_status::{AgentStatus, ConfigStatus, RevisionStatus},
+    object_names::INJECTED_FIELDS,
+};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    agent_poller::{AgentPod, PollResult},
-    controller::{
-        build::build,
-        dereference::ObservedRevision,
-        validate::{ValidatedCluster, tests::sound},
-    },
-    names::INJECTED_FIELDS,
+    build::build,
+    observed::{ObservedRevision, PollResult},
+    pod::AgentPod,
+    validate::{ValidatedCluster, tests::sound},
     workload::WorkloadRef,
 };
 

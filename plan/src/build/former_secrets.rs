@@ -8,12 +8,13 @@ use std::collections::BTreeSet;
 use cabloy_crds::{
     agent_config::RedisClient,
     names::{FORMER_SECRETS_DIR, SECRETS_DIR},
+    object_names::SECRETS_VOLUME,
     role_move::RoleMove,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
-use crate::{injected_fields::InjectedFields, names::SECRETS_VOLUME, workload::has_name};
+use crate::{injected_fields::InjectedFields, workload::has_name};
 
 /// Volume of the agent with the former Secrets.
 ///

@@ -4,13 +4,14 @@ use cabloy_crds::{
     agent_config::{AgentFile, LeaderFile, RoleFile},
     agent_status::{AgentStatus, ElectionStatus, StartupState, StartupStatus},
 };
-use kube::ResourceExt as _;
+use kube_core::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    agent_poller::{AgentPod, PollResult},
-    controller::{dereference::ObservedRevision, validate::tests::sound},
+    observed::{ObservedRevision, PollResult},
+    pod::AgentPod,
+    validate::tests::sound,
     workload::LiveWorkload,
 };
 
@@ -115,7 +116,7 @@ fn everything() -> Value {
 /// Compares `text` with the file in `golden`. Writes the file if `UPDATE_GOLDEN` is set.
 fn golden(name: &str, text: &str) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("src/controller/build/golden")
+        .join("src/build/golden")
         .join(name);
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(&file, text).unwrap();
@@ -412,7 +413,7 @@ fn maps_that_nobody_needs_are_named() {
         (
             name.to_owned(),
             config_map(
-                &crate::controller::validate::tests::identity(),
+                &crate::validate::tests::identity(),
                 name.to_owned(),
                 BTreeMap::new(),
             ),

@@ -7,7 +7,7 @@ use cabloy_crds::{
     names::CLIENT_FILE,
 };
 
-use crate::controller::validate::ResolvedRole;
+use crate::validate::ResolvedRole;
 
 /// Keys beside `client.json`. Each role has only some of them.
 pub const FLAT_KEYS: [&str; 5] = ["masters", "host", "port", "db", "keyPrefix"];

@@ -14,8 +14,8 @@ use cabloy_crds::{
 };
 
 use super::master_sets::{with_master_sets, without_abandoned};
-use crate::controller::{
-    dereference::{ObservedRevision, ObservedState},
+use crate::{
+    observed::{ObservedRevision, ObservedState},
     validate::{AgentSettings, ResolvedRole, ValidatedCluster},
 };
 

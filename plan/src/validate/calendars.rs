@@ -48,7 +48,7 @@ pub(super) fn resolve<'a>(
 ///
 /// Governments publish public holidays for one year at a time. Without them, schedules run on holidays, and nobody
 /// notices.
-pub fn warn_of_missing_years(validated: &mut ValidatedCluster, now: Timestamp) {
+pub(super) fn warn_of_missing_years(validated: &mut ValidatedCluster, now: Timestamp) {
     let soon = now.saturating_add(NOTICE).unwrap_or(now);
     let year = soon.to_zoned(TimeZone::UTC).year();
     let schedules = validated.spec.schedules.iter().zip(&validated.schedules);

@@ -34,7 +34,7 @@ pub(crate) fn spec(over: &Value) -> CabloyClusterSpec {
 
 /// Returns the result for a valid spec.
 pub(crate) fn sound(over: &Value) -> ValidatedCluster {
-    validate(&identity(), &spec(over)).unwrap()
+    resolve(&identity(), &spec(over)).unwrap()
 }
 
 /// Returns the errors for an invalid spec.
@@ -43,7 +43,7 @@ pub(crate) fn refused(over: &Value) -> Vec<ValidationError> {
 }
 
 fn refusals(over: &Value) -> Vec<ValidationError> {
-    validate(&identity(), &spec(over)).expect_err("it must be refused")
+    resolve(&identity(), &spec(over)).expect_err("it must be refused")
 }
 
 fn endpoints(over: &Value) -> Vec<(String, String)> {
@@ -73,14 +73,14 @@ fn pairs(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
 #[test]
 fn the_operator_accepts_every_example() {
     for text in [
-        include_str!("../../../../examples/full.yaml"),
-        include_str!("../../../../examples/managed-redis.yaml"),
-        include_str!("../../../../examples/minimal.yaml"),
-        include_str!("../../../../examples/sentinel.yaml"),
-        include_str!("../../../../examples/shop.yaml"),
+        include_str!("../../../examples/full.yaml"),
+        include_str!("../../../examples/managed-redis.yaml"),
+        include_str!("../../../examples/minimal.yaml"),
+        include_str!("../../../examples/sentinel.yaml"),
+        include_str!("../../../examples/shop.yaml"),
     ] {
         let cluster: CabloyCluster = serde_yaml::from_str(text).unwrap();
-        validate(&identity(), &cluster.spec).unwrap();
+        resolve(&identity(), &cluster.spec).unwrap();
     }
 }
 

@@ -1,4 +1,4 @@
-//! Step 3 (no client): renders all objects to write.
+//! Renders all objects to write.
 
 mod agent_file;
 mod boot;
@@ -19,23 +19,22 @@ use cabloy_crds::{
     names::{AGENT_FILE, CLIENT_FILE, LEADER_FILE},
 };
 use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
-use kube::api::ObjectMeta;
+use kube_core::ObjectMeta;
 use serde_json::Value;
 
 pub use boot::BootConfig;
 pub use injection::{Blocked, WorkloadNotice};
-pub use role_moves::{MoveNotice, RoleMoves, progress};
+pub use role_moves::{RoleMoves, progress};
 pub use roles::FLAT_KEYS;
 
+use cabloy_crds::object_names::{
+    CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, agent_config_map, role_config_map, signing_secret,
+};
+
 use crate::{
-    controller::{
-        dereference::ObservedState,
-        validate::{ClusterRef, ValidatedCluster},
-    },
     injected_fields::InjectedFields,
-    names::{
-        CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, agent_config_map, role_config_map, signing_secret,
-    },
+    observed::ObservedState,
+    validate::{ClusterRef, ValidatedCluster},
     workload::{LiveWorkload, WorkloadRef},
 };
 
@@ -54,13 +53,13 @@ pub struct Settings {
 
 /// Reason why the objects could not be rendered. The variant's name is the reason of the Event.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum BuildError {
     /// A file cannot be written as JSON.
     #[error("a file cannot be written as JSON: {0}")]
     Render(#[from] serde_json::Error),
 }
 
-impl Error {
+impl BuildError {
     /// Returns the reason of the Event.
     #[must_use]
     pub fn reason(&self) -> &'static str {
@@ -91,7 +90,7 @@ pub struct Prepared {
     pub config_maps: Vec<ConfigMap>,
     /// Names of the operator's `ConfigMaps` that are not used any more.
     ///
-    /// A revision that the watch has not received yet may use a boot `ConfigMap`. So [`apply`](crate::controller::apply) checks
+    /// A revision that the watch has not received yet may use a boot `ConfigMap`. So the operator checks
     /// again before it deletes one.
     pub unneeded: Vec<String>,
     /// Workloads that the resource lists.
@@ -116,7 +115,7 @@ pub fn build(
     validated: &ValidatedCluster,
     found: &ObservedState,
     settings: &Settings,
-) -> Result<Prepared, Error> {
+) -> Result<Prepared, BuildError> {
     let identity = &validated.identity;
     let mut config_maps = Vec::new();
     let mut role_files = Vec::new();
@@ -247,7 +246,8 @@ fn config_map(identity: &ClusterRef, name: String, data: BTreeMap<String, String
 }
 
 /// Returns the labels of all objects that the operator creates.
-pub(crate) fn labels(identity: &ClusterRef) -> BTreeMap<String, String> {
+#[must_use]
+pub fn labels(identity: &ClusterRef) -> BTreeMap<String, String> {
     BTreeMap::from([
         (MANAGED_BY.to_owned(), FIELD_MANAGER.to_owned()),
         (CLUSTER_LABEL.to_owned(), identity.name.clone()),

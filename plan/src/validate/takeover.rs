@@ -76,7 +76,7 @@ fn is_schedule(text: &str) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use crate::controller::validate::tests::{refused, sound};
+    use crate::validate::tests::{refused, sound};
 
     fn schedules(natives: &[&str]) -> Value {
         let of = |(index, native): (usize, &&str)| json!({ "name": format!("s{index}"), "every": "5s", "takesOver": native, "target": { "http": { "path": "/" } } });

@@ -117,7 +117,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::controller::validate::tests::{refused, sound};
+    use crate::validate::tests::{refused, sound};
 
     fn data(spec: &Value) -> Vec<(String, String)> {
         let text = |data: MovedData| match data {

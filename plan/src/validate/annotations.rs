@@ -15,12 +15,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use cabloy_crds::{
     agent_config::{Backfill, Schedule, Trigger, is_manual_id},
     cron,
+    object_names::{ABANDON_MOVE, BACKFILL, RERUN, REWIND, SUSPEND, TRIGGER},
     resource::StartupRun,
 };
 use jiff::Timestamp;
 
 use super::{ValidatedCluster, ValidationError};
-use crate::names::{ABANDON_MOVE, BACKFILL, RERUN, REWIND, SUSPEND, TRIGGER};
 
 /// Maximum number of requests for runs in one annotation.
 const MAX_PARTS: usize = 100;
@@ -30,7 +30,7 @@ const MAX_BACKFILL_TICKS: usize = 1_000;
 
 /// Applies the requests to the schedules and startup tasks, and records invalid ones. `accepted` has the requests
 /// that were valid before.
-pub fn apply(
+pub(super) fn apply(
     validated: &mut ValidatedCluster,
     annotations: &BTreeMap<String, String>,
     accepted: &[String],
@@ -259,7 +259,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::controller::validate::tests::sound;
+    use crate::validate::tests::sound;
 
     /// Returns the schedules and the messages about invalid requests.
     fn asked(trigger: &str, backfill: &str) -> (Vec<Schedule>, Vec<String>) {

@@ -170,7 +170,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::controller::validate::tests::{refused, sound};
+    use crate::validate::tests::{refused, sound};
 
     fn on(over: &Value) -> agent_config::Guard {
         sound(over).guard.unwrap()

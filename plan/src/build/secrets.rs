@@ -7,7 +7,8 @@ use jiff::Timestamp;
 
 use super::agent_file::is_newest;
 use crate::{
-    agent_poller::PollResult, controller::dereference::ObservedState, workload::LiveWorkload,
+    observed::{ObservedState, PollResult},
+    workload::LiveWorkload,
 };
 
 /// Returns the time of the latest password change after a pod of the workload had started.

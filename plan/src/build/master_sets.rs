@@ -8,7 +8,7 @@ use cabloy_crds::{
     names::REDLOCK_ROLE,
 };
 
-use crate::{agent_poller::PollResult, controller::dereference::ObservedState};
+use crate::observed::{ObservedState, PollResult};
 
 /// Returns `wanted` with the sets of masters for the next `agent.json`. `masters` are those of the resource.
 pub(super) fn with_master_sets(
@@ -61,7 +61,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::agent_poller::AgentPod;
+    use crate::pod::AgentPod;
 
     const EDITED: i64 = 1_767_225_600;
 

@@ -1,0 +1,91 @@
+//! State of the cluster, as far as the objects to write depend on it.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use cabloy_crds::{agent_config::AgentFile, agent_status::AgentStatus};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+
+use crate::{
+    pod::AgentPod,
+    workload::{LiveWorkload, WorkloadRef},
+};
+
+/// `ReplicaSet` or `ControllerRevision` with the injected fields.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ObservedRevision {
+    /// UID of the workload.
+    pub owner: String,
+    /// Hash in the labels of the pods.
+    pub hash: String,
+    /// Revision number. Newer revisions have higher numbers.
+    pub number: u64,
+    /// Boot `ConfigMap` of the pods.
+    pub boot: Option<String>,
+    /// Names and images of the containers.
+    pub containers: Vec<(String, String)>,
+}
+
+/// State of all objects related to a resource.
+#[derive(Clone, Debug, Default)]
+pub struct ObservedState {
+    /// Workloads that the resource lists or has claimed. `None` if a workload does not exist.
+    pub workloads: BTreeMap<WorkloadRef, Option<LiveWorkload>>,
+    /// Workloads that the resource has claimed.
+    pub claimed: BTreeSet<WorkloadRef>,
+    /// Names of other resources that have claimed one of the workloads, by UID.
+    pub others: BTreeMap<String, String>,
+    /// Revisions of the workloads.
+    pub revisions: Vec<ObservedRevision>,
+    /// `ConfigMaps` of the resource.
+    pub config_maps: BTreeMap<String, ConfigMap>,
+    /// The agents' present configuration.
+    pub agent_file: Option<AgentFile>,
+    /// Resource version of the `ConfigMap` with the agents' configuration.
+    pub agent_file_version: Option<String>,
+    /// Time at which the state was read.
+    pub at: Timestamp,
+    /// Pods of the resource.
+    pub pods: Vec<AgentPod>,
+    /// Last results of the polled agents, by UID of the pod.
+    pub reports: BTreeMap<String, PollResult>,
+    /// Last answer of the agent that leads.
+    pub leader: Option<Arc<AgentStatus>>,
+    /// Terminated pods for whose attempts a leader waits, by UID. Attempts claimed up to this time have ended.
+    pub ended: BTreeMap<String, Timestamp>,
+    /// Workloads from which the injected fields were removed too often.
+    pub over_removal_limit: BTreeSet<WorkloadRef>,
+    /// Whether the resource uses names of an earlier release. Then it also gets the conditions of that release.
+    pub has_former_names: bool,
+}
+
+impl ObservedState {
+    /// Returns the workload, if it exists.
+    #[must_use]
+    pub fn live(&self, reference: &WorkloadRef) -> Option<&LiveWorkload> {
+        self.workloads.get(reference)?.as_ref()
+    }
+}
+
+/// Result of polling an agent.
+#[derive(Clone, Debug, PartialEq)]
+pub enum PollResult {
+    /// The agent has answered. This is the last answer.
+    Answered(Arc<AgentStatus>),
+    /// The agent is unreachable. This is the last error.
+    Failed(String),
+}
+
+impl PollResult {
+    /// Returns the answer, if there is one.
+    #[must_use]
+    pub fn status(&self) -> Option<&AgentStatus> {
+        match self {
+            Self::Answered(status) => Some(status),
+            Self::Failed(_) => None,
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! Pods with the injected fields.
+
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, SocketAddr},
+};
+
+use cabloy_crds::{
+    names::{AGENT_CONTAINER, AGENT_PORT},
+    object_names::{BOOT_CONFIG_MAP, CLUSTER_LABEL, CONFIG_SYNCED, SECRETS_CHANGED_AT},
+};
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
+use kube_core::ResourceExt as _;
+
+/// Delay after which a pod that has not terminated in time counts as lost.
+const LOST_AFTER: SignedDuration = SignedDuration::from_mins(5);
+
+/// Maximum time in which kubelet writes the first status of a pod. No container becomes ready so soon.
+const START: SignedDuration = SignedDuration::from_secs(1);
+
+/// Pod with the injected fields.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
+pub struct AgentPod {
+    /// Name of the pod.
+    pub name: String,
+    /// UID of the pod.
+    pub uid: String,
+    /// Name of its resource.
+    pub cluster: String,
+    /// Namespace of the pod.
+    pub namespace: String,
+    /// IP address, if the pod already has one.
+    pub ip: Option<IpAddr>,
+    /// Whether the pod is assigned to a Kubernetes node.
+    pub scheduled: bool,
+    /// Whether the pod is terminating.
+    pub terminating: bool,
+    /// Whether the pod should have terminated long ago. Its Kubernetes node is probably lost.
+    pub is_lost: bool,
+    /// Whether the pod is or was ready.
+    pub was_ready: bool,
+    /// Image of the agent, if the pod has one.
+    pub agent_image: Option<String>,
+    /// Whether the agent's container runs.
+    pub agent_runs: bool,
+    /// Whether the agent's container has ended and restarts. It then uses the files that the pod has, possibly old ones.
+    pub agent_restarts: bool,
+    /// Hash of the files in the annotation that made kubelet update them.
+    pub synced_config_hash: Option<String>,
+    /// Time of the password change for which the pod template was last rolled out.
+    pub secrets_changed_at: Option<String>,
+    /// Start times of the running containers, in whole seconds, without init containers.
+    pub container_starts: BTreeMap<String, Timestamp>,
+    /// Boot `ConfigMap` of the app.
+    pub boot_config_map: Option<String>,
+}
+
+impl AgentPod {
+    /// Reads a pod. Returns `None` if it has terminated.
+    #[must_use]
+    pub fn of(pod: &Pod, now: Timestamp) -> Option<Self> {
+        let spec = pod.spec.as_ref();
+        let status = pod.status.as_ref();
+        if status
+            .and_then(|status| status.phase.as_deref())
+            .is_some_and(|phase| matches!(phase, "Succeeded" | "Failed"))
+        {
+            return None;
+        }
+        let agent = spec
+            .and_then(|spec| spec.init_containers.as_ref())
+            .and_then(|containers| {
+                containers
+                    .iter()
+                    .find(|container| container.name == AGENT_CONTAINER)
+            });
+        let agent_state = status
+            .and_then(|status| status.init_container_statuses.as_ref())
+            .and_then(|statuses| statuses.iter().find(|it| it.name == AGENT_CONTAINER));
+        let agent_runs = agent_state
+            .and_then(|agent| agent.state.as_ref())
+            .is_some_and(|state| state.running.is_some());
+        let has_ended = |container: &ContainerStatus| {
+            let mut present_and_last = container.state.iter().chain(&container.last_state);
+            present_and_last.any(|state| state.terminated.is_some())
+        };
+        let containers = status
+            .and_then(|status| status.container_statuses.as_ref())
+            .into_iter()
+            .flatten();
+        Some(Self {
+            name: pod.name_any(),
+            uid: pod.uid().unwrap_or_default(),
+            cluster: pod.labels().get(CLUSTER_LABEL).cloned().unwrap_or_default(),
+            namespace: pod.namespace().unwrap_or_default(),
+            ip: status
+                .and_then(|status| status.pod_ip.as_ref())
+                .and_then(|ip| ip.parse().ok()),
+            scheduled: spec.is_some_and(|spec| spec.node_name.is_some()),
+            terminating: pod.metadata.deletion_timestamp.is_some(),
+            is_lost: pod.metadata.deletion_timestamp.as_ref().is_some_and(|at| {
+                // The time includes the termination grace period.
+                now.duration_since(at.0) > LOST_AFTER
+            }),
+            was_ready: status.is_some_and(was_ready),
+            agent_image: agent.and_then(|agent| agent.image.clone()),
+            agent_runs,
+            agent_restarts: !agent_runs && agent_state.is_some_and(has_ended),
+            synced_config_hash: pod.annotations().get(CONFIG_SYNCED).cloned(),
+            secrets_changed_at: pod.annotations().get(SECRETS_CHANGED_AT).cloned(),
+            container_starts: containers
+                .filter_map(|container| Some((container.name.clone(), started_at(container)?)))
+                .collect(),
+            boot_config_map: pod.annotations().get(BOOT_CONFIG_MAP).cloned(),
+        })
+    }
+
+    /// Returns whether the agent may still use former masters. A terminating pod may never answer again, for example if
+    /// its Kubernetes node is gone.
+    #[must_use]
+    pub fn may_use_former_masters(&self) -> bool {
+        (self.agent_runs || self.agent_restarts) && !self.terminating
+    }
+
+    /// Returns the address of the agent, if it runs.
+    #[must_use]
+    pub fn address(&self) -> Option<SocketAddr> {
+        self.agent_runs
+            .then_some(SocketAddr::new(self.ip?, AGENT_PORT))
+    }
+}
+
+/// Returns whether a pod is or was ready.
+///
+/// Kubelet sets the condition to False when the pod starts. Any later change means that it was True.
+fn was_ready(status: &PodStatus) -> bool {
+    let mut conditions = status.conditions.iter().flatten();
+    let started = status.start_time.as_ref();
+    conditions.any(|condition| {
+        let changed = condition.last_transition_time.as_ref();
+        let changed = started
+            .zip(changed)
+            .is_some_and(|(started, changed)| changed.0.duration_since(started.0) > START);
+        condition.type_ == "Ready" && (condition.status == "True" || changed)
+    })
+}
+
+fn started_at(container: &ContainerStatus) -> Option<Timestamp> {
+    Some(
+        container
+            .state
+            .as_ref()?
+            .running
+            .as_ref()?
+            .started_at
+            .as_ref()?
+            .0,
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pod_was_ready_if_its_condition_has_changed_since_its_start() {
+        let pod = |status: &str, changed: &str| {
+            let ready = serde_json::json!({ "type": "Ready", "status": status, "lastTransitionTime": changed });
+            let pod = serde_json::json!({
+                "metadata": { "name": "web-0" },
+                "status": { "startTime": "2026-01-01T00:00:00Z", "conditions": [ready] },
+            });
+            AgentPod::of(&serde_json::from_value(pod).unwrap(), Timestamp::UNIX_EPOCH).unwrap()
+        };
+        assert!(!pod("False", "2026-01-01T00:00:01Z").was_ready);
+        assert!(pod("True", "2026-01-01T00:00:09Z").was_ready);
+        assert!(pod("False", "2026-01-01T00:01:00Z").was_ready);
+    }
+}
