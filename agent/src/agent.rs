@@ -14,7 +14,6 @@ use tokio_util::task::TaskTracker;
 
 use crate::app::AppClient;
 use crate::app::signing::SigningKeys;
-use crate::app::{health, keep_warm};
 use crate::config::files::LoadedConfig;
 use crate::config::reload::{self, ConfigPaths, ConfigState};
 use crate::election::{Elector, MasterSets, Pod, Role, Timing};
@@ -33,6 +32,7 @@ use crate::native_schedules::{guard, takeover};
 use crate::server::{self, ListenError};
 use crate::state::{AgentState, Identity};
 use crate::telemetry::otlp;
+use crate::{app::health, lifecycle::keep_warm};
 
 /// Options of the agent.
 #[derive(Clone, Debug)]
@@ -162,7 +162,7 @@ impl Agent {
             "gate",
             gate::watch_gate(shared.clone(), gate_file, end.clone()),
         );
-        tasks.spawn("traces", otlp::export_spans(shared.clone(), end.clone()));
+        tasks.spawn("traces", export_spans(shared.clone(), end.clone()));
         tasks.spawn(
             "endpoints",
             server::serve_status(status, shared.clone(), end.clone()),
@@ -219,6 +219,11 @@ impl Agent {
         drain_file.remove();
         result
     }
+}
+
+async fn export_spans(shared: Arc<AgentState>, end: CancellationToken) {
+    let Identity { pod, uid, .. } = &shared.identity;
+    otlp::export_spans(&shared.traces, otlp::Origin { pod, uid }, end).await;
 }
 
 /// Starts the tasks that work on the app's own data in Redis.

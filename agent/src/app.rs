@@ -2,16 +2,19 @@
 //!
 //! Calls reuse connections. Health checks and warm-up requests use new ones, so that they reach all worker processes.
 //!
+//! * `call` has calls and outcomes for all targets. `headers` and `transport` send them, and `response` reads answers.
 //! * [`health`] checks the app.
 //! * [`signing`] signs calls, which use the connections of [`connection_pool`].
-//! * [`warm_up`] sends the first requests to the worker processes of `CabloyJS` 4, and [`keep_warm`] repeats them.
+//! * [`warm_up`] sends the first requests to the worker processes of `CabloyJS` 4.
 
 mod body;
+mod call;
 pub mod connection_pool;
+mod headers;
 pub mod health;
-pub mod keep_warm;
 mod response;
 pub mod signing;
+mod transport;
 pub mod warm_up;
 
 use std::error::Error as _;
@@ -36,71 +39,22 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::watch;
 
 use self::body::Body;
+pub(crate) use self::call::{CONNECTION_BROKE, NOT_IN_THIS_VERSION, not_started, outcome_now};
+pub use self::call::{Call, CallResult};
+use self::headers::{add_headers, headers};
 use self::response::{
     POLL_INTERVAL, RequestKind, Response, ResponseAction, interpret_query_response,
-    interpret_response, truncate,
+    interpret_response,
 };
+pub use self::transport::CallError;
+use self::transport::{exchange, is_read_at_once};
 use crate::app::connection_pool::{AppConnection, ConnectionPool};
 use crate::app::signing::SigningKeys;
-use crate::telemetry::trace_context::Context;
+use crate::trace_context::Context;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
-
-/// Maximum size of a body that the app reads together with the head. The app may already process a larger request after
-/// reading only its head. Node.js reads 64 KiB at a time.
-const SINGLE_READ_BYTES: u64 = 16 * 1024;
-
-/// Delay before the next attempt if a call did not reach the app.
-const NOT_REACHED_PAUSE: Duration = Duration::from_millis(500);
-
-/// Header of a query: the app returns the result of the run if it knows it, and starts nothing.
-const ONLY_IF_KNOWN: &str = "only-if-known";
-
-/// Reason of an attempt that the app answered with 404.
-pub(crate) const NOT_IN_THIS_VERSION: &str = "NotInThisVersion";
-
-/// Reason of an attempt whose connection broke before the response was complete.
-pub(crate) const CONNECTION_BROKE: &str = "ConnectionBroke";
 
 /// Timeout of a health check.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// One attempt at a run, as the app receives it.
-#[derive(Clone, Debug)]
-pub struct Call {
-    /// `<namespace>/<cluster>`.
-    pub cluster: String,
-    /// `schedule` or `startup`: end of the `CloudEvents` type.
-    pub kind: &'static str,
-    /// Name of the schedule or task.
-    pub name: String,
-    /// Distinguishes runs with the same name: the tick in RFC 3339, or the revision. It is also the fencing scope.
-    pub run: String,
-    /// The tick, or the start of the attempt.
-    pub time: Timestamp,
-    /// Fencing token. `None` for a task that every pod runs.
-    pub token: Option<u64>,
-    /// Number of the attempt, starting at 1.
-    pub attempt: u32,
-    /// Time at which the agent stops waiting.
-    pub deadline: Timestamp,
-    /// An earlier process of the agent made this call. The app only returns its result, and starts nothing.
-    pub is_query: bool,
-    /// Position in the trace of the run.
-    pub context: Context,
-    /// Target of the call.
-    pub target: Target,
-}
-
-impl Call {
-    /// Returns the ID of the run. All its attempts share it.
-    #[must_use]
-    pub fn id(&self) -> String {
-        let Self {
-            cluster, name, run, ..
-        } = self;
-        format!("{cluster}/{name}@{run}")
-    }
-}
 
 /// Client for the app beside the agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -110,28 +64,6 @@ pub struct AppClient {
     port: u16,
     health: Health,
     conflict_means_running: bool,
-}
-
-/// Reason why there is no response. It never contains the request.
-#[derive(Debug, thiserror::Error)]
-pub enum CallError {
-    /// The app does not accept a connection.
-    #[error("no connection to {address}: {source}")]
-    Connect {
-        /// Host and port of the app.
-        address: String,
-        /// Error of the operating system.
-        source: std::io::Error,
-    },
-    /// The app closed the connection before it read the request.
-    #[error("the app closed the connection before it had read the request: {0}")]
-    Unread(hyper::Error),
-    /// The connection broke, or the response was not HTTP.
-    #[error("the connection broke: {0}")]
-    Broken(#[from] hyper::Error),
-    /// The configuration contains a value that cannot be part of a request.
-    #[error("no request can be made of this: {0}")]
-    Request(#[from] http::Error),
 }
 
 /// A failed health check.
@@ -178,26 +110,6 @@ pub struct Echo {
     pub outcome: Outcome,
     /// Worker process that answered, if the response names it.
     pub worker: Option<Worker>,
-}
-
-/// Result of a call.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CallResult {
-    /// Outcome of the attempt.
-    pub outcome: Outcome,
-    /// Higher token that the app has seen, if any.
-    pub stale: Option<u64>,
-}
-
-impl CallResult {
-    /// Creates a result that reports no stale token.
-    #[must_use]
-    pub fn by(outcome: Outcome) -> Self {
-        Self {
-            outcome,
-            stale: None,
-        }
-    }
 }
 
 impl AppClient {
@@ -464,173 +376,10 @@ impl AppClient {
     }
 }
 
-/// Returns whether the app reads the whole request at once.
-fn is_read_at_once(request: &Request<Full<Bytes>>) -> bool {
-    let size = request.body().size_hint().exact();
-    size.is_some_and(|size| size <= SINGLE_READ_BYTES)
-}
-
-/// Sends a request and reads the response. Also returns the connection, if another request can follow.
-async fn exchange(
-    AppConnection {
-        mut sender,
-        mut driver,
-    }: AppConnection,
-    mut request: Request<Full<Bytes>>,
-) -> Result<(Response, Option<AppConnection>), CallError> {
-    // Some servers answer 411 if such a request does not say that its body is empty.
-    if request.body().is_end_stream() && request.method() != http::Method::GET {
-        let zero = HeaderValue::from_static("0");
-        request.headers_mut().insert(header::CONTENT_LENGTH, zero);
-    }
-    let path = request.uri().to_string();
-    let read_at_once = is_read_at_once(&request);
-    let mut is_open = true;
-    let response = {
-        let exchange = async {
-            let (parts, mut body) = sender
-                .send_request(request)
-                .await
-                .map_err(CallError::Unread)?
-                .into_parts();
-            // The app may work until its last byte, and may stop if the agent hangs up.
-            let mut read = Body::default();
-            while let Some(frame) = body.frame().await {
-                if let Ok(data) = frame?.into_data() {
-                    read.push(&data);
-                }
-                if body.is_end_stream() {
-                    break;
-                }
-            }
-            Ok(Response {
-                path,
-                status: parts.status,
-                headers: parts.headers,
-                body: read,
-            })
-        };
-        tokio::pin!(exchange);
-        // The connection runs beside the exchange. If it ends first, it has already delivered all data.
-        tokio::select! {
-            response = &mut exchange => response,
-            _ = &mut driver => {
-                is_open = false;
-                exchange.await
-            }
-        }
-    };
-    match response {
-        Ok(response) => {
-            let closes = response.headers.get(header::CONNECTION);
-            let closes = closes.is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"close"));
-            let reusable = is_open && !closes;
-            Ok((
-                response,
-                reusable.then_some(AppConnection { sender, driver }),
-            ))
-        }
-        Err(CallError::Unread(error))
-            if !(read_at_once && is_unread(&error, driver.into_parts().io.inner())) =>
-        {
-            Err(error.into())
-        }
-        Err(error) => Err(error),
-    }
-}
-
-/// Returns whether the app never read a request that got no response.
-///
-/// An app that exits closes connections with unread data. The kernel then sends a reset. It sends none if the app had
-/// read everything. (RFC 9293, 3.10.4 and 3.10.7; RFC 1122, 4.2.2.13)
-fn is_unread(error: &hyper::Error, stream: &TcpStream) -> bool {
-    let is_reset = |error: &std::io::Error| {
-        matches!(
-            error.kind(),
-            ErrorKind::ConnectionReset | ErrorKind::BrokenPipe
-        )
-    };
-    let cause = error.source().and_then(|source| source.downcast_ref());
-    error.is_canceled()
-        || cause.is_some_and(is_reset)
-        || stream
-            .take_error()
-            .ok()
-            .flatten()
-            .is_some_and(|it| is_reset(&it))
-}
-
-/// Returns the headers of a call: `CloudEvents` 1.0 in binary mode, and those that make a repeated call harmless.
-fn headers(call: &Call, target: &HttpTarget) -> Vec<(&'static str, String)> {
-    let Call {
-        cluster,
-        kind,
-        name,
-        time,
-        token,
-        attempt,
-        deadline,
-        is_query,
-        context,
-        ..
-    } = call;
-    let id = call.id();
-    let mut texts = vec![
-        ("ce-specversion", "1.0".to_owned()),
-        ("ce-id", format!("{id}#{attempt}")),
-        ("ce-source", format!("/cabloy/{cluster}")),
-        ("ce-type", format!("io.cabloy.{kind}")),
-        ("ce-subject", name.clone()),
-        ("ce-time", time.to_string()),
-        ("idempotency-key", format!("\"{id}\"")),
-        ("fencing-scope", id.clone()),
-        ("attempt", attempt.to_string()),
-        ("deadline", deadline.to_string()),
-        ("traceparent", context.traceparent()),
-    ];
-    texts.extend(token.map(|token| ("fencing-token", token.to_string())));
-    if target.body.is_some() {
-        texts.push(("content-type", "application/json".to_owned()));
-    }
-    if *is_query {
-        // Boolean of RFC 8941.
-        texts.push((ONLY_IF_KNOWN, "?1".to_owned()));
-    }
-    texts
-}
-
-fn add_headers(map: &mut HeaderMap, texts: Vec<(&'static str, String)>) -> Result<(), http::Error> {
-    map.reserve(texts.len());
-    for (name, text) in texts {
-        map.insert(HeaderName::from_static(name), HeaderValue::try_from(text)?);
-    }
-    Ok(())
-}
-
 /// Returns the outcome of a call that never reached the app. The app is starting or stopping, so the run is retried and
 /// the tick is not lost.
 fn unreachable(error: &CallError) -> Outcome {
     not_started("NoConnection", &error.to_string())
-}
-
-/// Returns the outcome of an attempt that the target has not received. The next attempt follows soon.
-pub(crate) fn not_started(reason: &str, message: &str) -> Outcome {
-    let pause = u64::try_from(NOT_REACHED_PAUSE.as_millis()).ok();
-    Outcome {
-        retry_after_ms: pause,
-        ..outcome_now(OutcomeKind::NotStarted, reason, message)
-    }
-}
-
-/// Returns an outcome with the current time.
-pub(crate) fn outcome_now(kind: OutcomeKind, reason: &str, message: &str) -> Outcome {
-    Outcome {
-        kind,
-        reason: reason.to_owned(),
-        message: truncate(message),
-        retry_after_ms: None,
-        at: Timestamp::now(),
-    }
 }
 
 /// Returns the outcome of a call without a response.
@@ -645,10 +394,13 @@ fn failed(error: &CallError) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use cabloy_crds::agent_config::Target;
+    use http::HeaderMap;
     use serde_json::json;
     use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _};
 
     use super::*;
+    use crate::trace_context::Context;
 
     fn now() -> Timestamp {
         "2026-11-23T10:00:00Z".parse().unwrap()
@@ -704,7 +456,7 @@ mod tests {
         ] {
             assert_eq!(headers.get(name).unwrap(), value, "{name}");
         }
-        assert_eq!(headers.get(ONLY_IF_KNOWN), None);
+        assert_eq!(headers.get("only-if-known"), None);
         let question = header_map(self::headers(
             &Call {
                 is_query: true,
@@ -713,7 +465,7 @@ mod tests {
             &target,
         ))
         .unwrap();
-        assert_eq!(question.get(ONLY_IF_KNOWN).unwrap(), "?1");
+        assert_eq!(question.get("only-if-known").unwrap(), "?1");
         assert_eq!(question.len(), headers.len() + 1, "and the rest as it was");
     }
 

@@ -31,11 +31,12 @@ pub use self::term::Term;
 use self::term::{TermState, time_of_day};
 use crate::clock::{Clock as _, Instant, SystemClock, steady_time};
 use crate::election::ledger::Ledger;
-pub use crate::masters::error::NodeError;
 use crate::masters::memory::MemoryMaster;
 use crate::masters::node::{Command, Node, Servers};
 use crate::masters::script::{Keys, SharedRequest};
-pub use crate::masters::{Master, MasterSets, Masters};
+pub use crate::masters::{MasterSets, Masters};
+use crate::redis::Server;
+pub use crate::redis::error::NodeError;
 
 /// Interval at which masters are polled for the ledger while several sets of masters are listed.
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(1);

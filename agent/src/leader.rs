@@ -3,7 +3,6 @@
 //! * [`engine`] runs schedules and startup tasks. The crate `cabloy-engine` decides which run is next.
 //! * `report` shows what the engine has done, and `log_limit` keeps that from flooding the log.
 //! * [`recovery`] queries the results of calls that a previous agent process made.
-//! * [`step_down`] decides when a leader with a failing app makes room for another agent.
 //! * [`leader_task`] runs a task only while this agent leads.
 
 pub mod engine;
@@ -11,4 +10,3 @@ pub mod leader_task;
 mod log_limit;
 pub mod recovery;
 mod report;
-pub mod step_down;

@@ -4,6 +4,7 @@
 //! * [`agent`] starts all parts, and [`state`] is what they share. [`server`] reports it over HTTP.
 //! * [`config`] reads the configuration files.
 //! * [`election`] elects the leader with the [`masters`]. The crate `cabloy-redlock` contains the protocol.
+//! * [`redis`] connects to any Redis server.
 //! * [`leader`] runs schedules and startup tasks. The crate `cabloy-engine` decides which run is next.
 //! * [`targets`] has the ways to start a run in the app: bean, HTTP, queue and broadcast.
 //! * [`app`] is the app beside the agent: its HTTP client, health checks and warm-up.
@@ -12,7 +13,7 @@
 //! * [`moves`] moves jobs, sessions and broadcasts when a role gets another Redis server.
 //! * [`probe`] tests whether a pod can use its Redis servers.
 //! * [`lifecycle`] has the readiness of the pod, the drain and the shutdown.
-//! * [`telemetry`] has metrics and traces.
+//! * [`telemetry`] has metrics and traces. [`trace_context`] passes the IDs of a trace to the app.
 //! * [`clock`] reads the time.
 //! * [`former`] has the forms of earlier releases.
 
@@ -29,7 +30,9 @@ pub mod masters;
 pub mod moves;
 pub mod native_schedules;
 pub mod probe;
+pub mod redis;
 pub mod server;
 pub mod state;
 pub mod targets;
 pub mod telemetry;
+pub mod trace_context;

@@ -30,10 +30,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::config::files;
+use crate::redis::role_connections::RoleConnections;
 use crate::state::AgentState;
-use crate::targets::role_connections::RoleConnections;
 use audit::Audit;
-use server::{Error, Server};
+use server::{Error, OpenServer};
 
 /// Part of the names of all keys that agents write beside those of the app.
 const OWN: &str = "cabloy-agent:";
@@ -87,7 +87,7 @@ struct Mover {
     wanted: RoleMove,
     connections: RoleConnections,
     /// New server and the last renewal, while this agent has the lease.
-    lease: Option<(Server, Instant)>,
+    lease: Option<(OpenServer, Instant)>,
     /// Progress of all agents together, without the details.
     progress: RoleMoveProgress,
     details: MoveDetails,
@@ -162,7 +162,7 @@ impl Mover {
     }
 
     /// Moves the data, in as many rounds as it takes.
-    async fn transfer(&mut self, from: &Server, to: &Server) -> Result<(), Error> {
+    async fn transfer(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
         let data = self.wanted.data.clone();
         let mut route = None;
         loop {
@@ -192,7 +192,7 @@ impl Mover {
 
     /// Returns `Done` if a search has found no work on the old server. Fails if a second search finds keys that no
     /// worker will finish.
-    fn conclude(&mut self, audit: &Audit, from: &Server) -> Result<Round, Error> {
+    fn conclude(&mut self, audit: &Audit, from: &OpenServer) -> Result<Round, Error> {
         let from = from.address();
         self.details.completed = audit.completed;
         self.details.native_schedules = audit.native_schedules;
@@ -220,7 +220,11 @@ impl Mover {
 
     /// Replaces a refusal by the missing permissions, unless it names one already, such as `+lpush`. In a script, Redis
     /// 7.0 does not name them.
-    async fn explain(&self, result: Result<(), Error>, servers: &[&Server]) -> Result<(), Error> {
+    async fn explain(
+        &self,
+        result: Result<(), Error>,
+        servers: &[&OpenServer],
+    ) -> Result<(), Error> {
         if let Err(Error::Refused(address, reason)) = &result
             && !reason.contains('+')
             && let Some(server) = servers.iter().find(|it| it.address() == *address)
@@ -230,10 +234,10 @@ impl Mover {
         result
     }
 
-    async fn connect(&self, client: &RedisClient) -> Result<Server, Error> {
+    async fn connect(&self, client: &RedisClient) -> Result<OpenServer, Error> {
         // Only pods of the newest revision have the passwords of both servers.
-        let master = files::master(client, &self.wanted.role).map_err(|_| Error::Unable)?;
-        Server::connect(master, &self.connections).await
+        let master = files::read_server(client, &self.wanted.role).map_err(|_| Error::Unable)?;
+        OpenServer::connect(master, &self.connections).await
     }
 
     /// Waits after `work`, and leaves most of the servers' time to the app.

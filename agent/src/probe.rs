@@ -6,10 +6,10 @@ use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_redlock::ErrorKind;
 
 use crate::config::files::{self, InvalidConfig};
-use crate::masters::Master;
-use crate::masters::error::{NodeError, classify};
-use crate::masters::tls::{Certificates, Tls};
-use crate::targets::role_connections::connect;
+use crate::redis::Server;
+use crate::redis::error::{NodeError, classify};
+use crate::redis::role_connections::connect;
+use crate::redis::tls::{Certificates, Tls};
 
 /// Redis server, and whether this pod can use it.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ pub async fn probe_roles(config_dir: &Path) -> Result<Vec<Probe>, InvalidConfig>
     let mut probes = Vec::new();
     for (role, clients) in files::role_clients(config_dir)? {
         for client in clients {
-            let result = match files::master(&client, &role) {
+            let result = match files::read_server(&client, &role) {
                 Ok(server) => test(&server).await.map_err(|error| error.to_string()),
                 Err(problem) => Err(problem.message),
             };
@@ -45,7 +45,7 @@ pub async fn probe_roles(config_dir: &Path) -> Result<Vec<Probe>, InvalidConfig>
 }
 
 /// Connects to a server, and checks that it runs scripts with several keys. A Redis Cluster does not.
-async fn test(server: &Master) -> Result<(), NodeError> {
+async fn test(server: &Server) -> Result<(), NodeError> {
     let mut connection = connect(server).await?;
     let mut several = redis::cmd("EVAL");
     several
@@ -70,7 +70,7 @@ pub async fn probe_server(address: HostPort, has_tls: bool) -> Probe {
     let result = match tls.transpose() {
         Err(invalid) => Err(invalid.to_string()),
         Ok(tls) => {
-            let server = Master {
+            let server = Server {
                 name: address.to_string(),
                 endpoint: Endpoint::Server(address.clone()),
                 db: 0,

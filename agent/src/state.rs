@@ -2,6 +2,7 @@
 //! operator.
 
 mod status;
+mod step_down;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,6 +14,7 @@ use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use self::step_down::FailureStreak;
 use crate::app::connection_pool::ConnectionPool;
 use crate::app::signing::SigningKeys;
 use crate::clock::{Clock, Instant, SystemClock, steady_time};
@@ -20,9 +22,8 @@ use crate::config::files::LoadedConfig;
 use crate::config::reload::ConfigState;
 use crate::election::ledger::Ledger;
 use crate::election::{Candidacy, Elector, Role};
-use crate::leader::step_down::FailureStreak;
+use crate::redis::role_connections::RoleConnections;
 use crate::targets::dispatch::{CallLimit, Transports};
-use crate::targets::role_connections::RoleConnections;
 use crate::telemetry::metrics::{Metrics, Snapshot};
 use crate::telemetry::traces::Traces;
 use cabloy_engine::runs::{OutcomeKind, Run};

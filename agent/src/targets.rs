@@ -3,10 +3,8 @@
 //! * [`dispatch`] sends a call to its target.
 //! * [`bean`] calls a bean of the app, over HTTP.
 //! * [`queue`] adds a job to a queue of the app. [`broadcast`] sends a broadcast.
-//! * [`role_connections`] connects to the Redis servers that have these queues and broadcasts.
 
 pub mod bean;
 pub mod broadcast;
 pub mod dispatch;
 pub mod queue;
-pub mod role_connections;

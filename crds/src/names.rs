@@ -15,6 +15,9 @@ pub const DEFAULT_APP_PORT: u16 = 7002;
 /// Default route of the integration module in the app.
 pub const DEFAULT_BEAN_PATH: &str = "/api/cabloy/agent/run";
 
+/// Start of all keys and channels of the election and the ledger.
+pub const KEY_PREFIX: &str = "cabloy:";
+
 /// Role whose masters elect the leader and hold the ledger.
 pub const REDLOCK_ROLE: &str = "redlock";
 

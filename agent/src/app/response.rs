@@ -11,12 +11,10 @@ use jiff::Timestamp;
 use serde_json::Value;
 use url::{Position, Url};
 
+use super::Worker;
 use super::body::{Body, Code};
-use super::{NOT_IN_THIS_VERSION, Worker};
+use super::call::{MESSAGE_LIMIT, NOT_IN_THIS_VERSION, truncate};
 use cabloy_engine::runs::{Outcome, OutcomeKind, UNCLEAR_ANSWER, elapsed};
-
-/// Maximum length of a message from a response, in characters.
-pub(super) const MESSAGE_LIMIT: usize = 200;
 
 /// Default delay before the next poll after a 409, or after a 202 of an unfinished run.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -247,13 +245,6 @@ pub(super) fn text(body: &[u8]) -> String {
     String::from_utf8_lossy(&body[..body.len().min(4 * MESSAGE_LIMIT)])
         .trim()
         .to_owned()
-}
-
-pub(super) fn truncate(text: &str) -> String {
-    match text.char_indices().nth(MESSAGE_LIMIT) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
 }
 
 #[cfg(test)]

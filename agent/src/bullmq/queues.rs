@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use redis::RedisResult;
 
 use super::scan::Scan;
-use crate::masters::dial::Connection;
+use crate::redis::dial::Connection;
 
 /// Maximum number of commands in one poll during the first search through all keys.
 const FIRST_COMMANDS: usize = 200;

@@ -2,7 +2,7 @@
 
 use redis::RedisResult;
 
-use crate::masters::dial::Connection;
+use crate::redis::dial::Connection;
 
 /// Number of keys that Redis checks in one command. This takes about a millisecond.
 const KEYS_PER_COMMAND: usize = 1_000;

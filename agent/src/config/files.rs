@@ -2,7 +2,11 @@
 
 mod address;
 mod check;
+mod master_sets;
 mod parts;
+mod secret;
+mod server;
+mod texts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -18,15 +22,17 @@ use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, REDLOCK_ROLE, role_file};
 use cabloy_crds::problem::ProblemKind;
 use secrecy::SecretString;
 
-use self::address::{read_address, read_text};
+use self::master_sets::{check_masters, master_sets};
 use self::parts::Parts;
-use crate::election::{Epoch, MasterSets};
-use crate::masters::tls::{Certificates, Tls};
-use crate::masters::{Master, Masters};
+pub(crate) use self::server::read_server;
+use self::server::role_server;
+pub use self::texts::watched_folders;
+use self::texts::{ConfigTexts, read_texts};
+use crate::masters::MasterSets;
+use crate::redis::tls::{Certificates, Tls};
+use crate::{masters::Masters, redis::Server};
 use cabloy_crds::digest;
-
-/// Folder with the files of all roles.
-const ROLES_DIR: &str = "redis";
+use cabloy_redlock::node_sets::Epoch;
 
 /// Usable part of the configuration.
 #[derive(Clone, Debug)]
@@ -36,7 +42,7 @@ pub struct LoadedConfig {
     /// Masters with their passwords. Empty if nothing needs a leader.
     pub masters: MasterSets,
     /// Redis servers of the roles that targets use, with their passwords.
-    pub servers: BTreeMap<String, Master>,
+    pub servers: BTreeMap<String, Server>,
     /// Addresses of every role's servers, as `host:port/db`.
     pub roles: BTreeMap<String, Vec<String>>,
     /// Hash of these files. See [`cabloy_crds::agent_status::ConfigStatus::hash`].
@@ -128,30 +134,6 @@ fn secret_files<'a>(
         let files = client.files_mut().map(|secret| PathBuf::from(&secret.file));
         files.collect::<Vec<_>>()
     })
-}
-
-/// Returns the folders to watch for changes of the files. A projected volume renames the link `..data` in its root. A
-/// plain file changes in its own folder.
-#[must_use]
-pub fn watched_folders<'a>(
-    dir: &Path,
-    secrets: impl IntoIterator<Item = &'a PathBuf>,
-) -> BTreeSet<PathBuf> {
-    let redis = dir.join(ROLES_DIR);
-    let roles = std::fs::read_dir(&redis)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path());
-    let own = [dir.to_owned(), redis.clone()].into_iter().chain(roles);
-    // For a secret, also watch the parent folder. It is the root of the projected volume.
-    let secret = secrets
-        .into_iter()
-        .flat_map(|file| file.ancestors().skip(1).take(2))
-        .filter(|folder| folder.parent().is_some());
-    own.chain(secret.map(Path::to_owned))
-        .filter(|folder| folder.is_dir())
-        .collect()
 }
 
 /// Reads and checks the files in `dir`. Also returns the secret files that they name.
@@ -294,291 +276,6 @@ fn parse_role(role: &str, text: &str) -> Result<Vec<RedisClient>, Problem> {
             role_file(role),
         )),
     }
-}
-
-/// Contents of the files.
-#[derive(Debug)]
-struct ConfigTexts {
-    agent: String,
-    leader: Option<String>,
-    /// Contents by role.
-    roles: BTreeMap<String, String>,
-}
-
-/// Reads all files in the same version. A projected volume updates all its files at once by changing the target of
-/// `..data`. So all files are read from one target.
-fn read_texts(dir: &Path) -> Result<ConfigTexts, InvalidConfig> {
-    let data = dir.join("..data");
-    loop {
-        let target = std::fs::read_link(&data).ok();
-        let root = target
-            .as_ref()
-            .map_or_else(|| dir.to_owned(), |target| dir.join(target));
-        let texts = read_from(&root);
-        if std::fs::read_link(&data).ok() == target {
-            let shown = |name: &str| dir.join(name).display().to_string();
-            return texts.map_err(|(name, error)| {
-                let (kind, message) = match error.kind() {
-                    io::ErrorKind::NotFound => {
-                        (ProblemKind::MissingFile, "the file is not there".to_owned())
-                    }
-                    _ => (ProblemKind::UnreadableFile, error.to_string()),
-                };
-                problem(kind, message, shown(&name)).into()
-            });
-        }
-    }
-}
-
-fn read_from(root: &Path) -> Result<ConfigTexts, (String, io::Error)> {
-    let read = |name: &str| {
-        std::fs::read_to_string(root.join(name)).map_err(|error| (name.to_owned(), error))
-    };
-    let agent = read(AGENT_FILE)?;
-    let leader = match read(LEADER_FILE) {
-        Err((_, error)) if error.kind() == io::ErrorKind::NotFound => None,
-        leader => Some(leader?),
-    };
-    let mut roles = BTreeMap::new();
-    // A missing folder means that there are no roles.
-    for entry in std::fs::read_dir(root.join(ROLES_DIR))
-        .into_iter()
-        .flatten()
-        .flatten()
-    {
-        let Ok(role) = entry.file_name().into_string() else {
-            continue;
-        };
-        if !role.starts_with('.') && entry.path().is_dir() {
-            roles.insert(role.clone(), read(&role_file(&role))?);
-        }
-    }
-    Ok(ConfigTexts {
-        agent,
-        leader,
-        roles,
-    })
-}
-
-/// Returns the server of a client with its secrets. `field` names the client in problems.
-pub(crate) fn master(client: &RedisClient, field: &str) -> Result<Master, Problem> {
-    let RedisClient {
-        endpoint,
-        db,
-        username,
-        password,
-        key_prefix: _,
-        tls,
-    } = client;
-    let address = read_address(endpoint, field)?;
-    let sentinel_password = match &address.endpoint {
-        Endpoint::Sentinel {
-            sentinel_password, ..
-        } => sentinel_password.as_ref(),
-        Endpoint::Server(_) => None,
-    };
-    let tls = tls
-        .clone()
-        .or_else(|| address.has_tls.then(TlsFiles::default));
-    let tls = tls.as_ref().map(|files| read_tls(files, field));
-    Ok(Master {
-        name: address.endpoint.to_string(),
-        db: if *db == 0 { address.db } else { *db },
-        username: read_text(username.as_ref(), field, "username")?.or(address.username),
-        password: read_secret(password.as_ref(), field, "password")?.or(address.password),
-        sentinel_password: read_secret(sentinel_password, field, "sentinelPassword")?,
-        tls: tls.transpose()?,
-        endpoint: address.endpoint,
-    })
-}
-
-fn read_secret(
-    secret: Option<&SecretFile>,
-    field: &str,
-    part: &str,
-) -> Result<Option<SecretString>, Problem> {
-    let Some(SecretFile { file }) = secret else {
-        return Ok(None);
-    };
-    let missing = |message: String| {
-        problem(
-            ProblemKind::MissingSecret,
-            format!("{field}.{part}: {message}"),
-            file,
-        )
-    };
-    let text = std::fs::read_to_string(file).map_err(|error| missing(error.kind().to_string()))?;
-    let text = text.trim();
-    if text.is_empty() {
-        Err(missing("the file is empty".to_owned()))
-    } else {
-        Ok(Some(SecretString::from(text)))
-    }
-}
-
-fn read_tls(files: &TlsFiles, field: &str) -> Result<Tls, Problem> {
-    let TlsFiles {
-        ca,
-        cert,
-        key,
-        servername,
-    } = files;
-    let certificates = Certificates {
-        ca: read_secret(ca.as_ref(), field, "tls.ca")?,
-        cert: read_secret(cert.as_ref(), field, "tls.cert")?,
-        key: read_secret(key.as_ref(), field, "tls.key")?,
-        servername: servername.clone(),
-    };
-    Tls::new(&certificates).map_err(|invalid| {
-        let file = match invalid.field {
-            "ca" => ca,
-            "cert" => cert,
-            "key" => key,
-            _ => &None,
-        };
-        let path = file.as_ref().map_or(field, |secret| &secret.file);
-        let message = format!("{field}.tls.{}: {}", invalid.field, invalid.message);
-        problem(ProblemKind::InvalidFile, message, path)
-    })
-}
-
-/// Returns the client without its secrets.
-fn without_secrets(client: &RedisClient) -> RedisClient {
-    let mut client = client.clone();
-    client.password = None;
-    client.username = None;
-    match &mut client.endpoint {
-        ClientEndpoint::Known(Endpoint::Sentinel {
-            sentinel_password, ..
-        }) => *sentinel_password = None,
-        ClientEndpoint::Known(Endpoint::Server(_)) => {}
-        // No server can have this name.
-        ClientEndpoint::Secret { .. } => {
-            let host = "address-is-in-a-missing-secret.invalid".to_owned();
-            client.endpoint = HostPort { host, port: 6379 }.into();
-        }
-    }
-    // The connection still needs TLS, or anybody could answer it.
-    client.tls = client.tls.map(|tls| TlsFiles {
-        servername: tls.servername,
-        ..TlsFiles::default()
-    });
-    client
-}
-
-/// Returns the one server of a role that targets or the guard use. A key prefix is allowed only if `prefixed` is true.
-fn role_server(
-    role: &str,
-    clients: Option<&Vec<RedisClient>>,
-    prefixed: bool,
-) -> Result<Master, Problem> {
-    let name = role_file(role);
-    match clients.map(Vec::as_slice) {
-        None => Err(problem(
-            ProblemKind::MissingFile,
-            format!("a schedule or the guard needs the Redis of role {role}"),
-            name,
-        )),
-        Some([client]) if prefixed || client.key_prefix.as_deref().is_none_or(str::is_empty) => {
-            master(client, &name)
-        }
-        Some([_]) => {
-            let message =
-                "keyPrefix: CabloyJS names the keys of this role itself, so there can be none";
-            Err(problem(ProblemKind::InvalidFile, message.to_owned(), name))
-        }
-        Some(_) => Err(problem(
-            ProblemKind::InvalidFile,
-            "a schedule goes through it, so it must be one server".to_owned(),
-            name,
-        )),
-    }
-}
-
-/// Servers of one set of masters, and the field that lists them.
-struct ListedMasters {
-    epoch: Epoch,
-    clients: Vec<RedisClient>,
-    file: String,
-    field: String,
-}
-
-impl ListedMasters {
-    /// Returns the masters with their passwords. If several sets are listed, a pod may lack the passwords of one. It
-    /// then takes no part in that set, but still applies the rest of the file.
-    fn masters(&self, may_lack_passwords: bool) -> (Masters, Vec<Problem>) {
-        let (mut masters, mut problems) = (Masters::new(), Vec::new());
-        for (index, client) in self.clients.iter().enumerate() {
-            match master(client, &format!("{}[{index}]", self.field)) {
-                Ok(found) => masters.push(found),
-                Err(_) if may_lack_passwords => {
-                    masters.extend(master(&without_secrets(client), &self.field));
-                }
-                Err(problem) => problems.push(problem),
-            }
-        }
-        (masters, problems)
-    }
-}
-
-/// Returns the sets of masters in `agent.json`. If it lists none, returns the servers of role `redlock`.
-fn master_sets(file: &AgentFile, of_role: Vec<RedisClient>, role_name: &str) -> Vec<ListedMasters> {
-    if file.election.sets.is_empty() {
-        let (file, field) = (role_name.to_owned(), role_name.to_owned());
-        return vec![ListedMasters {
-            epoch: 0,
-            clients: of_role,
-            file,
-            field,
-        }];
-    }
-    let listed = |(index, set): (usize, &cabloy_crds::agent_config::MasterSet)| ListedMasters {
-        epoch: set.epoch,
-        clients: set.masters.clone(),
-        file: AGENT_FILE.to_owned(),
-        field: format!("election.sets[{index}].masters"),
-    };
-    file.election.sets.iter().enumerate().map(listed).collect()
-}
-
-fn check_masters(file: &AgentFile, sets: &[ListedMasters]) -> Vec<Problem> {
-    let tasks = file
-        .startups
-        .iter()
-        .any(|task| task.run == StartupRun::OncePerRevision);
-    let needed = !file.schedules.is_empty() || tasks || file.guard.is_some();
-    let mut problems = Vec::new();
-    for set in sets {
-        let mut places = BTreeSet::new();
-        if needed && set.clients.is_empty() {
-            let message = "schedules, startup tasks with run: OncePerRevision and the guard need a leader, and no Redis is named to elect it";
-            problems.push(problem(
-                ProblemKind::MissingFile,
-                message.to_owned(),
-                &set.file,
-            ));
-        } else if !set
-            .clients
-            .iter()
-            .all(|it| places.insert((it.endpoint.to_string(), it.db)))
-        {
-            let message = "two of the servers are the same";
-            problems.push(problem(
-                ProblemKind::InvalidFile,
-                message.to_owned(),
-                &set.file,
-            ));
-        }
-    }
-    if !sets.is_sorted_by(|one, other| one.epoch < other.epoch) {
-        let message = "election.sets: each set needs a higher epoch than the one before";
-        problems.push(problem(
-            ProblemKind::InvalidFile,
-            message.to_owned(),
-            AGENT_FILE,
-        ));
-    }
-    problems
 }
 
 #[cfg(test)]

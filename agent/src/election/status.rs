@@ -7,7 +7,7 @@ use cabloy_redlock::core::Obstacle;
 use cabloy_redlock::node_sets::Epoch;
 use jiff::Timestamp;
 
-use crate::masters::error::NodeError;
+use crate::redis::error::NodeError;
 
 /// Status of a master for `/status`.
 #[derive(Clone, Debug, PartialEq, Eq)]

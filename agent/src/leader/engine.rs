@@ -312,28 +312,32 @@ async fn put(
     results
 }
 
-impl AgentState {
-    /// Reports the result of a startup task if this was its last attempt. The agent that made the call reports it,
-    /// because the call can outlive the term.
-    fn finish_startup(&self, task: &Task, attempt: Attempt, outcome: &Outcome, token: u64) {
-        let (id, nonce) = (task.id(), attempt.nonce.clone());
-        let since = attempt
-            .deadline
-            .checked_sub(task.policy().timeout)
-            .unwrap_or(outcome.at);
-        let mut run = Run::new(id.clone());
-        run.mark_claiming(attempt);
-        run.finish_attempt(&nonce, outcome.clone());
-        let NextStep::Finished(ending) = run.next(&task.policy(), outcome.at) else {
-            return;
-        };
-        let end = RunEnd::of(&ending, since, outcome.at);
-        self.traces.record_run(&id, Some(token), &end);
-        let (task, verdict, reason) = (&task.startup.name, ending.verdict, &ending.reason);
-        tracing::info!(task, ?verdict, reason, "startup task finished");
-        if verdict == Verdict::Done {
-            self.record_finished_startup([id]);
-        }
+/// Reports the result of a startup task if this was its last attempt. The agent that made the call reports it,
+/// because the call can outlive the term.
+fn finish_startup(
+    shared: &AgentState,
+    task: &Task,
+    attempt: Attempt,
+    outcome: &Outcome,
+    token: u64,
+) {
+    let (id, nonce) = (task.id(), attempt.nonce.clone());
+    let since = attempt
+        .deadline
+        .checked_sub(task.policy().timeout)
+        .unwrap_or(outcome.at);
+    let mut run = Run::new(id.clone());
+    run.mark_claiming(attempt);
+    run.finish_attempt(&nonce, outcome.clone());
+    let NextStep::Finished(ending) = run.next(&task.policy(), outcome.at) else {
+        return;
+    };
+    let end = RunEnd::of(&ending, since, outcome.at);
+    shared.traces.record_run(&id, Some(token), &end);
+    let (task, verdict, reason) = (&task.startup.name, ending.verdict, &ending.reason);
+    tracing::info!(task, ?verdict, reason, "startup task finished");
+    if verdict == Verdict::Done {
+        shared.record_finished_startup([id]);
     }
 }
 
@@ -398,7 +402,7 @@ impl CallRunner {
             }
             if recorded && let Some(startup) = loaded.file.startups.iter().find(|it| is_startup && it.name == call.name) {
                 let task = Task { startup: startup.clone(), revision: call.run.clone() };
-                shared.finish_startup(&task, attempt, &outcome, this.term.token());
+                finish_startup(&shared, &task, attempt, &outcome, this.term.token());
             }
             this.send(FinishedCall { id, nonce, outcome: Some(outcome) });
         });

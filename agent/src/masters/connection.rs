@@ -8,15 +8,11 @@ use futures::TryFutureExt as _;
 use redis::{InfoDict, RedisError, RedisResult, ServerErrorKind};
 use tokio::time::timeout;
 
-use super::Master;
-use super::dial::{self, Connection};
-use super::error::{NodeError, classify};
 use super::script::{self, Keys};
-
-/// Timeout for connecting, including the handshake: five round trips with TLS, and four more to ask a sentinel.
-pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// Keys and channels that the user must be able to access.
-const PATTERNS: &str = "~cabloy:* &cabloy:*";
+use crate::redis::Server;
+use crate::redis::dial::{self, CONNECT_TIMEOUT, Connection, check_role};
+use crate::redis::error::{NodeError, classify};
+use cabloy_crds::names::KEY_PREFIX;
 
 /// Properties of a server at the time of connecting.
 #[derive(Clone, Debug)]
@@ -35,7 +31,7 @@ pub(super) struct ServerInfo {
 ///
 /// After the login, all commands are sent at once. So the connection to a distant master is ready in time.
 pub(super) async fn connect(
-    master: &Master,
+    master: &Server,
     keys: &Keys,
 ) -> Result<(Connection, ServerInfo), NodeError> {
     let connected = async {
@@ -55,7 +51,7 @@ pub(super) async fn connect(
             )),
             Some(command) => Err(NodeError {
                 kind: ErrorKind::NoPermission,
-                message: format!("+{command} {PATTERNS}"),
+                message: format!("+{command} {}", patterns()),
             }),
         }
     };
@@ -66,11 +62,16 @@ pub(super) async fn connect(
     timeout(CONNECT_TIMEOUT, connected).await.map_err(late)?
 }
 
+/// Returns the keys and channels that the user must be able to access.
+fn patterns() -> String {
+    format!("~{KEY_PREFIX}* &{KEY_PREFIX}*")
+}
+
 /// Names the missing permission if the user may run scripts but not access the keys.
 fn name_keys(error: &RedisError) -> NodeError {
     let mut error = classify(error);
     if error.kind == ErrorKind::NoPermission && !error.message.starts_with('+') {
-        error.message = PATTERNS.into();
+        error.message = patterns();
     }
     error
 }
@@ -107,16 +108,6 @@ async fn inspect_server(connection: &Connection) -> Result<ServerInfo, NodeError
         durable: on_disk.unwrap_or(false) && !eviction_policy.as_ref().is_none_or(evicts_all),
         eviction_policy,
     })
-}
-
-/// Returns an error for a replica. If the host is a stable DNS name, the next connection may reach the master.
-pub(crate) fn check_role(replication: &InfoDict) -> RedisResult<()> {
-    let role: Option<String> = replication.get("role");
-    if role.as_deref() == Some("slave") {
-        let kind = redis::ErrorKind::Server(ServerErrorKind::ReadOnly);
-        return Err((kind, "the server is a replica").into());
-    }
-    Ok(())
 }
 
 /// Returns whether the server writes to disk before it acknowledges.

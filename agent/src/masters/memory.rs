@@ -13,9 +13,10 @@ use tokio::sync::{broadcast, mpsc};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::MasterSets;
 use super::node::{Command, Node};
-use super::{Master, MasterSets};
 use crate::clock::{Clock as _, SystemClock};
+use crate::redis::Server;
 
 /// Maximum number of messages that wait for an agent. It polls after it has missed some.
 const MAX_WAITING_MESSAGES: usize = 64;
@@ -57,7 +58,7 @@ impl MemoryMaster {
         tasks: &TaskTracker,
         stop: &CancellationToken,
         id: NodeId,
-        master: Master,
+        master: Server,
         events: &mpsc::UnboundedSender<Event>,
     ) -> Node {
         let (commands, receiver) = mpsc::unbounded_channel();
@@ -99,7 +100,7 @@ impl MemoryMaster {
 /// Makes this master the only one.
 impl From<MemoryMaster> for MasterSets {
     fn from(memory: MemoryMaster) -> Self {
-        let master = Master {
+        let master = Server {
             name: "memory".to_owned(),
             endpoint: Endpoint::Server(HostPort {
                 host: "memory".to_owned(),

@@ -19,12 +19,14 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
-use super::Master;
-use super::connection::{CONNECT_TIMEOUT, ServerInfo, connect};
-use super::dial::{self, Connection};
-use super::error::{NodeError, classify, classify_io, needs_reconnect};
+use super::connection::{ServerInfo, connect};
 use super::script::{self, Keys, SharedRequest};
 use crate::clock::{Clock as _, SystemClock};
+use crate::redis::Server;
+use crate::redis::dial::CONNECT_TIMEOUT;
+use crate::redis::dial::{self, Connection};
+use crate::redis::error::{NodeError, classify, classify_io, needs_reconnect};
+use cabloy_crds::names::KEY_PREFIX;
 
 /// Delay before the first reconnect. It doubles up to [`RECONNECT_LIMIT`].
 const RECONNECT: Duration = Duration::from_millis(50);
@@ -148,7 +150,7 @@ pub struct Command {
 #[derive(Debug)]
 pub struct Node {
     lanes: [mpsc::UnboundedSender<Command>; 2],
-    master: Arc<watch::Sender<Master>>,
+    master: Arc<watch::Sender<Server>>,
     health: Arc<Mutex<Health>>,
 }
 
@@ -159,7 +161,7 @@ impl Node {
         tasks: &TaskTracker,
         stop: &CancellationToken,
         id: NodeId,
-        master: Master,
+        master: Server,
         keys: &Keys,
         servers: &Servers,
         events: &mpsc::UnboundedSender<Event>,
@@ -202,7 +204,7 @@ impl Node {
     }
 
     /// Creates a handle to a master in memory, which is always reachable.
-    pub(super) fn in_memory(master: Master, commands: &mpsc::UnboundedSender<Command>) -> Self {
+    pub(super) fn in_memory(master: Server, commands: &mpsc::UnboundedSender<Command>) -> Self {
         let health = Health {
             up: [true; 2],
             time_offset_ms: Some(0),
@@ -223,7 +225,7 @@ impl Node {
     }
 
     /// Applies new credentials or a new name. The address must be the same.
-    pub fn update(&self, master: Master) {
+    pub fn update(&self, master: Server) {
         self.master.send_if_modified(|present| {
             let changed = !present.same_credentials(&master);
             *present = master;
@@ -239,7 +241,7 @@ impl Node {
 
     /// Returns the current name, address and credentials.
     #[must_use]
-    pub fn master(&self) -> Master {
+    pub fn master(&self) -> Server {
         self.master.borrow().clone()
     }
 }
@@ -252,10 +254,10 @@ fn locked(health: &Mutex<Health>) -> MutexGuard<'_, Health> {
 struct CommandConnection {
     id: NodeId,
     lane: Lane,
-    master: watch::Receiver<Master>,
+    master: watch::Receiver<Server>,
     servers: Servers,
     /// Makes all connections to this master reconnect.
-    reconnect: Arc<watch::Sender<Master>>,
+    reconnect: Arc<watch::Sender<Server>>,
     /// Delay before the next attempt to connect. Only a reply resets it: a server may connect and refuse every command.
     retry_delay: Duration,
     keys: Keys,
@@ -411,7 +413,7 @@ impl CommandConnection {
         }
     }
 
-    fn up(&self, master: &Master, info: ServerInfo) {
+    fn up(&self, master: &Server, info: ServerInfo) {
         let ServerInfo {
             run_id,
             time,
@@ -453,7 +455,7 @@ impl CommandConnection {
         }
     }
 
-    fn down(&self, master: &Master, error: Option<NodeError>, reopens: bool) {
+    fn down(&self, master: &Server, error: Option<NodeError>, reopens: bool) {
         let was = {
             let mut known = locked(&self.health);
             let was = known.is_open();
@@ -485,7 +487,7 @@ async fn answers(connection: &Connection) -> bool {
 /// Task of the connection that subscribes to wake messages.
 struct WakeSubscriber {
     id: NodeId,
-    master: watch::Receiver<Master>,
+    master: watch::Receiver<Server>,
     health: Arc<Mutex<Health>>,
     channel: String,
     events: mpsc::UnboundedSender<Event>,
@@ -527,10 +529,10 @@ impl WakeSubscriber {
         }
     }
 
-    fn refused(&self, master: &Master) {
+    fn refused(&self, master: &Server) {
         let error = NodeError {
             kind: ErrorKind::NoPermission,
-            message: "+subscribe &cabloy:*".into(),
+            message: format!("+subscribe &{KEY_PREFIX}*"),
         };
         let before = locked(&self.health).wake_error.replace(error.clone());
         if before.is_none() {

@@ -11,7 +11,8 @@ use futures::future::try_join_all;
 use redis::aio::ConnectionLike;
 use redis::{Cmd, FromRedisValue, RedisError, RedisResult, Script, ServerErrorKind, Value};
 
-use super::dial::Connection;
+use crate::redis::dial::Connection;
+use cabloy_crds::names::KEY_PREFIX;
 
 /// Maximum number of records in one call. A long script blocks all other clients.
 const MAX_RECORDS_PER_CALL: usize = 500;
@@ -65,7 +66,7 @@ impl Keys {
         } else {
             format!("{epoch}:")
         };
-        let key = |name: &str| format!("cabloy:{{{cluster}}}:{set}{name}");
+        let key = |name: &str| format!("{KEY_PREFIX}{{{cluster}}}:{set}{name}");
         Self {
             lock: key("lock"),
             node: key("node"),

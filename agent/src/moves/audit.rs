@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::server::{Error, Server, command};
+use super::server::{Error, OpenServer, command};
 use super::{Mover, OWN};
 use crate::bullmq::scan::Scan;
 use crate::bullmq::version::BullMqVersion;
@@ -138,14 +138,14 @@ pub(super) enum Judge<'a> {
     /// Start of the queues' keys, and their version.
     Jobs(&'a str, BullMqVersion),
     /// New server, and its hash of the copied keys.
-    Copies(&'a Server, &'a str),
+    Copies(&'a OpenServer, &'a str),
 }
 
 impl Mover {
     /// Judges each key that matches one of the patterns.
     pub(super) async fn audit(
         &mut self,
-        from: &Server,
+        from: &OpenServer,
         patterns: &[String],
         judge: Judge<'_>,
     ) -> Result<Audit, Error> {
@@ -173,7 +173,12 @@ impl Mover {
     }
 }
 
-async fn of_copy(from: &Server, to: &Server, copied: &str, key: &[u8]) -> Result<Verdict, Error> {
+async fn of_copy(
+    from: &OpenServer,
+    to: &OpenServer,
+    copied: &str,
+    key: &[u8],
+) -> Result<Verdict, Error> {
     let exists = command("EXISTS", key);
     let is_harmless = String::from_utf8_lossy(key).contains(OWN)
         || to.query(command("HEXISTS", copied).arg(key)).await?
@@ -187,7 +192,7 @@ async fn of_copy(from: &Server, to: &Server, copied: &str, key: &[u8]) -> Result
 }
 
 async fn of_jobs(
-    server: &Server,
+    server: &OpenServer,
     root: &str,
     version: BullMqVersion,
     key: &[u8],
@@ -228,7 +233,7 @@ async fn of_jobs(
 
 /// Reads a key as part of a queue.
 struct InQueue<'a> {
-    server: &'a Server,
+    server: &'a OpenServer,
     root: &'a str,
     version: BullMqVersion,
     queue: &'a str,

@@ -3,8 +3,8 @@
 use cabloy_redlock::ErrorKind;
 use redis::{InfoDict, RedisResult, Value};
 
-use super::server::{Error, Server, command, script};
-use crate::masters::error::classify;
+use super::server::{Error, OpenServer, command, script};
+use crate::redis::error::classify;
 
 /// Commands that a move of jobs needs on both servers. The index of a group is the number of their arguments.
 const COMMANDS: [&str; 5] = [
@@ -19,7 +19,7 @@ const COMMANDS: [&str; 5] = [
 const REPLICA_TIMEOUT_MS: u64 = 2_000;
 
 /// Checks that a server accepts all commands of a move. `scratch` is a key that nothing else uses.
-pub(super) async fn check_commands(server: &Server, scratch: &str) -> Result<(), Error> {
+pub(super) async fn check_commands(server: &OpenServer, scratch: &str) -> Result<(), Error> {
     let (mut pipe, mut names) = (redis::pipe(), Vec::new());
     for (arguments, group) in COMMANDS.iter().enumerate() {
         for name in group.split(' ') {
@@ -54,12 +54,17 @@ pub(super) async fn check_commands(server: &Server, scratch: &str) -> Result<(),
 }
 
 /// Marks the new server. Returns the value of the mark, or `None` if the old server has it too, because both are one.
-pub(super) async fn mark(from: &Server, to: &Server, key: &str) -> Result<Option<String>, Error> {
+pub(super) async fn mark(
+    from: &OpenServer,
+    to: &OpenServer,
+    key: &str,
+) -> Result<Option<String>, Error> {
     // All agents of a move use the first value. It never expires, so a slow answer cannot hide it.
     let code = "redis.call('SET', KEYS[1], ARGV[1], 'NX') return redis.call('GET', KEYS[1])";
     let new = uuid::Uuid::new_v4().to_string();
     let value: String = to.query(script(code, &[key]).arg(new)).await?;
-    let read = async |server: &Server| server.query::<Option<String>>(&command("GET", key)).await;
+    let read =
+        async |server: &OpenServer| server.query::<Option<String>>(&command("GET", key)).await;
     if read(from).await?.as_ref() == Some(&value) {
         Ok(None)
     } else if read(to).await?.as_ref() == Some(&value) {
@@ -82,7 +87,7 @@ pub(super) struct Capacity {
 }
 
 impl Capacity {
-    pub(super) async fn read(server: &Server) -> Result<Self, Error> {
+    pub(super) async fn read(server: &OpenServer) -> Result<Self, Error> {
         let mut pipe = redis::pipe();
         pipe.cmd("INFO").arg("memory");
         pipe.cmd("INFO").arg("replication");
@@ -134,7 +139,10 @@ impl Capacity {
     }
 
     /// Waits until the replicas have all writes of this connection. Returns a warning if the server does not allow it.
-    pub(super) async fn await_replicas(&self, server: &Server) -> Result<Option<String>, Error> {
+    pub(super) async fn await_replicas(
+        &self,
+        server: &OpenServer,
+    ) -> Result<Option<String>, Error> {
         let (address, replicas) = (&self.address, self.replicas);
         if replicas == 0 {
             return Ok(None);

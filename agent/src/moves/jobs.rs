@@ -12,15 +12,15 @@ use tokio::time::Instant;
 use super::audit::Judge;
 use super::checks::{Capacity, check_commands, mark};
 use super::queues::{Fields, Queue, Queues, STATES};
-use super::server::{Error, Server, command, script};
+use super::server::{Error, OpenServer, command, script};
 use super::{Mover, OWN, POLL_INTERVAL, RETENTION, Round, millis};
 use crate::bullmq::version::BullMqVersion;
 use crate::config::files;
 
 /// Both servers, and the queues on the old one.
 pub(super) struct Route {
-    from: Server,
-    to: Server,
+    from: OpenServer,
+    to: OpenServer,
     queues: Queues,
     /// Value of the mark on the new server. `None` until the servers have passed their checks.
     mark: Option<String>,
@@ -41,7 +41,7 @@ impl Route {
 }
 
 impl Mover {
-    pub(super) fn route(&self, from: &Server, to: &Server, prefix: &str) -> Route {
+    pub(super) fn route(&self, from: &OpenServer, to: &OpenServer, prefix: &str) -> Route {
         let loaded = self.shared.loaded();
         let framework = loaded.map_or(Framework::Generic, |it| it.file.app.framework);
         Route {
@@ -124,7 +124,7 @@ impl Mover {
     async fn drain(
         &mut self,
         route: &Route,
-        source: &Server,
+        source: &OpenServer,
         state: Option<(&str, &str)>,
     ) -> Result<bool, Error> {
         let [moving, more] = route.hashes();
@@ -155,12 +155,12 @@ impl Mover {
     }
 
     /// Returns the server with this address. If no move names it any more, returns the new server.
-    async fn find(&self, address: &str, route: &Route) -> Result<Server, Error> {
+    async fn find(&self, address: &str, route: &Route) -> Result<OpenServer, Error> {
         let loaded = self.shared.loaded();
         let moves = loaded.iter().flat_map(|loaded| &loaded.file.moves);
         let mut clients = moves.flat_map(|it| [&it.from, &it.to]);
         let is_at = |client: &&RedisClient| {
-            files::master(client, &self.wanted.role).is_ok_and(|it| it.address() == address)
+            files::read_server(client, &self.wanted.role).is_ok_and(|it| it.address() == address)
         };
         let is_other = address != route.to.address();
         match is_other.then(|| clients.find(is_at)).flatten() {
@@ -173,8 +173,8 @@ impl Mover {
     async fn deliver(
         &mut self,
         route: &Route,
-        source: &Server,
-        target: &Server,
+        source: &OpenServer,
+        target: &OpenServer,
         batch: Batch,
     ) -> Result<(), Error> {
         let Batch { jobs, pieces } = batch;

@@ -5,7 +5,7 @@
 
 use super::audit::Judge;
 use super::checks::mark;
-use super::server::{Error, Server, command, script};
+use super::server::{Error, OpenServer, command, script};
 use super::{Mover, OWN, RETENTION, Round, millis};
 use crate::bullmq::scan::Scan;
 
@@ -29,8 +29,8 @@ impl Mover {
     /// Makes one pass through all keys. After the rollout, also searches the old server for keys without a copy.
     pub(super) async fn copy_keys(
         &mut self,
-        from: &Server,
-        to: &Server,
+        from: &OpenServer,
+        to: &OpenServer,
         patterns: &[String],
     ) -> Result<Round, Error> {
         if mark(from, to, &self.key("mark")).await?.is_none() {
@@ -57,7 +57,7 @@ impl Mover {
 
     /// Marks the old server before the first copy. If it loses its data later, the mark is lost too, and no copy is
     /// deleted.
-    async fn mark_originals(&self, from: &Server, to: &Server) -> Result<(), Error> {
+    async fn mark_originals(&self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
         if to.query(&command("EXISTS", self.key("copied"))).await? {
             return Ok(());
         }
@@ -65,7 +65,12 @@ impl Mover {
         from.query(mark.arg(millis(RETENTION))).await
     }
 
-    async fn copy_all(&mut self, from: &Server, to: &Server, pattern: &str) -> Result<(), Error> {
+    async fn copy_all(
+        &mut self,
+        from: &OpenServer,
+        to: &OpenServer,
+        pattern: &str,
+    ) -> Result<(), Error> {
         let (mut scan, mut is_last) = (Scan::default(), false);
         while !is_last {
             self.renew().await?;
@@ -97,7 +102,12 @@ impl Mover {
     }
 
     /// Does the work of `copy.lua` for a key that is too big for a script on one of the servers.
-    async fn copy_big(&mut self, from: &Server, to: &Server, key: &[u8]) -> Result<(), Error> {
+    async fn copy_big(
+        &mut self,
+        from: &OpenServer,
+        to: &OpenServer,
+        key: &[u8],
+    ) -> Result<(), Error> {
         let (copied, state) = (self.key("copied"), self.key("state"));
         let new = self.key(&format!("piece:{}", self.shared.process));
         let last: Option<String> = to.query(command("HGET", &copied).arg(key)).await?;
@@ -129,7 +139,7 @@ impl Mover {
     }
 
     /// Deletes copies whose originals the app has deleted, such as the session of a user who logged out.
-    async fn delete_copies(&mut self, from: &Server, to: &Server) -> Result<(), Error> {
+    async fn delete_copies(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
         let mut cursor = 0_u64;
         loop {
             self.renew().await?;

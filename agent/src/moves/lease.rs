@@ -5,7 +5,7 @@ use std::time::Duration;
 use cabloy_crds::role_move::{MovedData, RoleMoveProgress};
 use tokio::time::Instant;
 
-use super::server::{Error, Server, script};
+use super::server::{Error, OpenServer, script};
 use super::{Mover, POLL_INTERVAL, RETENTION, millis};
 
 /// Duration of the lease. If an agent dies, another one continues its moves after this time.
@@ -18,7 +18,7 @@ redis.call('UNLINK', KEYS[2])";
 
 impl Mover {
     /// Takes the lease. Renews it if necessary, and always if messages are about to move.
-    pub(super) async fn hold(&mut self, to: &Server, messages: u64) -> Result<(), Error> {
+    pub(super) async fn hold(&mut self, to: &OpenServer, messages: u64) -> Result<(), Error> {
         if self.shared.is_outdated() {
             return Err(Error::Unable);
         }
@@ -64,7 +64,7 @@ impl Mover {
     }
 
     /// Records that nothing needs the old server any more.
-    pub(super) async fn finish(&mut self, to: &Server) -> Result<(), Error> {
+    pub(super) async fn finish(&mut self, to: &OpenServer) -> Result<(), Error> {
         (self.progress.left, self.progress.error) = (0, None);
         let mut finish = script(FINISH, &[self.key("state"), self.key("copied")]);
         to.query::<()>(finish.arg(self.report_text())).await?;

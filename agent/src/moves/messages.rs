@@ -8,9 +8,9 @@ use std::collections::HashMap;
 use futures::{StreamExt as _, stream};
 use tokio::time::{Instant, timeout};
 
-use super::server::{Error, Server};
+use super::server::{Error, OpenServer};
 use super::{Mover, POLL_INTERVAL};
-use crate::masters::dial;
+use crate::redis::dial;
 
 /// Maximum number of messages in one batch.
 const BATCH: usize = 256;
@@ -18,8 +18,8 @@ const BATCH: usize = 256;
 impl Mover {
     pub(super) async fn relay(
         &mut self,
-        from: &Server,
-        to: &Server,
+        from: &OpenServer,
+        to: &OpenServer,
         channel: &str,
     ) -> Result<(), Error> {
         if !self.wanted.rolling {

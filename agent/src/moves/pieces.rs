@@ -4,7 +4,7 @@ use redis::Cmd;
 use sha2::{Digest as _, Sha256};
 
 use super::Mover;
-use super::server::{Error, Server, command, script};
+use super::server::{Error, OpenServer, command, script};
 
 /// Size of a piece that the reader aims at, in bytes.
 const PIECE_BYTES: usize = 256 * 1024;
@@ -40,7 +40,7 @@ impl Kind {
 
 /// Position in a key.
 struct Reader<'a> {
-    server: &'a Server,
+    server: &'a OpenServer,
     key: &'a [u8],
     kind: Kind,
     /// `None` after the last piece.
@@ -51,7 +51,7 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     /// Returns `None` if the key does not exist, or has a type that cannot be copied.
-    async fn open(server: &'a Server, key: &'a [u8]) -> Result<Option<Self>, Error> {
+    async fn open(server: &'a OpenServer, key: &'a [u8]) -> Result<Option<Self>, Error> {
         let kind = match &*server.query::<String>(&command("TYPE", key)).await? {
             "string" => Kind::String,
             "list" => Kind::List,
@@ -110,8 +110,8 @@ impl Mover {
     /// has as many elements as the key has now.
     pub(super) async fn copy_in_pieces(
         &mut self,
-        (from, key): (&Server, &[u8]),
-        (to, copy): (&Server, &[u8]),
+        (from, key): (&OpenServer, &[u8]),
+        (to, copy): (&OpenServer, &[u8]),
     ) -> Result<bool, Error> {
         to.query::<()>(&command("UNLINK", copy)).await?;
         let Some(mut reader) = Reader::open(from, key).await? else {
@@ -136,7 +136,7 @@ impl Mover {
     /// Returns a digest of a key of any size that is the same on all servers, or `None` if there is no such key.
     pub(super) async fn digest(
         &mut self,
-        server: &Server,
+        server: &OpenServer,
         key: &[u8],
     ) -> Result<Option<String>, Error> {
         let code = "local value = read(KEYS[1]) return value and value[2] and digest(value)";

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::server::{Error, Server, command, script};
+use super::server::{Error, OpenServer, command, script};
 use super::{Mover, RETENTION, millis};
 use crate::bullmq::scan::Scan;
 use crate::bullmq::version::BullMqVersion;
@@ -75,7 +75,7 @@ impl Queues {
         format!("{}{queue}:{name}", self.root)
     }
 
-    async fn read(&self, from: &Server, name: String) -> Result<Queue, Error> {
+    async fn read(&self, from: &OpenServer, name: String) -> Result<Queue, Error> {
         let count = async |(state, is_list)| {
             let count = command(
                 if is_list { "LLEN" } else { "ZCARD" },
@@ -115,7 +115,7 @@ impl Queues {
     }
 
     /// Returns about how many bytes the jobs need on the new server.
-    pub(super) async fn size(&self, from: &Server, queues: &[Queue]) -> Result<u64, Error> {
+    pub(super) async fn size(&self, from: &OpenServer, queues: &[Queue]) -> Result<u64, Error> {
         let mut bytes = 0;
         for Queue { name, counts, .. } in queues {
             let states = STATES.iter().zip(counts).skip(1);
@@ -145,7 +145,7 @@ impl Mover {
     /// Searches all keys for further queues, and reads all queues.
     pub(super) async fn survey(
         &mut self,
-        from: &Server,
+        from: &OpenServer,
         queues: &mut Queues,
     ) -> Result<Vec<Queue>, Error> {
         // Each added job raises `id`. `BullMQ` 2 writes `meta` only for a `Queue` object. The pattern matches both in one
@@ -175,7 +175,7 @@ impl Mover {
     /// Copies counters of new queues, and settings that have changed.
     pub(super) async fn prepare(
         &mut self,
-        to: &Server,
+        to: &OpenServer,
         queues: &mut Queues,
         found: &[Queue],
     ) -> Result<(), Error> {

@@ -4,10 +4,10 @@ use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, Pipeline, RedisError, RedisResult, ToRedisArgs};
 
 use crate::bullmq::scan::Scan;
-use crate::masters::Master;
-use crate::masters::dial::Connection;
-use crate::masters::error::{NodeError, classify, classify_io};
-use crate::targets::role_connections::RoleConnections;
+use crate::redis::Server;
+use crate::redis::dial::Connection;
+use crate::redis::error::{NodeError, classify, classify_io};
+use crate::redis::role_connections::RoleConnections;
 
 /// Reason why a move makes no progress.
 #[derive(Debug, thiserror::Error)]
@@ -28,14 +28,14 @@ pub(super) enum Error {
 
 /// Server of a move, with a connection.
 #[derive(Clone)]
-pub(super) struct Server {
-    pub(super) master: Master,
+pub(super) struct OpenServer {
+    pub(super) master: Server,
     pub(super) connection: Connection,
 }
 
-impl Server {
+impl OpenServer {
     pub(super) async fn connect(
-        master: Master,
+        master: Server,
         connections: &RoleConnections,
     ) -> Result<Self, Error> {
         let address = master.address();

@@ -18,8 +18,8 @@ use crate::bullmq::queues::Queues;
 use crate::bullmq::version::BullMqVersion;
 use crate::bullmq::version::name_of;
 use crate::leader::leader_task::run_while_leading;
-use crate::masters::dial::Connection;
 use crate::native_schedules::guard::with_role;
+use crate::redis::dial::Connection;
 use crate::state::AgentState;
 
 /// Interval between polls of the queues.

@@ -19,7 +19,7 @@ use super::{AgentState, ShownTerm, move_key};
 use crate::clock::{Clock, SystemClock};
 use crate::config::reload::ConfigState;
 use crate::election::{Elector, NodeStatus, Obstacle, Owner, Role};
-use crate::masters::error::problem_kind;
+use crate::redis::error::problem_kind;
 
 /// Maximum time that a master may be without state before the agent reports it. If most masters lost theirs, they wait for
 /// one lease.

@@ -6,7 +6,7 @@ use redis::RedisResult;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::masters::dial::Connection;
+use crate::redis::dial::Connection;
 use crate::targets::queue::DbInfo;
 
 /// Message of `CabloyJS` 4.

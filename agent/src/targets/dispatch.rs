@@ -15,12 +15,12 @@ use crate::app::signing::SigningKeys;
 use crate::app::warm_up::warm_up;
 use crate::app::{AppClient, Call, CallResult, not_started, outcome_now};
 use crate::config::files::LoadedConfig;
-use crate::masters::Master;
-use crate::masters::error::{NodeError, classify, needs_reconnect, reason};
+use crate::redis::Server;
+use crate::redis::error::{NodeError, classify, needs_reconnect, reason};
+use crate::redis::role_connections::RoleConnections;
 use crate::targets::bean;
 use crate::targets::broadcast;
 use crate::targets::queue::{Added, Job};
-use crate::targets::role_connections::RoleConnections;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
 
 /// Delay that each attempt adds to the pause while Redis refuses commands. So 60 attempts last about eight minutes.
@@ -246,7 +246,7 @@ async fn publish(transports: &Transports<'_>, call: &Call, target: &BroadcastTar
 }
 
 /// Returns reason and message for a command that the server may have executed.
-fn broken(role: &str, server: &Master, error: &RedisError) -> (&'static str, String) {
+fn broken(role: &str, server: &Server, error: &RedisError) -> (&'static str, String) {
     let reason = if error.is_timeout() {
         "Timeout"
     } else {
@@ -265,7 +265,7 @@ fn no_server(role: &str) -> Outcome {
     )
 }
 
-fn not_connected(call: &Call, role: &str, server: &Master, error: &NodeError) -> Outcome {
+fn not_connected(call: &Call, role: &str, server: &Server, error: &NodeError) -> Outcome {
     match error.kind {
         ErrorKind::Unreachable | ErrorKind::Timeout | ErrorKind::ReadOnly => not_started(
             "NoConnection",
@@ -276,7 +276,7 @@ fn not_connected(call: &Call, role: &str, server: &Master, error: &NodeError) ->
 }
 
 /// Returns the outcome for an error response of the server.
-fn refused(call: &Call, role: &str, server: &Master, error: &NodeError) -> Outcome {
+fn refused(call: &Call, role: &str, server: &Server, error: &NodeError) -> Outcome {
     let message = format!("role {role} at {}: {error}", server.name);
     if !error.is_temporary_refusal() {
         return outcome_now(OutcomeKind::Failed, reason(error.kind), &message);

@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::bullmq::version::BullMqVersion;
-use crate::masters::dial::Connection;
+use crate::redis::dial::Connection;
 
 /// Script that adds a job.
 const ADD: &str = include_str!("queue/add.lua");

@@ -23,8 +23,7 @@ use prost::Message;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
-use crate::state::{AgentState, Identity};
-use crate::telemetry::traces::text;
+use crate::telemetry::traces::{Traces, text};
 
 /// Maximum time that spans wait for a larger batch.
 const BATCH_DELAY: Duration = Duration::from_millis(500);
@@ -64,9 +63,17 @@ pub enum ExportError {
     Refused(StatusCode),
 }
 
-/// Exports the spans of [`AgentState::traces`] until `end`. Then exports the remaining ones within `FLUSH_TIMEOUT`.
-pub async fn export_spans(shared: Arc<AgentState>, end: CancellationToken) {
-    let traces = &shared.traces;
+/// Pod whose agent has recorded the spans.
+#[derive(Clone, Copy, Debug)]
+pub struct Origin<'a> {
+    /// Name of the pod.
+    pub pod: &'a str,
+    /// UID of the pod.
+    pub uid: &'a str,
+}
+
+/// Exports the spans of `traces` until `end`. Then exports the remaining ones within `FLUSH_TIMEOUT`.
+pub async fn export_spans(traces: &Traces, origin: Origin<'_>, end: CancellationToken) {
     let work = async {
         loop {
             tokio::select! {
@@ -77,13 +84,13 @@ pub async fn export_spans(shared: Arc<AgentState>, end: CancellationToken) {
                 () = tokio::time::sleep(BATCH_DELAY) => {}
                 () = end.cancelled() => return,
             }
-            export_all(&shared).await;
+            export_all(traces, origin).await;
         }
     };
     // First finish the current export, and then send the remaining spans.
     let all = async {
         work.await;
-        export_all(&shared).await;
+        export_all(traces, origin).await;
     };
     let late = async {
         end.cancelled().await;
@@ -96,8 +103,7 @@ pub async fn export_spans(shared: Arc<AgentState>, end: CancellationToken) {
     traces.count("dropped", count(&traces.drain(usize::MAX)));
 }
 
-async fn export_all(shared: &AgentState) {
-    let traces = &shared.traces;
+async fn export_all(traces: &Traces, origin: Origin<'_>) {
     loop {
         let spans = traces.drain(MAX_BATCH_SPANS);
         if spans.is_empty() {
@@ -105,7 +111,7 @@ async fn export_all(shared: &AgentState) {
         }
         // The batch is counted when it is dropped, even if the export is interrupted.
         let mut batch = Batch {
-            shared,
+            traces,
             spans: count(&spans),
             exported: 0,
             rejected: 0,
@@ -113,11 +119,8 @@ async fn export_all(shared: &AgentState) {
         let Some(settings) = traces.settings() else {
             continue;
         };
-        let sent = tokio::time::timeout(
-            EXPORT_TIMEOUT,
-            send(&settings.endpoint, &shared.identity, spans),
-        )
-        .await;
+        let sent =
+            tokio::time::timeout(EXPORT_TIMEOUT, send(&settings.endpoint, origin, spans)).await;
         match sent.unwrap_or(Err(ExportError::Timeout)) {
             Ok(rejected) => {
                 batch.rejected = rejected.min(batch.spans);
@@ -150,7 +153,7 @@ fn count(spans: &[Span]) -> u64 {
 
 /// Spans that are being exported.
 struct Batch<'a> {
-    shared: &'a AgentState,
+    traces: &'a Traces,
     spans: u64,
     exported: u64,
     rejected: u64,
@@ -159,7 +162,7 @@ struct Batch<'a> {
 impl Drop for Batch<'_> {
     fn drop(&mut self) {
         let Self {
-            shared,
+            traces,
             spans,
             exported,
             rejected,
@@ -170,14 +173,14 @@ impl Drop for Batch<'_> {
             ("dropped", *spans - *exported - *rejected),
         ] {
             if spans > 0 {
-                shared.traces.count(result, spans);
+                traces.count(result, spans);
             }
         }
     }
 }
 
 /// Sends spans. Returns the number that the collector rejected.
-async fn send(endpoint: &str, identity: &Identity, spans: Vec<Span>) -> Result<u64, ExportError> {
+async fn send(endpoint: &str, origin: Origin<'_>, spans: Vec<Span>) -> Result<u64, ExportError> {
     let invalid = || ExportError::Endpoint(endpoint.to_owned());
     let uri: Uri = format!("{}/v1/traces", endpoint.trim_end_matches('/'))
         .parse()
@@ -190,7 +193,7 @@ async fn send(endpoint: &str, identity: &Identity, spans: Vec<Span>) -> Result<u
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
     let mut request = Request::new(Full::<Bytes>::from(
-        export_request(identity, spans).encode_to_vec(),
+        export_request(origin, spans).encode_to_vec(),
     ));
     *request.method_mut() = http::Method::POST;
     *request.uri_mut() = Uri::from(path.clone());
@@ -232,8 +235,8 @@ async fn send(endpoint: &str, identity: &Identity, spans: Vec<Span>) -> Result<u
     }
 }
 
-fn export_request(identity: &Identity, spans: Vec<Span>) -> ExportTraceServiceRequest {
-    let Identity { pod, uid, .. } = identity;
+fn export_request(origin: Origin<'_>, spans: Vec<Span>) -> ExportTraceServiceRequest {
+    let Origin { pod, uid } = origin;
     let version = env!("CARGO_PKG_VERSION");
     let attributes = vec![
         text("service.name", "cabloy-agent"),

@@ -31,7 +31,7 @@ use tokio::sync::{Notify, watch};
 use crate::app::Call;
 use crate::config::reload::ConfigState;
 use crate::telemetry::metrics::ResultLabel;
-use crate::telemetry::trace_context::Context;
+use crate::trace_context::Context;
 use cabloy_crds::digest;
 use cabloy_engine::runs::{Outcome, OutcomeKind, RunSummary};
 use cabloy_engine::schedule::parse_id;

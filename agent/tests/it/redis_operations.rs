@@ -10,9 +10,12 @@ use crate::election_harness::{
 use crate::harness::Stage;
 use crate::proxy::Proxy;
 use cabloy_agent::bullmq::version::BullMqVersion;
-use cabloy_agent::election::{ErrorKind, Master, Masters, Term};
 use cabloy_agent::native_schedules::takeover::NativeSchedules;
-use cabloy_agent::targets::role_connections::RoleConnections;
+use cabloy_agent::redis::role_connections::RoleConnections;
+use cabloy_agent::{
+    election::{ErrorKind, Masters, Term},
+    redis::Server,
+};
 use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::redis::{Builder, Redis, Version};
@@ -55,7 +58,7 @@ impl Pair {
         Self { old, new, proxy }
     }
 
-    fn master(&self) -> Master {
+    fn master(&self) -> Server {
         let mut masters = masters([&self.old]);
         masters[0].endpoint = at(self.proxy.addr());
         masters.remove(0)

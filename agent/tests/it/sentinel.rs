@@ -1,9 +1,12 @@
 //! Tests of a master that sentinels replace.
 
 use crate::election_harness::{LOCK, SOON, Terms, leader, masters, start};
-use cabloy_agent::election::{Master, NodeError, Term};
-use cabloy_agent::masters::tls::{Certificates, Tls};
-use cabloy_agent::targets::role_connections::RoleConnections;
+use cabloy_agent::redis::role_connections::RoleConnections;
+use cabloy_agent::redis::tls::{Certificates, Tls};
+use cabloy_agent::{
+    election::{NodeError, Term},
+    redis::Server,
+};
 use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::redis::{Redis, Sentinels};
@@ -62,7 +65,7 @@ impl Trio {
         }
     }
 
-    fn master(&self) -> Master {
+    fn master(&self) -> Server {
         let mut master = masters([&self.old]).remove(0);
         let address = |addr: std::net::SocketAddr| HostPort {
             host: addr.ip().to_string(),

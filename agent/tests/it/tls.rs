@@ -2,8 +2,8 @@
 
 use crate::election_harness::{Agent, SOON, TIMING, Terms, leader, masters, start};
 use cabloy_agent::election::{ErrorKind, Masters, NodeError};
-use cabloy_agent::masters::tls::{Certificates, Tls};
-use cabloy_agent::targets::role_connections::RoleConnections;
+use cabloy_agent::redis::role_connections::RoleConnections;
+use cabloy_agent::redis::tls::{Certificates, Tls};
 use cabloy_testkit::certs::{Authority, Identity};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;

@@ -6,7 +6,8 @@ use cabloy_crds::problem::ProblemKind;
 use redis::{ConnectionAddr, IntoConnectionInfo as _};
 use secrecy::{ExposeSecret as _, SecretString};
 
-use super::{problem, read_secret};
+use super::problem;
+use super::secret::read_secret;
 
 const DEFAULT_PORT: u16 = 6379;
 

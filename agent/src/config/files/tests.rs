@@ -168,7 +168,7 @@ fn a_url_in_a_secret_has_all_parts() {
             .as_object_mut()
             .unwrap()
             .extend(more.as_object().unwrap().clone());
-        master(&serde_json::from_value(client).unwrap(), "queue")
+        read_server(&serde_json::from_value(client).unwrap(), "queue")
     };
     let server = read("rediss://shop:p%40ss@redis.prod:7/2\n", json!({})).unwrap();
     assert_eq!(

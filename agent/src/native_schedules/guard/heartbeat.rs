@@ -16,8 +16,8 @@ use super::startup_flags::{self, AppPhase};
 use super::store::{self, Keys};
 use crate::bullmq::scan::Scan;
 use crate::config::files::LoadedConfig;
-use crate::masters::dial::Connection;
-use crate::masters::error::{NodeError, classify};
+use crate::redis::dial::Connection;
+use crate::redis::error::{NodeError, classify};
 use crate::state::{AgentState, Identity};
 use cabloy_engine::startup::{RuntimeEnvironment, is_outdated};
 

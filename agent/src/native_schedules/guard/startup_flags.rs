@@ -12,7 +12,7 @@ use cabloy_crds::enums::Framework;
 use redis::RedisResult;
 
 use crate::bullmq::scan::Scan;
-use crate::masters::dial::Connection;
+use crate::redis::dial::Connection;
 
 /// Phase of the app's start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

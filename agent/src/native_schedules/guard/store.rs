@@ -13,7 +13,7 @@ use super::state::{Added, GuardState, QueueSnapshot, QueueState, RevisionPhase, 
 use crate::bullmq::queues::Queues;
 use crate::bullmq::schedule::{Job, JobTemplate, ScheduleJob, split_id};
 use crate::bullmq::version::{BullMqVersion, name_of};
-use crate::masters::dial::Connection;
+use crate::redis::dial::Connection;
 
 /// Maximum number of events in one read.
 const EVENTS_PER_READ: usize = 1_000;

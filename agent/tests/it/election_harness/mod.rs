@@ -6,8 +6,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use cabloy_agent::clock::{Clock as _, Instant, SystemClock};
-use cabloy_agent::election::{
-    Candidacy, ElectionStatus, Elector, Master, MasterSets, Masters, Owner, Pod, Role, Term, Timing,
+use cabloy_agent::{
+    election::{
+        Candidacy, ElectionStatus, Elector, MasterSets, Masters, Owner, Pod, Role, Term, Timing,
+    },
+    redis::Server,
 };
 use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_testkit::redis::Redis;
@@ -154,7 +157,7 @@ pub fn at(addr: SocketAddr) -> Endpoint {
 }
 
 pub fn masters<'a>(servers: impl IntoIterator<Item = &'a Redis>) -> Masters {
-    let master = |(index, redis): (usize, &Redis)| Master {
+    let master = |(index, redis): (usize, &Redis)| Server {
         name: format!("m{index}"),
         endpoint: at(redis.addr()),
         db: 0,

@@ -9,7 +9,8 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use redis::aio::{ConnectionLike, MultiplexedConnection, PubSub};
 use redis::{
-    AsyncConnectionConfig, Cmd, Pipeline, ProtocolVersion, RedisConnectionInfo, RedisFuture, Value,
+    AsyncConnectionConfig, Cmd, InfoDict, Pipeline, ProtocolVersion, RedisConnectionInfo,
+    RedisFuture, RedisResult, ServerErrorKind, Value,
 };
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -18,10 +19,13 @@ use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::Master;
+use super::Server;
 use super::error::{NodeError, classify_io};
 use super::tcp::tcp;
 use super::tls::{self, Tls};
+
+/// Timeout for connecting, including the handshake: five round trips with TLS, and four more to ask a sentinel.
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Part of the error of a server at its `maxclients`.
 const TOO_MANY_CLIENTS: &str = "max number of clients";
@@ -64,7 +68,7 @@ impl ConnectionLike for Connection {
 
 /// Connects to a server and logs in.
 pub(crate) async fn connect(
-    server: &Master,
+    server: &Server,
     response_timeout: Option<Duration>,
 ) -> Result<Connection, NodeError> {
     let address = find(server).await?;
@@ -73,14 +77,14 @@ pub(crate) async fn connect(
 }
 
 /// Connects to a server and subscribes to a channel.
-pub(crate) async fn subscribe(server: &Master, channel: &str) -> Result<PubSub, NodeError> {
+pub(crate) async fn subscribe(server: &Server, channel: &str) -> Result<PubSub, NodeError> {
     let stream = stream(&find(server).await?, server.tls.as_ref()).await?;
     let mut pubsub = PubSub::new(&login(server), stream).await?;
     pubsub.subscribe(channel).await?;
     Ok(pubsub)
 }
 
-fn login(server: &Master) -> RedisConnectionInfo {
+fn login(server: &Server) -> RedisConnectionInfo {
     let login = credentials(server.password.as_ref()).set_db(i64::from(server.db));
     match &server.username {
         Some(username) => login.set_username(username),
@@ -100,7 +104,7 @@ fn credentials(password: Option<&SecretString>) -> RedisConnectionInfo {
 }
 
 /// Returns the present address of a server.
-async fn find(server: &Master) -> Result<HostPort, NodeError> {
+async fn find(server: &Server) -> Result<HostPort, NodeError> {
     match &server.endpoint {
         Endpoint::Server(address) => Ok(address.clone()),
         Endpoint::Sentinel {
@@ -206,6 +210,16 @@ async fn open(
         }
         opened => opened,
     }
+}
+
+/// Returns an error for a replica. If the host is a stable DNS name, the next connection may reach the master.
+pub(crate) fn check_role(replication: &InfoDict) -> RedisResult<()> {
+    let role: Option<String> = replication.get("role");
+    if role.as_deref() == Some("slave") {
+        let kind = redis::ErrorKind::Server(ServerErrorKind::ReadOnly);
+        return Err((kind, "the server is a replica").into());
+    }
+    Ok(())
 }
 
 /// Returns whether a server without TLS refuses new connections because of its limit.

@@ -8,10 +8,10 @@ use cabloy_redlock::ErrorKind;
 use redis::RedisResult;
 use tokio::time::timeout;
 
-use crate::masters::Master;
-use crate::masters::connection::{CONNECT_TIMEOUT, check_role};
-use crate::masters::dial::{self, Connection};
-use crate::masters::error::{NodeError, classify};
+use crate::redis::Server;
+use crate::redis::dial::{self, Connection};
+use crate::redis::dial::{CONNECT_TIMEOUT, check_role};
+use crate::redis::error::{NodeError, classify};
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -27,7 +27,7 @@ type ConnectionSlot = tokio::sync::Mutex<Option<CachedConnection>>;
 /// Result of the last attempt to connect.
 #[derive(Debug)]
 struct CachedConnection {
-    server: Master,
+    server: Server,
     /// Time of that attempt.
     at: Instant,
     connection: Result<Connection, NodeError>,
@@ -38,7 +38,7 @@ impl RoleConnections {
     ///
     /// # Errors
     /// Returns an error if the connection fails. In this case, no command was sent except for the login and the check.
-    pub async fn connection(&self, role: &str, server: &Master) -> Result<Connection, NodeError> {
+    pub async fn connection(&self, role: &str, server: &Server) -> Result<Connection, NodeError> {
         let started = Instant::now();
         let slot = Arc::clone(
             self.slots
@@ -87,7 +87,7 @@ async fn check(connection: &mut Connection) -> RedisResult<()> {
 }
 
 /// Opens a connection, and checks it.
-pub(crate) async fn connect(server: &Master) -> Result<Connection, NodeError> {
+pub(crate) async fn connect(server: &Server) -> Result<Connection, NodeError> {
     let connected = async {
         let mut connection = dial::connect(server, Some(RESPONSE_TIMEOUT)).await?;
         check(&mut connection).await?;

@@ -1,0 +1,120 @@
+//! Calls and their outcomes, for all targets.
+
+use crate::trace_context::Context;
+use cabloy_crds::agent_config::{self, Health, HttpTarget, Target};
+use cabloy_crds::agent_status::AppFailure;
+use cabloy_crds::enums::{Framework, Method};
+use cabloy_crds::names::ECHO_PATH;
+use cabloy_crds::request_path;
+use cabloy_engine::runs::{Outcome, OutcomeKind};
+use http::header::{self, HeaderMap, HeaderName, HeaderValue};
+use http::{Request, StatusCode};
+use http_body_util::{BodyExt, Full};
+use hyper::body::{Body as _, Bytes};
+use hyper_util::rt::TokioIo;
+use jiff::Timestamp;
+use serde_json::Value;
+use std::error::Error as _;
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpSocket, TcpStream};
+use tokio::sync::watch;
+
+/// Maximum length of a message from a response, in characters.
+pub(super) const MESSAGE_LIMIT: usize = 200;
+
+/// Delay before the next attempt if a call did not reach the app.
+const NOT_REACHED_PAUSE: Duration = Duration::from_millis(500);
+
+/// Reason of an attempt that the app answered with 404.
+pub(crate) const NOT_IN_THIS_VERSION: &str = "NotInThisVersion";
+
+/// Reason of an attempt whose connection broke before the response was complete.
+pub(crate) const CONNECTION_BROKE: &str = "ConnectionBroke";
+
+/// One attempt at a run, as the app receives it.
+#[derive(Clone, Debug)]
+pub struct Call {
+    /// `<namespace>/<cluster>`.
+    pub cluster: String,
+    /// `schedule` or `startup`: end of the `CloudEvents` type.
+    pub kind: &'static str,
+    /// Name of the schedule or task.
+    pub name: String,
+    /// Distinguishes runs with the same name: the tick in RFC 3339, or the revision. It is also the fencing scope.
+    pub run: String,
+    /// The tick, or the start of the attempt.
+    pub time: Timestamp,
+    /// Fencing token. `None` for a task that every pod runs.
+    pub token: Option<u64>,
+    /// Number of the attempt, starting at 1.
+    pub attempt: u32,
+    /// Time at which the agent stops waiting.
+    pub deadline: Timestamp,
+    /// An earlier process of the agent made this call. The app only returns its result, and starts nothing.
+    pub is_query: bool,
+    /// Position in the trace of the run.
+    pub context: Context,
+    /// Target of the call.
+    pub target: Target,
+}
+
+impl Call {
+    /// Returns the ID of the run. All its attempts share it.
+    #[must_use]
+    pub fn id(&self) -> String {
+        let Self {
+            cluster, name, run, ..
+        } = self;
+        format!("{cluster}/{name}@{run}")
+    }
+}
+
+/// Result of a call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CallResult {
+    /// Outcome of the attempt.
+    pub outcome: Outcome,
+    /// Higher token that the app has seen, if any.
+    pub stale: Option<u64>,
+}
+
+impl CallResult {
+    /// Creates a result that reports no stale token.
+    #[must_use]
+    pub fn by(outcome: Outcome) -> Self {
+        Self {
+            outcome,
+            stale: None,
+        }
+    }
+}
+
+/// Returns the outcome of an attempt that the target has not received. The next attempt follows soon.
+pub(crate) fn not_started(reason: &str, message: &str) -> Outcome {
+    let pause = u64::try_from(NOT_REACHED_PAUSE.as_millis()).ok();
+    Outcome {
+        retry_after_ms: pause,
+        ..outcome_now(OutcomeKind::NotStarted, reason, message)
+    }
+}
+
+/// Returns an outcome with the current time.
+pub(crate) fn outcome_now(kind: OutcomeKind, reason: &str, message: &str) -> Outcome {
+    Outcome {
+        kind,
+        reason: reason.to_owned(),
+        message: truncate(message),
+        retry_after_ms: None,
+        at: Timestamp::now(),
+    }
+}
+
+pub(super) fn truncate(text: &str) -> String {
+    match text.char_indices().nth(MESSAGE_LIMIT) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}

@@ -1,0 +1,148 @@
+//! Sends one request on a connection, and finds out whether the app has read it.
+
+use super::body::Body;
+use super::connection_pool::AppConnection;
+use super::response::Response;
+use crate::trace_context::Context;
+use cabloy_crds::agent_config::{self, Health, HttpTarget, Target};
+use cabloy_crds::agent_status::AppFailure;
+use cabloy_crds::enums::{Framework, Method};
+use cabloy_crds::names::ECHO_PATH;
+use cabloy_crds::request_path;
+use cabloy_engine::runs::{Outcome, OutcomeKind};
+use http::header::{self, HeaderMap, HeaderName, HeaderValue};
+use http::{Request, StatusCode};
+use http_body_util::{BodyExt, Full};
+use hyper::body::{Body as _, Bytes};
+use hyper_util::rt::TokioIo;
+use jiff::Timestamp;
+use serde_json::Value;
+use std::error::Error as _;
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpSocket, TcpStream};
+use tokio::sync::watch;
+
+/// Maximum size of a body that the app reads together with the head. The app may already process a larger request after
+/// reading only its head. Node.js reads 64 KiB at a time.
+const SINGLE_READ_BYTES: u64 = 16 * 1024;
+
+/// Reason why there is no response. It never contains the request.
+#[derive(Debug, thiserror::Error)]
+pub enum CallError {
+    /// The app does not accept a connection.
+    #[error("no connection to {address}: {source}")]
+    Connect {
+        /// Host and port of the app.
+        address: String,
+        /// Error of the operating system.
+        source: std::io::Error,
+    },
+    /// The app closed the connection before it read the request.
+    #[error("the app closed the connection before it had read the request: {0}")]
+    Unread(hyper::Error),
+    /// The connection broke, or the response was not HTTP.
+    #[error("the connection broke: {0}")]
+    Broken(#[from] hyper::Error),
+    /// The configuration contains a value that cannot be part of a request.
+    #[error("no request can be made of this: {0}")]
+    Request(#[from] http::Error),
+}
+
+/// Returns whether the app reads the whole request at once.
+pub(super) fn is_read_at_once(request: &Request<Full<Bytes>>) -> bool {
+    let size = request.body().size_hint().exact();
+    size.is_some_and(|size| size <= SINGLE_READ_BYTES)
+}
+
+/// Sends a request and reads the response. Also returns the connection, if another request can follow.
+pub(super) async fn exchange(
+    AppConnection {
+        mut sender,
+        mut driver,
+    }: AppConnection,
+    mut request: Request<Full<Bytes>>,
+) -> Result<(Response, Option<AppConnection>), CallError> {
+    // Some servers answer 411 if such a request does not say that its body is empty.
+    if request.body().is_end_stream() && request.method() != http::Method::GET {
+        let zero = HeaderValue::from_static("0");
+        request.headers_mut().insert(header::CONTENT_LENGTH, zero);
+    }
+    let path = request.uri().to_string();
+    let read_at_once = is_read_at_once(&request);
+    let mut is_open = true;
+    let response = {
+        let exchange = async {
+            let (parts, mut body) = sender
+                .send_request(request)
+                .await
+                .map_err(CallError::Unread)?
+                .into_parts();
+            // The app may work until its last byte, and may stop if the agent hangs up.
+            let mut read = Body::default();
+            while let Some(frame) = body.frame().await {
+                if let Ok(data) = frame?.into_data() {
+                    read.push(&data);
+                }
+                if body.is_end_stream() {
+                    break;
+                }
+            }
+            Ok(Response {
+                path,
+                status: parts.status,
+                headers: parts.headers,
+                body: read,
+            })
+        };
+        tokio::pin!(exchange);
+        // The connection runs beside the exchange. If it ends first, it has already delivered all data.
+        tokio::select! {
+            response = &mut exchange => response,
+            _ = &mut driver => {
+                is_open = false;
+                exchange.await
+            }
+        }
+    };
+    match response {
+        Ok(response) => {
+            let closes = response.headers.get(header::CONNECTION);
+            let closes = closes.is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"close"));
+            let reusable = is_open && !closes;
+            Ok((
+                response,
+                reusable.then_some(AppConnection { sender, driver }),
+            ))
+        }
+        Err(CallError::Unread(error))
+            if !(read_at_once && is_unread(&error, driver.into_parts().io.inner())) =>
+        {
+            Err(error.into())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns whether the app never read a request that got no response.
+///
+/// An app that exits closes connections with unread data. The kernel then sends a reset. It sends none if the app had
+/// read everything. (RFC 9293, 3.10.4 and 3.10.7; RFC 1122, 4.2.2.13)
+fn is_unread(error: &hyper::Error, stream: &TcpStream) -> bool {
+    let is_reset = |error: &std::io::Error| {
+        matches!(
+            error.kind(),
+            ErrorKind::ConnectionReset | ErrorKind::BrokenPipe
+        )
+    };
+    let cause = error.source().and_then(|source| source.downcast_ref());
+    error.is_canceled()
+        || cause.is_some_and(is_reset)
+        || stream
+            .take_error()
+            .ok()
+            .flatten()
+            .is_some_and(|it| is_reset(&it))
+}

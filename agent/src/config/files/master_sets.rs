@@ -1,0 +1,111 @@
+//! Reads and checks the sets of masters.
+
+use super::problem;
+use super::server::{read_server, without_secrets};
+use crate::masters::MasterSets;
+use crate::redis::tls::{Certificates, Tls};
+use crate::{masters::Masters, redis::Server};
+use cabloy_crds::agent_config::{
+    AgentFile, ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile, SecretFile, TlsFiles,
+};
+use cabloy_crds::agent_status::Problem;
+use cabloy_crds::digest;
+use cabloy_crds::enums::StartupRun;
+use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, REDLOCK_ROLE, role_file};
+use cabloy_crds::problem::ProblemKind;
+use cabloy_redlock::node_sets::Epoch;
+use secrecy::SecretString;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// Servers of one set of masters, and the field that lists them.
+pub(super) struct ListedMasters {
+    pub epoch: Epoch,
+    pub clients: Vec<RedisClient>,
+    file: String,
+    field: String,
+}
+
+impl ListedMasters {
+    /// Returns the masters with their passwords. If several sets are listed, a pod may lack the passwords of one. It
+    /// then takes no part in that set, but still applies the rest of the file.
+    pub(super) fn masters(&self, may_lack_passwords: bool) -> (Masters, Vec<Problem>) {
+        let (mut masters, mut problems) = (Masters::new(), Vec::new());
+        for (index, client) in self.clients.iter().enumerate() {
+            match read_server(client, &format!("{}[{index}]", self.field)) {
+                Ok(found) => masters.push(found),
+                Err(_) if may_lack_passwords => {
+                    masters.extend(read_server(&without_secrets(client), &self.field));
+                }
+                Err(problem) => problems.push(problem),
+            }
+        }
+        (masters, problems)
+    }
+}
+
+/// Returns the sets of masters in `agent.json`. If it lists none, returns the servers of role `redlock`.
+pub(super) fn master_sets(
+    file: &AgentFile,
+    of_role: Vec<RedisClient>,
+    role_name: &str,
+) -> Vec<ListedMasters> {
+    if file.election.sets.is_empty() {
+        let (file, field) = (role_name.to_owned(), role_name.to_owned());
+        return vec![ListedMasters {
+            epoch: 0,
+            clients: of_role,
+            file,
+            field,
+        }];
+    }
+    let listed = |(index, set): (usize, &cabloy_crds::agent_config::MasterSet)| ListedMasters {
+        epoch: set.epoch,
+        clients: set.masters.clone(),
+        file: AGENT_FILE.to_owned(),
+        field: format!("election.sets[{index}].masters"),
+    };
+    file.election.sets.iter().enumerate().map(listed).collect()
+}
+
+pub(super) fn check_masters(file: &AgentFile, sets: &[ListedMasters]) -> Vec<Problem> {
+    let tasks = file
+        .startups
+        .iter()
+        .any(|task| task.run == StartupRun::OncePerRevision);
+    let needed = !file.schedules.is_empty() || tasks || file.guard.is_some();
+    let mut problems = Vec::new();
+    for set in sets {
+        let mut places = BTreeSet::new();
+        if needed && set.clients.is_empty() {
+            let message = "schedules, startup tasks with run: OncePerRevision and the guard need a leader, and no Redis is named to elect it";
+            problems.push(problem(
+                ProblemKind::MissingFile,
+                message.to_owned(),
+                &set.file,
+            ));
+        } else if !set
+            .clients
+            .iter()
+            .all(|it| places.insert((it.endpoint.to_string(), it.db)))
+        {
+            let message = "two of the servers are the same";
+            problems.push(problem(
+                ProblemKind::InvalidFile,
+                message.to_owned(),
+                &set.file,
+            ));
+        }
+    }
+    if !sets.is_sorted_by(|one, other| one.epoch < other.epoch) {
+        let message = "election.sets: each set needs a higher epoch than the one before";
+        problems.push(problem(
+            ProblemKind::InvalidFile,
+            message.to_owned(),
+            AGENT_FILE,
+        ));
+    }
+    problems
+}

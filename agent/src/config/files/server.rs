@@ -1,0 +1,133 @@
+//! Completes a Redis client with its secrets.
+
+use super::address::{read_address, read_text};
+use super::problem;
+use super::secret::read_secret;
+use crate::masters::MasterSets;
+use crate::redis::tls::{Certificates, Tls};
+use crate::{masters::Masters, redis::Server};
+use cabloy_crds::agent_config::{
+    AgentFile, ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile, SecretFile, TlsFiles,
+};
+use cabloy_crds::agent_status::Problem;
+use cabloy_crds::digest;
+use cabloy_crds::enums::StartupRun;
+use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, REDLOCK_ROLE, role_file};
+use cabloy_crds::problem::ProblemKind;
+use cabloy_redlock::node_sets::Epoch;
+use secrecy::SecretString;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// Returns the server of a client with its secrets. `field` names the client in problems.
+pub(crate) fn read_server(client: &RedisClient, field: &str) -> Result<Server, Problem> {
+    let RedisClient {
+        endpoint,
+        db,
+        username,
+        password,
+        key_prefix: _,
+        tls,
+    } = client;
+    let address = read_address(endpoint, field)?;
+    let sentinel_password = match &address.endpoint {
+        Endpoint::Sentinel {
+            sentinel_password, ..
+        } => sentinel_password.as_ref(),
+        Endpoint::Server(_) => None,
+    };
+    let tls = tls
+        .clone()
+        .or_else(|| address.has_tls.then(TlsFiles::default));
+    let tls = tls.as_ref().map(|files| read_tls(files, field));
+    Ok(Server {
+        name: address.endpoint.to_string(),
+        db: if *db == 0 { address.db } else { *db },
+        username: read_text(username.as_ref(), field, "username")?.or(address.username),
+        password: read_secret(password.as_ref(), field, "password")?.or(address.password),
+        sentinel_password: read_secret(sentinel_password, field, "sentinelPassword")?,
+        tls: tls.transpose()?,
+        endpoint: address.endpoint,
+    })
+}
+
+fn read_tls(files: &TlsFiles, field: &str) -> Result<Tls, Problem> {
+    let TlsFiles {
+        ca,
+        cert,
+        key,
+        servername,
+    } = files;
+    let certificates = Certificates {
+        ca: read_secret(ca.as_ref(), field, "tls.ca")?,
+        cert: read_secret(cert.as_ref(), field, "tls.cert")?,
+        key: read_secret(key.as_ref(), field, "tls.key")?,
+        servername: servername.clone(),
+    };
+    Tls::new(&certificates).map_err(|invalid| {
+        let file = match invalid.field {
+            "ca" => ca,
+            "cert" => cert,
+            "key" => key,
+            _ => &None,
+        };
+        let path = file.as_ref().map_or(field, |secret| &secret.file);
+        let message = format!("{field}.tls.{}: {}", invalid.field, invalid.message);
+        problem(ProblemKind::InvalidFile, message, path)
+    })
+}
+
+/// Returns the client without its secrets.
+pub(super) fn without_secrets(client: &RedisClient) -> RedisClient {
+    let mut client = client.clone();
+    client.password = None;
+    client.username = None;
+    match &mut client.endpoint {
+        ClientEndpoint::Known(Endpoint::Sentinel {
+            sentinel_password, ..
+        }) => *sentinel_password = None,
+        ClientEndpoint::Known(Endpoint::Server(_)) => {}
+        // No server can have this name.
+        ClientEndpoint::Secret { .. } => {
+            let host = "address-is-in-a-missing-secret.invalid".to_owned();
+            client.endpoint = HostPort { host, port: 6379 }.into();
+        }
+    }
+    // The connection still needs TLS, or anybody could answer it.
+    client.tls = client.tls.map(|tls| TlsFiles {
+        servername: tls.servername,
+        ..TlsFiles::default()
+    });
+    client
+}
+
+/// Returns the one server of a role that targets or the guard use. A key prefix is allowed only if `prefixed` is true.
+pub(super) fn role_server(
+    role: &str,
+    clients: Option<&Vec<RedisClient>>,
+    prefixed: bool,
+) -> Result<Server, Problem> {
+    let name = role_file(role);
+    match clients.map(Vec::as_slice) {
+        None => Err(problem(
+            ProblemKind::MissingFile,
+            format!("a schedule or the guard needs the Redis of role {role}"),
+            name,
+        )),
+        Some([client]) if prefixed || client.key_prefix.as_deref().is_none_or(str::is_empty) => {
+            read_server(client, &name)
+        }
+        Some([_]) => {
+            let message =
+                "keyPrefix: CabloyJS names the keys of this role itself, so there can be none";
+            Err(problem(ProblemKind::InvalidFile, message.to_owned(), name))
+        }
+        Some(_) => Err(problem(
+            ProblemKind::InvalidFile,
+            "a schedule goes through it, so it must be one server".to_owned(),
+            name,
+        )),
+    }
+}

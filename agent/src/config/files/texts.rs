@@ -1,0 +1,111 @@
+//! Reads the texts of all files in one version.
+
+use super::{InvalidConfig, problem};
+use crate::masters::MasterSets;
+use crate::redis::tls::{Certificates, Tls};
+use crate::{masters::Masters, redis::Server};
+use cabloy_crds::agent_config::{
+    AgentFile, ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile, SecretFile, TlsFiles,
+};
+use cabloy_crds::agent_status::Problem;
+use cabloy_crds::digest;
+use cabloy_crds::enums::StartupRun;
+use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, REDLOCK_ROLE, role_file};
+use cabloy_crds::problem::ProblemKind;
+use cabloy_redlock::node_sets::Epoch;
+use secrecy::SecretString;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// Folder with the files of all roles.
+const ROLES_DIR: &str = "redis";
+
+/// Returns the folders to watch for changes of the files. A projected volume renames the link `..data` in its root. A
+/// plain file changes in its own folder.
+#[must_use]
+pub fn watched_folders<'a>(
+    dir: &Path,
+    secrets: impl IntoIterator<Item = &'a PathBuf>,
+) -> BTreeSet<PathBuf> {
+    let redis = dir.join(ROLES_DIR);
+    let roles = std::fs::read_dir(&redis)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
+    let own = [dir.to_owned(), redis.clone()].into_iter().chain(roles);
+    // For a secret, also watch the parent folder. It is the root of the projected volume.
+    let secret = secrets
+        .into_iter()
+        .flat_map(|file| file.ancestors().skip(1).take(2))
+        .filter(|folder| folder.parent().is_some());
+    own.chain(secret.map(Path::to_owned))
+        .filter(|folder| folder.is_dir())
+        .collect()
+}
+
+/// Contents of the files.
+#[derive(Debug)]
+pub(super) struct ConfigTexts {
+    pub agent: String,
+    pub leader: Option<String>,
+    /// Contents by role.
+    pub roles: BTreeMap<String, String>,
+}
+
+/// Reads all files in the same version. A projected volume updates all its files at once by changing the target of
+/// `..data`. So all files are read from one target.
+pub(super) fn read_texts(dir: &Path) -> Result<ConfigTexts, InvalidConfig> {
+    let data = dir.join("..data");
+    loop {
+        let target = std::fs::read_link(&data).ok();
+        let root = target
+            .as_ref()
+            .map_or_else(|| dir.to_owned(), |target| dir.join(target));
+        let texts = read_from(&root);
+        if std::fs::read_link(&data).ok() == target {
+            let shown = |name: &str| dir.join(name).display().to_string();
+            return texts.map_err(|(name, error)| {
+                let (kind, message) = match error.kind() {
+                    io::ErrorKind::NotFound => {
+                        (ProblemKind::MissingFile, "the file is not there".to_owned())
+                    }
+                    _ => (ProblemKind::UnreadableFile, error.to_string()),
+                };
+                problem(kind, message, shown(&name)).into()
+            });
+        }
+    }
+}
+
+fn read_from(root: &Path) -> Result<ConfigTexts, (String, io::Error)> {
+    let read = |name: &str| {
+        std::fs::read_to_string(root.join(name)).map_err(|error| (name.to_owned(), error))
+    };
+    let agent = read(AGENT_FILE)?;
+    let leader = match read(LEADER_FILE) {
+        Err((_, error)) if error.kind() == io::ErrorKind::NotFound => None,
+        leader => Some(leader?),
+    };
+    let mut roles = BTreeMap::new();
+    // A missing folder means that there are no roles.
+    for entry in std::fs::read_dir(root.join(ROLES_DIR))
+        .into_iter()
+        .flatten()
+        .flatten()
+    {
+        let Ok(role) = entry.file_name().into_string() else {
+            continue;
+        };
+        if !role.starts_with('.') && entry.path().is_dir() {
+            roles.insert(role.clone(), read(&role_file(&role))?);
+        }
+    }
+    Ok(ConfigTexts {
+        agent,
+        leader,
+        roles,
+    })
+}

@@ -1,0 +1,78 @@
+//! Connections to any Redis server, whatever its role.
+//!
+//! * [`dial`] opens each connection, by `tcp` and, if needed, [`tls`].
+//! * [`role_connections`] keeps one connection for each role of the app.
+//! * [`error`] classifies errors.
+
+pub mod dial;
+pub mod error;
+pub mod role_connections;
+mod tcp;
+pub mod tls;
+
+use cabloy_crds::agent_config::Endpoint;
+use cabloy_crds::digest;
+use secrecy::{ExposeSecret as _, SecretString};
+
+use self::tls::Tls;
+
+/// Address and credentials of a Redis server.
+#[derive(Clone, Debug)]
+pub struct Server {
+    /// Display name.
+    pub name: String,
+    /// Address of the server, or of the sentinels that know it.
+    pub endpoint: Endpoint,
+    /// Database number.
+    pub db: u32,
+    /// User of the access control list. `None` means the default user.
+    pub username: Option<String>,
+    /// Password of that user.
+    pub password: Option<SecretString>,
+    /// Password of the sentinels.
+    pub sentinel_password: Option<SecretString>,
+    /// TLS settings, also for the sentinels. `None` means no TLS.
+    pub tls: Option<Tls>,
+}
+
+impl Server {
+    /// Returns whether both have the same address. Names and credentials may differ.
+    #[must_use]
+    pub fn same_address(&self, other: &Self) -> bool {
+        self.address() == other.address()
+    }
+
+    /// Returns the address for people: `host:port/db`, or the sentinels instead of the host.
+    #[must_use]
+    pub fn address(&self) -> String {
+        format!("{}/{}", self.endpoint, self.db)
+    }
+
+    /// Returns whether sentinels know the address of the server.
+    #[must_use]
+    pub fn has_sentinels(&self) -> bool {
+        matches!(self.endpoint, Endpoint::Sentinel { .. })
+    }
+
+    /// Returns whether both have the same credentials and certificates.
+    #[must_use]
+    pub fn same_credentials(&self, other: &Self) -> bool {
+        self.secrets() == other.secrets()
+    }
+
+    /// Returns a hash of all that can come from a Secret.
+    pub(crate) fn secrets(&self) -> u128 {
+        let text = |secret: &Option<SecretString>| {
+            let text = secret.as_ref().map(|it| it.expose_secret().as_bytes());
+            text.unwrap_or_default().to_vec()
+        };
+        let tls = self.tls.as_ref().map(Tls::digest);
+        digest::number(&[
+            self.address().as_bytes(),
+            self.username.as_deref().unwrap_or_default().as_bytes(),
+            &text(&self.password),
+            &text(&self.sentinel_password),
+            &tls.unwrap_or_default().to_be_bytes(),
+        ])
+    }
+}
