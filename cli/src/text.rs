@@ -3,7 +3,7 @@
 use std::{fmt::Write as _, io::Write as _, time::Duration};
 
 use cabloy_crds::{
-    agent_status::{StartupState, Verdict},
+    agent_status::{MAX_RESULTS, StartupState, Verdict},
     judge::Health,
     problem::ProblemKind,
     resource::StartupStatus,
@@ -183,7 +183,8 @@ pub fn status(app: &App, zone: &TimeZone, command: &dyn Fn(&str) -> String) -> S
         let _ = writeln!(text, "Details are missing: {why}");
     }
     if !app.schedules.is_empty() {
-        let titles = ["SCHEDULE", "RUNS", "LAST", "RESULT", "NEXT", "LAST 10"];
+        let last = format!("LAST {MAX_RESULTS}");
+        let titles = ["SCHEDULE", "RUNS", "LAST", "RESULT", "NEXT", &last];
         let mut rows = vec![titles.map(str::to_owned).to_vec()];
         rows.extend(app.schedules.iter().map(|it| row(it, app.read_at)));
         let _ = write!(text, "\n{}", table(&rows));

@@ -1,7 +1,7 @@
 //! Pages of the dashboard. This module does no I/O.
 
 use askama::Template;
-use cabloy_crds::agent_status::{StartupState, TickResult, Verdict};
+use cabloy_crds::agent_status::{MAX_RESULTS, StartupState, TickResult, Verdict};
 use cabloy_crds::judge::{Health, is_judged};
 use cabloy_crds::resource::StartupStatus;
 use jiff::Timestamp;
@@ -16,9 +16,6 @@ const MAX_PROBLEMS: usize = 5;
 
 /// Number of schedules from which on the page has a filter.
 const MANY_SCHEDULES: usize = 6;
-
-/// Number of marks in a row. The leader keeps as many results.
-const MARKS: usize = 10;
 
 /// What all pages have in common.
 pub struct Page {
@@ -428,7 +425,7 @@ fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) 
         next_at: next
             .filter(|next| next.duration_since(now).as_hours() >= 1)
             .map(|next| times(std::iter::once(*next), &own_zone(schedule, zone)).concat()),
-        marks: std::iter::repeat_n("", MARKS.saturating_sub(results.len()))
+        marks: std::iter::repeat_n("", MAX_RESULTS.saturating_sub(results.len()))
             .chain(results.iter().map(|(class, _)| *class))
             .collect(),
         series: if runs.is_empty() {

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use cabloy_crds::agent_status::MAX_RESULTS;
 use cabloy_crds::enums::Overlap;
 use jiff::Timestamp;
 
@@ -44,7 +45,8 @@ pub struct Words {
     pub runs: &'static str,
     pub last_run: &'static str,
     pub next_run: &'static str,
-    pub last_10: &'static str,
+    /// Title of the marks. `{}` stands for their number.
+    last_marks: &'static str,
     pub filter: &'static str,
     pub now_running: &'static str,
     pub never: &'static str,
@@ -156,7 +158,7 @@ pub static EN: Words = Words {
     runs: "Runs",
     last_run: "Last run",
     next_run: "Next run",
-    last_10: "Last 10",
+    last_marks: "Last {}",
     filter: "Filter schedules",
     now_running: "runs now",
     never: "No run yet",
@@ -268,7 +270,7 @@ pub static ZH_CN: Words = Words {
     runs: "调度规则",
     last_run: "上次执行",
     next_run: "下次执行时间",
-    last_10: "最近 10 次",
+    last_marks: "最近 {} 次",
     filter: "筛选任务",
     now_running: "进行中",
     never: "尚未执行",
@@ -350,6 +352,11 @@ pub static ZH_CN: Words = Words {
 };
 
 impl Words {
+    /// Returns the title of the marks of the last runs.
+    pub fn last_marks(&self) -> String {
+        self.last_marks.replace("{}", &MAX_RESULTS.to_string())
+    }
+
     /// Returns the texts that a query parameter or cookie asks for.
     pub fn by_key(key: &str) -> Option<&'static Self> {
         [&EN, &ZH_CN].into_iter().find(|it| it.key == key)

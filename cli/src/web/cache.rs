@@ -1,0 +1,96 @@
+//! Keeps the last state of each app, so that pages share a read and outlive a silent cluster.
+
+use super::guard::Guard;
+use super::source::Source;
+use crate::app::App;
+use crate::cluster::ClusterArgs;
+use crate::failure::Failure;
+use crate::text::local_zone;
+use crate::user_request::{self, Names, UserRequest};
+use anyhow::Context as _;
+use askama::Template;
+use axum::Router;
+use axum::extract::{Path, Request, State};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::middleware::{self, Next};
+use axum::response::{Html, IntoResponse, Response};
+use axum::routing::get;
+use clap::Args;
+use jiff::Timestamp;
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use tokio::net::TcpListener;
+use tokio::time::timeout;
+
+pub(super) struct Shared {
+    pub guard: Guard,
+    pub source: Source,
+    pub apps: Mutex<BTreeMap<String, Arc<Entry>>>,
+}
+
+/// Last state of an app. All tabs of a browser share it.
+#[derive(Default)]
+pub(super) struct Entry {
+    known: Mutex<Option<Known>>,
+    /// Held during a read, so that requests share its result.
+    reading: tokio::sync::Mutex<()>,
+}
+
+/// State of an app, and the time and the error of the last attempt to read it.
+#[derive(Clone)]
+pub(super) struct Known {
+    pub app: Arc<App>,
+    at: Instant,
+    pub error: Option<String>,
+}
+
+impl Entry {
+    pub(super) fn known(&self) -> Option<Known> {
+        let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        known.clone()
+    }
+
+    fn set(&self, known: Option<Known>) {
+        *self.known.lock().unwrap_or_else(PoisonError::into_inner) = known;
+    }
+}
+
+impl Shared {
+    pub(super) fn apps(&self) -> MutexGuard<'_, BTreeMap<String, Arc<Entry>>> {
+        self.apps.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reads an app, unless it was read a moment ago. If the cluster does not answer, returns the last state.
+    pub(super) async fn read(
+        self: Arc<Self>,
+        name: String,
+        entry: Arc<Entry>,
+    ) -> Result<Known, Failure> {
+        let _reading = entry.reading.lock().await;
+        let known = entry.known();
+        let max_age = self.source.max_age();
+        if let Some(known) = known.clone().filter(|known| known.at.elapsed() < max_age) {
+            return Ok(known);
+        }
+        let read = self.source.app(&name).await;
+        let at = Instant::now();
+        let new = match (read, known) {
+            (Ok(app), _) => Ok(Known {
+                app: Arc::new(app),
+                at,
+                error: None,
+            }),
+            (Err(Failure::Cluster(message)), Some(known)) => Ok(Known {
+                at,
+                error: Some(message),
+                ..known
+            }),
+            (Err(failure), _) => Err(failure),
+        };
+        entry.set(new.as_ref().ok().cloned());
+        new
+    }
+}

@@ -1,0 +1,202 @@
+//! What all pages share: language, query, frame and error pages.
+
+use super::cache::{Known, Shared};
+use super::guard::cookies;
+use super::view::{MessagePage, Page, Tab};
+use super::words::{EN, Words};
+use crate::app::App;
+use crate::cluster::ClusterArgs;
+use crate::failure::Failure;
+use crate::text::local_zone;
+use crate::user_request::{self, Names, UserRequest};
+use anyhow::Context as _;
+use askama::Template;
+use axum::Router;
+use axum::extract::{Path, Request, State};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::middleware::{self, Next};
+use axum::response::{Html, IntoResponse, Response};
+use axum::routing::get;
+use clap::Args;
+use jiff::Timestamp;
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use tokio::net::TcpListener;
+use tokio::time::timeout;
+
+/// Time for which a page waits for a new state, if there is an older one to show.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Cookie with the language.
+pub(super) const LANGUAGE: &str = "cabloy-language";
+
+/// Leads to another page of the dashboard. Two slashes or backslashes at the start would lead to another server.
+pub(super) fn redirect(place: &str) -> Response {
+    let place = format!("/{}", place.trim_start_matches(['/', '\\']));
+    (StatusCode::SEE_OTHER, [(header::LOCATION, place)]).into_response()
+}
+
+/// Returns the fields of a query or of a form.
+pub(super) fn fields(text: &str) -> BTreeMap<String, String> {
+    form_urlencoded::parse(text.as_bytes())
+        .into_owned()
+        .collect()
+}
+
+pub(super) fn query(fields: &BTreeMap<String, String>) -> String {
+    if fields.is_empty() {
+        return String::new();
+    }
+    let text = form_urlencoded::Serializer::new(String::new())
+        .extend_pairs(fields)
+        .finish();
+    format!("?{text}")
+}
+
+/// What a page needs to know about its request.
+pub(super) struct View {
+    pub shared: Arc<Shared>,
+    pub w: &'static Words,
+    path: String,
+    pub fields: BTreeMap<String, String>,
+}
+
+impl axum::extract::FromRequestParts<Arc<Shared>> for View {
+    type Rejection = std::convert::Infallible;
+
+    async fn from_request_parts(
+        parts: &mut axum::http::request::Parts,
+        shared: &Arc<Shared>,
+    ) -> Result<Self, Self::Rejection> {
+        Ok(Self::new(shared.clone(), &parts.headers, &parts.uri))
+    }
+}
+
+impl View {
+    pub(super) fn new(shared: Arc<Shared>, headers: &HeaderMap, uri: &Uri) -> Self {
+        let chosen = cookies(headers).find(|(name, _)| *name == LANGUAGE);
+        let accepted = headers.get(header::ACCEPT_LANGUAGE);
+        let accepted = accepted.and_then(|it| it.to_str().ok());
+        let w = chosen.and_then(|(_, key)| Words::by_key(key));
+        Self {
+            shared,
+            w: w.unwrap_or_else(|| accepted.map_or(&EN, Words::accepted)),
+            path: uri.path().to_owned(),
+            fields: fields(uri.query().unwrap_or_default()),
+        }
+    }
+
+    pub(super) fn field(&self, name: &str) -> &str {
+        self.fields.get(name).map_or("", String::as_str)
+    }
+
+    /// Returns the state of an app. A slow cluster does not delay a page that was shown before.
+    pub(super) async fn app(&self, name: &str) -> Result<Known, Response> {
+        let entry = self
+            .shared
+            .apps()
+            .entry(name.to_owned())
+            .or_default()
+            .clone();
+        let known = entry.known();
+        let read = tokio::spawn(self.shared.clone().read(name.to_owned(), entry));
+        let read = match known {
+            None => read.await,
+            Some(known) => match timeout(PATIENCE, read).await {
+                Ok(read) => read,
+                Err(_) => return Ok(known),
+            },
+        };
+        let read = read.unwrap_or_else(|error| Err(anyhow::Error::from(error).into()));
+        read.map_err(|failure| self.failure(&failure))
+    }
+
+    /// Returns the frame of a page.
+    pub(super) fn page(&self, title: impl Into<String>, app: Option<&App>) -> Page {
+        let w = self.w;
+        let mut fields = self.fields.clone();
+        fields.insert("lang".to_owned(), w.other_key.to_owned());
+        let place = match app {
+            _ if self.shared.source.is_laptop() => vec![("", w.this_computer.to_owned())],
+            None => Vec::new(),
+            Some(app) => {
+                let context = app.context.iter().map(|it| (w.context, it.clone()));
+                context
+                    .chain([(w.namespace, app.namespace.clone())])
+                    .collect()
+            }
+        };
+        Page {
+            w,
+            title: title.into(),
+            place,
+            language_link: format!("{}{}", self.path, query(&fields)),
+            tabs: Vec::new(),
+            every: None,
+            may_act: self.shared.source.may_act(),
+            updated: None,
+            error: None,
+        }
+    }
+
+    /// Returns the frame of a page that shows the present state of an app.
+    pub(super) fn live_page(&self, title: impl Into<String>, known: &Known) -> Page {
+        let app = &known.app;
+        let pods = if self.shared.source.is_laptop() {
+            self.w.agents
+        } else {
+            self.w.pods_and_redis
+        };
+        let pods_link = format!("/{}/pods", app.name);
+        let is_pods = self.path == pods_link;
+        let tab = |name, link, is_current| Tab {
+            name,
+            link,
+            is_current,
+        };
+        let updated = app.read_at.to_zoned(local_zone());
+        Page {
+            tabs: vec![
+                tab(self.w.schedules, format!("/{}/", app.name), !is_pods),
+                tab(pods, pods_link, is_pods),
+            ],
+            every: Some(
+                self.shared
+                    .source
+                    .max_age()
+                    .max(Duration::from_secs(1))
+                    .as_secs(),
+            ),
+            updated: Some(updated.strftime("%H:%M:%S").to_string()),
+            error: known.error.clone(),
+            ..self.page(title, Some(app))
+        }
+    }
+
+    pub(super) fn message(&self, status: StatusCode, title: &str, message: &str) -> Response {
+        let page = MessagePage {
+            page: self.page(title, None),
+            message: message.to_owned(),
+        };
+        (status, render(&page)).into_response()
+    }
+
+    pub(super) fn failure(&self, failure: &Failure) -> Response {
+        let (status, title) = match failure {
+            Failure::Usage(_) => (StatusCode::NOT_FOUND, self.w.not_found),
+            Failure::Cluster(_) => (StatusCode::BAD_GATEWAY, self.w.unavailable),
+            _ => (StatusCode::CONFLICT, self.w.refused),
+        };
+        self.message(status, title, &failure.to_string())
+    }
+}
+
+pub(super) fn render(page: &impl Template) -> Response {
+    match page.render() {
+        Ok(text) => Html(text).into_response(),
+        Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
+    }
+}

@@ -1,0 +1,261 @@
+//! Routes of the dashboard.
+
+use super::cache::Shared;
+use super::frame::{LANGUAGE, View, fields, query, redirect, render};
+use super::view::{self, AppsPage, AskPage, PodsPage, SchedulePage, SchedulesPage};
+use super::words::Words;
+use crate::app::App;
+use crate::cluster::ClusterArgs;
+use crate::failure::Failure;
+use crate::text::local_zone;
+use crate::user_request::{self, Names, UserRequest};
+use anyhow::Context as _;
+use askama::Template;
+use axum::Router;
+use axum::extract::{Path, Request, State};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::middleware::{self, Next};
+use axum::response::{Html, IntoResponse, Response};
+use axum::routing::get;
+use clap::Args;
+use jiff::Timestamp;
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use tokio::net::TcpListener;
+use tokio::time::timeout;
+
+/// Headers of all answers. With `no-referrer`, browsers would send `Origin: null`, and each request would be refused.
+const HEADERS: [(&str, &str); 4] = [
+    (
+        "content-security-policy",
+        "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; form-action 'self'; \
+         base-uri 'none'; frame-ancestors 'none'",
+    ),
+    ("cache-control", "no-store"),
+    ("referrer-policy", "same-origin"),
+    ("x-content-type-options", "nosniff"),
+];
+
+pub(super) fn router(shared: Arc<Shared>) -> Router {
+    Router::new()
+        .route("/", get(index))
+        .route("/{app}/", get(schedules))
+        .route("/{app}/schedules/{name}", get(schedule))
+        .route("/{app}/pods", get(pods))
+        .route("/{app}/ask", get(request_page).post(post_request))
+        .route(
+            "/assets/app.css",
+            get(async || asset("text/css", include_str!("../../assets/app.css"))),
+        )
+        .route(
+            "/assets/app.js",
+            get(async || asset("text/javascript", include_str!("../../assets/app.js"))),
+        )
+        .fallback(async |view: View| view.message(StatusCode::NOT_FOUND, view.w.not_found, ""))
+        .layer(middleware::from_fn_with_state(shared.clone(), check))
+        .with_state(shared)
+}
+
+fn asset(kind: &'static str, text: &'static str) -> Response {
+    ([(header::CONTENT_TYPE, kind)], text).into_response()
+}
+
+/// Lets in who has the key, and remembers key and language in cookies. A redirect removes both from the address.
+async fn check(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response {
+    let (method, headers, uri) = (request.method(), request.headers(), request.uri());
+    let mut fields = fields(uri.query().unwrap_or_default());
+    let key = fields
+        .remove("key")
+        .filter(|_| shared.guard.check_host(headers).is_ok());
+    let language = fields.remove("lang");
+    let is_in = shared.guard.check(method, headers).is_ok();
+    let cookie = match (key, language) {
+        (Some(key), _) => shared.guard.accept(&key),
+        (None, Some(language)) if is_in => Words::by_key(&language).map(|words| {
+            format!(
+                "{LANGUAGE}={}; Path=/; SameSite=Lax; Max-Age=31536000",
+                words.key
+            )
+        }),
+        _ => None,
+    };
+    let mut response = if let Some(cookie) = cookie {
+        let rest = query(&fields);
+        let place = format!("{}{rest}", uri.path());
+        ([(header::SET_COOKIE, cookie)], redirect(&place)).into_response()
+    } else if is_in {
+        next.run(request).await
+    } else {
+        let view = View::new(shared, headers, uri);
+        view.message(StatusCode::FORBIDDEN, view.w.forbidden, "")
+    };
+    for (name, value) in HEADERS {
+        response
+            .headers_mut()
+            .insert(name, HeaderValue::from_static(value));
+    }
+    response
+}
+
+/// Opens the only app, or lists all.
+async fn index(view: View) -> Response {
+    match view.shared.source.apps().await {
+        Ok(apps) if apps.len() == 1 => redirect(&format!("/{}/", apps[0].name)),
+        Ok(apps) => render(&AppsPage::new(view.page(view.w.apps, None), apps)),
+        Err(failure) => view.failure(&failure),
+    }
+}
+
+async fn schedules(view: View, Path(app): Path<String>) -> Result<Response, Response> {
+    let known = view.app(&app).await?;
+    let page = view.live_page(&known.app.name, &known);
+    let is_laptop = view.shared.source.is_laptop();
+    let page = SchedulesPage::new(page, &known.app, view.field("q"), is_laptop, &local_zone());
+    Ok(render(&page))
+}
+
+async fn schedule(
+    view: View,
+    Path((app, name)): Path<(String, String)>,
+) -> Result<Response, Response> {
+    let known = view.app(&app).await?;
+    let schedule = known.app.schedules.iter().find(|it| it.name == name);
+    let schedule =
+        schedule.ok_or_else(|| view.message(StatusCode::NOT_FOUND, view.w.not_found, &name))?;
+    let page = view.live_page(&name, &known);
+    Ok(render(&SchedulePage::new(
+        page,
+        &known.app,
+        schedule,
+        &local_zone(),
+    )))
+}
+
+async fn pods(view: View, Path(app): Path<String>) -> Result<Response, Response> {
+    let known = view.app(&app).await?;
+    let is_laptop = view.shared.source.is_laptop();
+    let title = if is_laptop {
+        view.w.agents
+    } else {
+        view.w.pods_and_redis
+    };
+    Ok(render(&PodsPage {
+        page: view.live_page(title, &known),
+        is_rolling: known.app.pods.iter().any(|pod| !pod.newest),
+        app: App::clone(&known.app),
+        is_laptop,
+    }))
+}
+
+/// Reads a request from the fields of a query or of a form. `None`: they make no request.
+fn parse(fields: &BTreeMap<String, String>, id: String) -> Option<UserRequest> {
+    let name = fields.get("name").filter(|name| !name.is_empty()).cloned();
+    let names = || {
+        name.clone()
+            .map_or(Names::All, |name| Names::These(vec![name]))
+    };
+    Some(match fields.get("do")?.as_str() {
+        "run" => UserRequest::Run {
+            schedule: name?,
+            id,
+        },
+        "tick" => UserRequest::Tick {
+            schedule: name?,
+            tick: fields.get("tick")?.parse().ok()?,
+            id,
+        },
+        "startup" => UserRequest::Startup { task: name?, id },
+        "suspend" => UserRequest::Suspend(names()),
+        "resume" => UserRequest::Resume(names()),
+        _ => return None,
+    })
+}
+
+/// Explains a request. It changes nothing.
+async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, Response> {
+    let known = view.app(&app).await?;
+    let (w, name) = (view.w, view.field("name").to_owned());
+    let (verb, explanation) = match (view.field("do"), name.is_empty()) {
+        ("run", false) => (w.run_now, w.explain_run),
+        ("tick", false) => (w.run_again, w.explain_tick),
+        ("startup", false) => (w.run_again, w.explain_startup),
+        ("suspend", false) => (w.suspend, w.explain_suspend),
+        ("suspend", true) => (w.suspend_all, w.explain_suspend),
+        ("resume", false) => (w.resume, w.explain_resume),
+        ("resume", true) => (w.resume_all, w.explain_resume),
+        _ => return Err(view.message(StatusCode::NOT_FOUND, w.not_found, "")),
+    };
+    let schedule = known.app.schedules.iter().find(|it| it.name == name);
+    let ticks = match schedule.filter(|_| view.field("do") == "tick") {
+        Some(schedule) => view::past_ticks(w, schedule, &local_zone()),
+        None => Vec::new(),
+    };
+    // Agents run each id once. So a double click, or a form that is sent again, does no harm.
+    let id = user_request::id(view.shared.source.user(), Timestamp::now());
+    let mut fields = view.fields.clone();
+    if let Some(tick) = ticks.first() {
+        fields.insert("tick".to_owned(), tick.value.to_string());
+    }
+    let command = match parse(&fields, id.clone()) {
+        Some(request) => view.shared.source.command(&app, &request).await,
+        None => Ok(None),
+    };
+    let command = command.map_err(|failure| view.failure(&failure))?;
+    let subject = if name.is_empty() { &app } else { &name };
+    Ok(render(&AskPage {
+        page: view.page(format!("{verb}{}{subject}", w.colon), Some(&known.app)),
+        explanation,
+        has_open_run: matches!(view.field("do"), "run" | "tick")
+            && schedule.is_some_and(|it| !it.runs.is_empty()),
+        verb,
+        fields: vec![
+            ("do", view.field("do").to_owned()),
+            ("name", name.clone()),
+            ("id", id),
+        ],
+        // The command is about the newest tick only.
+        command: command.filter(|_| ticks.is_empty()),
+        ticks,
+        back: place(&app, schedule.map(|it| it.name.as_str())),
+        is_laptop: view.shared.source.is_laptop(),
+        name: app,
+    }))
+}
+
+/// Carries out a request, and leads to the page that shows the result.
+async fn post_request(view: View, Path(app): Path<String>, body: String) -> Response {
+    let fields = fields(&body);
+    let id = fields.get("id").cloned().unwrap_or_default();
+    let Some(request) = parse(&fields, id) else {
+        return view.message(StatusCode::BAD_REQUEST, view.w.refused, "");
+    };
+    let schedule = match &request {
+        UserRequest::Run { schedule, .. } | UserRequest::Tick { schedule, .. } => {
+            Some(schedule.clone())
+        }
+        UserRequest::Suspend(Names::These(names)) | UserRequest::Resume(Names::These(names)) => {
+            names.first().cloned()
+        }
+        UserRequest::Startup { .. }
+        | UserRequest::Rewind { .. }
+        | UserRequest::Suspend(Names::All)
+        | UserRequest::Resume(Names::All) => None,
+    };
+    if let Err(failure) = view.shared.source.request(&app, request).await {
+        return view.failure(&failure);
+    }
+    // The next page shows the effect of the request.
+    view.shared.apps().remove(&app);
+    redirect(&place(&app, schedule.as_deref()))
+}
+
+/// Returns the page of a schedule, or of all.
+fn place(app: &str, schedule: Option<&str>) -> String {
+    match schedule {
+        Some(schedule) => format!("/{app}/schedules/{schedule}"),
+        None => format!("/{app}/"),
+    }
+}
