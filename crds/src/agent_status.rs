@@ -266,7 +266,7 @@ pub struct ScheduleStatus {
     /// Whether the schedule is paused after a failure. An edit or a manual run resumes it.
     #[serde(default)]
     pub paused: bool,
-    /// Results of the last runs, newest first. At most 10.
+    /// Results of the last runs, newest first. At most [`MAX_RESULTS`].
     pub results: Vec<TickResult>,
     /// Number of successful runs, including manual ones.
     pub done: u64,

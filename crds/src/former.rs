@@ -12,8 +12,7 @@ use serde_json::{Value, json};
 #[cfg(feature = "crd")]
 pub use self::resource::{Former, task_text};
 #[cfg(feature = "crd")]
-pub(crate) use self::resource::{add_to_schema, verdict};
-use crate::agent_config::Schedule;
+pub(crate) use self::resource::{add_to_schema, upgrade, verdict};
 use crate::agent_status::{AgentStatus, ScheduleStatus};
 use crate::problem::ProblemKind;
 
@@ -52,16 +51,19 @@ pub(crate) fn missed_tick(report: &ScheduleStatus, suspect: Timestamp) -> Option
     (report.missed_ticks.is_empty() && !has_run).then_some(suspect)
 }
 
-/// Judges a status that an operator of `f8ae3f4` wrote. It has the last result, but no state.
+/// Returns the report behind a status that an operator of `f8ae3f4` wrote. It has the last result, but no state.
 #[cfg(feature = "crd")]
-pub(crate) fn judgement(status: &crate::resource::ScheduleStatus) -> crate::judge::Judgement {
-    let report = ScheduleStatus {
-        next: status.next_tick.as_ref().and_then(|next| next.parse().ok()),
-        paused: status.paused == Some(true),
-        results: status.result().into_iter().collect(),
+pub(crate) fn report(
+    next_tick: Option<&str>,
+    paused: Option<bool>,
+    last: Option<crate::agent_status::TickResult>,
+) -> ScheduleStatus {
+    ScheduleStatus {
+        next: next_tick.and_then(|next| next.parse().ok()),
+        paused: paused == Some(true),
+        results: last.into_iter().collect(),
         ..ScheduleStatus::default()
-    };
-    crate::judge::by_results(&status.name, &report)
+    }
 }
 
 /// Field of format 1 that has another name now.
@@ -214,7 +216,7 @@ pub(crate) fn upgrade_file(file: &mut Value) -> serde_json::Result<()> {
 
 /// Returns a schedule as `agent.json` of format 1 had it.
 #[must_use]
-pub fn schedule_json(schedule: &Schedule) -> Value {
+pub fn schedule_json(schedule: &impl serde::Serialize) -> Value {
     let mut file = json!({ "schedules": [schedule] });
     for rename in RENAMES.iter().chain(FILE_RENAMES) {
         rename.revert(&mut file);
@@ -231,7 +233,6 @@ mod resource {
     use super::{GENERATION, NO_CALL_LIMIT, RENAMES, Rename, SCOPE, is_format_1, select};
     use crate::agent_status::Verdict;
     use crate::names::{AGENT_PORT, DEFAULT_CONNECTION};
-    use crate::resource::{CabloyClusterSpec, StartupTask};
 
     /// Start of the description of each former field.
     const DEPRECATED: &str = "Deprecated:";
@@ -279,30 +280,8 @@ mod resource {
         }
     }
 
-    impl Serialize for CabloyClusterSpec {
-        fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-            Self::serialize(self, serializer)
-        }
-    }
-
-    impl<'de> Deserialize<'de> for CabloyClusterSpec {
-        fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-            let mut json = Value::deserialize(deserializer)?;
-            let former = upgrade(&mut json).map_err(|it| D::Error::custom(format!("spec.{it}")))?;
-            let mut track = serde_path_to_error::Track::new();
-            match Self::deserialize(serde_path_to_error::Deserializer::new(json, &mut track)) {
-                Ok(spec) => Ok(Self { former, ..spec }),
-                Err(error) => {
-                    let path = format!("spec.{}", track.path());
-                    let path = path.trim_end_matches('.');
-                    Err(D::Error::custom(format!("{path}: {error}")))
-                }
-            }
-        }
-    }
-
     /// Translates the former names in a spec.
-    fn upgrade(spec: &mut Value) -> serde_json::Result<Former> {
+    pub(crate) fn upgrade(spec: &mut Value) -> serde_json::Result<Former> {
         let has_defaults = is_format_1(spec);
         let mut hints = Vec::new();
         for rename in RENAMES {
@@ -387,15 +366,15 @@ mod resource {
     ///
     /// # Errors
     /// The task cannot be written as JSON.
-    pub fn task_text(task: &StartupTask) -> serde_json::Result<String> {
+    pub fn task_text(task: &impl Serialize) -> serde_json::Result<String> {
         let mut text = serde_json::to_string(task)?;
         // A body may contain the same words. But `run` comes before it, and `idempotent` after it.
-        if let Some(run) = task.run {
-            let (new, old) = (json!(run), SCOPE.old_value(json!(run)));
+        let task = serde_json::to_value(task)?;
+        if let Some(new) = task.get("run") {
+            let old = SCOPE.old_value(new.clone());
             text = text.replacen(&format!(r#""run":{new}"#), &format!(r#""scope":{old}"#), 1);
         }
-        let http = task.target.http.as_ref();
-        if http.is_some_and(|http| http.idempotent.is_some())
+        if task.pointer("/target/http/idempotent").is_some()
             && let Some((start, end)) = text.rsplit_once(r#""idempotent":"#)
         {
             text = format!(r#"{start}"remembersRuns":{end}"#);
@@ -592,7 +571,10 @@ mod tests {
                 r#"{{"name":"a",{run},"target":{{"http":{{"path":"/",{body},"{idempotent}":true}}}}}}"#
             )
         };
-        let task = serde_json::from_str(&text(r#""run":"OncePerRevision""#, "idempotent"));
+        let task = serde_json::from_str::<crate::resource::StartupTask>(&text(
+            r#""run":"OncePerRevision""#,
+            "idempotent",
+        ));
         assert_eq!(
             task_text(&task.unwrap()).unwrap(),
             text(r#""scope":"Cluster""#, "remembersRuns")

@@ -31,7 +31,8 @@ pub use redis::{
 pub use schedule::{CatchUp, Schedule, StartupTask};
 use schema::{secret_key_schema, secret_name_schema};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
+use serde_json::Value;
 pub use status::{
     CabloyClusterStatus, LeaderStatus, NativeSchedulesStatus, PutBackStatus, RedlockMoveStatus,
     RoleMoveStatus, RoleStatus, ScheduleProblem, ScheduleStatus, StartupStatus, WorkloadStatus,
@@ -68,7 +69,7 @@ use crate::former::{self, Former};
     validation = Rule::new("(has(self.spec.app.name) ? self.spec.app.name : self.metadata.name) == (has(oldSelf.spec.app.name) ? oldSelf.spec.app.name : oldSelf.metadata.name)")
         .message("spec.app.name is immutable, because all Redis keys of the app start with it: make another CabloyCluster for another app")
 )]
-// `former` implements the traits of serde on top of the derived functions.
+// The traits of serde translate former names, and then call the derived functions.
 #[serde(rename_all = "camelCase", remote = "Self")]
 #[x_kube(
     validation = Rule::new("!has(self.agent) || !has(self.agent.enabled) || self.agent.enabled || ((!has(self.schedules) || size(self.schedules) == 0) && (!has(self.startups) || size(self.startups) == 0))")
@@ -140,6 +141,29 @@ pub struct CabloyClusterSpec {
     /// What remains of former names after they were translated.
     #[serde(skip)]
     pub former: Former,
+}
+
+impl Serialize for CabloyClusterSpec {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for CabloyClusterSpec {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut json = Value::deserialize(deserializer)?;
+        let former =
+            former::upgrade(&mut json).map_err(|it| D::Error::custom(format!("spec.{it}")))?;
+        let mut track = serde_path_to_error::Track::new();
+        match Self::deserialize(serde_path_to_error::Deserializer::new(json, &mut track)) {
+            Ok(spec) => Ok(Self { former, ..spec }),
+            Err(error) => {
+                let path = format!("spec.{}", track.path());
+                let path = path.trim_end_matches('.');
+                Err(D::Error::custom(format!("{path}: {error}")))
+            }
+        }
+    }
 }
 
 /// Secret in this namespace.

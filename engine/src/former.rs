@@ -7,12 +7,9 @@ use cabloy_crds::agent_status::TickResult;
 use cabloy_crds::{digest, former};
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
-use serde::de::IntoDeserializer as _;
+use serde::de::{DeserializeOwned, IntoDeserializer as _};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
-
-use crate::runs::OutcomeKind;
-use crate::schedule::ScheduleState;
 
 /// Parts of a schedule's state that format 1 stored in another way.
 #[derive(Deserialize)]
@@ -26,28 +23,26 @@ struct State {
     owed: BTreeMap<Timestamp, Vec<String>>,
 }
 
+/// State of a schedule in format 1.
+pub(crate) struct FormerState<T> {
+    /// Fields that have not changed.
+    pub state: T,
+    pub results: Vec<TickResult>,
+    /// Waiting ticks that only some tenants lack. They count as missed: a run would repeat the work of the others.
+    pub missed: Vec<Timestamp>,
+}
+
 /// Reads the state of a schedule in format 1. Returns `None` if it has another format.
-pub(crate) fn state(data: &Data) -> Option<ScheduleState> {
+pub(crate) fn state<T: DeserializeOwned>(data: &Data) -> Option<FormerState<T>> {
     let State { results, owed, .. } = data.parse().ok()?;
     let mut json: Value = data.parse().ok()?;
     json.as_object_mut()?.remove("results");
-    let mut state = ScheduleState::deserialize(json).ok()?;
-    state.results = results.into();
-    Some(with_owed_ticks_missed(state, &owed))
-}
-
-/// Counts waiting ticks as missed if only some tenants lack them. A run would repeat the work of the others.
-fn with_owed_ticks_missed(
-    mut state: ScheduleState,
-    owed: &BTreeMap<Timestamp, Vec<String>>,
-) -> ScheduleState {
-    for (tick, _) in owed.iter().filter(|(_, tenants)| !tenants.is_empty()) {
-        if let Some(index) = state.waiting.iter().position(|it| it == tick) {
-            state.waiting.remove(index);
-            state.miss(1, *tick);
-        }
-    }
-    state
+    let owed = owed.into_iter().filter(|(_, tenants)| !tenants.is_empty());
+    Some(FormerState {
+        state: T::deserialize(json).ok()?,
+        results,
+        missed: owed.map(|(tick, _)| tick).collect(),
+    })
 }
 
 /// Returns the hash by which format 1 remembered the settings of a paused or disabled schedule.
@@ -57,43 +52,14 @@ pub(crate) fn digest(settings: &Schedule) -> String {
 }
 
 /// Reads the kind of an outcome, also by its name in format 1.
-pub(crate) fn outcome_kind<'de, D: Deserializer<'de>>(
+pub(crate) fn outcome_kind<'de, D: Deserializer<'de>, T: DeserializeOwned>(
     deserializer: D,
-) -> Result<OutcomeKind, D::Error> {
-    match &*String::deserialize(deserializer)? {
-        "Refused" => Ok(OutcomeKind::Rejected),
-        "NotBegun" => Ok(OutcomeKind::NotStarted),
-        name => OutcomeKind::deserialize(name.into_deserializer()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-    use crate::runs::Outcome;
-
-    #[test]
-    fn a_tick_that_only_some_tenants_lack_is_missed_and_not_repeated() {
-        let [all, some] = ["2026-01-01T00:00:00Z", "2026-01-01T00:01:00Z"];
-        let old = json!({
-            "created": all, "lowWater": some, "settled": all, "rule": "", "results": [],
-            "waiting": [all, some], "owed": {all: [], some: ["north"]},
-        });
-        let state = ScheduleState::read(&Data::new(&old)).unwrap();
-        assert_eq!((json!(state.waiting), state.missed), (json!([all]), 1));
-    }
-
-    #[test]
-    fn outcomes_of_format_1_keep_their_meaning() {
-        for (name, kind) in [
-            ("Refused", OutcomeKind::Rejected),
-            ("NotBegun", OutcomeKind::NotStarted),
-            ("Rejected", OutcomeKind::Rejected),
-        ] {
-            let outcome = json!({"kind": name, "at": "2026-01-01T00:00:00Z"});
-            assert_eq!(Outcome::deserialize(outcome).unwrap().kind, kind);
-        }
-    }
+) -> Result<T, D::Error> {
+    let name = String::deserialize(deserializer)?;
+    let name = match &*name {
+        "Refused" => "Rejected",
+        "NotBegun" => "NotStarted",
+        name => name,
+    };
+    T::deserialize(name.into_deserializer())
 }

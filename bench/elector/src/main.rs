@@ -5,7 +5,10 @@
 
 use std::time::{Duration, Instant};
 
-use cabloy_agent::election::{Candidacy, Elector, Master, Masters, Pod, Role, Timing};
+use cabloy_agent::{
+    election::{Candidacy, Elector, Masters, Pod, Role, Timing},
+    redis::Server,
+};
 use cabloy_crds::agent_config::{Endpoint, HostPort};
 use futures::future::select_all;
 use serde_json::json;
@@ -54,8 +57,8 @@ async fn leader(candidates: &[Candidate]) -> usize {
     select_all(all).await.1
 }
 
-fn master(port: u16) -> Master {
-    Master {
+fn master(port: u16) -> Server {
+    Server {
         name: port.to_string(),
         endpoint: Endpoint::Server(HostPort {
             host: "127.0.0.1".to_owned(),

@@ -272,7 +272,11 @@ impl ScheduleStatus {
                 message: problem.message.clone(),
                 tick: problem.tick.as_ref().and_then(|tick| tick.parse().ok()),
             },
-            (None, _) => crate::former::judgement(self),
+            (None, _) => {
+                let report =
+                    crate::former::report(self.next_tick.as_deref(), self.paused, self.result());
+                crate::judge::by_results(&self.name, &report)
+            }
         };
         Some(Stored {
             judgement,

@@ -71,7 +71,18 @@ impl ScheduleState {
     /// # Errors
     /// The data is no state.
     pub fn read(data: &Data) -> serde_json::Result<Self> {
-        crate::former::state(data).map_or_else(|| data.parse(), Ok)
+        let Some(former) = crate::former::state::<Self>(data) else {
+            return data.parse();
+        };
+        let mut state = former.state;
+        state.results = former.results.into();
+        for tick in former.missed {
+            if let Some(index) = state.waiting.iter().position(|it| *it == tick) {
+                state.waiting.remove(index);
+                state.miss(1, tick);
+            }
+        }
+        Ok(state)
     }
 
     /// Creates the state of a new schedule.
