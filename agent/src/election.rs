@@ -35,7 +35,6 @@ use crate::masters::memory::MemoryMaster;
 use crate::masters::node::{Command, Node, Servers};
 use crate::masters::script::{Keys, SharedRequest};
 pub use crate::masters::{MasterSets, Masters};
-use crate::redis::Server;
 pub use crate::redis::error::NodeError;
 
 /// Interval at which masters are polled for the ledger while several sets of masters are listed.

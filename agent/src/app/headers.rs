@@ -1,27 +1,8 @@
 //! Headers of a call to the app.
 
 use super::call::Call;
-use crate::trace_context::Context;
-use cabloy_crds::agent_config::{self, Health, HttpTarget, Target};
-use cabloy_crds::agent_status::AppFailure;
-use cabloy_crds::enums::{Framework, Method};
-use cabloy_crds::names::ECHO_PATH;
-use cabloy_crds::request_path;
-use cabloy_engine::runs::{Outcome, OutcomeKind};
-use http::header::{self, HeaderMap, HeaderName, HeaderValue};
-use http::{Request, StatusCode};
-use http_body_util::{BodyExt, Full};
-use hyper::body::{Body as _, Bytes};
-use hyper_util::rt::TokioIo;
-use jiff::Timestamp;
-use serde_json::Value;
-use std::error::Error as _;
-use std::io::ErrorKind;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::net::{TcpSocket, TcpStream};
-use tokio::sync::watch;
+use cabloy_crds::agent_config::HttpTarget;
+use http::header::{HeaderMap, HeaderName, HeaderValue};
 
 /// Header of a query: the app returns the result of the run if it knows it, and starts nothing.
 const ONLY_IF_KNOWN: &str = "only-if-known";

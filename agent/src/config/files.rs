@@ -9,18 +9,13 @@ mod server;
 mod texts;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::{
-    AgentFile, ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile, SecretFile, TlsFiles,
-};
+use cabloy_crds::agent_config::{AgentFile, RedisClient, RoleFile};
 use cabloy_crds::agent_status::Problem;
-use cabloy_crds::enums::StartupRun;
-use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, REDLOCK_ROLE, role_file};
+use cabloy_crds::names::{AGENT_FILE, REDLOCK_ROLE, role_file};
 use cabloy_crds::problem::ProblemKind;
-use secrecy::SecretString;
 
 use self::master_sets::{check_masters, master_sets};
 use self::parts::Parts;
@@ -29,10 +24,8 @@ use self::server::role_server;
 pub use self::texts::watched_folders;
 use self::texts::{ConfigTexts, read_texts};
 use crate::masters::MasterSets;
-use crate::redis::tls::{Certificates, Tls};
-use crate::{masters::Masters, redis::Server};
+use crate::redis::Server;
 use cabloy_crds::digest;
-use cabloy_redlock::node_sets::Epoch;
 
 /// Usable part of the configuration.
 #[derive(Clone, Debug)]

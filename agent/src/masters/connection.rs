@@ -1,11 +1,10 @@
 //! Connects to a Redis server and reads its properties.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use cabloy_redlock::ErrorKind;
 use futures::TryFutureExt as _;
-use redis::{InfoDict, RedisError, RedisResult, ServerErrorKind};
+use redis::{InfoDict, RedisError, RedisResult};
 use tokio::time::timeout;
 
 use super::script::{self, Keys};

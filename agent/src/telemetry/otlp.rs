@@ -3,7 +3,6 @@
 //! Spans that the collector does not accept are dropped and counted, not retried. Traces must never delay a tick or
 //! fill the memory of the sidecar.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;

@@ -2,23 +2,14 @@
 
 use super::problem;
 use super::server::{read_server, without_secrets};
-use crate::masters::MasterSets;
-use crate::redis::tls::{Certificates, Tls};
-use crate::{masters::Masters, redis::Server};
-use cabloy_crds::agent_config::{
-    AgentFile, ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile, SecretFile, TlsFiles,
-};
+use crate::masters::Masters;
+use cabloy_crds::agent_config::{AgentFile, RedisClient};
 use cabloy_crds::agent_status::Problem;
-use cabloy_crds::digest;
 use cabloy_crds::enums::StartupRun;
-use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, REDLOCK_ROLE, role_file};
+use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_redlock::node_sets::Epoch;
-use secrecy::SecretString;
-use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::collections::BTreeSet;
 
 /// Servers of one set of masters, and the field that lists them.
 pub(super) struct ListedMasters {

@@ -3,23 +3,12 @@
 use super::address::{read_address, read_text};
 use super::problem;
 use super::secret::read_secret;
-use crate::masters::MasterSets;
+use crate::redis::Server;
 use crate::redis::tls::{Certificates, Tls};
-use crate::{masters::Masters, redis::Server};
-use cabloy_crds::agent_config::{
-    AgentFile, ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile, SecretFile, TlsFiles,
-};
+use cabloy_crds::agent_config::{ClientEndpoint, Endpoint, HostPort, RedisClient, TlsFiles};
 use cabloy_crds::agent_status::Problem;
-use cabloy_crds::digest;
-use cabloy_crds::enums::StartupRun;
-use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, REDLOCK_ROLE, role_file};
+use cabloy_crds::names::role_file;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_redlock::node_sets::Epoch;
-use secrecy::SecretString;
-use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 /// Returns the server of a client with its secrets. `field` names the client in problems.
 pub(crate) fn read_server(client: &RedisClient, field: &str) -> Result<Server, Problem> {

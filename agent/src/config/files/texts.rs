@@ -1,23 +1,11 @@
 //! Reads the texts of all files in one version.
 
 use super::{InvalidConfig, problem};
-use crate::masters::MasterSets;
-use crate::redis::tls::{Certificates, Tls};
-use crate::{masters::Masters, redis::Server};
-use cabloy_crds::agent_config::{
-    AgentFile, ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile, SecretFile, TlsFiles,
-};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::digest;
-use cabloy_crds::enums::StartupRun;
-use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, REDLOCK_ROLE, role_file};
+use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, role_file};
 use cabloy_crds::problem::ProblemKind;
-use cabloy_redlock::node_sets::Epoch;
-use secrecy::SecretString;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 /// Folder with the files of all roles.
 const ROLES_DIR: &str = "redis";
