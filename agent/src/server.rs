@@ -1,5 +1,7 @@
 //! HTTP endpoints of the agent. They are read-only and need no authentication.
 
+mod connections;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -9,10 +11,16 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use cabloy_crds::agent_status::AgentStatus;
+use hyper::body::Bytes;
 use tokio::net::TcpListener;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::connections::serve;
 use crate::state::AgentState;
+
+/// Limits the long answers that clients have not read yet. One can have 1 MiB.
+static LONG_ANSWERS: Semaphore = Semaphore::const_new(4);
 
 /// Error: the agent cannot listen on its port.
 #[derive(Debug, thiserror::Error)]
@@ -37,24 +45,11 @@ pub async fn serve_status(listener: TcpListener, shared: Arc<AgentState>, stop: 
     let router = Router::new()
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(readyz))
-        .route(
-            "/status",
-            get(async |State(shared): State<Arc<AgentState>>| axum::Json(shared.status())),
-        )
+        .route("/status", get(status))
         .route("/leader", get(leader))
         .route("/metrics", get(metrics))
         .with_state(shared);
     serve(listener, router, stop).await;
-}
-
-/// Serves routes until `stop`.
-pub(crate) async fn serve(listener: TcpListener, router: Router, stop: CancellationToken) {
-    let served = axum::serve(listener, router)
-        .with_graceful_shutdown(stop.cancelled_owned())
-        .await;
-    if let Err(error) = served {
-        tracing::error!(%error, "the endpoints stopped unexpectedly");
-    }
 }
 
 async fn readyz(State(shared): State<Arc<AgentState>>) -> Response {
@@ -84,11 +79,43 @@ async fn leader(State(shared): State<Arc<AgentState>>) -> Response {
     }
 }
 
+async fn status(State(shared): State<Arc<AgentState>>) -> Response {
+    long_answer("application/json", || {
+        serde_json::to_string(&shared.status())
+    })
+    .await
+}
+
 async fn metrics(State(shared): State<Arc<AgentState>>) -> Response {
-    match shared.encode_metrics() {
+    let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+    long_answer(kind, || shared.encode_metrics()).await
+}
+
+/// Answer that holds its place among [`LONG_ANSWERS`] until it is sent.
+struct LongAnswer {
+    text: String,
+    _permit: Option<SemaphorePermit<'static>>,
+}
+
+impl AsRef<[u8]> for LongAnswer {
+    fn as_ref(&self) -> &[u8] {
+        self.text.as_bytes()
+    }
+}
+
+async fn long_answer<E: ToString>(
+    kind: &'static str,
+    write: impl FnOnce() -> Result<String, E>,
+) -> Response {
+    // The semaphore is never closed.
+    let permit = LONG_ANSWERS.acquire().await.ok();
+    match write() {
         Ok(text) => {
-            let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-            ([(header::CONTENT_TYPE, kind)], text).into_response()
+            let body = Bytes::from_owner(LongAnswer {
+                text,
+                _permit: permit,
+            });
+            ([(header::CONTENT_TYPE, kind)], body).into_response()
         }
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
     }
