@@ -53,10 +53,10 @@ spec:
                         nullable: true
                         type: string
                         x-kubernetes-validations:
-                        - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                        - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                          rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                         - message: must be between 1s and 5m
-                          rule: duration(self) >= duration('1s') && duration(self) <= duration('5m')
+                          rule: duration(self.replace('d', 'h')) >= duration('1s') && duration(self.replace('d', 'h')) <= duration('5m') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 300)
                     type: object
                   enabled:
                     description: |-
@@ -120,7 +120,7 @@ spec:
                         type: string
                         x-kubernetes-validations:
                         - message: 'must be http://<host>:<port> of a collector that takes OTLP over HTTP, such as http://otel-collector.observability:4318; agents speak no TLS: for https, name a collector in the cluster that passes traces on'
-                          rule: self.matches('^http://([A-Za-z0-9._-]+|[[][0-9A-Fa-f:.]+[]]):[0-9]{1,5}(/[A-Za-z0-9._~/%-]*)?$')
+                          rule: self.matches('^http://([A-Za-z0-9._-]+|\\[[0-9A-Fa-f:.]+\\]):[0-9]{1,5}(/[A-Za-z0-9._~/%-]*)?$')
                       sampleRatio:
                         description: Share of runs that are traced, from 0 to 1. Default 1. All attempts of a run are traced, or none.
                         format: double
@@ -206,8 +206,8 @@ spec:
                         nullable: true
                         type: string
                         x-kubernetes-validations:
-                        - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                        - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                          rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                         - message: must be whole seconds, such as 5s
                           rule: '!self.matches(''ms'')'
                     type: object
@@ -413,7 +413,7 @@ spec:
                           type: string
                           x-kubernetes-validations:
                           - message: 'must be only a host name or an IP address: write the port in port, and remove redis://'
-                            rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
+                            rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?[.]?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
                         passwordSecretRef:
                           description: 'Secret with the password. Default: no password.'
                           nullable: true
@@ -554,7 +554,7 @@ spec:
                                     type: string
                                     x-kubernetes-validations:
                                     - message: 'must be only a host name or an IP address: write the port in port, and remove redis://'
-                                      rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
+                                      rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?[.]?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
                                   port:
                                     description: TCP port. Default 26379.
                                     format: int32
@@ -642,7 +642,7 @@ spec:
                               type: string
                               x-kubernetes-validations:
                               - message: 'must be only a host name or an IP address: write the port in port, and remove redis://'
-                                rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
+                                rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?[.]?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
                           type: object
                         username:
                           description: 'ACL user. Default: the default user of the server.'
@@ -674,15 +674,51 @@ spec:
                     x-kubernetes-validations:
                     - message: names of connections must be at most 40 lower-case letters, digits and '-'
                       rule: self.all(c, c.size() <= 40 && c.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'))
+                  db:
+                    description: Number of the database of `host`. Default 0.
+                    format: int32
+                    maximum: 1023.0
+                    minimum: 0.0
+                    nullable: true
+                    type: integer
                   host:
                     description: |-
                       Host name or IP address of the default server. Short form of `connections: {default: {host: ...}}`.
-                      Write either this or `connections`, which can also have a password, a port and TLS.
+                      Write either this or `connections.default`.
                     maxLength: 253
                     type: string
                     x-kubernetes-validations:
                     - message: 'must be only a host name or an IP address: write the port in port, and remove redis://'
-                      rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
+                      rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?[.]?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
+                  passwordSecretRef:
+                    description: 'Secret with the password of `host`. Default: no password.'
+                    nullable: true
+                    properties:
+                      key:
+                        description: Key in the Secret.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                          rule: self.matches('^[-._a-zA-Z0-9]+$')
+                      name:
+                        description: Name of the Secret.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'must be the name of a Secret: lower-case letters, digits, ''-'' and ''.'''
+                          rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                    required:
+                    - key
+                    - name
+                    type: object
+                  port:
+                    description: TCP port of `host`. Default 6379.
+                    format: int32
+                    maximum: 65535.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
                   roles:
                     additionalProperties:
                       description: 'Server of one role: a connection with changes, or a server of its own.'
@@ -719,7 +755,7 @@ spec:
                           type: string
                           x-kubernetes-validations:
                           - message: 'must be only a host name or an IP address: write the port in port, and remove redis://'
-                            rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
+                            rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?[.]?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
                         keyPrefix:
                           description: 'Prefix of all keys of the role. Default: the prefix that the app uses without this resource.'
                           maxLength: 100
@@ -815,7 +851,7 @@ spec:
                               type: string
                               x-kubernetes-validations:
                               - message: 'must be only a host name or an IP address: write the port in port, and remove redis://'
-                                rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
+                                rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?[.]?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
                           type: object
                         username:
                           description: 'ACL user. Default: the user of the connection, or the default user of the server beside `host`.'
@@ -840,10 +876,71 @@ spec:
                       rule: self.all(r, r.size() <= 30 && r.matches('^[a-zA-Z]([-a-zA-Z0-9]*[a-zA-Z0-9])?$'))
                     - message: names of roles must differ in more than upper and lower case, because they become names of ConfigMaps
                       rule: self.all(a, self.exists_one(b, a.lowerAscii() == b.lowerAscii()))
+                  tls:
+                    description: 'TLS settings of `host`. Default: no TLS.'
+                    nullable: true
+                    properties:
+                      caSecretRef:
+                        description: 'Secret with the certificate authority of the server, in PEM. Default: the public authorities.'
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                              rule: self.matches('^[-._a-zA-Z0-9]+$')
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be the name of a Secret: lower-case letters, digits, ''-'' and ''.'''
+                              rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                        required:
+                        - key
+                        - name
+                        type: object
+                      certSecretRef:
+                        description: |-
+                          Secret of type `kubernetes.io/tls` with the certificate of the app, for servers that ask for one. Default: no
+                          certificate.
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be the name of a Secret: lower-case letters, digits, ''-'' and ''.'''
+                              rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                        required:
+                        - name
+                        type: object
+                      serverName:
+                        description: 'Name in the certificate of the server. Default: the host.'
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'must be only a host name or an IP address: write the port in port, and remove redis://'
+                          rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?[.]?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')
+                    type: object
+                  username:
+                    description: 'ACL user for `host`. Default: the default user of the server.'
+                    maxLength: 128
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'must be the name of an ACL user: printable ASCII without spaces; remove it for the server''s default user'
+                      rule: self.matches('^[!-~]+$')
                 type: object
                 x-kubernetes-validations:
                 - message: 'write host or connections: host is the short form of connections.default'
                   rule: 'has(self.host) ? !has(self.connections) || !(''default'' in self.connections) : has(self.connections)'
+                - message: 'port, db, username, passwordSecretRef and tls go with host: write them at their connection'
+                  rule: '!(has(self.port) || has(self.db) || has(self.username) || has(self.passwordSecretRef) || has(self.tls)) || has(self.host)'
+                - message: 'username needs passwordSecretRef: add it, or remove username'
+                  rule: '!has(self.username) || has(self.passwordSecretRef)'
                 - message: 'roles.<role>.connection must be a name of connections: correct it, or add the connection'
                   rule: '!has(self.roles) || self.roles.all(r, !has(self.roles[r].connection) || (has(self.connections) && self.roles[r].connection in self.connections) || (has(self.host) && self.roles[r].connection == ''default''))'
                 - message: 'roles.redlock.connections must be names of connections: correct them, or add the connections'
@@ -898,10 +995,10 @@ spec:
                           nullable: true
                           type: string
                           x-kubernetes-validations:
-                          - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                            rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                          - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                            rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                           - message: must be at most 8760h
-                            rule: duration(self) <= duration('8760h')
+                            rule: duration(self.replace('d', 'h')) >= duration('0s') && duration(self.replace('d', 'h')) <= duration('8760h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 31536000)
                       required:
                       - policy
                       type: object
@@ -913,8 +1010,14 @@ spec:
                       nullable: true
                       type: string
                       x-kubernetes-validations:
-                      - message: must be a cron expression of 5 or 6 fields, such as 0 3 * * *, or a macro such as @daily
-                        rule: self.matches('^ *(@[a-z]+|[^ ]+( +[^ ]+){4,5}) *$')
+                      - message: 'has no @every: remove cron, and write an interval such as every: 5m'
+                        rule: '!self.startsWith(''@every'')'
+                      - message: 'has 7 fields: remove the last one, the year'
+                        rule: '!self.matches(''^ *[0-9*][^ ]*( +[^ ]+){6} *$'')'
+                      - message: 'has no time zone: write the zone in timeZone'
+                        rule: '!self.contains(''TZ='')'
+                      - message: must be a cron expression of 5 or 6 fields with plain spaces between them, such as 0 3 * * *, or a macro such as @daily
+                        rule: self.matches('^ *(@[A-Za-z]+|[^ ]+( +[^ ]+){4,5}) *$')
                     every:
                       description: |-
                         Interval between ticks, such as 30s. Ticks fall on multiples of it since the Unix epoch. Write either this or
@@ -923,10 +1026,10 @@ spec:
                       nullable: true
                       type: string
                       x-kubernetes-validations:
-                      - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                        rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                      - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                        rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                       - message: must be between 1s and 8760h
-                        rule: duration(self) >= duration('1s') && duration(self) <= duration('8760h')
+                        rule: duration(self.replace('d', 'h')) >= duration('1s') && duration(self.replace('d', 'h')) <= duration('8760h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 31536000)
                     instances:
                       description: 'Deprecated: write tenants.'
                       x-kubernetes-preserve-unknown-fields: true
@@ -936,10 +1039,10 @@ spec:
                       nullable: true
                       type: string
                       x-kubernetes-validations:
-                      - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                        rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                      - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                        rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                       - message: must be at most 24h
-                        rule: duration(self) <= duration('24h')
+                        rule: duration(self.replace('d', 'h')) >= duration('0s') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
                     name:
                       description: Name of the schedule, unique in this resource.
                       maxLength: 63
@@ -999,10 +1102,10 @@ spec:
                           nullable: true
                           type: string
                           x-kubernetes-validations:
-                          - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                            rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                          - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                            rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                           - message: must be at most 24h
-                            rule: duration(self) <= duration('24h')
+                            rule: duration(self.replace('d', 'h')) >= duration('0s') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
                         limit:
                           description: Maximum number of retries after the first attempt. Default 0 for schedules, 5 for startup tasks.
                           format: int32
@@ -1016,10 +1119,10 @@ spec:
                           nullable: true
                           type: string
                           x-kubernetes-validations:
-                          - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                            rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                          - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                            rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                           - message: must be at most 24h
-                            rule: duration(self) <= duration('24h')
+                            rule: duration(self.replace('d', 'h')) >= duration('0s') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
                       type: object
                     suspend:
                       description: Stops the schedule while it is true. Manual runs still work. Default `false`.
@@ -1171,10 +1274,10 @@ spec:
                                       maxLength: 20
                                       type: string
                                       x-kubernetes-validations:
-                                      - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                                        rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                                      - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                                        rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                                       - message: must be more than 0s, and at most 24h
-                                        rule: duration(self) > duration('0s') && duration(self) <= duration('24h')
+                                        rule: duration(self.replace('d', 'h')) >= duration('1ms') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
                                     type:
                                       description: |-
                                         How the delay between attempts grows. `fixed`: it stays the same. `exponential`: it doubles each time. Default
@@ -1250,10 +1353,10 @@ spec:
                       nullable: true
                       type: string
                       x-kubernetes-validations:
-                      - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                        rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                      - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                        rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                       - message: must be between 1s and 24h
-                        rule: duration(self) >= duration('1s') && duration(self) <= duration('24h')
+                        rule: duration(self.replace('d', 'h')) >= duration('1s') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
                   required:
                   - name
                   - target
@@ -1318,10 +1421,10 @@ spec:
                           nullable: true
                           type: string
                           x-kubernetes-validations:
-                          - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                            rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                          - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                            rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                           - message: must be at most 24h
-                            rule: duration(self) <= duration('24h')
+                            rule: duration(self.replace('d', 'h')) >= duration('0s') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
                         limit:
                           description: Maximum number of retries after the first attempt. Default 0 for schedules, 5 for startup tasks.
                           format: int32
@@ -1335,10 +1438,10 @@ spec:
                           nullable: true
                           type: string
                           x-kubernetes-validations:
-                          - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                            rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                          - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                            rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                           - message: must be at most 24h
-                            rule: duration(self) <= duration('24h')
+                            rule: duration(self.replace('d', 'h')) >= duration('0s') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
                       type: object
                     revision:
                       description: |-
@@ -1446,10 +1549,10 @@ spec:
                       nullable: true
                       type: string
                       x-kubernetes-validations:
-                      - message: 'must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m'
-                        rule: self.matches('^([0-9]{1,9}(ms|s|m|h))+$')
+                      - message: 'must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d'
+                        rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                       - message: must be between 1s and 24h
-                        rule: duration(self) >= duration('1s') && duration(self) <= duration('24h')
+                        rule: duration(self.replace('d', 'h')) >= duration('1s') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
                   required:
                   - name
                   - target

@@ -17,24 +17,21 @@ pub mod signing;
 mod transport;
 pub mod warm_up;
 
-use std::error::Error as _;
-use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{self, Health, HttpTarget, Target};
+use cabloy_crds::agent_config::{self, Health, HttpTarget};
 use cabloy_crds::agent_status::AppFailure;
 use cabloy_crds::enums::{Framework, Method};
 use cabloy_crds::names::ECHO_PATH;
 use cabloy_crds::request_path;
-use http::header::{self, HeaderMap, HeaderName, HeaderValue};
+use http::header::{self, HeaderValue};
 use http::{Request, StatusCode};
-use http_body_util::{BodyExt, Full};
-use hyper::body::{Body as _, Bytes};
+use http_body_util::Full;
+use hyper::body::Bytes;
 use hyper_util::rt::TokioIo;
 use jiff::Timestamp;
-use serde_json::Value;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::watch;
 
@@ -42,15 +39,12 @@ use self::body::Body;
 pub(crate) use self::call::{CONNECTION_BROKE, NOT_IN_THIS_VERSION, not_started, outcome_now};
 pub use self::call::{Call, CallResult};
 use self::headers::{add_headers, headers};
-use self::response::{
-    POLL_INTERVAL, RequestKind, Response, ResponseAction, interpret_query_response,
-    interpret_response,
-};
+use self::response::{POLL_INTERVAL, interpret_query_response};
+use self::response::{RequestKind, Response, ResponseAction, interpret_response};
 pub use self::transport::CallError;
 use self::transport::{exchange, is_read_at_once};
 use crate::app::connection_pool::{AppConnection, ConnectionPool};
 use crate::app::signing::SigningKeys;
-use crate::trace_context::Context;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
 
 /// Timeout of a health check.
@@ -75,6 +69,11 @@ pub enum Unhealthy {
     /// The status of the response is not 2xx.
     #[error("the health check is answered by {0}")]
     Status(StatusCode),
+    /// The app lacks the route that each app of `CabloyJS` 4 has.
+    #[error(
+        "the health check {ECHO_PATH} is answered by 404: if the app is no CabloyJS 4, set app.framework to generic or vona"
+    )]
+    OtherFramework,
     /// The app did not respond in time.
     #[error("the health check is not answered within {} s", HEALTH_TIMEOUT.as_secs())]
     Timeout,
@@ -87,7 +86,7 @@ impl Unhealthy {
         match self {
             Self::Call(CallError::Connect { .. }) => AppFailure::Down,
             Self::Call(_) | Self::Timeout => AppFailure::NoAnswer,
-            Self::Status(_) => AppFailure::BadAnswer,
+            Self::Status(_) | Self::OtherFramework => AppFailure::BadAnswer,
         }
     }
 }
@@ -144,6 +143,8 @@ impl AppClient {
                     let response = self.send(request, Ipv4Addr::LOCALHOST).await?;
                     if response.status.is_success() {
                         Ok(response.worker())
+                    } else if response.status == StatusCode::NOT_FOUND && path == ECHO_PATH {
+                        Err(Unhealthy::OtherFramework)
                     } else {
                         Err(Unhealthy::Status(response.status))
                     }
@@ -255,7 +256,7 @@ impl AppClient {
             let body = target
                 .body
                 .as_ref()
-                .map(Value::to_string)
+                .map(|body| body.as_str().to_owned())
                 .unwrap_or_default();
             let signature = signing
                 .borrow()
@@ -416,7 +417,7 @@ mod tests {
         let target = HttpTarget {
             path: "/run".into(),
             method: Method::Post,
-            body: Some(json!({"a": 1})),
+            body: Some(json!({"a": 1}).into()),
             idempotent: false,
         };
         let call = Call {
@@ -619,5 +620,23 @@ mod tests {
         );
         assert_eq!(outcome.retry_after_ms, Some(500));
         assert!(!outcome.is_final());
+    }
+
+    #[tokio::test]
+    async fn an_app_without_the_echo_route_is_told_to_be_of_another_framework() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let client = AppClient {
+            framework: Framework::Cabloy4,
+            host: None,
+            port: listener.local_addr().unwrap().port(),
+            health: Health::Http {
+                method: Method::Post,
+                path: ECHO_PATH.into(),
+            },
+            conflict_means_running: false,
+        };
+        tokio::spawn(async { axum::serve(listener, axum::Router::new()).await });
+        let error = client.check().await.unwrap_err().to_string();
+        assert!(error.contains("set app.framework to generic"), "{error}");
     }
 }

@@ -2,9 +2,11 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use cabloy_crds::CabloyClusterSpec;
 use cabloy_crds::{
     CabloyCluster, agent_status::AgentStatus, names::AGENT_PORT, object_names::CLUSTER_LABEL,
 };
+use cabloy_plan::StoredCluster;
 use clap::Args;
 use futures::future::join_all;
 use jiff::Timestamp;
@@ -65,14 +67,17 @@ impl ClusterArgs {
         let given = [("namespace", &self.namespace), ("context", &self.context)];
         let given = given.into_iter().filter_map(|(name, value)| {
             let value = value.as_ref()?;
-            Some(format!(" --{name} {value}"))
+            Some(format!(" --{name} {}", text::quoted(value)))
         });
         given.collect()
     }
 
     /// Returns another command for the same app, such as `cabloy run --namespace shop`.
     pub fn command(&self, name: &str) -> String {
-        let app = self.app.as_ref().map(|app| format!(" --app {app}"));
+        let app = self
+            .app
+            .as_ref()
+            .map(|app| format!(" --app {}", text::quoted(app)));
         let app = app.unwrap_or_default();
         format!("{} {name}{}{app}", command_name(), self.place())
     }
@@ -111,7 +116,7 @@ impl Cluster {
     }
 
     /// Returns the API of the namespace's apps.
-    pub fn apps(&self) -> Api<CabloyCluster> {
+    pub fn apps(&self) -> Api<StoredCluster> {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
@@ -121,7 +126,9 @@ impl Cluster {
             return Ok(vec![self.resource().await?]);
         }
         let apps = self.apps().list(&ListParams::default()).await;
-        Ok(apps.map_err(failure)?.items)
+        // The status of an unreadable resource says what is wrong with it.
+        let read = |it: StoredCluster| with_spec(&it, it.spec().unwrap_or_default());
+        Ok(apps.map_err(failure)?.items.into_iter().map(read).collect())
     }
 
     /// Reads the resource that the user means.
@@ -134,14 +141,19 @@ impl Cluster {
             .into_iter()
             .filter(|it| self.app.as_ref().is_none_or(|app| it.name_any() == *app));
         match (found.next(), found.next(), &self.app) {
-            (Some(app), None, _) => Ok(app),
+            (Some(app), None, _) => match app.spec() {
+                Ok(spec) => Ok(with_spec(&app, spec)),
+                Err(error) => {
+                    Err(anyhow::anyhow!("app {} cannot be read: {error}", app.name_any()).into())
+                }
+            },
             (Some(_), Some(_), _) => Err(Failure::Usage(format!(
                 "namespace {namespace} has several apps: write --app with one of {}",
                 names.join(", ")
             ))),
             (None, _, Some(app)) if !names.is_empty() => Err(Failure::Usage(format!(
                 "namespace {namespace} has no app {app}: {}",
-                text::instead(app, names.iter().map(String::as_str))
+                cabloy_plan::instead(app, names.iter().map(String::as_str))
             ))),
             (None, ..) => Err(self.no_app()),
         }
@@ -280,6 +292,15 @@ impl Cluster {
                 "the agent in pod {pod} does not answer the API server"
             )),
         }
+    }
+}
+
+/// Returns a resource with its parsed spec.
+pub fn with_spec(stored: &StoredCluster, spec: CabloyClusterSpec) -> CabloyCluster {
+    CabloyCluster {
+        metadata: stored.metadata.clone(),
+        spec,
+        status: stored.status.clone(),
     }
 }
 

@@ -94,11 +94,11 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
         let log = tracing_subscriber::fmt().with_writer(io::stderr);
         log.with_env_filter(log_filter()).init();
     }
-    let name = file.display().to_string();
+    let name = harmless(&file.to_string_lossy());
     let is_stdin = file == Path::new("-");
     let text = manifest::text(&file)
         .map_err(|error| Failure::Usage(format!("{name} cannot be read: {error}")))?;
-    manifest::find(&text, app.as_deref()).map_err(|error| error.in_file(&file))?;
+    manifest::Manifest::find(&file, &text, app.as_deref()).map_err(|error| error.in_file(&file))?;
     let started = Timestamp::now();
     let laptop = Laptop {
         host,
@@ -106,8 +106,8 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
         redis: redis.clone().unwrap_or_default(),
         started: whole_seconds(started).to_string(),
     };
-    let mut session = Session::start(&text, app, laptop)
-        .map_err(|refusal| anyhow::anyhow!("{name} is refused:\n  {}", refusal.join("\n  ")))?;
+    let mut session = Session::start(&file, &text, app, laptop)
+        .map_err(|refusal| manifest::refused(&file, &refusal))?;
     let mut applied = Ok(text);
     let mut last_read = applied.clone();
     let width = subject_width(session.file());
@@ -276,6 +276,7 @@ fn print(line: &Line, width: usize) {
         text,
         is_bad,
     } = line;
+    let subject = harmless(subject);
     let text = harmless(text).replace('\n', "\n          ");
     let (colour, plain) = if *is_bad {
         ("\x1b[31m", "\x1b[0m")

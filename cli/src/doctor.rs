@@ -244,7 +244,7 @@ fn app_checks(app: &App, conditions: &[Condition]) -> Vec<Check> {
     let of_schedules = schedule_checks(app);
     let mut checks: Vec<_> = conditions
         .iter()
-        .filter(|it| !is_summary(&it.type_) && !cabloy_operator::former::is_condition(&it.type_))
+        .filter(|it| !is_summary(&it.type_) && !cabloy_crds::former::is_condition(&it.type_))
         // The states of the schedules are newer than their condition, and the operator may be down.
         .filter(|it| {
             it.type_ != ConditionType::SchedulesHealthy.as_str()
@@ -325,7 +325,7 @@ fn probe_command(app: &App) -> String {
         return String::new();
     };
     let context = app.context.as_ref();
-    let context = context.map(|context| format!(" --context {context}"));
+    let context = context.map(|context| format!(" --context {}", text::quoted(context)));
     format!(
         "\nTo test all its Redis servers from inside a pod:\n\
          kubectl exec {} --namespace {}{} --container {AGENT_CONTAINER} -- /cabloy-agent probe",

@@ -7,6 +7,7 @@ mod doctor;
 mod failure;
 #[cfg(test)]
 mod fixtures;
+mod in_words;
 mod manifest;
 mod plan;
 mod rewind;
@@ -73,7 +74,7 @@ async fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if !matches!(failure, Failure::Shown) {
-                eprintln!("Error: {failure}");
+                eprintln!("Error: {}", text::harmless(&failure.to_string()));
             }
             failure.code()
         }

@@ -1,21 +1,21 @@
 //! Reads the `CabloyCluster` in a file of Kubernetes objects, as `kubectl apply` does.
 
-use std::io::{self, Read as _};
+mod place;
+mod scalar;
+mod yaml;
+
+use std::io::{self, Read};
 use std::path::Path;
-use std::sync::LazyLock;
+use std::rc::Rc;
 
 use anyhow::anyhow;
-use cabloy_crds::former::Former;
-use cabloy_crds::{CabloyCluster, resource};
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
-    JSONSchemaProps, JSONSchemaPropsOrArray, JSONSchemaPropsOrBool,
-};
+use cabloy_crds::CabloyCluster;
+use cabloy_plan::{instead, read_file};
 use kube::Resource as _;
-use serde::Deserialize as _;
-use serde_json::Value;
+use serde_json::json;
 
+use self::yaml::{Content, MAX_SIZE, Mistake, Node};
 use crate::failure::Failure;
-use crate::text::instead;
 
 /// Reason why a file has no resource to use.
 #[derive(Debug, thiserror::Error)]
@@ -31,203 +31,217 @@ pub enum FindError {
 impl FindError {
     /// Returns the reason for the user, with its exit code.
     pub fn in_file(self, file: &Path) -> Failure {
-        let file = file.display();
         match self {
-            Self::Content(error) => anyhow!("{file} is refused:\n  {error}").into(),
-            Self::Selection(error) => Failure::Usage(format!("{file}: {error}")),
+            Self::Content(error) => refused(file, &[error]),
+            Self::Selection(error) => Failure::Usage(format!("{}: {error}", file.display())),
         }
     }
 }
 
-/// Returns the text of a file. `-` is the standard input.
+/// Returns the failure of a file with these mistakes.
+pub fn refused(file: &Path, mistakes: &[String]) -> Failure {
+    anyhow!(
+        "{} is refused:\n  {}",
+        file.display(),
+        mistakes.join("\n  ")
+    )
+    .into()
+}
+
+/// Returns the text of a file. `-` is the standard input. A file above the limit is cut, and [`Manifest::find`]
+/// refuses it.
 ///
 /// # Errors
 /// The file cannot be read.
 pub fn text(file: &Path) -> io::Result<String> {
-    if file != Path::new("-") {
-        return std::fs::read_to_string(file);
-    }
-    let mut text = String::new();
-    io::stdin().read_to_string(&mut text)?;
-    Ok(text)
+    let source: Box<dyn Read> = if file == Path::new("-") {
+        Box::new(io::stdin())
+    } else {
+        Box::new(std::fs::File::open(file)?)
+    };
+    let mut bytes = Vec::new();
+    // UTF-16 needs up to two bytes for each byte of the text.
+    source
+        .take(2 * MAX_SIZE as u64 + 8)
+        .read_to_end(&mut bytes)?;
+    Ok(yaml::decode(&bytes))
 }
 
-/// Returns the only `CabloyCluster` in `text`, or the one called `app`.
-///
-/// # Errors
-/// The text is no YAML, or has no such resource.
-pub fn find(text: &str, app: Option<&str>) -> Result<Value, FindError> {
-    let mut found = Vec::new();
-    for document in serde_yaml::Deserializer::from_str(text) {
-        let object = Value::deserialize(document);
-        let object = object.map_err(|error| FindError::Content(error.to_string()))?;
-        if object["kind"] == *CabloyCluster::kind(&()) {
-            found.push(object);
+/// Resource in a file.
+#[derive(Debug)]
+pub struct Manifest {
+    file: String,
+    text: String,
+    object: Rc<Node>,
+}
+
+impl Manifest {
+    /// Returns the only `CabloyCluster` in the text of a file, or the one called `app`.
+    ///
+    /// # Errors
+    /// The text is no YAML, or has no such resource.
+    pub fn find(file: &Path, text: &str, app: Option<&str>) -> Result<Self, FindError> {
+        let file = file.display().to_string();
+        let at =
+            |Mistake { line, message }| FindError::Content(format!("{file}:{line}: {message}"));
+        if text.len() > MAX_SIZE {
+            return Err(FindError::Content(format!(
+                "it has more than {} MiB: write the resource into a file of its own",
+                MAX_SIZE >> 20
+            )));
+        }
+        let documents = yaml::documents(text).map_err(|Mistake { line, message }| {
+            let unquoted = place::unquoted(text, line).map(|message| (line, message));
+            let (line, message) = unquoted
+                .or_else(|| place::full_width(text, line))
+                .unwrap_or((line, message));
+            at(Mistake { line, message })
+        })?;
+        let kind = CabloyCluster::kind(&());
+        let objects: Vec<_> = documents.iter().flat_map(objects).collect();
+        let mut found: Vec<_> = objects
+            .iter()
+            .filter(|it| it.text("kind") == Some(&kind))
+            .collect();
+        if found.is_empty() {
+            let nothing = || FindError::Content(format!("there is no object of kind {kind} in it"));
+            // Without `---` between two objects, the second kind hides the first.
+            let cause = |it: &Rc<Node>| {
+                let other = other_kind(it, text, &kind)?;
+                Some(it.repeated.clone().unwrap_or(other))
+            };
+            return Err(objects.iter().find_map(cause).map_or_else(nothing, at));
+        }
+        let names: Vec<_> = found.iter().map(|it| name(it)).collect();
+        found.retain(|object| app.is_none_or(|app| name(object) == app));
+        let object = match (&found[..], app) {
+            ([object], _) => Rc::clone(object),
+            ([], Some(app)) => {
+                let instead = instead(app, names);
+                return Err(FindError::Selection(format!(
+                    "there is no {kind} {app} in it: {instead}"
+                )));
+            }
+            _ => {
+                let names = names.join(", ");
+                return Err(FindError::Selection(format!(
+                    "it has these CabloyClusters: {names}; select one with --app NAME"
+                )));
+            }
+        };
+        match object.repeated.clone() {
+            Some(repeated) => Err(at(repeated)),
+            None => Ok(Self {
+                file,
+                text: text.to_owned(),
+                object,
+            }),
         }
     }
-    let name = |object: &Value| object["metadata"]["name"].as_str().unwrap_or("").to_owned();
-    let names: Vec<_> = found.iter().map(name).collect();
-    if names.is_empty() {
-        let nothing = "there is no object of kind CabloyCluster in it";
-        return Err(FindError::Content(nothing.to_owned()));
-    }
-    if let Some(app) = app {
-        found.retain(|object| name(object) == app);
-    }
-    let found = <[Value; 1]>::try_from(found);
-    found.map(|[object]| object).map_err(|found| {
-        FindError::Selection(match app {
-            Some(app) if found.is_empty() => {
-                let instead = instead(app, names.iter().map(String::as_str));
-                format!("there is no CabloyCluster {app} in it: {instead}")
-            }
-            _ => format!(
-                "it has these CabloyClusters: {}; select one with --app NAME",
-                names.join(", ")
-            ),
-        })
-    })
-}
 
-/// Checks the form of a `CabloyCluster`.
-///
-/// # Errors
-/// Returns all problems, with their fields.
-pub fn parse(object: Value) -> Result<CabloyCluster, Vec<String>> {
-    let version = CabloyCluster::api_version(&());
-    if object["apiVersion"] != *version {
-        return Err(vec![format!("apiVersion: write {version}")]);
+    /// Returns the resource as JSON.
+    pub fn json(&self) -> String {
+        // Keys are texts, and numbers are finite.
+        serde_json::to_string(&*self.object).unwrap_or_default()
     }
-    let unknown = unknown_fields(&object["spec"]);
-    if !unknown.is_empty() {
-        return Err(unknown);
-    }
-    serde_path_to_error::deserialize(object).map_err(|error| {
-        vec![match &*error.path().to_string() {
-            // Errors of the spec name their field themselves.
-            "spec" => error.inner().to_string(),
-            path => format!("{path}: {}", error.inner()),
-        }]
-    })
-}
 
-/// Returns a message for each field that the schema of the resource lacks. The API server refuses them too.
-fn unknown_fields(spec: &Value) -> Vec<String> {
-    static SPEC: LazyLock<Option<JSONSchemaProps>> = LazyLock::new(|| {
-        let spec = "/spec/versions/0/schema/openAPIV3Schema/properties/spec";
-        JSONSchemaProps::deserialize(resource::crd().pointer(spec)?).ok()
-    });
-    let mut unknown = Vec::new();
-    if let Some(schema) = &*SPEC {
-        compare(schema, spec, "spec", &mut unknown);
+    /// Checks the resource as the API server does.
+    ///
+    /// # Errors
+    /// Returns all mistakes, with their lines.
+    pub fn cluster(&self) -> Result<CabloyCluster, Vec<String>> {
+        read_file(&self.json()).map_err(|errors| self.mistakes(&errors))
     }
-    unknown
-}
 
-fn compare(schema: &JSONSchemaProps, value: &Value, path: &str, unknown: &mut Vec<String>) {
-    if schema.x_kubernetes_preserve_unknown_fields == Some(true) {
-        return;
-    }
-    match value {
-        Value::Array(values) => {
-            if let Some(JSONSchemaPropsOrArray::Schema(schema)) = &schema.items {
-                for (index, value) in values.iter().enumerate() {
-                    compare(schema, value, &format!("{path}[{index}]"), unknown);
+    /// Checks the resource for a laptop, which has neither workloads nor the Redis of a cluster.
+    ///
+    /// # Errors
+    /// Returns all mistakes, with their lines.
+    pub fn laptop_cluster(&self) -> Result<CabloyCluster, Vec<String>> {
+        let Ok(mut object) = serde_json::from_str::<serde_json::Value>(&self.checked_json()?)
+        else {
+            return self.cluster();
+        };
+        if let Some(spec) = object.get_mut("spec").filter(|it| it.is_object()) {
+            for (field, default) in [
+                ("workloads", json!([{ "name": "dev" }])),
+                ("redis", json!({ "host": "localhost" })),
+            ] {
+                if spec[field].is_null() {
+                    spec[field] = default;
                 }
             }
         }
-        Value::Object(fields) => {
-            for (name, value) in fields {
-                let path = format!("{path}.{name}");
-                let known = schema.properties.as_ref().and_then(|it| it.get(name));
-                match (known, &schema.additional_properties) {
-                    (Some(schema), _) => compare(schema, value, &path, unknown),
-                    (None, Some(JSONSchemaPropsOrBool::Schema(schema))) => {
-                        compare(schema, value, &path, unknown);
-                    }
-                    (None, Some(JSONSchemaPropsOrBool::Bool(true))) => {}
-                    (None, _) => {
-                        let fields = schema.properties.iter().flatten();
-                        let fields = fields.filter(|(_, it)| {
-                            !it.description.as_deref().is_some_and(Former::is_deprecated)
-                        });
-                        let instead = instead(name, fields.map(|(name, _)| name.as_str()));
-                        unknown.push(format!("{path}: there is no such field; {instead}"));
-                    }
-                }
-            }
-        }
-        _ => {}
+        read_file(&object.to_string()).map_err(|errors| self.mistakes(&errors))
     }
+
+    /// Returns the resource as JSON that can be parsed.
+    ///
+    /// # Errors
+    /// The resource is too large or too deep.
+    pub fn checked_json(&self) -> Result<String, Vec<String>> {
+        let json = self.json();
+        if !cabloy_plan::is_parsable(&json) {
+            self.cluster()?;
+        }
+        Ok(json)
+    }
+
+    /// Returns errors with file and line.
+    pub fn mistakes(&self, errors: &[impl ToString]) -> Vec<String> {
+        let mistake = |error: String| {
+            let slip = place::full_width(&self.text, place::line_of(&self.object, &error));
+            let slip = slip.map(|(line, message)| format!("; line {line}: {message}"));
+            self.placed(&error) + &slip.unwrap_or_default()
+        };
+        errors.iter().map(|it| mistake(it.to_string())).collect()
+    }
+
+    /// Puts file and line before a message that begins with a field.
+    pub fn placed(&self, message: &str) -> String {
+        format!(
+            "{}:{}: {message}",
+            self.file,
+            place::line_of(&self.object, message)
+        )
+    }
+}
+
+fn name(object: &Node) -> &str {
+    object
+        .get("metadata")
+        .and_then(|it| it.text("name"))
+        .unwrap_or_default()
+}
+
+/// Returns the object of a document, or the items of a `List`.
+fn objects(document: &Rc<Node>) -> Vec<Rc<Node>> {
+    match document.get("items").map(|it| &it.content) {
+        Some(Content::List(items)) => items.iter().flat_map(objects).collect(),
+        _ => vec![Rc::clone(document)],
+    }
+}
+
+/// Explains an object that was probably meant to be of this kind.
+fn other_kind(object: &Node, text: &str, kind: &str) -> Option<Mistake> {
+    let written = object.text("kind");
+    let is_ours = object
+        .text("apiVersion")
+        .is_some_and(|it| it.starts_with(cabloy_crds::names::GROUP));
+    let is_similar = written.is_some_and(|it| instead(it, [kind]).ends_with('?'));
+    let line = object.get("kind").map_or(object.line, |it| it.line);
+    let (line, message) = match written {
+        Some(written) if is_ours || is_similar => (
+            line,
+            format!("there is no kind {written}: did you mean {kind}?"),
+        ),
+        // Without `---`, the next object hides the resource.
+        Some(_) => return object.repeated.clone(),
+        None => place::full_width(text, line)
+            .or_else(|| is_ours.then(|| (line, format!("kind is missing: write kind: {kind}"))))?,
+    };
+    Some(Mistake { line, message })
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const SHOP: &str = include_str!("../../examples/shop.yaml");
-
-    fn read(text: &str, app: Option<&str>) -> Result<CabloyCluster, Vec<String>> {
-        parse(find(text, app).map_err(|error| vec![error.to_string()])?)
-    }
-
-    #[test]
-    fn the_resource_is_found_among_other_objects() {
-        let text =
-            format!("apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: shop}}\n---\n{SHOP}");
-        let cluster = read(&text, None).unwrap();
-        assert_eq!(cluster.metadata.name.as_deref(), Some("shop"));
-    }
-
-    #[test]
-    fn one_of_several_resources_must_be_selected() {
-        let two = format!(
-            "{SHOP}\n---\n{}",
-            SHOP.replace("name: shop\n", "name: mall\n")
-        );
-        let refusal = read(&two, None).unwrap_err().join("\n");
-        assert!(
-            refusal.contains("shop, mall; select one with --app"),
-            "{refusal}"
-        );
-        let cluster = read(&two, Some("mall")).unwrap();
-        assert_eq!(cluster.metadata.name.as_deref(), Some("mall"));
-        let refusal = read(&two, Some("malls")).unwrap_err().join("\n");
-        assert_eq!(
-            refusal,
-            "there is no CabloyCluster malls in it: did you mean mall?"
-        );
-    }
-
-    #[test]
-    fn a_mistake_is_reported_with_its_field() {
-        let refused = |from: &str, to: &str| {
-            assert!(SHOP.contains(from));
-            read(&SHOP.replacen(from, to, 1), None)
-                .unwrap_err()
-                .join("\n")
-        };
-        let typo = refused("every: 2s", "evry: 2s");
-        assert_eq!(
-            typo,
-            "spec.schedules[0].evry: there is no such field; did you mean every?"
-        );
-        let version = refused("v1alpha1", "v1");
-        assert_eq!(version, "apiVersion: write cabloy.io/v1alpha1");
-        let unit = refused("every: 2s", "every: 2 s");
-        assert!(unit.starts_with("spec.schedules[0].every: "), "{unit}");
-        assert!(unit.contains("is no duration"), "{unit}");
-        let role = refused("  schedules:", "  schedules: {}\n  startups:");
-        assert!(!role.is_empty());
-    }
-
-    #[test]
-    fn every_example_has_only_known_fields() {
-        for text in [
-            include_str!("../../examples/minimal.yaml"),
-            include_str!("../../examples/full.yaml"),
-        ] {
-            read(text, None).unwrap();
-        }
-    }
-}
+mod tests;

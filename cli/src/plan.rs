@@ -2,7 +2,7 @@
 //!
 //! It runs the operator's own steps on this computer, and sends their writes as dry runs.
 
-use std::{fmt::Write as _, path::PathBuf, time::Duration};
+use std::{fmt::Write as _, path::PathBuf};
 
 use anyhow::anyhow;
 use cabloy_crds::{
@@ -12,37 +12,32 @@ use cabloy_crds::{
     object_names::FIELD_MANAGER,
     resource::StartupTask,
 };
-use cabloy_operator::{
-    agent_poller::AgentPoller,
-    controller::dereference::{dereference, workload_api},
-    watches::{self, Watches},
-};
+use cabloy_operator::observe_once;
 use cabloy_plan::{
-    ClusterRef, DEFAULT_GRACE_PERIOD, ObservedState, Prepared, ResolvedRole, Settings,
+    DEFAULT_GRACE_PERIOD, ObservedState, Prepared, ResolvedRole, Settings, StoredCluster,
     ValidatedCluster, WorkloadPlan, WorkloadRef, build,
 };
 use clap::{Args, ValueEnum};
-use futures::{Stream, StreamExt as _};
 use jiff::{Timestamp, tz::TimeZone};
-use k8s_openapi::api::apps::v1::Deployment;
+use kube::api::DynamicObject;
 use kube::{
-    Api, Client, Resource as _, ResourceExt as _,
-    api::{ListParams, Patch, PatchParams},
+    Api, Resource as _, ResourceExt as _,
+    api::{Patch, PatchParams},
 };
 use serde_json::{Value, json};
 
 use crate::{
     app::validated,
-    cluster::{Cluster, ClusterArgs, failure},
+    cluster::{Cluster, ClusterArgs, failure, with_spec},
     failure::Failure,
-    manifest,
+    in_words::{self, in_words},
+    manifest::{self, Manifest},
     schedule::next_ticks,
     spec_diff::differences,
     text,
 };
 
-/// Timeout for reading all workloads of the namespace.
-const READ_TIMEOUT: Duration = Duration::from_secs(30);
+const REFUSED: &str = "the API server refuses the file";
 
 /// Number of coming ticks that are shown for a changed schedule.
 const NEXT_TICKS: usize = 3;
@@ -76,18 +71,27 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     let file = args.file.display();
     let text = manifest::text(&args.file)
         .map_err(|error| Failure::Usage(format!("{file} cannot be read: {error}")))?;
-    let object = manifest::find(&text, args.cluster.app.as_deref())
+    let manifest = Manifest::find(&args.file, &text, args.cluster.app.as_deref())
         .map_err(|error| error.in_file(&args.file))?;
+    let refused = |mistakes: Vec<String>| manifest::refused(&args.file, &mistakes);
+    let accept = |resource: &CabloyCluster| {
+        validated(resource, now).map_err(|errors| refused(manifest.mistakes(&errors)))
+    };
+    let render = |planned: &ValidatedCluster, found: &ObservedState, settings: &Settings| {
+        build(planned, found, settings).map_err(|error| refused(manifest.mistakes(&[error])))
+    };
     if args.offline {
-        let resource = manifest::parse(object).map_err(|errors| refused(&errors))?;
-        let planned = accept(&resource, now)?;
-        let mut rows = effects(None, &planned, now);
+        let planned = accept(&manifest.cluster().map_err(refused)?)?;
         let found = ObservedState::default();
+        let prepared = render(&planned, &found, &Settings::default())?;
+        let mut rows = effects(None, &planned, now);
+        rows.extend(warnings(&planned, &manifest));
         rows.extend(long_timeouts(&planned, &found));
-        let prepared = render(&planned, &found, &settings(None, &found))?;
         return show(&args, &planned, None, &rows, &prepared);
     }
 
+    let object = manifest.checked_json().map_err(refused)?;
+    let object: Value = serde_json::from_str(&object).map_err(anyhow::Error::from)?;
     let mut cluster = args.cluster.connect().await?;
     if args.cluster.namespace.is_none()
         && let Some(namespace) = object["metadata"]["namespace"].as_str()
@@ -96,19 +100,30 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     }
     let name = object["metadata"]["name"].as_str().unwrap_or_default();
     let live = cluster.apps().get_opt(name).await.map_err(failure)?;
-    let mut resource = admit(&cluster, object, live.as_ref()).await?;
+    let mut resource = match admit(&cluster, object, live.as_ref()).await {
+        // The same rules run here too, and know the lines.
+        Err(Failure::No(error)) => {
+            return Err(manifest.cluster().map_or_else(
+                |mistakes| anyhow!("{REFUSED}:\n  {}", mistakes.join("\n  ")).into(),
+                |_| error.into(),
+            ));
+        }
+        admitted => admitted?,
+    };
     if live.is_none() {
         resource.metadata.uid = Some("plan".to_owned());
     }
-    let planned = accept(&resource, now)?;
-    let found = observe(&cluster, &planned.identity, &resource).await?;
-    let settings = settings(operator(&cluster.client).await.as_ref(), &found);
+    let planned = accept(&resource)?;
+    let observed = observe_once(&cluster.client, &resource).await;
+    let (found, settings) = observed.map_err(|error| Failure::Cluster(error.to_string()))?;
     let prepared = render(&planned, &found, &settings)?;
+    let live = live.and_then(|live| Some(with_spec(&live, live.spec().ok()?)));
     let mut rows = live
         .as_ref()
         .map_or_else(Vec::new, |live| edits(live, &resource));
     let before = live.and_then(|live| validated(&live, now).ok());
     rows.extend(effects(before.as_ref(), &planned, now));
+    rows.extend(warnings(&planned, &manifest));
     rows.extend(long_timeouts(&planned, &found));
     let (pods, error) = pods(&cluster, &found, &prepared).await;
     rows.extend(pods);
@@ -120,7 +135,7 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
 async fn admit(
     cluster: &Cluster,
     mut object: Value,
-    live: Option<&CabloyCluster>,
+    live: Option<&StoredCluster>,
 ) -> Result<CabloyCluster, Failure> {
     let apps = CabloyCluster::url_path(&(), Some(&cluster.namespace));
     let query = "dryRun=All&fieldValidation=Strict";
@@ -129,7 +144,9 @@ async fn admit(
         Some(live) => {
             object["metadata"]["resourceVersion"] = live.resource_version().into();
             // `kubectl apply` keeps annotations that the file does not name.
-            for (name, value) in live.annotations() {
+            let annotations = &object["metadata"]["annotations"];
+            let is_map = annotations.is_object() || annotations.is_null();
+            for (name, value) in live.annotations().iter().filter(|_| is_map) {
                 let annotation = &mut object["metadata"]["annotations"][name];
                 if annotation.is_null() {
                     *annotation = value.as_str().into();
@@ -142,118 +159,16 @@ async fn admit(
         .header("content-type", "application/json")
         .body(object.to_string().into_bytes())
         .map_err(anyhow::Error::from)?;
-    match cluster.client.request(request).await {
-        Ok(resource) => Ok(resource),
+    match cluster.client.request::<StoredCluster>(request).await {
+        Ok(stored) => Ok(with_spec(
+            &stored,
+            stored.spec().map_err(anyhow::Error::from)?,
+        )),
         Err(kube::Error::Api(status)) if matches!(status.code, 400 | 422) => {
-            Err(anyhow!("the API server refuses the file: {}", status.message).into())
+            Err(anyhow!("{REFUSED}: {}", status.message).into())
         }
         Err(error) => Err(failure(error)),
     }
-}
-
-/// Checks the resource as the operator does.
-fn accept(resource: &CabloyCluster, now: Timestamp) -> Result<ValidatedCluster, Failure> {
-    validated(resource, now).map_err(|errors| refused(&errors))
-}
-
-fn refused(errors: &[impl ToString]) -> Failure {
-    let errors: Vec<_> = errors.iter().map(ToString::to_string).collect();
-    anyhow!("the operator refuses the file:\n  {}", errors.join("\n  ")).into()
-}
-
-/// Reads all objects that the operator's decisions depend on.
-async fn observe(
-    cluster: &Cluster,
-    identity: &ClusterRef,
-    resource: &CabloyCluster,
-) -> Result<ObservedState, Failure> {
-    let (stores, watches) = watches::watch(&cluster.client, Some(&cluster.namespace));
-    let Watches {
-        clusters,
-        deployments,
-        stateful_sets,
-        daemon_sets,
-        replica_sets,
-        controller_revisions,
-        config_maps,
-        pods,
-    } = watches;
-    let reading = async {
-        futures::join!(
-            drain(clusters),
-            drain(deployments),
-            drain(stateful_sets),
-            drain(daemon_sets),
-            drain(replica_sets),
-            drain(controller_revisions),
-            drain(config_maps),
-            drain(pods),
-        )
-    };
-    let is_read = tokio::select! {
-        ready = tokio::time::timeout(READ_TIMEOUT, stores.ready()) => ready.is_ok(),
-        _ = reading => false,
-    };
-    if !is_read {
-        return Err(Failure::Cluster(format!(
-            "not all workloads, revisions, pods and ConfigMaps of namespace {} could be read: you need the right to \
-             list and watch them, as in the role edit",
-            cluster.namespace
-        )));
-    }
-    let agents = AgentPoller::default();
-    dereference(&cluster.client, &stores, &agents, identity, &resource.spec)
-        .await
-        .map_err(|error| Failure::Cluster(error.to_string()))
-}
-
-async fn drain(mut events: impl Stream + Unpin) {
-    while events.next().await.is_some() {}
-}
-
-/// Returns the Deployment of the operator, if the user may see it.
-async fn operator(client: &Client) -> Option<Deployment> {
-    let parameters = ListParams::default().labels("app.kubernetes.io/name=cabloy-operator");
-    let deployments = Api::<Deployment>::all(client.clone())
-        .list(&parameters)
-        .await;
-    deployments.ok()?.items.into_iter().next()
-}
-
-/// Returns the settings of the operator: its arguments, or those of the agents that it has injected before.
-fn settings(operator: Option<&Deployment>, found: &ObservedState) -> Settings {
-    let pod = operator.and_then(|it| it.spec.as_ref()?.template.spec.as_ref());
-    let containers = pod.into_iter().flat_map(|pod| &pod.containers);
-    let arguments: Vec<_> = containers.flat_map(|it| it.args.iter().flatten()).collect();
-    let argument = |name: &str| {
-        let mut values = arguments.iter().filter_map(|it| it.strip_prefix(name));
-        values.next().map(str::to_owned)
-    };
-    let agent = found.workloads.values().flatten().find_map(|it| it.agent());
-    let field = |name: &str| agent.and_then(|agent| agent.get(name));
-    let image = field("image").and_then(Value::as_str);
-    let (image, version) = image
-        .and_then(|image| image.rsplit_once(':'))
-        .unwrap_or(("localhost/cabloy-agent", env!("CARGO_PKG_VERSION")));
-    let pull_policy = field("imagePullPolicy").and_then(Value::as_str);
-    let resources = argument("--agent-resources=")
-        .and_then(|json| serde_json::from_str(&json).ok())
-        .or_else(|| serde_json::from_value(field("resources")?.clone()).ok());
-    Settings {
-        agent_image: argument("--agent-image=").unwrap_or_else(|| image.to_owned()),
-        agent_version: argument("--agent-version=").unwrap_or_else(|| version.to_owned()),
-        agent_pull_policy: argument("--agent-pull-policy=")
-            .unwrap_or_else(|| pull_policy.unwrap_or("IfNotPresent").to_owned()),
-        agent_resources: resources.unwrap_or_default(),
-    }
-}
-
-fn render(
-    planned: &ValidatedCluster,
-    found: &ObservedState,
-    settings: &Settings,
-) -> Result<Prepared, Failure> {
-    Ok(build(planned, found, settings).map_err(anyhow::Error::from)?)
 }
 
 /// Line of the output: title, subject and description.
@@ -301,10 +216,16 @@ fn effects(
             rows.push(["Startup tasks".into(), name.clone(), "runs again".into()]);
         }
     }
-    for warning in &after.warnings {
-        rows.push(["Warnings".into(), String::new(), warning.clone()]);
-    }
     rows
+}
+
+/// Returns what the status would show as hints, and the requests that would be ignored.
+fn warnings(planned: &ValidatedCluster, manifest: &Manifest) -> Vec<Row> {
+    let requests = planned.bad_triggers.iter().map(ToString::to_string);
+    let warnings = planned.warnings.iter().cloned().chain(requests);
+    warnings
+        .map(|it| ["Warnings".into(), String::new(), manifest.placed(&it)])
+        .collect()
 }
 
 /// Returns a hint for each schedule whose written timeout is longer than its pod may take to shut down.
@@ -330,7 +251,7 @@ fn runs_again(old: Option<&StartupTask>, new: &StartupTask) -> bool {
     old.is_some_and(|old| old != new && !is_per_pod && !is_done(old))
 }
 
-/// Returns the next ticks in the time zone of the schedule.
+/// Returns the next ticks in the time zone of the schedule. A second line says the schedule in words.
 fn coming(schedule: &Schedule, now: Timestamp) -> String {
     if schedule.suspend {
         return "suspended".into();
@@ -339,13 +260,28 @@ fn coming(schedule: &Schedule, now: Timestamp) -> String {
     let ticks = next_ticks(schedule, now, NEXT_TICKS);
     let has_seconds = ticks.iter().any(|tick| tick.as_second() % 60 != 0);
     let format = if has_seconds {
-        "%a %d %b %H:%M:%S"
+        "%a %d %b %Y %H:%M:%S"
     } else {
-        "%a %d %b %H:%M"
+        "%a %d %b %Y %H:%M"
     };
     let text = |tick: Timestamp| tick.to_zoned(zone.clone()).strftime(format).to_string();
     let ticks: Vec<_> = ticks.into_iter().map(text).collect();
-    format!("next: {} ({})", ticks.join(", "), schedule.time_zone)
+    let ticks = if ticks.is_empty() {
+        "never".to_owned()
+    } else {
+        ticks.join(", ")
+    };
+    let words = match (&schedule.cron, schedule.every_ms) {
+        (Some(cron), _) => in_words(cron, schedule.workdays.is_some(), &in_words::EN),
+        (None, every) => {
+            every.map(|it| format!("every {}", cabloy_crds::duration::Duration::from_millis(it)))
+        }
+    };
+    format!(
+        "next: {ticks} ({})\n{}",
+        schedule.time_zone,
+        words.unwrap_or_default()
+    )
 }
 
 /// Sends the operator's writes to the workloads as dry runs, and compares the pod templates. Returns also the error of
@@ -373,7 +309,11 @@ async fn pods(
             }
         };
         let parameters = PatchParams::apply(FIELD_MANAGER).force().dry_run();
-        let api = workload_api(&cluster.client, &cluster.namespace, reference.kind);
+        let api = Api::<DynamicObject>::namespaced_with(
+            cluster.client.clone(),
+            &cluster.namespace,
+            &reference.api_resource(),
+        );
         let answer = api
             .patch(&reference.name, &parameters, &Patch::Apply(patch))
             .await;
@@ -411,9 +351,14 @@ fn show(
     prepared: &Prepared,
 ) -> Result<(), Failure> {
     if let Some(Output::Json) = args.output {
-        let changes = rows
-            .iter()
-            .map(|[about, name, change]| json!({ "about": about, "name": name, "change": change }));
+        let changes = rows.iter().map(|[about, name, change]| {
+            match change.split_once('\n').filter(|_| about == "Schedules") {
+                Some((change, words)) => {
+                    json!({ "about": about, "name": name, "change": change, "words": words })
+                }
+                None => json!({ "about": about, "name": name, "change": change }),
+            }
+        });
         return text::print_json(&json!({
             "name": planned.identity.name,
             "namespace": cluster.map(|it| &it.namespace),
@@ -440,7 +385,7 @@ fn show(
     let target = format!(
         "{} --filename {}",
         args.cluster.place(),
-        args.file.display()
+        text::quoted(&args.file.to_string_lossy())
     );
     text::print(&render_rows(planned, cluster, rows, &target));
     Ok(())
@@ -465,10 +410,13 @@ fn render_rows(
     let mut title = "";
     let rows: Vec<_> = rows
         .iter()
-        .map(|[group, subject, value]| {
-            let first = if group == title { "" } else { group };
+        .flat_map(|[group, subject, value]| {
+            let mut start = [if group == title { "" } else { group }, subject];
             title = group;
-            vec![first.to_owned(), subject.clone(), value.clone()]
+            value.lines().map(move |line| {
+                let [first, subject] = std::mem::take(&mut start);
+                [first, subject, line].map(str::to_owned).to_vec()
+            })
         })
         .collect();
     text.push_str(&text::table(&rows));
@@ -493,7 +441,7 @@ mod tests {
         after.spec.schedules.remove(2);
         after.spec.startups[0].timeout = serde_json::from_value(json!("1m")).unwrap();
         let resources = [before, after];
-        let [before, after] = resources.each_ref().map(|it| accept(it, now()).unwrap());
+        let [before, after] = resources.each_ref().map(|it| validated(it, now()).unwrap());
         let rows = [
             edits(&resources[0], &resources[1]),
             effects(Some(&before), &after, now()),

@@ -26,6 +26,9 @@ pub struct Schedule {
     /// Time zone of the cron expression.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
+    /// Calendar whose working days it keeps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub calendar: Option<String>,
     pub target: String,
     /// Absent if the operator refuses the resource.
     #[serde(flatten)]
@@ -129,6 +132,7 @@ impl Schedule {
                 .cron
                 .as_ref()
                 .map(|_| spec.time_zone.clone().unwrap_or_else(|| "UTC".to_owned())),
+            calendar: spec.calendar.clone(),
             target: target(&spec.target),
             settings: plan.map(|plan| Settings {
                 retries: plan.retry.limit,

@@ -76,7 +76,12 @@ pub fn print_plain(text: &str) {
 /// Prints a value for scripts.
 pub fn print_json(value: &impl Serialize) -> Result<(), Failure> {
     let json = serde_json::to_string_pretty(value).map_err(anyhow::Error::from)?;
-    print_plain(&json);
+    // JSON escapes only the control characters of ASCII.
+    let escaped = json.chars().map(|it| match it {
+        '\u{7f}'..='\u{9f}' => format!("\\u{:04x}", u32::from(it)),
+        _ => it.to_string(),
+    });
+    print_plain(&escaped.collect::<String>());
     Ok(())
 }
 
@@ -111,16 +116,21 @@ pub fn parse_time(text: &str, zone: &TimeZone) -> Option<Timestamp> {
     })
 }
 
-/// Says what to write instead of an unknown name.
-pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    let known: Vec<_> = known.into_iter().collect();
-    let name = name.to_lowercase();
-    let distance = |it: &&&str| strsim::damerau_levenshtein(&name, &it.to_lowercase());
-    let nearest = known.iter().min_by_key(distance);
-    match nearest.filter(|it| distance(it) <= name.len().max(it.len()) / 3) {
-        Some(nearest) => format!("did you mean {nearest}?"),
-        None => format!("write one of {}", known.join(", ")),
+/// Returns a word for a shell, which reads it as text whatever it contains.
+pub fn quoted(word: &str) -> String {
+    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_./:@".contains(it);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        return word.to_owned();
     }
+    // A terminal acts on pasted control characters before the shell sees quotes. In fish, a backslash escapes a quote.
+    let escaped = harmless(word)
+        .chars()
+        .map(|it| match it {
+            '\'' | '\\' => format!("'\\{it}'"),
+            _ => it.to_string(),
+        })
+        .collect::<String>();
+    format!("'{escaped}'")
 }
 
 /// Returns the time between two times in one unit, such as `7h`.
@@ -475,7 +485,7 @@ mod tests {
             ("Report", "did you mean report?"),
             ("sell", "write one of restock, report"),
         ] {
-            assert_eq!(instead(name, ["restock", "report"]), said);
+            assert_eq!(cabloy_plan::instead(name, ["restock", "report"]), said);
         }
     }
 
@@ -500,5 +510,27 @@ MOVE    PROGRESS                     JOBS           TIME LEFT
 queue   [#####---------------] 25%   50000/200000   12s
 ";
         assert!(text.contains(expected), "{text}");
+    }
+
+    #[test]
+    fn a_shell_reads_a_quoted_word_as_text() {
+        for word in [
+            "shop",
+            "",
+            "a b",
+            "x';echo INJECTED;'",
+            r"a\';$(id)`id`",
+            "*",
+            "~",
+            "a\nb",
+        ] {
+            let line = format!("printf '[%s]' {}", quoted(word));
+            let output = std::process::Command::new("sh")
+                .args(["-c", &line])
+                .output()
+                .unwrap();
+            assert_eq!(String::from_utf8_lossy(&output.stdout), format!("[{word}]"));
+        }
+        assert_eq!(quoted("a\x1b[201~\x03"), "'a[201~'");
     }
 }

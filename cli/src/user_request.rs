@@ -212,14 +212,14 @@ fn find<'a, T>(
     Err(Failure::Usage(if names.is_empty() {
         format!("the app has no {kind}")
     } else {
-        let instead = text::instead(name, names);
+        let instead = cabloy_plan::instead(name, names);
         format!("there is no {kind} {name:?}: {instead}")
     }))
 }
 
 fn check_tick(schedule: &Plan, tick: Timestamp, now: Timestamp) -> Result<(), Failure> {
-    let before = tick - 1.nanosecond();
-    if next_ticks(schedule, before, 1) == [tick] && tick < now {
+    let before = tick.checked_sub(1.nanosecond());
+    if tick < now && before.is_ok_and(|before| next_ticks(schedule, before, 1) == [tick]) {
         return Ok(());
     }
     let zone = text::local_zone();
@@ -412,7 +412,7 @@ mod tests {
         };
         assert_eq!(
             refusal(json!({}), &run("nightly")),
-            "there is no schedule \"nightly\": write one of nightly-report, restock, cleanup"
+            "there is no schedule \"nightly\": did you mean nightly-report?"
         );
         assert_eq!(
             refusal(json!({}), &run("migrate")),
@@ -442,5 +442,18 @@ mod tests {
             &"x".repeat(90),
             now()
         )));
+    }
+
+    #[test]
+    fn the_first_and_the_last_time_are_no_ticks() {
+        for tick in [Timestamp::MIN, Timestamp::MAX] {
+            let request = UserRequest::Tick {
+                schedule: "restock".into(),
+                tick,
+                id: "a".into(),
+            };
+            let failure = edit(&shop(&json!({})), &request, now()).unwrap_err();
+            assert!(failure.to_string().contains("had no tick"), "{failure}");
+        }
     }
 }

@@ -12,37 +12,19 @@ pub mod source;
 mod view;
 mod words;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, Mutex};
 
 use anyhow::Context as _;
-use askama::Template;
-use axum::Router;
-use axum::extract::{Path, Request, State};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
-use axum::middleware::{self, Next};
-use axum::response::{Html, IntoResponse, Response};
-use axum::routing::get;
 use clap::Args;
-use jiff::Timestamp;
 use tokio::net::TcpListener;
-use tokio::time::timeout;
 
 use self::cache::Shared;
 use self::guard::Guard;
 use self::source::Source;
-use self::view::{
-    AppsPage, AskPage, MessagePage, Page, PodsPage, SchedulePage, SchedulesPage, Tab,
-};
-use self::words::{EN, Words};
-use crate::app::App;
 use crate::cluster::ClusterArgs;
 use crate::failure::Failure;
-use crate::text::local_zone;
-use crate::user_request::{self, Names, UserRequest};
 
 /// First port that the dashboard tries.
 const PORT: u16 = 7099;

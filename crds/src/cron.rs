@@ -4,16 +4,19 @@
 //! parses the fields and searches for times without time zones. This module adds validation and time zones. Schedules
 //! tick as they did with cron-parser, the library that `CabloyJS` used.
 
-use croner::parser::{CronParser, Seconds, Year};
-use jiff::{Timestamp, ToSpan as _, civil::DateTime, tz::Offset, tz::TimeZone};
+mod fields;
+mod syntax;
+
+use jiff::civil::{Date, DateTime};
+use jiff::{Timestamp, ToSpan as _, tz::Offset, tz::TimeZone};
+
+pub use self::fields::{Fields, SpecialDay};
 
 /// Error for an invalid cron expression or time zone.
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidCron {
     /// The expression cannot be parsed.
-    #[error(
-        "{expression:?} is no cron expression: {reason}; write 5 or 6 fields (seconds first) or a macro such as @daily"
-    )]
+    #[error("{expression:?} is no cron expression: {reason}")]
     Expression {
         /// Original expression.
         expression: String,
@@ -30,30 +33,12 @@ pub enum InvalidCron {
     TimeZone(String),
 }
 
-/// Macros with their expressions.
-const MACROS: [(&str, &str); 10] = [
-    ("@yearly", "0 0 1 1 *"),
-    ("@annually", "0 0 1 1 *"),
-    ("@monthly", "0 0 1 * *"),
-    ("@weekly", "0 0 * * 0"),
-    ("@daily", "0 0 * * *"),
-    ("@weekdays", "0 0 * * 1-5"),
-    ("@weekends", "0 0 * * 0,6"),
-    ("@hourly", "0 * * * *"),
-    ("@minutely", "* * * * *"),
-    ("@secondly", "* * * * * *"),
-];
-
-const MONTHS: [&str; 12] = [
-    "JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC",
-];
-
-const DAYS: [&str; 7] = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"];
-
 /// Valid cron expression.
 #[derive(Clone, Debug)]
 pub struct Cron {
     wall: croner::Cron,
+    /// Expression in the syntax that agents of all releases read.
+    portable: String,
     /// Whether the expression is limited to some hours. If clocks go back, such an expression ticks only in the first
     /// of two equal hours.
     names_hours: bool,
@@ -61,7 +46,7 @@ pub struct Cron {
 
 /// Parses a cron expression.
 ///
-/// It has 5 fields, or 6 with seconds first. Names, `L`, `W`, `#` and macros are supported.
+/// It has 5 fields, or 6 with seconds first. Names, `L`, `W`, `#`, macros and ranges such as `22-6` are supported.
 ///
 /// # Errors
 /// The expression cannot be parsed, or no date matches it.
@@ -70,75 +55,22 @@ pub fn parse(expression: &str) -> Result<Cron, InvalidCron> {
         expression: expression.to_owned(),
         reason,
     };
-    let parser = CronParser::builder()
-        .seconds(Seconds::Optional)
-        .year(Year::Disallowed)
-        .sloppy_ranges(true)
-        .build();
-    let wall = parser
-        .parse(&plain(expression).map_err(invalid)?)
-        .map_err(|error| invalid(error.to_string()))?;
+    let (wall, portable) = syntax::parse(expression).map_err(invalid)?;
     let names_hours = wall.pattern.hours.values().len() < 24;
-    let cron = Cron { wall, names_hours };
+    let cron = Cron {
+        wall,
+        portable,
+        names_hours,
+    };
+    // Each weekday comes to pass. Other days do so in any leap year, or never. A search would try thousands of years.
+    let mut leap_year = jiff::civil::date(2024, 1, 1).series(1.day()).take(366);
+    if cron.wall.pattern.is_dow_wildcard() && !leap_year.any(|day| cron.has_day(day)) {
+        return Err(InvalidCron::Never(expression.to_owned()));
+    }
     // Starts from a fixed date, so that the result does not depend on the present day.
     cron.from(jiff::civil::date(2024, 1, 1).at(0, 0, 0, 0))
         .ok_or_else(|| InvalidCron::Never(expression.to_owned()))?;
     Ok(cron)
-}
-
-/// Replaces macros and names by numbers, and rejects invalid items that `croner` would accept.
-fn plain(expression: &str) -> Result<String, String> {
-    let expression = expression.trim();
-    let expression = MACROS
-        .iter()
-        .find(|(name, _)| *name == expression)
-        .map_or(expression, |(_, fields)| fields);
-    let fields: Vec<_> = expression
-        .split_whitespace()
-        .map(str::to_uppercase)
-        .collect();
-    if !(5..=6).contains(&fields.len()) {
-        return Err(format!("it has {} fields", fields.len()));
-    }
-    let mut plain = Vec::new();
-    for (kind, mut field) in (6 - fields.len()..6).zip(fields) {
-        if kind == 5 {
-            // A range may end with Sunday as the last day of the week. A range from Sunday to Sunday is only Sunday.
-            field = field
-                .replace("SUN-SUN", "0")
-                .replace("0-SUN", "0")
-                .replace("-SUN", "-7");
-        }
-        let names: &[&str] = match kind {
-            4 => &MONTHS,
-            5 => &DAYS,
-            _ => &[],
-        };
-        for (number, name) in (i32::from(kind == 4)..).zip(names) {
-            field = field.replace(name, &number.to_string());
-        }
-        if let Some(item) = field.split(',').find(|item| !is_sound(item, kind)) {
-            return Err(format!("{item:?} cannot be read in {field:?}"));
-        }
-        plain.push(field);
-    }
-    Ok(plain.join(" "))
-}
-
-/// Returns whether an item of a field is valid. `croner` accepts some invalid ones.
-fn is_sound(item: &str, kind: usize) -> bool {
-    let letters = item.bytes().filter(u8::is_ascii_alphabetic).count();
-    let (start, end) = (item.as_bytes().first(), item.as_bytes().last());
-    let has = |sign: char| item.contains(sign);
-    !matches!(start, None | Some(b'/' | b'+'))
-        && match kind {
-            3 => {
-                letters == 0 || item == "L" || item == "LW" || (letters == 1 && end == Some(&b'W'))
-            }
-            5 if has('L') => letters == 1 && item.len() == 2 && end == Some(&b'L'),
-            5 => letters == 0 && !(has('#') && has('/')),
-            _ => letters == 0,
-        }
 }
 
 /// Returns a time zone of the IANA database.
@@ -154,6 +86,29 @@ pub fn time_zone(name: &str) -> Result<TimeZone, InvalidCron> {
 }
 
 impl Cron {
+    /// Returns the expression in the syntax that agents of all releases read. Most expressions stay as they are.
+    #[must_use]
+    pub fn portable(&self) -> &str {
+        &self.portable
+    }
+
+    /// Returns whether the expression has ticks on this day.
+    #[must_use]
+    pub fn has_day(&self, day: Date) -> bool {
+        let pattern = &self.wall.pattern;
+        let (month, number) = (
+            day.month().unsigned_abs().into(),
+            day.day().unsigned_abs().into(),
+        );
+        let weekday = croner::Weekday::from_days_from_sunday(
+            day.weekday().to_sunday_zero_offset().unsigned_abs().into(),
+        );
+        pattern.month_match(month).unwrap_or(false)
+            && pattern
+                .day_match(day.year().into(), month, number, weekday)
+                .unwrap_or(false)
+    }
+
     /// Returns the first tick after `time` in the time zone `zone`, if there is one.
     ///
     /// When clocks go forward, a tick in the skipped time moves to the first later hour that has its minute: 02:30
@@ -463,5 +418,76 @@ mod tests {
             ticks("0 0 31 * *", "UTC", "2026-01-31T00:00:01Z", 2),
             ["03-31 00:00:00 +00:00", "05-31 00:00:00 +00:00"]
         );
+    }
+
+    #[test]
+    fn forms_with_one_meaning_are_rewritten_for_earlier_agents() {
+        for (written, portable) in [
+            ("@midnight", "@daily"),
+            ("@Daily", "@daily"),
+            ("0 9 * * monday", "0 0 9 * * MON"),
+            (
+                "0 9 1 January,Sept Tues-Thursday",
+                "0 0 9 1 JAN,SEP TUE-THU",
+            ),
+            ("0 9 * * FridayL", "0 0 9 * * FRIL"),
+            ("*/30 22-2 * * *", "0 */30 22,23,0,1,2 * * *"),
+            ("0 21-4/3 * * *", "0 0 21,0,3 * * *"),
+            (
+                "0 9 30-2 nov-feb fri-mon",
+                "0 0 9 30,31,1,2 11,12,1,2 5,6,0,1",
+            ),
+            ("0 9 * * 7-1", "0 0 9 * * 0,1"),
+            // Released expressions stay, so that an upgrade edits no schedule.
+            (" 0 9 * * mon-Sun", " 0 9 * * mon-Sun"),
+            ("@daily", "@daily"),
+        ] {
+            assert_eq!(parse(written).unwrap().portable(), portable);
+        }
+    }
+
+    #[test]
+    fn an_error_quotes_the_field_as_it_is_written() {
+        for (written, said) in [
+            ("0 9 * * mondy", r#""mondy" is no weekday: write 0 to 7"#),
+            ("0 24 * * *", r#""24" is no hour: write 0 to 23"#),
+            ("0 25-3 * * *", r#""25-3" is no hour"#),
+            ("0 9 28-3/2 * *", r#""28-3/2" is no day of the month"#),
+            ("@reboot", "no such macro: write one of @yearly"),
+        ] {
+            let error = parse(written).unwrap_err().to_string();
+            assert!(error.contains(said), "{error}");
+        }
+    }
+
+    #[test]
+    fn expressions_that_probably_mean_something_else_are_doubted() {
+        let doubts = |text: &str| parse(text).unwrap().doubts(text).join("\n");
+        for (written, said) in [
+            ("0 0 9 ? * 2-6", "Quartz"),
+            ("0 30 18 ? * 6L", "Quartz"),
+            ("0 0 8 1/1 * MON", "not only where both match"),
+            ("0 0 4 1-7 * SUN", "SUN#1"),
+            ("*/90 * * * *", "every: 90m"),
+            ("0 0 */36 * * *", "every: 36h"),
+            ("0 0 */45 * *", "every: 45d"),
+        ] {
+            assert!(
+                doubts(written).contains(said),
+                "{written}: {}",
+                doubts(written)
+            );
+        }
+        for clear in [
+            "0 9 * * 1-5",
+            "0 0 9 ? * MON-FRI",
+            "0 0 9 ? * FRI#2",
+            "0 0 9 ? * 1-7",
+            "0 0 9 1 * ?",
+            "*/60 * * * *",
+            "@weekdays",
+        ] {
+            assert_eq!(doubts(clear), "", "{clear}");
+        }
     }
 }

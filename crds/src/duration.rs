@@ -1,17 +1,17 @@
-//! Durations in the format of the resource, such as `250ms`, `30s`, `5m` or `1h30m`.
+//! Durations in the format of the resource, such as `250ms`, `30s`, `1h30m` or `7d`.
 
 use std::{fmt, str::FromStr, time::Duration as StdDuration};
 
 use serde::{Deserialize, Serialize};
 
-/// Duration, written as numbers with the units `ms`, `s`, `m` and `h`.
+/// Duration, written as numbers with the units `ms`, `s`, `m`, `h` and `d`. A day has 24 hours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Duration(StdDuration);
 
 /// Error for an invalid duration.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[error(
-    "{0:?} is no duration; write numbers with the units ms, s, m or h, such as \"30s\" or \"1h30m\""
+    "{0:?} is no duration; write numbers with the units ms, s, m, h or d, such as \"30s\" or \"1h30m\""
 )]
 pub struct InvalidDuration(String);
 
@@ -55,10 +55,16 @@ impl FromStr for Duration {
             let number: u64 = rest[..digits].parse().map_err(|_| invalid())?;
             rest = &rest[digits..];
             // "ms" must come before "m". Otherwise "5ms" would be read as 5 minutes and an invalid "s".
-            let (unit, millis) = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000)]
-                .into_iter()
-                .find(|(unit, _)| rest.starts_with(unit))
-                .ok_or_else(invalid)?;
+            let (unit, millis) = [
+                ("ms", 1),
+                ("s", 1_000),
+                ("m", 60_000),
+                ("h", 3_600_000),
+                ("d", 86_400_000),
+            ]
+            .into_iter()
+            .find(|(unit, _)| rest.starts_with(unit))
+            .ok_or_else(invalid)?;
             rest = &rest[unit.len()..];
             total = number
                 .checked_mul(millis)
@@ -73,6 +79,7 @@ impl FromStr for Duration {
     }
 }
 
+/// Writes no days. Hashes of startup tasks contain this text, and earlier releases cannot read days.
 impl fmt::Display for Duration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut rest = self.as_millis();
@@ -103,6 +110,25 @@ impl<'de> Deserialize<'de> for Duration {
     }
 }
 
+/// Returns the rule that a duration is between `min` and `max`.
+///
+/// CEL knows no days. So the rule reads each day as an hour, and adds the other 23.
+#[cfg(feature = "crd")]
+pub(crate) fn between(min: &str, max: &str) -> kube::core::Rule {
+    let hours = "duration(self.replace('d', 'h'))";
+    let seconds = max.parse::<Duration>().map_or(0, |max| max.0.as_secs());
+    let rule = format!(
+        "{hours} >= duration('{min}') && {hours} <= duration('{max}') && (!self.contains('d') || \
+         int(self.find('[0-9]+')) * 82800 + {hours}.getSeconds() <= {seconds})"
+    );
+    let message = match min {
+        "0s" => format!("must be at most {max}"),
+        "1ms" => format!("must be more than 0s, and at most {max}"),
+        _ => format!("must be between {min} and {max}"),
+    };
+    kube::core::Rule::new(rule).message(&*message)
+}
+
 /// The schema limits the length and checks the format, so that the API server explains how to write a duration.
 #[cfg(feature = "crd")]
 impl schemars::JsonSchema for Duration {
@@ -119,8 +145,8 @@ impl schemars::JsonSchema for Duration {
             "type": "string",
             "maxLength": 20,
             "x-kubernetes-validations": [{
-                "rule": "self.matches('^([0-9]{1,9}(ms|s|m|h))+$')",
-                "message": "must be a duration: numbers with the units ms, s, m or h, such as 30s or 1h30m"
+                "rule": "self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')",
+                "message": "must be a duration: numbers with the units ms, s, m, h or d, such as 30s, 1h30m or 7d"
             }]
         })
     }
@@ -153,7 +179,7 @@ mod tests {
             "s",
             "5 s",
             "-5s",
-            "5d",
+            "5w",
             "1.5s",
             "99999999999999999999h",
         ] {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// Framework of the app. It decides how the app gets its Redis configuration, and which targets it has.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Framework {
@@ -12,6 +12,7 @@ pub enum Framework {
     /// CabloyJS 5 (Vona). All roles use one Redis server, unless `configMerge` is true.
     Vona,
     /// Any other HTTP app. It reads its Redis configuration from files.
+    #[default]
     Generic,
 }
 

@@ -14,7 +14,7 @@ pub use self::resource::{Former, task_text};
 #[cfg(feature = "crd")]
 pub(crate) use self::resource::{add_to_schema, upgrade, verdict};
 use crate::agent_status::{AgentStatus, ScheduleStatus};
-use crate::problem::ProblemKind;
+use crate::problem::{ConditionType, ProblemKind};
 
 /// Returns the kind under which `/status` lists a problem of a schedule. Operators of `f8ae3f4` know only these.
 #[must_use]
@@ -64,6 +64,129 @@ pub(crate) fn report(
         results: last.into_iter().collect(),
         ..ScheduleStatus::default()
     }
+}
+
+/// Feature of a resource.
+#[derive(Clone, Copy, Debug)]
+pub enum Needs {
+    /// It has agents.
+    Agent,
+    /// It exports traces.
+    Tracing,
+    /// It guards native schedules.
+    Guard,
+    /// It takes native schedules over.
+    Takeover,
+}
+
+/// Condition of format 1. It shows some of the problems that a present condition shows.
+pub struct Condition {
+    /// Type of the condition.
+    pub type_: &'static str,
+    /// Problems that it shows.
+    pub problems: &'static [ProblemKind],
+    /// Present condition. Without evidence for it, there is none for this one.
+    pub evidence: ConditionType,
+    /// Reason if there is no problem.
+    pub reason: &'static str,
+    /// What a resource needs to have the condition.
+    pub needs: Needs,
+}
+
+const fn condition(
+    type_: &'static str,
+    reason: &'static str,
+    problems: &'static [ProblemKind],
+) -> Condition {
+    Condition {
+        type_,
+        problems,
+        evidence: ConditionType::AgentsHealthy,
+        reason,
+        needs: Needs::Agent,
+    }
+}
+
+const fn of_redis(type_: &'static str, problems: &'static [ProblemKind]) -> Condition {
+    Condition {
+        evidence: ConditionType::RedisHealthy,
+        ..condition(type_, "Fine", problems)
+    }
+}
+
+/// Conditions of format 1 that resources with its field names still get.
+pub const CONDITIONS: &[Condition] = {
+    use ProblemKind as Kind;
+    &[
+        condition("AgentsReachable", "Reachable", &[Kind::NoAnswer]),
+        condition("CredentialsAvailable", "Fine", &[Kind::MissingSecret]),
+        condition(
+            "CallsSigned",
+            "Signed",
+            &[Kind::MissingSigningKey, Kind::InvalidSigningKey],
+        ),
+        of_redis(
+            "RedisReachable",
+            &[
+                Kind::Unreachable,
+                Kind::Timeout,
+                Kind::Loading,
+                Kind::TlsFailed,
+                Kind::WrongPassword,
+                Kind::NoPermission,
+                Kind::ReadOnlyMaster,
+                Kind::OutOfMemory,
+                Kind::UnexpectedAnswer,
+            ],
+        ),
+        of_redis("RedisConfigured", &[Kind::RedisConfiguration]),
+        of_redis(
+            "StateKept",
+            &[Kind::LostMemory, Kind::StateLost, Kind::MastersMissing],
+        ),
+        Condition {
+            needs: Needs::Tracing,
+            ..condition("TracesExported", "Fine", &[Kind::SpansNotExported])
+        },
+        Condition {
+            evidence: ConditionType::SchedulesHealthy,
+            needs: Needs::Guard,
+            ..condition("NativeSchedulesGuarded", "Guarded", &[Kind::NotGuarded])
+        },
+        Condition {
+            evidence: ConditionType::SchedulesHealthy,
+            needs: Needs::Takeover,
+            // Pods that are being replaced may still run the native schedule.
+            ..condition(
+                "SchedulesTakenOver",
+                "TakenOver",
+                &[Kind::NotTakenOver, Kind::RollingOut],
+            )
+        },
+        Condition {
+            evidence: ConditionType::WorkloadsApplied,
+            ..condition("UpdateAvailable", "UpToDate", &[Kind::UpdateAvailable])
+        },
+    ]
+};
+
+impl Condition {
+    /// Returns status and reason with this problem, or without any.
+    #[must_use]
+    pub fn verdict(&self, problem: Option<ProblemKind>) -> (&'static str, &'static str) {
+        match problem {
+            Some(ProblemKind::UpdateAvailable) => ("True", "NewVersion"),
+            None if self.problems == [ProblemKind::UpdateAvailable] => ("False", self.reason),
+            Some(problem) => ("False", problem.as_str()),
+            None => ("True", self.reason),
+        }
+    }
+}
+
+/// Returns whether a condition belongs to format 1. It repeats what other conditions say.
+#[must_use]
+pub fn is_condition(type_: &str) -> bool {
+    CONDITIONS.iter().any(|it| it.type_ == type_)
 }
 
 /// Field of format 1 that has another name now.
@@ -226,8 +349,8 @@ pub fn schedule_json(schedule: &impl serde::Serialize) -> Value {
 
 #[cfg(feature = "crd")]
 mod resource {
-    use serde::de::{Error as _, IntoDeserializer as _};
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+    use serde::de::IntoDeserializer as _;
+    use serde::{Deserialize, Deserializer, Serialize};
     use serde_json::{Value, json};
 
     use super::{GENERATION, NO_CALL_LIMIT, RENAMES, Rename, SCOPE, is_format_1, select};

@@ -14,6 +14,7 @@ pub mod duration;
 pub mod enums;
 pub mod format;
 pub mod former;
+pub mod json_text;
 pub mod judge;
 pub mod master_sets;
 pub mod names;

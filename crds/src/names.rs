@@ -6,6 +6,13 @@ pub const GROUP: &str = "cabloy.io";
 /// Name of the agent's container in the app's pods.
 pub const AGENT_CONTAINER: &str = "cabloy-agent";
 
+/// Default repository of the agent's image.
+pub const DEFAULT_AGENT_IMAGE: &str = "localhost/cabloy-agent";
+
+/// Default CPU and memory of the agent, as JSON. A test keeps the values of the Helm chart equal to it.
+pub const DEFAULT_AGENT_RESOURCES: &str =
+    r#"{"requests":{"cpu":"10m","memory":"16Mi"},"limits":{"memory":"64Mi"}}"#;
+
 /// TCP port of the agent's read-only endpoints `/status`, `/metrics`, `/healthz` and `/readyz`.
 pub const AGENT_PORT: u16 = 7070;
 

@@ -49,7 +49,7 @@ pub use crate::enums::{
 use crate::former::{self, Former};
 
 /// Specification of the `CabloyCluster`.
-#[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(CustomResource, KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[kube(
     group = "cabloy.io",
     version = "v1alpha1",

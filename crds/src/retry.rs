@@ -7,7 +7,7 @@ use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
 #[cfg(feature = "crd")]
-use crate::duration::Duration;
+use crate::duration::{Duration, between};
 
 /// Maximum `Retry-After` in milliseconds. A higher one is usually a time stamp in place of seconds, so it is ignored.
 pub const MAX_RETRY_AFTER_MS: u64 = 3_600_000;
@@ -23,7 +23,7 @@ pub struct RetrySpec {
     pub limit: Option<i32>,
     /// Delay before the first retry. Default 1s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) <= duration('24h')").message("must be at most 24h"))]
+    #[x_kube(validation = between("0s", "24h"))]
     pub initial_delay: Option<Duration>,
     /// Factor by which the delay grows after each retry. Default 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -31,7 +31,7 @@ pub struct RetrySpec {
     pub factor: Option<f64>,
     /// Maximum delay between retries. Default 1m.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) <= duration('24h')").message("must be at most 24h"))]
+    #[x_kube(validation = between("0s", "24h"))]
     pub max_delay: Option<Duration>,
 }
 

@@ -46,6 +46,12 @@ pub struct Days {
 pub struct InvalidDays(String);
 
 impl Days {
+    /// Returns each of the days.
+    pub fn each(self) -> impl Iterator<Item = Date> {
+        let days = self.first.series(jiff::Span::new().days(1));
+        days.take_while(move |day| *day <= self.last)
+    }
+
     fn contains(self, day: Date) -> bool {
         (self.first..=self.last).contains(&day)
     }

@@ -7,7 +7,7 @@ mod poll_queue;
 
 use std::{
     collections::BTreeMap,
-    net::{IpAddr, SocketAddr},
+    net::SocketAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
@@ -15,15 +15,14 @@ use std::{
 use cabloy_crds::{
     agent_status::{AgentStatus, MAX_RESULTS},
     names::{AGENT_CONTAINER, AGENT_PORT},
-    object_names::{BOOT_CONFIG_MAP, CLUSTER_LABEL, CONFIG_SYNCED, SECRETS_CHANGED_AT},
+    object_names::CLUSTER_LABEL,
 };
 use cabloy_plan::{AgentPod, PollResult};
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture};
 use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper::{Request, StatusCode, body::Bytes};
 use hyper_util::rt::TokioIo;
-use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
+use k8s_openapi::api::core::v1::Pod;
 use kube::{ResourceExt as _, runtime::reflector::Store};
 use rand::RngExt as _;
 use tokio::{
@@ -359,14 +358,14 @@ mod tests {
     /// Returns an answer with `count` results of a schedule.
     fn answer(leading: bool, count: usize) -> Full<Bytes> {
         let tick = TickResult {
-            tick: Timestamp::UNIX_EPOCH,
+            tick: jiff::Timestamp::UNIX_EPOCH,
             trigger: None,
             backfill: None,
             verdict: Verdict::Done,
             reason: String::new(),
             message: String::new(),
             attempts: 1,
-            at: Timestamp::UNIX_EPOCH,
+            at: jiff::Timestamp::UNIX_EPOCH,
         };
         let schedule = json!({
             "name": "tick", "created": "2026-01-01T00:00:00Z", "results": vec![tick; count],

@@ -3,6 +3,7 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use anyhow::Context as _;
+use cabloy_crds::names::{DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES};
 use cabloy_plan::Settings;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use k8s_openapi::api::core::v1::ResourceRequirements;
@@ -40,27 +41,8 @@ enum Command {
 /// Options of `run`.
 #[derive(Debug, Args)]
 struct Run {
-    /// Repository of the agent's image.
-    #[arg(
-        long,
-        env = "CABLOY_AGENT_IMAGE",
-        default_value = "localhost/cabloy-agent"
-    )]
-    agent_image: String,
-    /// Version of the agent that new workloads get.
-    #[arg(long, env = "CABLOY_AGENT_VERSION", default_value = env!("CARGO_PKG_VERSION"))]
-    agent_version: String,
-    /// Pull policy of the agent's image: `Always`, `IfNotPresent` or `Never`.
-    #[arg(long, env = "CABLOY_AGENT_PULL_POLICY", default_value = "IfNotPresent", value_parser = ["Always", "IfNotPresent", "Never"])]
-    agent_pull_policy: String,
-    /// Default CPU and memory of the agent, as JSON. A resource can override them.
-    #[arg(
-        long,
-        env = "CABLOY_AGENT_RESOURCES",
-        default_value = r#"{"requests":{"cpu":"10m","memory":"16Mi"},"limits":{"memory":"64Mi"}}"#,
-        value_parser = |text: &str| serde_json::from_str::<ResourceRequirements>(text)
-    )]
-    agent_resources: ResourceRequirements,
+    #[command(flatten)]
+    agent: AgentOptions,
     /// Address that serves /metrics, /healthz and /readyz.
     #[arg(long, env = "CABLOY_LISTEN", default_value = "0.0.0.0:8080")]
     listen: SocketAddr,
@@ -84,6 +66,44 @@ struct Run {
     /// Log format.
     #[arg(long, env = "CABLOY_LOG_FORMAT", value_enum, default_value_t = LogFormat::Json)]
     log_format: LogFormat,
+}
+
+/// Options that decide what the agents' containers look like.
+#[derive(Debug, Parser)]
+#[expect(clippy::struct_field_names, reason = "they are the names of the flags")]
+pub(crate) struct AgentOptions {
+    /// Repository of the agent's image.
+    #[arg(
+        long,
+        env = "CABLOY_AGENT_IMAGE",
+        default_value = DEFAULT_AGENT_IMAGE
+    )]
+    agent_image: String,
+    /// Version of the agent that new workloads get.
+    #[arg(long, env = "CABLOY_AGENT_VERSION", default_value = env!("CARGO_PKG_VERSION"))]
+    agent_version: String,
+    /// Pull policy of the agent's image: `Always`, `IfNotPresent` or `Never`.
+    #[arg(long, env = "CABLOY_AGENT_PULL_POLICY", default_value = "IfNotPresent", value_parser = ["Always", "IfNotPresent", "Never"])]
+    agent_pull_policy: String,
+    /// Default CPU and memory of the agent, as JSON. A resource can override them.
+    #[arg(
+        long,
+        env = "CABLOY_AGENT_RESOURCES",
+        default_value = DEFAULT_AGENT_RESOURCES,
+        value_parser = |text: &str| serde_json::from_str::<ResourceRequirements>(text)
+    )]
+    agent_resources: ResourceRequirements,
+}
+
+impl From<AgentOptions> for Settings {
+    fn from(options: AgentOptions) -> Self {
+        Self {
+            agent_image: options.agent_image,
+            agent_version: options.agent_version,
+            agent_pull_policy: options.agent_pull_policy,
+            agent_resources: options.agent_resources,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -136,7 +156,7 @@ impl Run {
             .with_context(|| format!("{} cannot be listened on", self.listen))?;
         tracing::info!(
             version = env!("CARGO_PKG_VERSION"),
-            agent = format!("{}:{}", self.agent_image, self.agent_version),
+            agent = format!("{}:{}", self.agent.agent_image, self.agent.agent_version),
             listen = %listener.local_addr()?,
             namespaces = ?scopes.iter().flatten().collect::<Vec<_>>(),
             "the operator starts"
@@ -170,12 +190,7 @@ impl Run {
         }
         let shared = Arc::new(OperatorContext {
             client,
-            settings: Settings {
-                agent_image: self.agent_image,
-                agent_version: self.agent_version,
-                agent_pull_policy: self.agent_pull_policy,
-                agent_resources: self.agent_resources,
-            },
+            settings: self.agent.into(),
             metrics,
             health,
             permits: Semaphore::new(self.concurrency.into()),

@@ -1,18 +1,17 @@
 //! Forms of release `21eef43` (format 1). No other file of this crate knows them.
 
 use cabloy_crds::{
-    CabloyCluster, CabloyClusterStatus,
+    CabloyClusterStatus,
     agent_config::{AgentFile, MasterSet, RoleFile},
-    former::is_format_1,
+    former::{Condition, Needs, is_format_1},
     names::{AGENT_FILE, CLIENT_FILE, REDLOCK_ROLE},
     object_names::CLAIMED_BY,
-    problem::{ConditionType, ProblemKind},
 };
-use cabloy_plan::ValidatedCluster;
+use cabloy_plan::{StoredCluster, ValidatedCluster};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{
     Api, Client,
-    api::{ApiResource, DynamicObject, ObjectMeta, Patch, PatchParams},
+    api::{ObjectMeta, Patch, PatchParams},
 };
 use serde_json::{Value, json};
 
@@ -26,12 +25,11 @@ pub(crate) async fn remove_finalizer(client: &Client, resource: &ObjectMeta) -> 
         return true;
     }
     let namespace = resource.namespace.as_deref().unwrap_or_default();
-    let kind = ApiResource::erase::<CabloyCluster>(&());
-    let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, &kind);
+    let api = Api::<StoredCluster>::namespaced(client.clone(), namespace);
     let patch = json!({ "metadata": { "finalizers": others, "resourceVersion": resource.resource_version } });
     let name = resource.name.as_deref().unwrap_or_default();
     let removed = api
-        .patch_metadata(name, &PatchParams::default(), &Patch::Merge(patch))
+        .patch(name, &PatchParams::default(), &Patch::Merge(patch))
         .await;
     let removed =
         removed.inspect_err(|error| tracing::warn!(%error, "finalizer {FINALIZER} stays for now"));
@@ -78,114 +76,15 @@ pub(crate) fn add_masters<'a>(
     }
 }
 
-/// Condition of format 1. It shows some of the problems that a present condition shows.
-pub(crate) struct Condition {
-    pub(crate) type_: &'static str,
-    pub(crate) problems: &'static [ProblemKind],
-    /// Present condition. Without evidence for it, there is none for this one.
-    pub(crate) evidence: ConditionType,
-    /// Reason if there is no problem.
-    pub(crate) reason: &'static str,
-    pub(crate) applies: fn(&ValidatedCluster) -> bool,
-}
-
-const fn condition(
-    type_: &'static str,
-    reason: &'static str,
-    problems: &'static [ProblemKind],
-) -> Condition {
-    Condition {
-        type_,
-        problems,
-        evidence: ConditionType::AgentsHealthy,
-        reason,
-        applies: |it| it.agent.is_some(),
+/// Returns whether a resource has a condition of format 1.
+pub(crate) fn applies(condition: &Condition, validated: &ValidatedCluster) -> bool {
+    let agent = validated.agent.as_ref();
+    match condition.needs {
+        Needs::Agent => agent.is_some(),
+        Needs::Tracing => agent.is_some_and(|agent| agent.tracing.is_some()),
+        Needs::Guard => validated.guard.is_some(),
+        Needs::Takeover => validated.takeover.is_some(),
     }
-}
-
-const fn of_redis(type_: &'static str, problems: &'static [ProblemKind]) -> Condition {
-    Condition {
-        evidence: ConditionType::RedisHealthy,
-        ..condition(type_, "Fine", problems)
-    }
-}
-
-/// Conditions of format 1 that resources with its field names still get.
-pub(crate) const CONDITIONS: &[Condition] = {
-    use ProblemKind as Kind;
-    &[
-        condition("AgentsReachable", "Reachable", &[Kind::NoAnswer]),
-        condition("CredentialsAvailable", "Fine", &[Kind::MissingSecret]),
-        condition(
-            "CallsSigned",
-            "Signed",
-            &[Kind::MissingSigningKey, Kind::InvalidSigningKey],
-        ),
-        of_redis(
-            "RedisReachable",
-            &[
-                Kind::Unreachable,
-                Kind::Timeout,
-                Kind::Loading,
-                Kind::TlsFailed,
-                Kind::WrongPassword,
-                Kind::NoPermission,
-                Kind::ReadOnlyMaster,
-                Kind::OutOfMemory,
-                Kind::UnexpectedAnswer,
-            ],
-        ),
-        of_redis("RedisConfigured", &[Kind::RedisConfiguration]),
-        of_redis(
-            "StateKept",
-            &[Kind::LostMemory, Kind::StateLost, Kind::MastersMissing],
-        ),
-        Condition {
-            applies: |it| {
-                it.agent
-                    .as_ref()
-                    .is_some_and(|agent| agent.tracing.is_some())
-            },
-            ..condition("TracesExported", "Fine", &[Kind::SpansNotExported])
-        },
-        Condition {
-            evidence: ConditionType::SchedulesHealthy,
-            applies: |it| it.guard.is_some(),
-            ..condition("NativeSchedulesGuarded", "Guarded", &[Kind::NotGuarded])
-        },
-        Condition {
-            evidence: ConditionType::SchedulesHealthy,
-            applies: |it| it.takeover.is_some(),
-            // Pods that are being replaced may still run the native schedule.
-            ..condition(
-                "SchedulesTakenOver",
-                "TakenOver",
-                &[Kind::NotTakenOver, Kind::RollingOut],
-            )
-        },
-        Condition {
-            evidence: ConditionType::WorkloadsApplied,
-            ..condition("UpdateAvailable", "UpToDate", &[Kind::UpdateAvailable])
-        },
-    ]
-};
-
-impl Condition {
-    /// Returns status and reason with this problem, or without any.
-    pub(crate) fn verdict(&self, problem: Option<ProblemKind>) -> (&'static str, &'static str) {
-        match problem {
-            Some(ProblemKind::UpdateAvailable) => ("True", "NewVersion"),
-            None if self.problems == [ProblemKind::UpdateAvailable] => ("False", self.reason),
-            Some(problem) => ("False", problem.as_str()),
-            None => ("True", self.reason),
-        }
-    }
-}
-
-/// Returns whether a condition belongs to format 1. It repeats what other conditions say.
-#[must_use]
-pub fn is_condition(type_: &str) -> bool {
-    CONDITIONS.iter().any(|it| it.type_ == type_)
 }
 
 /// Returns type and reason of `Reconciling` and `Stalled` where they are False. Format 1 reported them then too.

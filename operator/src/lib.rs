@@ -1,23 +1,27 @@
-//! The operator turns `CabloyCluster` resources into Redis configuration and agents.
+//! The operator applies what the crate `cabloy-plan` makes of `CabloyCluster` resources, and reports their state.
 //!
-//! * [`controller`] reconciles each resource in five steps. Each step is a module in its folder.
-//! * [`watches`] follows the objects of the cluster. [`agent_poller`] polls the agents, and [`terminated_pods`] finds pods
-//!   whose runs have no result.
-//! * [`workload`] is a Deployment, `StatefulSet` or `DaemonSet`. [`injected_fields`] finds the operator's fields in it.
-//! * [`signing`] makes the keys that sign calls to the app.
-//! * [`names`] has all labels and annotations. [`former`] has the forms of earlier releases.
-//! * [`cli`] has the flags. [`lease`] elects the active operator. [`server`] and [`metrics`] report its state.
+//! * `controller` reconciles each resource in five steps.
+//! * `watches` follows the objects of the cluster. `agent_poller` polls the agents, and `terminated_pods` finds pods
+//!   whose runs have no result. `observe` reads all of this once, for the command `cabloy`.
+//! * `signing` makes the keys that sign calls to the app.
+//! * `former` has the forms of earlier releases.
+//! * `cli` has the flags. `lease` elects the active operator. `server` and `metrics` report its state.
 
-pub mod agent_poller;
+mod agent_poller;
 mod api_error;
-pub mod cli;
-pub mod controller;
+mod cli;
+mod controller;
 #[cfg(test)]
 mod fake_api;
-pub mod former;
-pub mod lease;
-pub mod metrics;
-pub mod server;
-pub mod signing;
-pub mod terminated_pods;
-pub mod watches;
+mod former;
+mod lease;
+mod metrics;
+mod observe;
+mod server;
+mod signing;
+mod terminated_pods;
+mod watches;
+
+pub use agent_poller::read_status;
+pub use cli::Cli;
+pub use observe::{ObserveError, observe_once};

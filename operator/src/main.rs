@@ -1,6 +1,6 @@
 //! Entry point of the operator.
 
-use cabloy_operator::cli::Cli;
+use cabloy_operator::Cli;
 use clap::Parser as _;
 
 #[tokio::main]

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use cabloy_crds::CabloyCluster;
+use cabloy_plan::StoredCluster;
 use kube::ResourceExt as _;
 use prometheus_client::{
     encoding::{EncodeLabelSet, text::encode},
@@ -148,7 +148,7 @@ impl Metrics {
     pub fn set_schedule_states<'a>(
         &self,
         namespace: Option<&str>,
-        resources: impl Iterator<Item = &'a CabloyCluster>,
+        resources: impl Iterator<Item = &'a StoredCluster>,
     ) {
         let states = resources.flat_map(|cluster| {
             let namespace = cluster.namespace().unwrap_or_default();

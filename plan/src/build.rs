@@ -14,9 +14,9 @@ mod secrets;
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
-    agent_config::to_text,
+    agent_config::{AgentFile, LeaderFile, to_text},
     digest::hex,
-    names::{AGENT_FILE, CLIENT_FILE, LEADER_FILE},
+    names::{AGENT_FILE, CLIENT_FILE, DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES, LEADER_FILE},
 };
 use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
 use kube_core::ObjectMeta;
@@ -32,11 +32,16 @@ use cabloy_crds::object_names::{
 };
 
 use crate::{
+    error::ValidationError,
     injected_fields::InjectedFields,
+    limits::MAX_FILES,
     observed::ObservedState,
-    validate::{ClusterRef, ValidatedCluster},
+    validate::{ClusterRef, ValidatedCluster, size},
     workload::{LiveWorkload, WorkloadRef},
 };
+
+/// Maximum size of an indented `agent.json`.
+const MAX_INDENTED: usize = MAX_FILES / 4;
 
 /// Settings of the operator's installation.
 #[derive(Clone, Debug, PartialEq)]
@@ -51,12 +56,26 @@ pub struct Settings {
     pub agent_resources: ResourceRequirements,
 }
 
+impl Default for Settings {
+    fn default() -> Self {
+        Self {
+            agent_image: DEFAULT_AGENT_IMAGE.to_owned(),
+            agent_version: env!("CARGO_PKG_VERSION").to_owned(),
+            agent_pull_policy: "IfNotPresent".to_owned(),
+            agent_resources: serde_json::from_str(DEFAULT_AGENT_RESOURCES).unwrap_or_default(),
+        }
+    }
+}
+
 /// Reason why the objects could not be rendered. The variant's name is the reason of the Event.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
     /// A file cannot be written as JSON.
     #[error("a file cannot be written as JSON: {0}")]
     Render(#[from] serde_json::Error),
+    /// The agents' files do not fit into a `ConfigMap`.
+    #[error(transparent)]
+    TooLarge(ValidationError),
 }
 
 impl BuildError {
@@ -65,6 +84,7 @@ impl BuildError {
     pub fn reason(&self) -> &'static str {
         match self {
             Self::Render(_) => "Render",
+            Self::TooLarge(error) => error.kind().as_str(),
         }
     }
 }
@@ -110,7 +130,7 @@ pub struct Prepared {
 /// Renders all objects to write.
 ///
 /// # Errors
-/// A file cannot be written as JSON.
+/// The agents' files are too large, or a file cannot be written as JSON.
 pub fn build(
     validated: &ValidatedCluster,
     found: &ObservedState,
@@ -134,7 +154,7 @@ pub fn build(
     if let Some(agent) = &validated.agent {
         let (file, leader_file) =
             agent_file::agent_file(validated, agent, found, &moves.open)?.split();
-        let (file, leader_file) = (to_text(&file)?, to_text(&leader_file)?);
+        let (file, leader_file) = texts(validated, &file, &leader_file)?;
         // Agents compute the same hash of the files that they have loaded.
         let mut parts = vec![file.as_bytes()];
         parts.extend(
@@ -201,6 +221,26 @@ pub fn build(
         signing_secret,
         moves,
     })
+}
+
+/// Writes the agents' files. People can read a small file, and a large one has no spaces.
+fn texts(
+    validated: &ValidatedCluster,
+    file: &AgentFile,
+    leader_file: &LeaderFile,
+) -> Result<(String, String), BuildError> {
+    let (mut text, leader_text) = (to_text(file)?, to_text(leader_file)?);
+    if text.len() > MAX_INDENTED {
+        text = serde_json::to_string(file)?;
+    }
+    let total = text.len() + leader_text.len();
+    if total > MAX_FILES {
+        let (field, message) = size::largest_part(validated, total);
+        return Err(BuildError::TooLarge(ValidationError::invalid(
+            field, message,
+        )));
+    }
+    Ok((text, leader_text))
 }
 
 /// Returns the names of the `ConfigMaps` that existing workloads, revisions and pods need.

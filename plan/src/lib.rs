@@ -3,14 +3,19 @@
 //! The operator and `cabloy` both use this crate, so they cannot disagree about a resource. It has no client and no
 //! runtime.
 //!
-//! 1. [`validate`] checks the resource, and fills in defaults.
-//! 2. [`build`] renders `ConfigMaps` and injected fields.
+//! 1. [`read_file`] and [`StoredCluster`] read the resource, with its limits and the rules of its schema.
+//! 2. [`validate`] checks the rest, and fills in defaults.
+//! 3. [`build`] renders `ConfigMaps` and injected fields.
 
 mod build;
+mod error;
 mod former;
 mod injected_fields;
+mod limits;
 mod observed;
 mod pod;
+mod read;
+mod schema;
 mod validate;
 mod workload;
 
@@ -18,10 +23,11 @@ pub use build::{
     Blocked, BuildError, FLAT_KEYS, Prepared, RoleMoves, Settings, WorkloadNotice, WorkloadPlan,
     build, labels, progress,
 };
+pub use error::{ValidationError, instead};
 pub use injected_fields::InjectedFields;
+pub use limits::is_parsable;
 pub use observed::{ObservedRevision, ObservedState, PollResult};
 pub use pod::AgentPod;
-pub use validate::{
-    ClusterRef, Requests, ResolvedRole, ValidatedCluster, ValidationError, validate,
-};
+pub use read::{ReadError, StoredCluster, read_file};
+pub use validate::{ClusterRef, Requests, ResolvedRole, ValidatedCluster, validate};
 pub use workload::{DEFAULT_GRACE_PERIOD, LiveWorkload, WorkloadRef};

@@ -1,15 +1,16 @@
 //! Checks the resource, and fills in all defaults.
 //!
-//! The rules of the API server run again here, because a resource may be older than a rule. After this step,
-//! [`ValidatedCluster`] replaces the resource.
+//! It checks only what the schema cannot express. After this step, [`ValidatedCluster`] replaces the resource.
 
 mod annotations;
 mod calendars;
 mod connection;
+mod doubts;
 mod guard;
 mod role_data;
 mod roles;
 mod schedules;
+pub(crate) mod size;
 mod takeover;
 mod targets;
 mod warm_up;
@@ -19,8 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cabloy_crds::{
     agent_config,
     duration::Duration,
-    names::{AGENT_PORT, DEFAULT_BEAN_PATH},
-    problem::ProblemKind,
+    names::AGENT_PORT,
     request_path,
     resource::{
         Agent, AgentUpdate, App, CabloyClusterSpec, DeletionPolicy, Framework, OnRedisChange,
@@ -37,8 +37,7 @@ pub use connection::Secret;
 pub use role_data::RoleData;
 pub use roles::ResolvedRole;
 
-use cabloy_crds::object_names::{MAX_NAME, role_config_map};
-
+use crate::error::ValidationError;
 use crate::workload::WorkloadRef;
 
 /// Identity of a resource.
@@ -63,37 +62,6 @@ impl ClusterRef {
             name: metadata.name.clone().unwrap_or_default(),
             uid: metadata.uid.clone().unwrap_or_default(),
             generation: metadata.generation.unwrap_or_default(),
-        }
-    }
-}
-
-/// Reason why the resource is not accepted. The variant's name is the reason of the condition and of the Event.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ValidationError {
-    /// A field is invalid.
-    #[error("{field}: {message}")]
-    Invalid {
-        /// Path of the field.
-        field: String,
-        /// Description of the problem, with the fix.
-        message: String,
-    },
-}
-
-impl ValidationError {
-    /// Returns the kind of the problem.
-    #[must_use]
-    pub fn kind(&self) -> ProblemKind {
-        match self {
-            Self::Invalid { .. } => ProblemKind::Invalid,
-        }
-    }
-
-    /// Creates an error for a field.
-    pub fn invalid(field: impl Into<String>, message: impl Into<String>) -> Self {
-        Self::Invalid {
-            field: field.into(),
-            message: message.into(),
         }
     }
 }
@@ -192,7 +160,7 @@ pub struct Requests<'a> {
     pub accepted: &'a [String],
 }
 
-/// Validates `spec`, fills in defaults, and applies the requests.
+/// Validates a spec that keeps the rules of the schema, fills in defaults, and applies the requests.
 ///
 /// # Errors
 /// Returns all problems, in the order of the fields.
@@ -205,6 +173,10 @@ pub fn validate(
     let mut validated = resolve(identity, spec)?;
     annotations::apply(&mut validated, requests.annotations, requests.accepted, now);
     calendars::warn_of_missing_years(&mut validated, now);
+    validated
+        .warnings
+        .extend(doubts::of_schedules(&validated, now));
+    validated.warnings.extend(size::warnings(&validated));
     Ok(validated)
 }
 
@@ -229,15 +201,14 @@ fn resolve(
     } = spec;
     let mut warnings = Vec::new();
     check_name(identity, &mut refusals);
-    check_app(app, &mut refusals);
+    check_port(app, &mut refusals);
     let app_name = app.name(&identity.name);
-    let workloads = resolve_workloads(workloads, app.framework, &mut refusals);
+    let workloads = workloads.iter().map(resolve_workload).collect();
 
     let default_agent = Agent::default();
     let agent = agent.as_ref().unwrap_or(&default_agent);
     let roles = roles::resolve(app, redis, former, &mut refusals, &mut warnings);
     warnings.extend(former.hints.iter().cloned());
-    check_config_map_names(identity, &roles, &mut refusals);
 
     let role_data = role_data::resolve(app, app_name, redis, &roles, &mut refusals);
     let guard = guard::resolve(
@@ -265,15 +236,7 @@ fn resolve(
     let mut runs = startups.iter().map(|task| task.run);
     let cluster_tasks = runs.any(|run| run == StartupRun::OncePerRevision);
     let needs_leader = !schedules.is_empty() || cluster_tasks || guards;
-    warm_up::check(app, &startups, &mut refusals);
-    let has_work = !schedules.is_empty() || !startups.is_empty() || guards;
-    if has_work && !agent.enabled() {
-        refusals.push(ValidationError::invalid(
-            "agent.enabled",
-            "schedules, startups and the guard of nativeSchedules are the agent's work: set it to true, or remove them",
-        ));
-    }
-    if needs_leader {
+    if guards {
         check_redlock_role(&roles, &mut refusals);
     }
 
@@ -318,22 +281,6 @@ fn resolve(
     })
 }
 
-fn check_config_map_names(
-    identity: &ClusterRef,
-    roles: &[ResolvedRole],
-    refusals: &mut Vec<ValidationError>,
-) {
-    for role in roles {
-        let name = role_config_map(&identity.name, &role.name);
-        if name.len() > MAX_NAME {
-            refusals.push(ValidationError::invalid(
-                format!("redis.roles.{}", role.name),
-                format!("its ConfigMap {name} would have more than {MAX_NAME} characters: write a shorter name"),
-            ));
-        }
-    }
-}
-
 fn check_redlock_role(roles: &[ResolvedRole], refusals: &mut Vec<ValidationError>) {
     if !roles
         .iter()
@@ -341,18 +288,12 @@ fn check_redlock_role(roles: &[ResolvedRole], refusals: &mut Vec<ValidationError
     {
         refusals.push(ValidationError::invalid(
             "redis.roles.redlock",
-            "schedules, startups and the guard of nativeSchedules need a leader, and the leader is elected on role redlock: add it, or a connection named default",
+            "the guard of nativeSchedules needs a leader, and the leader is elected on role redlock: add it, or a connection named default",
         ));
     }
 }
 
 fn check_agent(plan: Option<&AgentSettings>, refusals: &mut Vec<ValidationError>) {
-    if plan.is_some_and(|it| it.election.ttl_ms < 1_000) {
-        refusals.push(ValidationError::invalid(
-            "agent.election.ttl",
-            "must be at least 1s",
-        ));
-    }
     let wrong = plan
         .iter()
         .filter_map(|plan| plan.tracing.as_ref())
@@ -401,85 +342,20 @@ fn agent_plan(agent: &Agent) -> AgentSettings {
 }
 
 fn check_name(identity: &ClusterRef, refusals: &mut Vec<ValidationError>) {
-    if identity.name.len() > 40 || !is_label(&identity.name) {
+    if identity.name.contains('.') {
         refusals.push(ValidationError::invalid(
             "metadata.name",
-            "must be at most 40 lower-case letters, digits and '-': the names of ConfigMaps are made from it",
+            "must be lower-case letters, digits and '-': the names of ConfigMaps are made from it",
         ));
     }
 }
 
-fn check_app(app: &App, refusals: &mut Vec<ValidationError>) {
-    let word = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-    let is_name = |name: &String| {
-        name.starts_with(|c: char| c.is_ascii_alphanumeric())
-            && name.chars().all(word)
-            && name.len() <= 63
-    };
-    if !app.name.iter().all(is_name) {
-        refusals.push(ValidationError::invalid(
-            "app.name",
-            "must be the name in the app's package.json: letters, digits, '.', '_' and '-', beginning with a letter or digit",
-        ));
-    }
-    if app
-        .port
-        .is_some_and(|port| u16::try_from(port).is_err() || port == 0)
-    {
-        refusals.push(ValidationError::invalid(
-            "app.port",
-            "must be between 1 and 65535",
-        ));
-    }
+/// Checks the port of a resource with former names. The schema allows the agent's port there, for apps without agents.
+fn check_port(app: &App, refusals: &mut Vec<ValidationError>) {
     if app.port() == AGENT_PORT {
         refusals.push(ValidationError::invalid(
             "app.port",
             "is the port of the agent in the same pod: let the app listen on another port",
-        ));
-    }
-    if app
-        .health_path
-        .as_deref()
-        .is_some_and(|path| !is_path(path))
-    {
-        refusals.push(ValidationError::invalid(
-            "app.healthPath",
-            "must be a path that begins with '/', such as /healthz",
-        ));
-    }
-    if app.bean_path.as_deref().is_some_and(|path| !is_path(path)) {
-        refusals.push(ValidationError::invalid(
-            "app.beanPath",
-            format!("must be a path that begins with '/', such as {DEFAULT_BEAN_PATH}"),
-        ));
-    }
-    if app.bean_path.is_some() && app.framework == Framework::Generic {
-        refusals.push(ValidationError::invalid(
-            "app.beanPath",
-            "is the route of CabloyJS' integration module, and framework generic has none: remove it, or set another app.framework",
-        ));
-    }
-    if app
-        .drain
-        .as_ref()
-        .and_then(|drain| drain.pause)
-        .is_some_and(|pause| pause.as_millis() % 1_000 != 0)
-    {
-        refusals.push(ValidationError::invalid(
-            "app.drain.pause",
-            "must be whole seconds, such as 5s",
-        ));
-    }
-    if app.config_merge == Some(true) && app.framework != Framework::Vona {
-        refusals.push(ValidationError::invalid(
-            "app.configMerge",
-            "is for framework vona: remove it",
-        ));
-    }
-    if !app.config_from.is_empty() && app.framework != Framework::Cabloy4 && !app.config_merge() {
-        refusals.push(ValidationError::invalid(
-            "app.configFrom",
-            "is merged into the configuration of framework cabloy4, and of vona with configMerge: remove it, or set one of these",
         ));
     }
 }
@@ -507,83 +383,14 @@ fn health(framework: Framework, path: Option<&str>) -> agent_config::Health {
     }
 }
 
-fn resolve_workloads(
-    workloads: &[cabloy_crds::resource::Workload],
-    framework: Framework,
-    refusals: &mut Vec<ValidationError>,
-) -> Vec<Workload> {
-    if workloads.is_empty() {
-        refusals.push(ValidationError::invalid(
-            "workloads",
-            "must name at least one workload",
-        ));
+fn resolve_workload(workload: &cabloy_crds::resource::Workload) -> Workload {
+    let node_options = workload.node_options.as_deref().unwrap_or_default();
+    Workload {
+        reference: workload.into(),
+        container: workload.container.clone(),
+        elect: workload.elect(),
+        node_options: node_options.trim().to_owned(),
     }
-    let mut seen = Vec::new();
-    for (index, workload) in workloads.iter().enumerate() {
-        let field = |name: &str| format!("workloads[{index}].{name}");
-        let reference = WorkloadRef {
-            kind: workload.kind(),
-            name: workload.name.clone(),
-        };
-        if seen.contains(&reference) {
-            refusals.push(ValidationError::invalid(
-                field("name"),
-                format!("{reference} is listed twice: remove one of them"),
-            ));
-        }
-        if workload.container.as_deref() == Some(cabloy_crds::names::AGENT_CONTAINER) {
-            refusals.push(ValidationError::invalid(
-                field("container"),
-                "must be the app's container: cabloy-agent is the agent's own",
-            ));
-        }
-        match (&workload.node_options, framework) {
-            (Some(_), Framework::Generic) => refusals.push(ValidationError::invalid(
-                field("nodeOptions"),
-                "is for the preload, which framework generic does without: remove it",
-            )),
-            (Some(options), _) if !options.chars().all(|c| matches!(c, ' '..='~')) => refusals
-                .push(ValidationError::invalid(
-                    field("nodeOptions"),
-                    "must be one line of printable ASCII, such as --max-old-space-size=512",
-                )),
-            _ => {}
-        }
-        seen.push(reference);
-    }
-    workloads
-        .iter()
-        .zip(seen)
-        .map(|(workload, reference)| Workload {
-            reference,
-            container: workload.container.clone(),
-            elect: workload.elect(),
-            node_options: workload
-                .node_options
-                .clone()
-                .unwrap_or_default()
-                .trim()
-                .to_owned(),
-        })
-        .collect()
-}
-
-/// Returns whether `text` contains only lower-case letters, digits and `-`, and does not start or end with `-`.
-fn is_label(text: &str) -> bool {
-    !text.is_empty()
-        && text
-            .chars()
-            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
-        && !text.starts_with('-')
-        && !text.ends_with('-')
-}
-
-/// Returns whether `text` is a path for an HTTP request, with an optional query.
-fn is_path(text: &str) -> bool {
-    text.starts_with('/')
-        && text
-            .chars()
-            .all(|c| !c.is_whitespace() && !c.is_control() && c != '#')
 }
 
 #[cfg(test)]

@@ -5,8 +5,10 @@ use std::fmt;
 use cabloy_crds::{
     names::AGENT_CONTAINER,
     object_names::{BOOT_CONFIG_MAP, CLAIMED_BY, INJECT, SECRETS_CHANGED_AT},
-    resource::WorkloadKind,
+    resource::{Workload, WorkloadKind},
 };
+use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use kube_core::ApiResource;
 use serde_json::Value;
 
 use crate::former;
@@ -21,6 +23,27 @@ pub struct WorkloadRef {
     pub kind: WorkloadKind,
     /// Name of the workload.
     pub name: String,
+}
+
+impl WorkloadRef {
+    /// Returns the place of such workloads in the API.
+    #[must_use]
+    pub fn api_resource(&self) -> ApiResource {
+        match self.kind {
+            WorkloadKind::Deployment => ApiResource::erase::<Deployment>(&()),
+            WorkloadKind::StatefulSet => ApiResource::erase::<StatefulSet>(&()),
+            WorkloadKind::DaemonSet => ApiResource::erase::<DaemonSet>(&()),
+        }
+    }
+}
+
+impl From<&Workload> for WorkloadRef {
+    fn from(workload: &Workload) -> Self {
+        Self {
+            kind: workload.kind(),
+            name: workload.name.clone(),
+        }
+    }
 }
 
 impl fmt::Display for WorkloadRef {

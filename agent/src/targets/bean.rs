@@ -24,7 +24,7 @@ pub fn request(target: &BeanTarget) -> HttpTarget {
         data,
         tenants,
     } = target;
-    let body = json!({"module": module, "name": name, "data": data, "instances": tenants});
+    let body = json!({"module": module, "name": name, "data": data, "instances": tenants}).into();
     HttpTarget {
         path: path.clone(),
         method: Method::Post,
@@ -78,6 +78,7 @@ mod tests {
                 ..target()
             })
             .body
+            .map(|body| json!(body))
             .unwrap()
         };
         let named = json!({"module": "shop-report", "name": "schedule.nightly", "data": null, "instances": "Default"});

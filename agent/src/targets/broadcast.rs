@@ -2,9 +2,9 @@
 
 use cabloy_crds::agent_config::BroadcastTarget;
 use cabloy_crds::enums::Framework;
+use cabloy_crds::json_text::JsonText;
 use redis::RedisResult;
 use serde::Serialize;
-use serde_json::Value;
 
 use crate::redis::dial::Connection;
 use crate::targets::queue::DbInfo;
@@ -17,7 +17,7 @@ struct MessageOfCabloy4<'a> {
     module: &'a str,
     broadcast_name: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    data: Option<&'a Value>,
+    data: Option<&'a JsonText>,
     #[serde(rename = "__callerId")]
     caller_id: &'a str,
 }
@@ -28,7 +28,7 @@ struct MessageOfCabloy4<'a> {
 struct MessageOfVona<'a> {
     broadcast_name: String,
     #[serde(skip_serializing_if = "Option::is_none")]
-    data: Option<&'a Value>,
+    data: Option<&'a JsonText>,
     options: EmitOptions<'a>,
     caller_id: &'a str,
 }

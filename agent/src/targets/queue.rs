@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::{JobOptions, QueueTarget};
 use cabloy_crds::enums::Framework;
+use cabloy_crds::json_text::JsonText;
 use redis::{FromRedisValue, ParsingError, RedisResult, Value as RedisValue};
 use serde::Serialize;
-use serde_json::Value;
 
 use crate::bullmq::version::BullMqVersion;
 use crate::redis::dial::Connection;
@@ -87,7 +87,7 @@ struct DataOfCabloy4<'a> {
     job_name: Option<&'a str>,
     job_options: Options<'a>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    data: Option<&'a Value>,
+    data: Option<&'a JsonText>,
     db_level: u32,
 }
 
@@ -97,7 +97,7 @@ struct DataOfCabloy4<'a> {
 struct DataOfVona<'a> {
     queue_name: String,
     #[serde(skip_serializing_if = "Option::is_none")]
-    data: Option<&'a Value>,
+    data: Option<&'a JsonText>,
     options: PushOptions<'a>,
 }
 
@@ -274,7 +274,7 @@ mod tests {
             queue_name_sub: Some("pdf".into()),
             job_name: None,
             subdomain: "t1".into(),
-            data: Some(json!({"pages": 2})),
+            data: Some(json!({"pages": 2}).into()),
             options: JobOptions {
                 attempts: Some(3),
                 backoff: Some(Backoff {

@@ -12,7 +12,7 @@ use cabloy_agent::masters::memory::MemoryMaster;
 use cabloy_agent::state::Identity;
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_engine::startup::RuntimeEnvironment;
-use cabloy_operator::agent_poller::read_status;
+use cabloy_operator::read_status;
 use futures::future::join_all;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;

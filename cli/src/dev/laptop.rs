@@ -185,7 +185,10 @@ mod tests {
     use crate::manifest;
 
     fn file(text: &str) -> AgentFile {
-        let mut cluster = manifest::parse(manifest::find(text, None).unwrap()).unwrap();
+        let mut cluster = manifest::Manifest::find("f".as_ref(), text, None)
+            .unwrap()
+            .cluster()
+            .unwrap();
         cluster.metadata.namespace = Some("dev".into());
         let mut validated = crate::app::validated(&cluster, jiff::Timestamp::UNIX_EPOCH).unwrap();
         validated.reruns.insert("migrate".into(), "2".into());

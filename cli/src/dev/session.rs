@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::agent_config::{AgentFile, Target};
+use cabloy_plan::{ObservedState, Settings, build};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use tempfile::TempDir;
@@ -13,7 +14,7 @@ use super::laptop::{self, Laptop};
 use super::log::Line;
 use crate::app::validated;
 use crate::failure::Failure;
-use crate::manifest;
+use crate::manifest::Manifest;
 use crate::spec_diff::differences;
 use crate::user_request::{self, Edit, UserRequest};
 
@@ -24,6 +25,7 @@ const NAMESPACE: &str = "dev";
 #[derive(Debug)]
 pub struct Session {
     laptop: Laptop,
+    path: PathBuf,
     /// Name of the `CabloyCluster`, if the file has several.
     app: Option<String>,
     folder: TempDir,
@@ -34,6 +36,8 @@ pub struct Session {
     /// Resource with all annotations.
     cluster: CabloyCluster,
     file: AgentFile,
+    /// Warnings about the file, with their lines.
+    warnings: Vec<String>,
 }
 
 impl Session {
@@ -41,11 +45,18 @@ impl Session {
     ///
     /// # Errors
     /// Returns the reasons why the file is refused.
-    pub fn start(text: &str, app: Option<String>, laptop: Laptop) -> Result<Self, Vec<String>> {
-        let cluster = read(text, app.as_deref())?;
+    pub fn start(
+        path: &Path,
+        text: &str,
+        app: Option<String>,
+        laptop: Laptop,
+    ) -> Result<Self, Vec<String>> {
+        let (cluster, warnings) = read(path, text, app.as_deref())?;
         let mut session = Self {
             file: render(&cluster, &laptop)?.0,
             laptop,
+            path: path.to_owned(),
+            warnings,
             app,
             folder: tempfile::tempdir().map_err(|error| vec![error.to_string()])?,
             version: 0,
@@ -62,11 +73,12 @@ impl Session {
     /// Returns the reasons why the file is refused. The agents keep the version before.
     pub fn apply(&mut self, text: &str) -> Result<Vec<String>, Vec<String>> {
         let before = self.cluster.spec.clone();
-        let mut cluster = read(text, self.app.as_deref())?;
+        let (mut cluster, warnings) = read(&self.path, text, self.app.as_deref())?;
         for (annotation, value) in &self.edits {
             annotate(&mut cluster, annotation, value.clone());
         }
         self.write(cluster)?;
+        self.warnings = warnings;
         let changes = differences(&before, &self.cluster.spec).into_iter();
         Ok(changes
             .map(|it| format!("{} {}", it.path, it.change))
@@ -115,12 +127,19 @@ impl Session {
 
     /// Returns what the user should know about this file before the first run.
     pub fn hints(&self, signing_key_file: &anyhow::Result<PathBuf>) -> Vec<Line> {
-        let mut hints = Vec::new();
+        let mut hints: Vec<_> = self
+            .warnings
+            .iter()
+            .map(|it| Line::bad("warning", it))
+            .collect();
         if self.calls_beans() {
             hints.push(match signing_key_file {
                 Ok(key) => Line::good(
                     "app",
-                    format!("start it with CABLOY_SIGNING_KEY_FILE={}", key.display()),
+                    format!(
+                        "start it with CABLOY_SIGNING_KEY_FILE={}",
+                        crate::text::quoted(&key.to_string_lossy())
+                    ),
                 ),
                 Err(error) => Line::bad("app", format!("calls are not signed: {error:#}")),
             });
@@ -150,12 +169,28 @@ impl Session {
     }
 }
 
-fn read(text: &str, app: Option<&str>) -> Result<CabloyCluster, Vec<String>> {
-    let object = manifest::find(text, app).map_err(|error| vec![error.to_string()])?;
-    let mut cluster = manifest::parse(object)?;
+/// Checks a file as a cluster would. Returns its resource and its warnings.
+fn read(
+    path: &Path,
+    text: &str,
+    app: Option<&str>,
+) -> Result<(CabloyCluster, Vec<String>), Vec<String>> {
+    let manifest = Manifest::find(path, text, app).map_err(|error| vec![error.to_string()])?;
+    let mut cluster = manifest.laptop_cluster()?;
     let namespace = &mut cluster.metadata.namespace;
     namespace.get_or_insert_with(|| NAMESPACE.to_owned());
-    Ok(cluster)
+    let planned =
+        validated(&cluster, Timestamp::now()).map_err(|errors| manifest.mistakes(&errors))?;
+    let built = build(&planned, &ObservedState::default(), &Settings::default());
+    built.map_err(|error| manifest.mistakes(&[error]))?;
+    Ok((
+        cluster,
+        planned
+            .warnings
+            .iter()
+            .map(|it| manifest.placed(it))
+            .collect(),
+    ))
 }
 
 fn annotate(cluster: &mut CabloyCluster, annotation: &str, value: Option<String>) {
@@ -195,7 +230,7 @@ mod tests {
             redis: Redis::default(),
             started: "now".into(),
         };
-        Session::start(SHOP, None, laptop).unwrap()
+        Session::start(Path::new("shop.yaml"), SHOP, None, laptop).unwrap()
     }
 
     #[test]
@@ -212,7 +247,9 @@ mod tests {
         let refusal = session
             .apply(&SHOP.replace("every: 2s", "cron: 0 3 * *"))
             .unwrap_err();
-        assert!(refusal[0].contains("is no cron expression"), "{refusal:?}");
+        let said =
+            "shop.yaml:22: schedules[restock].cron: must be a cron expression of 5 or 6 fields";
+        assert!(refusal[0].starts_with(said), "{refusal:?}");
         assert_eq!(session.file().schedules[0].every_ms, Some(2_000));
         let changes = session
             .apply(&SHOP.replace("every: 2s", "every: 5s"))

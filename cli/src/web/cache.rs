@@ -3,27 +3,10 @@
 use super::guard::Guard;
 use super::source::Source;
 use crate::app::App;
-use crate::cluster::ClusterArgs;
 use crate::failure::Failure;
-use crate::text::local_zone;
-use crate::user_request::{self, Names, UserRequest};
-use anyhow::Context as _;
-use askama::Template;
-use axum::Router;
-use axum::extract::{Path, Request, State};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
-use axum::middleware::{self, Next};
-use axum::response::{Html, IntoResponse, Response};
-use axum::routing::get;
-use clap::Args;
-use jiff::Timestamp;
 use std::collections::BTreeMap;
-use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
-use tokio::net::TcpListener;
-use tokio::time::timeout;
+use std::time::Instant;
 
 pub(super) struct Shared {
     pub guard: Guard,

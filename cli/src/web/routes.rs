@@ -5,27 +5,17 @@ use super::frame::{LANGUAGE, View, fields, query, redirect, render};
 use super::view::{self, AppsPage, AskPage, PodsPage, SchedulePage, SchedulesPage};
 use super::words::Words;
 use crate::app::App;
-use crate::cluster::ClusterArgs;
-use crate::failure::Failure;
 use crate::text::local_zone;
 use crate::user_request::{self, Names, UserRequest};
-use anyhow::Context as _;
-use askama::Template;
 use axum::Router;
 use axum::extract::{Path, Request, State};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
-use axum::response::{Html, IntoResponse, Response};
+use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use clap::Args;
 use jiff::Timestamp;
 use std::collections::BTreeMap;
-use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
-use tokio::net::TcpListener;
-use tokio::time::timeout;
+use std::sync::Arc;
 
 /// Headers of all answers. With `no-referrer`, browsers would send `Origin: null`, and each request would be refused.
 const HEADERS: [(&str, &str); 4] = [

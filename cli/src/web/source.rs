@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use crate::app::{self, App};
 use crate::cluster::{Cluster, failure};
 use crate::failure::Failure;
+use crate::text::quoted;
 use crate::user_request::{self, Edit, UserRequest};
 
 /// Maximum number of agents that are asked for one page.
@@ -146,13 +147,13 @@ impl Source {
             user_request::edit(&resource, request, jiff::Timestamp::now())?;
         let context = cluster.context.as_ref();
         let context = context
-            .map(|it| format!(" --context '{it}'"))
+            .map(|it| format!(" --context {}", quoted(it)))
             .unwrap_or_default();
         let edit = match value {
-            Some(value) => format!("'{annotation}={value}'"),
-            None => format!("'{annotation}-'"),
+            Some(value) => quoted(&format!("{annotation}={value}")),
+            None => format!("{annotation}-"),
         };
-        let namespace = &cluster.namespace;
+        let (name, namespace) = (quoted(name), quoted(&cluster.namespace));
         Ok(Some(format!(
             "kubectl annotate cabloycluster {name} --overwrite --namespace {namespace}{context} {edit}"
         )))

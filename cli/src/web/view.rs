@@ -80,7 +80,10 @@ struct Row {
     name: String,
     /// Whether the filter leaves it out.
     is_hidden: bool,
+    /// Schedule in words.
     when: String,
+    /// Cron expression.
+    cron: Option<String>,
     last: Outcome,
     next: Option<String>,
     /// Time of the next run, if it is not soon.
@@ -404,7 +407,7 @@ fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) 
         details.push(w.ticks_wait(schedule.waiting));
     }
     let when = match &schedule.time_zone {
-        Some(zone) => format!("{} ({zone})", schedule.when),
+        Some(zone) => format!("{} ({zone})", w.cron(schedule)),
         None => w.when(&schedule.when),
     };
     let marks = schedule.marks().into_iter();
@@ -416,6 +419,7 @@ fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) 
         name: schedule.name.clone(),
         is_hidden: false,
         when,
+        cron: schedule.time_zone.as_ref().map(|_| schedule.when.clone()),
         last: Outcome {
             class,
             text,

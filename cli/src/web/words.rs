@@ -7,6 +7,8 @@ use cabloy_crds::enums::Overlap;
 use jiff::Timestamp;
 
 use crate::app::MoveBar;
+use crate::in_words::{self, in_words};
+use crate::schedule::Schedule;
 
 /// Texts in one language.
 #[derive(Debug)]
@@ -401,6 +403,17 @@ impl Words {
             Some(interval) => format!("每 {}", self.duration(interval)),
             None => when.to_owned(),
         }
+    }
+
+    /// Says the cron expression of a schedule in words. An invalid one stays as it is.
+    pub fn cron(&self, schedule: &Schedule) -> String {
+        let phrases = if self.is_chinese() {
+            &in_words::ZH
+        } else {
+            &in_words::EN
+        };
+        in_words(&schedule.when, schedule.calendar.is_some(), phrases)
+            .unwrap_or_else(|| schedule.when.clone())
     }
 
     /// Translates a duration such as `30s`.

@@ -1,9 +1,9 @@
 //! What schedules and startup tasks call.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use crate::enums::{BackoffKind, Method, TenantSet};
+use crate::json_text::JsonText;
 
 /// Target of a schedule or a startup task.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -56,7 +56,7 @@ pub struct HttpTarget {
     pub method: Method,
     /// JSON body of the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub body: Option<Value>,
+    pub body: Option<JsonText>,
     /// Whether the app remembers runs by their key, and can report the result of a run without starting it again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub idempotent: bool,
@@ -74,7 +74,7 @@ pub struct BeanTarget {
     pub name: String,
     /// Data for the bean.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub data: Option<Value>,
+    pub data: Option<JsonText>,
     /// Tenants for which the bean runs.
     #[serde(default)]
     pub tenants: Tenants,
@@ -130,7 +130,7 @@ pub struct QueueTarget {
     pub subdomain: String,
     /// Data for the job.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub data: Option<Value>,
+    pub data: Option<JsonText>,
     /// Options for `BullMQ`.
     #[serde(default)]
     pub options: JobOptions,
@@ -180,5 +180,5 @@ pub struct BroadcastTarget {
     pub subdomain: String,
     /// Data of the broadcast.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub data: Option<Value>,
+    pub data: Option<JsonText>,
 }

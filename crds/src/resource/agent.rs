@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::duration::Duration;
+use crate::duration::{Duration, between};
 
 /// Settings of the agent.
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -64,7 +64,7 @@ pub enum AgentUpdate {
 pub struct Election {
     /// Duration of the leader's lease. Default 10s. If a leader dies, another agent takes over within this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) >= duration('1s') && duration(self) <= duration('5m')").message("must be between 1s and 5m"))]
+    #[x_kube(validation = between("1s", "5m"))]
     pub ttl: Option<Duration>,
 }
 
@@ -74,7 +74,7 @@ pub struct Election {
 pub struct Tracing {
     /// OpenTelemetry collector that accepts OTLP over HTTP, such as `http://otel-collector.observability:4318`.
     #[schemars(length(max = 253))]
-    #[x_kube(validation = Rule::new("self.matches('^http://([A-Za-z0-9._-]+|[[][0-9A-Fa-f:.]+[]]):[0-9]{1,5}(/[A-Za-z0-9._~/%-]*)?$')").message("must be http://<host>:<port> of a collector that takes OTLP over HTTP, such as http://otel-collector.observability:4318; agents speak no TLS: for https, name a collector in the cluster that passes traces on"))]
+    #[x_kube(validation = Rule::new("self.matches('^http://([A-Za-z0-9._-]+|\\\\[[0-9A-Fa-f:.]+\\\\]):[0-9]{1,5}(/[A-Za-z0-9._~/%-]*)?$')").message("must be http://<host>:<port> of a collector that takes OTLP over HTTP, such as http://otel-collector.observability:4318; agents speak no TLS: for https, name a collector in the cluster that passes traces on"))]
     pub endpoint: String,
     /// Share of runs that are traced, from 0 to 1. Default 1. All attempts of a run are traced, or none.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -10,7 +10,7 @@ use crate::enums::Framework;
 use crate::names::DEFAULT_APP_PORT;
 
 /// The app that the workloads run.
-#[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
     validation = Rule::new("!has(self.configMerge) || !self.configMerge || self.framework == 'vona'")

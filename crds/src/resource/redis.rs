@@ -11,11 +11,14 @@ use super::{SecretKeyRef, SecretRef};
 use crate::names::DEFAULT_CONNECTION;
 
 /// Redis servers of the app, and which role uses which server.
-#[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
     validation = Rule::new("has(self.host) ? !has(self.connections) || !('default' in self.connections) : has(self.connections)")
         .message("write host or connections: host is the short form of connections.default"),
+    validation = Rule::new("!(has(self.port) || has(self.db) || has(self.username) || has(self.passwordSecretRef) || has(self.tls)) || has(self.host)")
+        .message("port, db, username, passwordSecretRef and tls go with host: write them at their connection"),
+    validation = Rule::new("!has(self.username) || has(self.passwordSecretRef)").message("username needs passwordSecretRef: add it, or remove username"),
     validation = Rule::new("!has(self.roles) || self.roles.all(r, !has(self.roles[r].connection) || (has(self.connections) && self.roles[r].connection in self.connections) || (has(self.host) && self.roles[r].connection == 'default'))")
         .message("roles.<role>.connection must be a name of connections: correct it, or add the connection"),
     validation = Rule::new("!has(self.roles) || self.roles.all(r, !has(self.roles[r].connections) || self.roles[r].connections.all(c, (has(self.connections) && c in self.connections) || (has(self.host) && c == 'default')))")
@@ -31,10 +34,28 @@ use crate::names::DEFAULT_CONNECTION;
 )]
 pub struct Redis {
     /// Host name or IP address of the default server. Short form of `connections: {default: {host: ...}}`.
-    /// Write either this or `connections`, which can also have a password, a port and TLS.
+    /// Write either this or `connections.default`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), schema_with = "host_schema")]
     pub host: Option<String>,
+    /// TCP port of `host`. Default 6379.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 65535))]
+    pub port: Option<i32>,
+    /// Number of the database of `host`. Default 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 1023))]
+    pub db: Option<i32>,
+    /// ACL user for `host`. Default: the default user of the server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "username_schema")]
+    pub username: Option<String>,
+    /// Secret with the password of `host`. Default: no password.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password_secret_ref: Option<SecretKeyRef>,
+    /// TLS settings of `host`. Default: no TLS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<Tls>,
     /// Redis servers by name. Roles that name no server use the connection `default`. Write either this or `host`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("minProperties" = 1, "maxProperties" = 32))]
@@ -55,13 +76,19 @@ pub struct Redis {
 }
 
 impl Redis {
-    /// Writes the short form out: `host` becomes the connection `default`.
+    /// Writes the short form out: `host` and the fields beside it become the connection `default`.
     #[must_use]
     pub fn expand(mut self) -> Self {
         if let Some(host) = self.host.take() {
             let connection = Connection {
                 host: Some(host),
-                ..Connection::default()
+                port: self.port.take(),
+                db: self.db.take(),
+                username: self.username.take(),
+                password_secret_ref: self.password_secret_ref.take(),
+                tls: self.tls.take(),
+                secret_ref: None,
+                sentinel: None,
             };
             self.connections
                 .insert(DEFAULT_CONNECTION.to_owned(), connection);

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::schema::tenants_schema;
 use super::target::{StartupTarget, Target};
-use crate::duration::Duration;
+use crate::duration::{Duration, between};
 use crate::enums::{CatchUpPolicy, Gate, OnTimeout, Overlap, StartupRun};
 use crate::retry::RetrySpec;
 
@@ -27,12 +27,17 @@ pub struct Schedule {
     /// Write either this or `every`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
-    #[x_kube(validation = Rule::new("self.matches('^ *(@[a-z]+|[^ ]+( +[^ ]+){4,5}) *$')").message("must be a cron expression of 5 or 6 fields, such as 0 3 * * *, or a macro such as @daily"))]
+    #[x_kube(
+        validation = Rule::new("!self.startsWith('@every')").message("has no @every: remove cron, and write an interval such as every: 5m"),
+        validation = Rule::new("!self.matches('^ *[0-9*][^ ]*( +[^ ]+){6} *$')").message("has 7 fields: remove the last one, the year"),
+        validation = Rule::new("!self.contains('TZ=')").message("has no time zone: write the zone in timeZone"),
+        validation = Rule::new("self.matches('^ *(@[A-Za-z]+|[^ ]+( +[^ ]+){4,5}) *$')").message("must be a cron expression of 5 or 6 fields with plain spaces between them, such as 0 3 * * *, or a macro such as @daily")
+    )]
     pub cron: Option<String>,
     /// Interval between ticks, such as 30s. Ticks fall on multiples of it since the Unix epoch. Write either this or
     /// `cron`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) >= duration('1s') && duration(self) <= duration('8760h')").message("must be between 1s and 8760h"))]
+    #[x_kube(validation = between("1s", "8760h"))]
     pub every: Option<Duration>,
     /// Time zone of the cron expression, such as Asia/Shanghai. Default `UTC`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -50,11 +55,11 @@ pub struct Schedule {
     pub catch_up: Option<CatchUp>,
     /// Maximum delay of a tick, to spread load. The same tick always has the same delay. Default 0s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) <= duration('24h')").message("must be at most 24h"))]
+    #[x_kube(validation = between("0s", "24h"))]
     pub jitter: Option<Duration>,
     /// Deadline of a run. No other attempt starts before it. Default 5m.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) >= duration('1s') && duration(self) <= duration('24h')").message("must be between 1s and 24h"))]
+    #[x_kube(validation = between("1s", "24h"))]
     pub timeout: Option<Duration>,
     /// What happens to a run that passes its deadline without a result. Default `Fail`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -90,7 +95,7 @@ pub struct Schedule {
 pub struct CatchUp {
     /// Maximum age of a missed tick that still runs. Default 1m.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) <= duration('8760h')").message("must be at most 8760h"))]
+    #[x_kube(validation = between("0s", "8760h"))]
     pub window: Option<Duration>,
     /// `None`: no missed tick runs. `Latest`: only the latest one runs. `All`: all run, in order.
     pub policy: CatchUpPolicy,
@@ -126,7 +131,7 @@ pub struct StartupTask {
     pub gate: Option<Gate>,
     /// Deadline of an attempt. Default 10m.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) >= duration('1s') && duration(self) <= duration('24h')").message("must be between 1s and 24h"))]
+    #[x_kube(validation = between("1s", "24h"))]
     pub timeout: Option<Duration>,
     /// Retries after a failure. Default: 5 retries.
     #[serde(default, skip_serializing_if = "Option::is_none")]

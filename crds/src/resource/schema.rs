@@ -5,7 +5,7 @@ pub(super) fn host_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema
         "type": "string",
         "maxLength": 253,
         "x-kubernetes-validations": [{
-            "rule": "self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')",
+            "rule": "self.matches('^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?[.]?|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$')",
             "message": "must be only a host name or an IP address: write the port in port, and remove redis://"
         }]
     })

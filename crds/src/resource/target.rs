@@ -3,11 +3,11 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::schema::{any_schema, name_schema, subdomain_schema};
-use crate::duration::Duration;
+use crate::duration::{Duration, between};
 use crate::enums::{BackoffKind, Method};
+use crate::json_text::JsonText;
 
 /// Target of a schedule. Write exactly one field.
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -57,7 +57,7 @@ pub struct HttpTarget {
     /// JSON body. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_schema")]
-    pub body: Option<Value>,
+    pub body: Option<JsonText>,
     /// Set it to true if the route runs each `Idempotency-Key` once, and answers a request with `Only-If-Known`
     /// without starting a run. Routes that use the client library do both. Then a restarted agent asks the app for the
     /// result of a run, and does not wait for the deadline. Default `false`.
@@ -78,7 +78,7 @@ pub struct BeanTarget {
     /// Data for the bean, any JSON. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_schema")]
-    pub data: Option<Value>,
+    pub data: Option<JsonText>,
 }
 
 /// Job for a queue of the app. The leader adds one job per tick, and a worker of the app takes it.
@@ -106,7 +106,7 @@ pub struct QueueTarget {
     /// Data of the job, any JSON. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_schema")]
-    pub data: Option<Value>,
+    pub data: Option<JsonText>,
     /// BullMQ options of the job. Options in the app's own configuration do not apply to it. Default: one attempt, and
     /// the job stays in Redis.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -141,7 +141,7 @@ pub struct Backoff {
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     pub kind: Option<BackoffKind>,
     /// Delay before the second attempt.
-    #[x_kube(validation = Rule::new("duration(self) > duration('0s') && duration(self) <= duration('24h')").message("must be more than 0s, and at most 24h"))]
+    #[x_kube(validation = between("1ms", "24h"))]
     pub delay: Duration,
 }
 
@@ -162,5 +162,5 @@ pub struct BroadcastTarget {
     /// Data of the broadcast, any JSON. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_schema")]
-    pub data: Option<Value>,
+    pub data: Option<JsonText>,
 }

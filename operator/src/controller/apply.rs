@@ -139,8 +139,6 @@ pub enum WorkloadOutcome {
 pub struct Applied {
     /// Workloads that the resource lists, and workloads that could not be released.
     pub workloads: Vec<(WorkloadRef, WorkloadOutcome)>,
-    /// Hash of the agents' files, if there are agents.
-    pub agent_files: Option<String>,
     /// Message of the API server if it does not allow the operator to create the signing key.
     pub signing_secret_error: Option<String>,
     /// Moves of data to other Redis servers.
@@ -274,7 +272,6 @@ pub async fn apply(
     writes += config_maps::delete_unneeded(client, identity, &outcomes, found, &unneeded).await?;
     Ok(Applied {
         workloads: outcomes,
-        agent_files,
         signing_secret_error: signing_refused,
         moves,
         writes,
@@ -373,7 +370,7 @@ async fn apply_workload(
         workload: reference.clone(),
         source: Box::new(source),
     };
-    let api = workload_api(client, &identity.namespace, reference.kind);
+    let api = workload_api(client, &identity.namespace, reference);
     // Forces ownership. The workload's owner does not use these names. Another manager owns these fields only if it
     // wrote back a copy of the workload.
     let parameters = PatchParams::apply(FIELD_MANAGER).force();
@@ -426,7 +423,7 @@ async fn try_remove_injection(
     identity: &ClusterRef,
     reference: &WorkloadRef,
 ) -> kube::Result<()> {
-    let api = workload_api(client, &identity.namespace, reference.kind);
+    let api = workload_api(client, &identity.namespace, reference);
     let Some(object) = api.get_opt(&reference.name).await? else {
         return Ok(());
     };

@@ -11,15 +11,14 @@ use std::{
 };
 
 use cabloy_crds::{
-    CabloyCluster,
     object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION},
     resource::{DeletionPolicy, WorkloadKind},
 };
-use cabloy_plan::{ClusterRef, WorkloadRef};
+use cabloy_plan::{ClusterRef, StoredCluster, WorkloadRef};
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{
     Api, Client, Resource, ResourceExt as _,
-    api::{ApiResource, DynamicObject, Patch, PatchParams},
+    api::{Patch, PatchParams},
     core::PartialObjectMeta,
     runtime::{
         events::{Event, EventType, Recorder},
@@ -34,7 +33,7 @@ use crate::{
         dereference::workload_api,
         events, pause,
     },
-    watches::{GuardedCluster, Stores},
+    watches::Stores,
 };
 
 /// Interval between two checks of the stores.
@@ -55,10 +54,9 @@ impl DeletionPolicies {
     }
 
     /// Records the policy of a resource. The watch also shows the last state of a deleted resource.
-    pub fn observe(&self, cluster: &GuardedCluster) {
+    pub fn observe(&self, cluster: &StoredCluster) {
         let is_paused = pause::is_paused(cluster);
-        let spec = cluster.0.as_ref().ok().map(|cluster| &cluster.spec);
-        let policy = spec.and_then(|spec| spec.deletion_policy);
+        let policy = cluster.deletion_policy;
         let uid = cluster.meta().uid.clone().unwrap_or_default();
         self.by_uid()
             .insert(uid, is_paused || policy == Some(DeletionPolicy::Orphan));
@@ -142,13 +140,8 @@ impl Cleanup {
             source: Box::new(source),
         };
         // The watch of resources may lag behind the watch of workloads. So the operator asks the API server.
-        let resource = ApiResource::erase::<CabloyCluster>(&());
-        let clusters = Api::<DynamicObject>::namespaced_with(
-            self.client.clone(),
-            &cluster.namespace,
-            &resource,
-        );
-        let present = match clusters.get_metadata(&cluster.name).await {
+        let clusters = Api::<StoredCluster>::namespaced(self.client.clone(), &cluster.namespace);
+        let present = match clusters.get(&cluster.name).await {
             Ok(present) => Some(present),
             // Without the CRD, the API server answers in plain text, which `is_not_found` does not recognize.
             Err(kube::Error::Api(status)) if status.code == 404 => None,
@@ -167,7 +160,7 @@ impl Cleanup {
                 "annotations": { ON_DELETION: null },
             } });
         crate::former::remove_claim(&mut released);
-        let api = workload_api(&self.client, &cluster.namespace, workload.kind);
+        let api = workload_api(&self.client, &cluster.namespace, workload);
         match api
             .patch_metadata(
                 &workload.name,
@@ -215,7 +208,7 @@ impl Cleanup {
 }
 
 /// Returns the workloads whose resource is deleted and that no other resource lists.
-fn orphans(stores: &Stores, clusters: &[Arc<GuardedCluster>], uids: &HashSet<&str>) -> Vec<Orphan> {
+fn orphans(stores: &Stores, clusters: &[Arc<StoredCluster>], uids: &HashSet<&str>) -> Vec<Orphan> {
     let mut orphans = claimed(&stores.deployments, WorkloadKind::Deployment);
     orphans.extend(claimed(&stores.stateful_sets, WorkloadKind::StatefulSet));
     orphans.extend(claimed(&stores.daemon_sets, WorkloadKind::DaemonSet));
@@ -227,7 +220,7 @@ fn orphans(stores: &Stores, clusters: &[Arc<GuardedCluster>], uids: &HashSet<&st
          }| {
             !clusters.iter().any(|other| {
                 other.meta().namespace.as_ref() == Some(&cluster.namespace)
-                    && names(other, workload)
+                    && other.workloads.contains(workload)
             })
         },
     );
@@ -263,13 +256,6 @@ where
         .iter()
         .filter_map(|workload| orphan(workload))
         .collect()
-}
-
-fn names(cluster: &GuardedCluster, workload: &WorkloadRef) -> bool {
-    cluster.0.as_ref().is_ok_and(|cluster| {
-        let mut workloads = cluster.spec.workloads.iter();
-        workloads.any(|other| other.kind() == workload.kind && other.name == workload.name)
-    })
 }
 
 /// Returns `ConfigMaps` of deleted resources without remaining workloads, revisions and pods.

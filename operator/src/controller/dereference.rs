@@ -1,33 +1,27 @@
 //! Step 1 (client): reads the present state of all objects related to a resource.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
     agent_config::{AgentFile, BootFile, RoleFile},
-    agent_status::AgentStatus,
     format,
     names::{AGENT_FILE, BOOT_FILE, LEADER_FILE, REDLOCK_ROLE},
     object_names::{
         BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map,
         role_config_map,
     },
-    resource::{CabloyClusterSpec, WorkloadKind},
+    resource::WorkloadKind,
 };
 use cabloy_plan::{
     AgentPod, ClusterRef, LiveWorkload, ObservedRevision, ObservedState, PollResult, WorkloadRef,
 };
 use jiff::Timestamp;
 use k8s_openapi::api::{
-    apps::v1::{ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet},
+    apps::v1::{ControllerRevision, ReplicaSet},
     core::v1::ConfigMap,
 };
 use kube::{
-    Api, Client, Resource, ResourceExt as _,
-    api::{ApiResource, DynamicObject},
-    core::PartialObjectMeta,
+    Api, Client, Resource, ResourceExt as _, api::DynamicObject, core::PartialObjectMeta,
     runtime::reflector::Store,
 };
 
@@ -86,13 +80,12 @@ impl Error {
 
 /// Returns an API client that reads workloads of this kind as raw JSON.
 #[must_use]
-pub fn workload_api(client: &Client, namespace: &str, kind: WorkloadKind) -> Api<DynamicObject> {
-    let resource = match kind {
-        WorkloadKind::Deployment => ApiResource::erase::<Deployment>(&()),
-        WorkloadKind::StatefulSet => ApiResource::erase::<StatefulSet>(&()),
-        WorkloadKind::DaemonSet => ApiResource::erase::<DaemonSet>(&()),
-    };
-    Api::namespaced_with(client.clone(), namespace, &resource)
+pub fn workload_api(
+    client: &Client,
+    namespace: &str,
+    workload: &WorkloadRef,
+) -> Api<DynamicObject> {
+    Api::namespaced_with(client.clone(), namespace, &workload.api_resource())
 }
 
 /// Reads all objects related to a resource.
@@ -106,14 +99,10 @@ pub async fn dereference(
     stores: &Stores,
     agents: &AgentPoller,
     identity: &ClusterRef,
-    spec: &CabloyClusterSpec,
+    listed: &[WorkloadRef],
 ) -> Result<ObservedState, Error> {
     let claimed = claimed(stores, identity);
-    let named = spec.workloads.iter().map(|workload| WorkloadRef {
-        kind: workload.kind(),
-        name: workload.name.clone(),
-    });
-    let wanted: BTreeSet<_> = named.chain(claimed.iter().cloned()).collect();
+    let wanted: BTreeSet<_> = listed.iter().chain(&claimed).cloned().collect();
     let mut workloads = BTreeMap::new();
     for reference in wanted {
         let live = read_workload(client, identity, &reference).await?;
@@ -187,7 +176,7 @@ pub async fn dereference(
         pods,
         workloads,
         over_removal_limit: BTreeSet::new(),
-        has_former_names: !spec.former.hints.is_empty(),
+        has_former_names: false,
     })
 }
 
@@ -221,7 +210,7 @@ pub async fn read_workload(
         workload: reference.clone(),
         source: Box::new(source),
     };
-    let api = workload_api(client, &identity.namespace, reference.kind);
+    let api = workload_api(client, &identity.namespace, reference);
     let object = api.get_opt(&reference.name).await.map_err(error)?;
     object
         .map(|object| serde_json::to_value(object).map(LiveWorkload))

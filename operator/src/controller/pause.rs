@@ -7,19 +7,19 @@ use cabloy_crds::{
     object_names::{ON_DELETION, PAUSED},
     resource::WorkloadKind,
 };
-use cabloy_plan::{ClusterRef, WorkloadRef};
+use cabloy_plan::{ClusterRef, StoredCluster, WorkloadRef};
 use kube::api::{ObjectMeta, Patch, PatchParams};
 use kube::runtime::reflector::ObjectRef;
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::dereference::{claimed, workload_api};
-use crate::watches::{GuardedCluster, Stores};
+use crate::watches::Stores;
 
 /// Value of the annotation [`ON_DELETION`] during a pause.
 const MARK: &str = "OrphanWhilePaused";
 
-pub(super) fn is_paused(resource: &GuardedCluster) -> bool {
+pub(super) fn is_paused(resource: &StoredCluster) -> bool {
     let value = resource.annotations().get(PAUSED);
     value.is_some_and(|value| value == "true")
 }
@@ -47,7 +47,7 @@ pub(super) async fn mark_workloads(
             "resourceVersion": metadata.resource_version,
             "annotations": { ON_DELETION: mark },
         } }));
-        let marked = workload_api(client, &identity.namespace, workload.kind)
+        let marked = workload_api(client, &identity.namespace, &workload)
             .patch_metadata(&workload.name, &PatchParams::default(), &patch)
             .await;
         if let Err(error) = marked {

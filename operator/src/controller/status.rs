@@ -1,4 +1,4 @@
-//! Step 5: computes the status of a resource, and writes it if it has changed.
+//! Step 5: computes the status of a resource. `report` writes it.
 //!
 //! Each problem is a [`Finding`]. Its kind determines the condition and the severity. `Ready` summarizes all
 //! conditions. `Reconciling` and `Stalled` follow kstatus, which Flux and other tools understand. They exist only while
@@ -15,22 +15,17 @@ mod workloads;
 use std::{cmp::Reverse, time::Duration};
 
 use cabloy_crds::{
-    CabloyCluster, CabloyClusterStatus,
+    CabloyClusterStatus,
     agent_config::RedisClient,
     judge::Health,
     names::REDLOCK_ROLE,
-    object_names::{FIELD_MANAGER, role_config_map},
+    object_names::role_config_map,
     problem::{ConditionType, ProblemKind, Severity},
     resource::{RoleStatus, ScheduleStatus},
 };
 use cabloy_plan::{ClusterRef, ObservedState, ValidatedCluster, ValidationError};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
-use kube::{
-    Api, Client,
-    api::{Patch, PatchParams},
-};
-use serde_json::json;
 
 use crate::controller::apply::Applied;
 
@@ -42,24 +37,6 @@ pub const PROGRESS_STATUS_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Maximum length of a condition's message. The API server accepts 32 KiB, but people do not read that much.
 const MAX_MESSAGE: usize = 1_000;
-
-/// Reason why the status could not be written. The variant's name is the reason of the Event.
-#[derive(Debug, thiserror::Error)]
-pub enum Error {
-    /// The API server does not answer, or rejects the status.
-    #[error("the status cannot be written: {0}")]
-    WriteStatus(Box<kube::Error>),
-}
-
-impl Error {
-    /// Returns the reason of the Event.
-    #[must_use]
-    pub fn reason(&self) -> &'static str {
-        match self {
-            Self::WriteStatus(_) => "WriteStatus",
-        }
-    }
-}
 
 /// Problem or hint that a condition shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -195,6 +172,9 @@ pub fn compute(
             found,
             types.contains(&ConditionType::LeaderElected),
         ));
+    }
+    if let Result::Applied(validated, _) = result {
+        agents::name_secrets(&mut findings, validated);
     }
     if let Result::Applied(_, applied) = result
         && let Some(error) = &applied.signing_secret_error
@@ -620,42 +600,6 @@ fn roles(validated: &ValidatedCluster) -> Vec<RoleStatus> {
         endpoints: role.clients().iter().map(RedisClient::server).collect(),
     };
     validated.roles.iter().map(status).collect()
-}
-
-/// Writes the status.
-///
-/// # Errors
-/// The API server does not answer, or rejects the status.
-pub async fn write(
-    client: &Client,
-    identity: &ClusterRef,
-    status: &CabloyClusterStatus,
-) -> std::result::Result<(), Error> {
-    use kube::Resource as _;
-    let patch = json!({
-        "apiVersion": CabloyCluster::api_version(&()),
-        "kind": CabloyCluster::kind(&()),
-        "metadata": { "name": identity.name, "namespace": identity.namespace, "uid": identity.uid },
-        "status": status,
-    });
-    let api = Api::<kube::api::DynamicObject>::namespaced_with(
-        client.clone(),
-        &identity.namespace,
-        &kube::api::ApiResource::erase::<CabloyCluster>(&()),
-    );
-    match api
-        .patch_status(
-            &identity.name,
-            &PatchParams::apply(FIELD_MANAGER).force(),
-            &Patch::Apply(patch),
-        )
-        .await
-    {
-        Ok(_) => Ok(()),
-        // The resource was deleted or replaced, so its status is not needed any more.
-        Err(kube::Error::Api(error)) if error.is_not_found() || error.is_conflict() => Ok(()),
-        Err(error) => Err(Error::WriteStatus(Box::new(error))),
-    }
 }
 
 #[cfg(test)]

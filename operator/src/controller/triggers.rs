@@ -8,6 +8,7 @@ use cabloy_crds::{
     object_names::{CLAIMED_BY, CLUSTER_LABEL},
     resource::WorkloadKind,
 };
+use cabloy_plan::StoredCluster;
 use futures::{Stream, StreamExt as _};
 use kube::runtime::controller::{Config, Controller};
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -15,9 +16,9 @@ use kube::runtime::{Predicate as _, WatchStreamExt as _, predicates};
 use kube::{Resource, ResourceExt as _};
 use tokio::sync::mpsc;
 
-use super::OperatorContext;
+use super::context::OperatorContext;
 use crate::agent_poller::AgentPoller;
-use crate::watches::{GuardedCluster, Stores, Watches};
+use crate::watches::{Stores, Watches};
 
 /// Interval in which triggers for the same resource are combined.
 pub(super) const TRIGGER_INTERVAL: Duration = Duration::from_millis(100);
@@ -31,7 +32,7 @@ pub(super) fn controller(
     watches: Watches,
     agents: &AgentPoller,
     trigger: Trigger,
-) -> Controller<GuardedCluster> {
+) -> Controller<StoredCluster> {
     let Watches {
         clusters,
         deployments,
@@ -105,11 +106,11 @@ pub(super) fn controller(
 
 /// Triggers reconciliations after changes of related objects.
 #[derive(Clone)]
-pub(super) struct Trigger(pub(super) mpsc::UnboundedSender<ObjectRef<GuardedCluster>>);
+pub(super) struct Trigger(pub(super) mpsc::UnboundedSender<ObjectRef<StoredCluster>>);
 
 impl Trigger {
     /// Returns a function that triggers the resource that the label of an object names.
-    fn by_label<K: Resource>(&self) -> impl Fn(K) -> Option<ObjectRef<GuardedCluster>> + use<K> {
+    fn by_label<K: Resource>(&self) -> impl Fn(K) -> Option<ObjectRef<StoredCluster>> + use<K> {
         let trigger = self.clone();
         move |object| trigger.send(of_label(&object))
     }
@@ -120,8 +121,8 @@ impl Trigger {
     /// change all the time.
     pub(super) fn send(
         &self,
-        clusters: impl IntoIterator<Item = ObjectRef<GuardedCluster>>,
-    ) -> Option<ObjectRef<GuardedCluster>> {
+        clusters: impl IntoIterator<Item = ObjectRef<StoredCluster>>,
+    ) -> Option<ObjectRef<StoredCluster>> {
         for cluster in clusters {
             // Fails only after the controller has ended.
             let _ = self.0.send(cluster);
@@ -146,7 +147,7 @@ pub(super) fn collected<T: Eq + Hash + Send + 'static>(
 }
 
 /// Returns the resource that the label of an object names.
-pub(super) fn of_label<K: Resource>(object: &K) -> Option<ObjectRef<GuardedCluster>> {
+pub(super) fn of_label<K: Resource>(object: &K) -> Option<ObjectRef<StoredCluster>> {
     Some(
         ObjectRef::new(object.labels().get(CLUSTER_LABEL)?)
             .within(object.meta().namespace.as_deref()?),
@@ -155,23 +156,22 @@ pub(super) fn of_label<K: Resource>(object: &K) -> Option<ObjectRef<GuardedClust
 
 /// Returns the resources that list a workload or have claimed it.
 pub(super) fn clusters_using(
-    clusters: &Store<GuardedCluster>,
+    clusters: &Store<StoredCluster>,
     kind: WorkloadKind,
     namespace: Option<&str>,
     name: Option<&str>,
     labels: &std::collections::BTreeMap<String, String>,
-) -> Vec<ObjectRef<GuardedCluster>> {
+) -> Vec<ObjectRef<StoredCluster>> {
     clusters
         .state_filter(|cluster| {
             cluster.meta().namespace.as_deref() == namespace
                 && (labels
                     .get(CLAIMED_BY)
                     .is_some_and(|uid| cluster.meta().uid.as_ref() == Some(uid))
-                    || cluster.0.as_ref().is_ok_and(|cluster| {
-                        cluster.spec.workloads.iter().any(|workload| {
-                            workload.kind() == kind && Some(workload.name.as_str()) == name
-                        })
-                    }))
+                    || cluster
+                        .workloads
+                        .iter()
+                        .any(|it| it.kind == kind && Some(it.name.as_str()) == name))
         })
         .iter()
         .map(|cluster| ObjectRef::from_obj(&**cluster))

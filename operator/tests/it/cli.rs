@@ -12,9 +12,9 @@ use crate::harness::{SOON, Stage, deployment, shop, text};
 
 /// Exit code and output of `cabloy`.
 #[derive(Debug)]
-struct Answer {
+pub struct Answer {
     code: Option<i32>,
-    text: String,
+    pub text: String,
     error: String,
 }
 
@@ -55,7 +55,7 @@ fn schedules(cron: &str) -> Value {
 }
 
 impl Stage {
-    async fn cabloy(&self, args: &[&str]) -> Answer {
+    pub async fn cabloy(&self, args: &[&str]) -> Answer {
         cabloy(self.cluster.kubeconfig(), &self.namespace, args, "").await
     }
 

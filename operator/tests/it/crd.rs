@@ -47,6 +47,8 @@ async fn install(client: &Client) {
 }
 
 /// Sends an object to the API server without storing it. Validation is strict, as in `kubectl apply`.
+///
+/// Also checks that `cabloy plan --offline` decides as the API server does.
 async fn admit(client: &Client, namespace: &str, object: &Value) -> Result<Value, String> {
     let resource = CabloyCluster::api_resource();
     let path = format!(
@@ -57,11 +59,18 @@ async fn admit(client: &Client, namespace: &str, object: &Value) -> Result<Value
         .header("content-type", "application/json")
         .body(serde_json::to_vec(object).unwrap())
         .unwrap();
-    match client.request::<Value>(request).await {
+    let answer = match client.request::<Value>(request).await {
         Ok(admitted) => Ok(admitted),
         Err(Error::Api(status)) => Err(status.message.clone()),
         Err(error) => panic!("the API server did not answer: {error}"),
-    }
+    };
+    let offline = cabloy_plan::read_file(&object.to_string()).err();
+    assert_eq!(
+        offline.is_none(),
+        answer.is_ok(),
+        "{object}\n{offline:?}\n{answer:?}"
+    );
+    answer
 }
 
 /// Returns the minimal resource with `changes` merged into it.
@@ -269,6 +278,12 @@ async fn good_resources_are_admitted() {
         target(&json!({"broadcast": {"module": "shop-report", "broadcastName": "refresh"}})),
         startup(&json!({"run": "OncePerPod", "gate": "None", "timeout": "1h30m"})),
         json!({"spec": {"agent": {"enabled": false}}}),
+        json!({"spec": {"agent": {"tracing": {"endpoint": "http://[fd00::7]:4318"}}}}),
+        json!({"spec": {"redis": {"connections": null, "host": "redis.prod.svc.cluster.local.", "port": 6380, "db": 1, "tls": {}}}}),
+        schedule(
+            &json!({"every": "365d", "timeout": "1d", "catchUp": {"window": "1d12h", "policy": "All"}}),
+        ),
+        schedule(&json!({"every": null, "cron": "@Midnight"})),
         json!({"spec": {
             "app": {"name": null},
             "redis": {"host": "redis", "connections": null, "roles": {"cache": {"db": 1}}}
@@ -757,9 +772,34 @@ async fn invalid_resources_are_rejected_with_the_field_and_the_fix() {
             "between 1s",
         ),
         (
-            schedule(&json!({"every": "1d"})),
+            schedule(&json!({"every": "1w"})),
             "spec.schedules[0].every",
-            "units ms, s, m or h",
+            "units ms, s, m, h or d",
+        ),
+        (
+            schedule(&json!({"every": "365d1s"})),
+            "spec.schedules[0].every",
+            "between 1s and 8760h",
+        ),
+        (
+            schedule(&json!({"timeout": "1d1s"})),
+            "spec.schedules[0].timeout",
+            "between 1s and 24h",
+        ),
+        (
+            schedule(&json!({"timeout": "24h1ms"})),
+            "spec.schedules[0].timeout",
+            "between 1s and 24h",
+        ),
+        (
+            schedule(&json!({"every": null, "cron": "@every 5m"})),
+            "spec.schedules[0].cron",
+            "every: 5m",
+        ),
+        (
+            json!({"spec": {"redis": {"port": 6380}}}),
+            "spec.redis",
+            "go with host",
         ),
         (
             schedule(&json!({"timeZone": "UTC"})),

@@ -397,7 +397,7 @@ async fn values_work(cluster: &Cluster, sample: &Sample) {
     assert!(deployment["spec"]["replicas"].as_u64() >= Some(1));
     let args = items(&deployment["spec"]["template"]["spec"]["containers"][0]["args"]).map(text);
     let args = ["cabloy-operator".to_owned()].into_iter().chain(args);
-    <cabloy_operator::cli::Cli as clap::Parser>::try_parse_from(args).unwrap();
+    <cabloy_operator::Cli as clap::Parser>::try_parse_from(args).unwrap();
 }
 
 #[tokio::test]

@@ -521,3 +521,32 @@ fn agents_and_operator_hash_the_files_alike() {
         hex(&[texts.as_bytes()], 16)
     );
 }
+
+#[test]
+fn files_above_1_mib_are_refused_with_their_largest_part() {
+    let rendered = |days: i32, body: usize| {
+        let day = |index| jiff::civil::date(2027, 1, 1) + jiff::Span::new().days(index);
+        let days = (0..days)
+            .map(|index| day(index).to_string())
+            .collect::<Value>();
+        let mut schedules = (0..500).map(|index| {
+            json!({ "name": format!("s{index}"), "cron": "@daily", "calendar": "c", "target": { "http": { "path": "/" } } })
+        }).collect::<Value>();
+        schedules[7]["target"]["http"]["body"] = "x".repeat(body).into();
+        let calendar = json!({ "name": "c", "holidays": days, "workdays": days });
+        let validated = sound(&json!({ "calendars": [calendar], "schedules": schedules }));
+        let built = build(&validated, &ObservedState::default(), &settings());
+        built
+            .err()
+            .map(|error| error.to_string())
+            .unwrap_or_default()
+    };
+    assert_eq!(rendered(50, 0), "", "without spaces, it fits");
+    assert!(
+        rendered(100, 0)
+            .starts_with("calendars[c]: is the largest part of the app's files, 1283 of")
+    );
+    assert!(
+        rendered(1, 1 << 20).starts_with("schedules[s7].target.http.body: is the largest part")
+    );
+}

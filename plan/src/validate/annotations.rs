@@ -21,9 +21,16 @@ use cabloy_crds::{
 use jiff::Timestamp;
 
 use super::{ValidatedCluster, ValidationError};
+use crate::error::{shortened, some_of};
 
 /// Maximum number of requests for runs in one annotation.
 const MAX_PARTS: usize = 100;
+
+/// Maximum number of different names in `cabloy.io/suspend`. A resource has at most 500 schedules.
+const MAX_SUSPENDED: usize = 1_000;
+
+/// Maximum number of invalid requests that are reported for one annotation.
+const MAX_REFUSALS: usize = 10;
 
 /// Maximum number of ticks in one backfill.
 const MAX_BACKFILL_TICKS: usize = 1_000;
@@ -51,19 +58,32 @@ pub(super) fn apply(
             .unwrap_or_default()
             .split(',')
             .map(str::trim);
-        for (index, part) in parts.filter(|part| !part.is_empty()).enumerate() {
-            if index == MAX_PARTS && annotation != SUSPEND {
+        let limit = if annotation == SUSPEND {
+            MAX_SUSPENDED
+        } else {
+            MAX_PARTS
+        };
+        let (mut seen, before) = (BTreeSet::new(), refusals.len());
+        for (index, part) in parts
+            .filter(|part| !part.is_empty() && seen.insert(*part))
+            .enumerate()
+        {
+            let shown = shortened(part);
+            if index == limit {
                 refusals.push(ValidationError::invalid(
                     annotation,
-                    format!("has more than {MAX_PARTS} parts: remove those that have run; {part:?} and all after it are ignored"),
+                    format!("has more than {limit} parts: remove those that are done; {shown:?} and all after it are ignored"),
                 ));
                 break;
             }
             let request = format!("{annotation}={part}");
             match take(part, validated, now) {
                 Err(message) if !accepted.contains(&request) => {
-                    let message = format!("{part:?}: {message}; or remove it from the annotation");
-                    refusals.push(ValidationError::invalid(annotation, message));
+                    if refusals.len() < before + MAX_REFUSALS {
+                        let message =
+                            format!("{shown:?}: {message}; or remove it from the annotation");
+                        refusals.push(ValidationError::invalid(annotation, message));
+                    }
                 }
                 Ok(()) | Err(_) => _ = validated.accepted_requests.insert(request),
             }
@@ -161,8 +181,9 @@ fn rerun(part: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result<(
                 .map(|task| task.name.as_str())
                 .collect();
             format!(
-                "there is no startup task {name:?}: write one of {}",
-                names.join(", ")
+                "there is no startup task {:?}: write one of {}",
+                shortened(name),
+                some_of(&names)
             )
         })?;
     if task.run != StartupRun::OncePerRevision {
@@ -208,18 +229,15 @@ fn abandon_move(part: &str, validated: &mut ValidatedCluster, _: Timestamp) -> R
 }
 
 fn find<'a>(name: &str, schedules: &'a mut [Schedule]) -> Result<&'a mut Schedule, String> {
-    let names: BTreeSet<_> = schedules
-        .iter()
-        .map(|schedule| schedule.name.clone())
-        .collect();
-    let found = schedules.iter_mut().find(|schedule| schedule.name == name);
-    found.ok_or_else(|| {
-        let names: Vec<_> = names.into_iter().collect();
-        format!(
-            "there is no schedule {name:?}: write one of {}",
-            names.join(", ")
-        )
-    })
+    if let Some(index) = schedules.iter().position(|it| it.name == name) {
+        return Ok(&mut schedules[index]);
+    }
+    let names: Vec<_> = schedules.iter().map(|it| it.name.as_str()).collect();
+    Err(format!(
+        "there is no schedule {:?}: write one of {}",
+        shortened(name),
+        some_of(&names)
+    ))
 }
 
 fn check_id(id: &str) -> Result<(), String> {
@@ -256,7 +274,7 @@ fn ticks(schedule: &Schedule, backfill: &Backfill) -> impl Iterator<Item = Times
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::validate::tests::sound;
@@ -470,5 +488,33 @@ mod tests {
             refusals[0].contains("\"often/100\" and all after it"),
             "{refusals:?}"
         );
+    }
+
+    #[test]
+    fn a_long_annotation_gives_few_short_messages_and_its_valid_names_count() {
+        let schedule = |index| json!({ "name": format!("s{index}"), "every": "5s", "target": { "http": { "path": "/" } } });
+        let mut validated =
+            sound(&json!({ "schedules": (0..500).map(schedule).collect::<Value>() }));
+        let unknown: Vec<_> = (0..20_000).map(|index| format!("x{index}")).collect();
+        let text = format!("{}s7,{}", "x,".repeat(20_000), unknown.join(","));
+        apply(
+            &mut validated,
+            &[(SUSPEND.into(), text)].into(),
+            &[],
+            Timestamp::UNIX_EPOCH,
+        );
+        assert!(validated.schedules[7].suspend);
+        let messages: Vec<_> = validated
+            .bad_triggers
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+        assert_eq!(messages.len(), MAX_REFUSALS + 1);
+        assert!(
+            messages[0].contains("s8, s9 and 490 more"),
+            "{}",
+            messages[0]
+        );
+        assert!(messages[MAX_REFUSALS].contains("more than 1000 parts"));
     }
 }

@@ -1,9 +1,11 @@
 //! Checks Redis connections, and resolves each to the client that agents and apps use.
 
+use std::net::Ipv6Addr;
+
 use cabloy_crds::{
     agent_config::{ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, SecretFile, TlsFiles},
     names::SECRETS_DIR,
-    resource::{Connection, Node, Role, SecretKeyRef, Sentinel, Tls},
+    resource::{Connection, Node, Redis, Role, SecretKeyRef, Sentinel, Tls},
 };
 
 use super::ValidationError;
@@ -100,7 +102,7 @@ impl Secrets {
 
 /// Returns the client of a connection with the changes of a role, and the Secrets that it refers to.
 ///
-/// Returns `None` if the connection has no address, which [`check_connection`] reports.
+/// Returns `None` if the connection has no address, which the schema rules out.
 pub(super) fn redis_client(
     connection_name: &str,
     connection: &Connection,
@@ -156,76 +158,35 @@ fn password_key(connection: &Connection) -> Option<SecretKeyRef> {
     reference.or_else(|| connection.secret_key(|keys| &keys.password))
 }
 
-/// Returns a port. An invalid one has already been reported.
 fn port_or(port: Option<i32>, default: u16) -> u16 {
     port.and_then(|port| u16::try_from(port).ok())
         .unwrap_or(default)
 }
 
-pub(super) fn check_connection(
-    name: &str,
-    connection: &Connection,
-    refusals: &mut Vec<ValidationError>,
-) {
-    let field = |part: &str| format!("redis.connections.{name}.{part}");
-    let Connection {
-        host,
-        port,
-        db: _,
-        username,
-        password_secret_ref: _,
-        secret_ref: _,
-        tls: _,
-        sentinel,
-    } = connection;
-    let url = connection.secret_key(|keys| &keys.url);
-    let in_secret = url.is_some() || connection.secret_key(|keys| &keys.host).is_some();
-    let places = [host.is_some(), sentinel.is_some(), in_secret];
-    if places.into_iter().filter(|is_used| *is_used).count() != 1 {
-        refusals.push(ValidationError::invalid(
-            format!("redis.connections.{name}"),
-            "write one of host, sentinel and secretRef.keys.host",
-        ));
+/// Checks hosts with a colon. The schema cannot tell an IPv6 address from `db:6379`.
+pub(super) fn check_hosts(redis: &Redis, refusals: &mut Vec<ValidationError>) {
+    let mut check = |field: String, host: Option<&String>| {
+        if host.is_some_and(|host| host.contains(':') && host.parse::<Ipv6Addr>().is_err()) {
+            let message = "must be only a host name or an IP address: write the port in port";
+            refusals.push(ValidationError::invalid(format!("redis.{field}"), message));
+        }
+    };
+    check("host".to_owned(), redis.host.as_ref());
+    for (name, connection) in &redis.connections {
+        check(format!("connections.{name}.host"), connection.host.as_ref());
+        for (index, node) in connection
+            .sentinel
+            .iter()
+            .flat_map(|it| &it.nodes)
+            .enumerate()
+        {
+            check(
+                format!("connections.{name}.sentinel.nodes[{index}].host"),
+                Some(&node.host),
+            );
+        }
     }
-    if port.is_some() && sentinel.is_some() {
-        refusals.push(ValidationError::invalid(
-            field("port"),
-            "goes with host: write the ports of the sentinels at their nodes",
-        ));
-    }
-    check_address(host.as_deref(), *port, &field, refusals);
-    for (index, node) in sentinel.iter().flat_map(|it| &it.nodes).enumerate() {
-        let field = |part: &str| field(&format!("sentinel.nodes[{index}].{part}"));
-        check_address(Some(&node.host), node.port, &field, refusals);
-    }
-    if username.is_some() && password_key(connection).is_none() && url.is_none() {
-        refusals.push(ValidationError::invalid(
-            field("username"),
-            "needs passwordSecretRef: add it, or remove username",
-        ));
-    }
-}
-
-pub(super) fn check_address(
-    host: Option<&str>,
-    port: Option<i32>,
-    field: &impl Fn(&str) -> String,
-    refusals: &mut Vec<ValidationError>,
-) {
-    let character = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-    if let Some(host) = host
-        && host.parse::<std::net::Ipv6Addr>().is_err()
-        && (host.is_empty() || !host.chars().all(character))
-    {
-        refusals.push(ValidationError::invalid(
-            field("host"),
-            "must be only a host name or an IP address: write the port in port, and remove redis://",
-        ));
-    }
-    if port.is_some_and(|port| u16::try_from(port).is_err() || port == 0) {
-        refusals.push(ValidationError::invalid(
-            field("port"),
-            "must be between 1 and 65535",
-        ));
+    for (name, role) in &redis.roles {
+        check(format!("roles.{name}.host"), role.host.as_ref());
     }
 }

@@ -8,9 +8,6 @@ use cabloy_crds::{
 
 use super::{ResolvedRole, ValidationError, roles::has_one_connection};
 
-/// Maximum number of retained jobs, for completed and for failed ones.
-const MAX_HISTORY: i32 = 100_000;
-
 /// Redis roles and keys that the guard uses.
 struct GuardRoles {
     /// Role with the queues.
@@ -43,14 +40,7 @@ pub(super) fn resolve(
     if !wanted {
         return None;
     }
-    let (Some(places), Some(schedules)) = (guard_roles(app), queue_of_schedules(app.framework))
-    else {
-        refusals.push(ValidationError::invalid(
-            "nativeSchedules",
-            "Guard is for the schedules of CabloyJS, and framework generic has none: remove it, or write Ignore",
-        ));
-        return None;
-    };
+    let (places, schedules) = guard_roles(app).zip(queue_of_schedules(app.framework))?;
     let mut role = |name: &str, what: &str| {
         let role = roles.iter().find(|role| role.name == name);
         if role.is_none() {
@@ -140,21 +130,9 @@ fn history_of(
             "old jobs are removed by the guard: set nativeSchedules to Guard, or remove it",
         ));
     }
-    let mut of = |field: &str, number: Option<i32>| {
-        let number = number?;
-        let count = u32::try_from(number).ok().filter(|_| number <= MAX_HISTORY);
-        if count.is_none() {
-            let message = format!("must be between 0 and {MAX_HISTORY}");
-            refusals.push(ValidationError::invalid(
-                format!("nativeScheduleHistory.{field}"),
-                message,
-            ));
-        }
-        count
-    };
     agent_config::History {
-        completed: of("completed", history.completed),
-        failed: of("failed", history.failed),
+        completed: history.completed.map(i32::unsigned_abs),
+        failed: history.failed.map(i32::unsigned_abs),
     }
 }
 
@@ -265,12 +243,15 @@ mod tests {
                 "nativeSchedules",
                 "write Ignore",
             ),
-            (json!({ "redis": redis }), "redis.roles.queue", "add it"),
-            (json!({ "redis": redis }), "redis.roles.cache", "add it"),
+            (
+                json!({ "redis": redis }),
+                "nativeSchedules",
+                "needs the roles cache, queue and redlock: add them",
+            ),
             (
                 json!({ "agent": { "enabled": false } }),
-                "agent.enabled",
-                "set it to true",
+                "nativeSchedules",
+                "set agent.enabled to true",
             ),
             (
                 json!({ "nativeScheduleHistory": { "failed": -1 } }),

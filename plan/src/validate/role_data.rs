@@ -1,16 +1,12 @@
 //! Resolves which data moves when the server of a role changes.
 
 use cabloy_crds::{
-    names::{BROADCAST_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
+    names::{BROADCAST_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE},
     resource::{App, DataMove, Framework, Redis},
     role_move::MovedData,
 };
 
-use super::{
-    ResolvedRole, ValidationError,
-    guard::escape,
-    roles::{NO_KEY_PREFIX, has_one_connection},
-};
+use super::{ResolvedRole, ValidationError, guard::escape, roles::has_one_connection};
 
 /// Redis clients of a Vona app whose keys start with the names of client and app.
 ///
@@ -41,12 +37,6 @@ pub(super) fn resolve(
     for role in roles {
         let name = role.name.as_str();
         let wanted = redis.roles.get(name).and_then(|role| role.data_move);
-        if wanted.is_some() && name == REDLOCK_ROLE {
-            refusals.push(ValidationError::invalid(
-                format!("redis.roles.{name}.move"),
-                "the election always moves to the new servers: remove it",
-            ));
-        }
         // A Vona app with one connection uses it for everything.
         let holds = |role: &str| {
             app.framework != Framework::Generic
@@ -86,9 +76,6 @@ fn key_patterns(
     role: &ResolvedRole,
 ) -> Result<Vec<String>, &'static str> {
     let name = role.name.as_str();
-    if NO_KEY_PREFIX.contains(&name) {
-        return Err("Copy is not for this role: remove it");
-    }
     let own = role.clients().iter().find_map(|it| it.key_prefix.as_ref());
     let clients = match app.framework {
         Framework::Cabloy4 => CABLOY4_PREFIXED,

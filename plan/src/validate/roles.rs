@@ -13,7 +13,7 @@ use cabloy_crds::{
 
 use super::{
     ValidationError,
-    connection::{Secret, check_address, check_connection, redis_client},
+    connection::{Secret, check_hosts, redis_client},
 };
 
 /// Roles of `CabloyJS` 4, which are configured even if the resource does not list them.
@@ -46,9 +46,6 @@ const VONA_LOCK_DATABASES: u32 = 16;
 
 /// Roles of all other apps.
 const OTHER_ROLES: &[&str] = &[DEFAULT_CONNECTION, REDLOCK_ROLE];
-
-/// Roles that reject a key prefix, because `CabloyJS` or `BullMQ` names their keys.
-pub(super) const NO_KEY_PREFIX: &[&str] = &[QUEUE_ROLE, REDLOCK_ROLE, BROADCAST_ROLE, "limiter"];
 
 /// Role with its Redis configuration.
 #[derive(Clone, Debug, PartialEq)]
@@ -85,22 +82,8 @@ pub(super) fn resolve(
     refusals: &mut Vec<ValidationError>,
     warnings: &mut Vec<String>,
 ) -> Vec<ResolvedRole> {
-    if redis.host.is_some() && redis.default_connection().is_some() {
-        refusals.push(ValidationError::invalid(
-            "redis.host",
-            "is the short form of redis.connections.default: remove one of the two",
-        ));
-    }
+    check_hosts(redis, refusals);
     let redis = &redis.clone().expand();
-    if redis.connections.is_empty() {
-        refusals.push(ValidationError::invalid(
-            "redis.host",
-            "there is no Redis server: write host or connections",
-        ));
-    }
-    for (name, connection) in &redis.connections {
-        check_connection(name, connection, refusals);
-    }
     let known = match app.framework {
         Framework::Cabloy4 => CABLOY4_ROLES,
         Framework::Vona if app.config_merge() => VONA_ROLES,
@@ -125,9 +108,14 @@ pub(super) fn resolve(
             ));
             continue;
         }
-        check_role(app, name, role, refusals);
+        if has_one_connection(app) && !OTHER_ROLES.contains(&name) {
+            refusals.push(ValidationError::invalid(
+                format!("redis.roles.{name}"),
+                "Vona takes one connection for all it does: remove the role, and write its server at redis.connections.default, or have the app merge its configuration and set app.configMerge",
+            ));
+        }
         let resolved = match &role.connections {
-            Some(connections) => masters(redis, connections, refusals),
+            Some(connections) => masters(redis, connections),
             None => client(redis, name, role, refusals).map(|(client, secrets)| {
                 let file = if name == REDLOCK_ROLE {
                     RoleFile::Masters(vec![client])
@@ -145,7 +133,6 @@ pub(super) fn resolve(
             });
         }
     }
-    check_names(redis, refusals);
     if let Some(redlock) = roles.iter().find(|role| role.name == REDLOCK_ROLE) {
         check_redlock(redlock, refusals, warnings);
     }
@@ -169,105 +156,13 @@ fn misspelled(name: &str, known: &[&'static str]) -> Option<&'static str> {
     })
 }
 
-fn check_role(app: &App, name: &str, role: &Role, refusals: &mut Vec<ValidationError>) {
-    let field = |part: &str| format!("redis.roles.{name}.{part}");
-    let Role {
-        connection,
-        connections,
-        host,
-        port,
-        db,
-        username,
-        password_secret_ref,
-        tls,
-        key_prefix,
-        data_move: _,
-    } = role;
-    let inline = host.is_some()
-        || port.is_some()
-        || db.is_some()
-        || username.is_some()
-        || password_secret_ref.is_some()
-        || tls.is_some()
-        || key_prefix.is_some();
-    if connections.is_some() && name != REDLOCK_ROLE {
-        refusals.push(ValidationError::invalid(
-            field("connections"),
-            "only role redlock takes it, the list of its independent masters: write connection",
-        ));
-    }
-    if connections.is_some() && (connection.is_some() || inline) {
-        refusals.push(ValidationError::invalid(
-            field("connections"),
-            "stands alone: write host, port, db and credentials at each connection it names",
-        ));
-    }
-    if connection.is_some() && host.is_some() {
-        refusals.push(ValidationError::invalid(
-            field("host"),
-            "a role with a host inherits nothing from a connection: remove host or connection",
-        ));
-    }
-    check_address(host.as_deref(), *port, &field, refusals);
-    if username.is_some() && password_secret_ref.is_none() {
-        refusals.push(ValidationError::invalid(
-            field("username"),
-            "needs passwordSecretRef: add it, or remove username",
-        ));
-    }
-    if key_prefix.is_some() && NO_KEY_PREFIX.contains(&name) {
-        refusals.push(ValidationError::invalid(
-            field("keyPrefix"),
-            "cannot be used on this role, whose keys CabloyJS names itself: remove it",
-        ));
-    }
-    if has_one_connection(app) && !OTHER_ROLES.contains(&name) {
-        refusals.push(ValidationError::invalid(
-            format!("redis.roles.{name}"),
-            "Vona takes one connection for all it does: remove the role, and write its server at redis.connections.default, or have the app merge its configuration and set app.configMerge",
-        ));
-    }
-}
-
-fn check_names(redis: &Redis, refusals: &mut Vec<ValidationError>) {
-    let mut seen: BTreeMap<String, &str> = BTreeMap::new();
-    for name in redis.roles.keys() {
-        let word = |c: char| c.is_ascii_alphanumeric() || c == '-';
-        if !name.starts_with(|c: char| c.is_ascii_alphabetic())
-            || name.ends_with('-')
-            || !name.chars().all(word)
-        {
-            refusals.push(ValidationError::invalid(
-                format!("redis.roles.{name}"),
-                "names of roles must be letters, digits and '-', beginning with a letter, such as queue",
-            ));
-        }
-        if let Some(other) = seen.insert(name.to_ascii_lowercase(), name) {
-            refusals.push(ValidationError::invalid(
-                format!("redis.roles.{name}"),
-                format!("differs from {other} in upper and lower case only, and ConfigMaps are named after roles: rename one of them"),
-            ));
-        }
-    }
-}
-
 type Resolved = (RoleFile, Vec<Secret>);
 
-fn masters(
-    redis: &Redis,
-    connections: &[String],
-    refusals: &mut Vec<ValidationError>,
-) -> Option<Resolved> {
+fn masters(redis: &Redis, connections: &[String]) -> Option<Resolved> {
     let mut clients = Vec::new();
     let mut secrets = Vec::new();
     for name in connections {
-        let Some(connection) = redis.connections.get(name) else {
-            refusals.push(ValidationError::invalid(
-                "redis.roles.redlock.connections",
-                format!("there is no connection {name}: correct the name, or add the connection"),
-            ));
-            continue;
-        };
+        let connection = redis.connections.get(name)?;
         let (client, own) = redis_client(name, connection, REDLOCK_ROLE, &Role::default())?;
         clients.push(client);
         secrets.extend(own);
@@ -287,16 +182,9 @@ fn client(
         ..Connection::default()
     };
     let connection_name = role.connection.as_deref().unwrap_or(DEFAULT_CONNECTION);
-    let connection = match redis.connections.get(connection_name) {
-        _ if role.host.is_some() => &own,
-        Some(connection) => connection,
-        None => {
-            refusals.push(ValidationError::invalid(
-                format!("redis.roles.{name}.connection"),
-                format!("there is no connection {connection_name}: add it to redis.connections, or name another one"),
-            ));
-            return None;
-        }
+    let connection = match role.host {
+        Some(_) => &own,
+        None => redis.connections.get(connection_name)?,
     };
     if role.port.is_some() && connection.sentinel.is_some() {
         refusals.push(ValidationError::invalid(
@@ -320,7 +208,9 @@ fn check_redlock(
     warnings: &mut Vec<String>,
 ) {
     let masters = redlock.clients();
-    let endpoints: Vec<_> = masters.iter().map(|it| it.endpoint.to_string()).collect();
+    // A host with a final dot is usually the same server.
+    let endpoint = |it: &RedisClient| it.endpoint.to_string().replace(".:", ":");
+    let endpoints: Vec<_> = masters.iter().map(endpoint).collect();
     for (index, one) in endpoints.iter().enumerate() {
         if endpoints[..index].contains(one) {
             refusals.push(ValidationError::invalid(

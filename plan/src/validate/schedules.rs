@@ -5,22 +5,19 @@ use std::collections::BTreeMap;
 use cabloy_crds::{
     agent_config, cron,
     duration::Duration,
-    resource::{CatchUp, Schedule, StartupRun, StartupTask},
+    resource::{CatchUp, Schedule, StartupTask},
     retry::{Retry, RetrySpec},
     workdays::Workdays,
 };
 
 use super::{
-    ValidationError, is_label,
+    ValidationError,
     targets::{self, TargetContext},
 };
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(300);
 
 const DEFAULT_STARTUP_TIMEOUT: Duration = Duration::from_secs(600);
-
-/// Maximum age of a missed tick that can still run.
-const LONGEST_WINDOW: Duration = Duration::from_secs(8_760 * 3_600);
 
 /// Resolves schedules and startup tasks.
 pub(super) fn resolve(
@@ -30,16 +27,6 @@ pub(super) fn resolve(
     startups: &[StartupTask],
     refusals: &mut Vec<ValidationError>,
 ) -> (Vec<agent_config::Schedule>, Vec<agent_config::Startup>) {
-    check_names(
-        "schedules",
-        schedules.iter().map(|schedule| schedule.name.as_str()),
-        refusals,
-    );
-    check_names(
-        "startups",
-        startups.iter().map(|task| task.name.as_str()),
-        refusals,
-    );
     check_order(startups, refusals);
     let schedules = schedules
         .iter()
@@ -50,29 +37,6 @@ pub(super) fn resolve(
         .filter_map(|one| startup(context, one, refusals))
         .collect();
     (schedules, startups)
-}
-
-fn check_names<'a>(
-    list: &str,
-    names: impl Iterator<Item = &'a str>,
-    refusals: &mut Vec<ValidationError>,
-) {
-    let mut seen = Vec::new();
-    for (index, name) in names.enumerate() {
-        if !is_label(name) || name.len() > 63 {
-            refusals.push(ValidationError::invalid(
-                format!("{list}[{index}].name"),
-                "must be lower-case letters, digits and '-'",
-            ));
-        }
-        if seen.contains(&name) {
-            refusals.push(ValidationError::invalid(
-                format!("{list}[{index}].name"),
-                format!("{name} is used twice: rename one of them"),
-            ));
-        }
-        seen.push(name);
-    }
 }
 
 fn schedule(
@@ -103,24 +67,19 @@ fn schedule(
     let field = |part: &str| format!("schedules[{name}].{part}");
     let mut refuse = |refusal: ValidationError| refusals.push(refusal);
 
-    check_cron(schedule, &field, &mut refuse);
+    let parsed = expression.as_deref().map(cron::parse).transpose();
+    if let Err(error) = &parsed {
+        refuse(ValidationError::invalid(field("cron"), error.to_string()));
+    }
+    if let Some(Err(error)) = time_zone.as_deref().map(cron::time_zone) {
+        refuse(ValidationError::invalid(
+            field("timeZone"),
+            error.to_string(),
+        ));
+    }
     let workdays = calendar
         .as_ref()
         .and_then(|name| calendars.get(name.as_str()));
-    if let (Some(name), None) = (calendar, workdays) {
-        refuse(ValidationError::invalid(
-            field("calendar"),
-            format!("there is no calendar {name}: correct the name, or add it to calendars"),
-        ));
-    }
-    if let Some(every) = every
-        && every.as_millis() < 1_000
-    {
-        refuse(ValidationError::invalid(
-            field("every"),
-            "must be at least 1s",
-        ));
-    }
     if let (Some(every), Some(jitter)) = (every, jitter)
         && jitter >= every
     {
@@ -130,25 +89,12 @@ fn schedule(
         ));
     }
     let timeout = timeout.unwrap_or(DEFAULT_TIMEOUT);
-    if timeout.as_millis() < 1_000 {
-        refuse(ValidationError::invalid(
-            field("timeout"),
-            "must be at least 1s",
-        ));
-    }
-    let window = catch_up.as_ref().and_then(|catch_up| catch_up.window);
-    if window.is_some_and(|window| window > LONGEST_WINDOW) {
-        refuse(ValidationError::invalid(
-            field("catchUp.window"),
-            format!("must be at most {LONGEST_WINDOW}"),
-        ));
-    }
     let retry = retry(retries.as_ref(), Retry::SCHEDULE, &field, refusals);
     let target = targets::of_schedule(context, called, tenants.as_ref(), &field, refusals);
     (refusals.len() == before).then_some(())?;
     Some(agent_config::Schedule {
         name: name.clone(),
-        cron: expression.clone(),
+        cron: parsed.ok()?.map(|cron| cron.portable().to_owned()),
         every_ms: every.map(Duration::as_millis),
         time_zone: time_zone.clone().unwrap_or_else(|| "UTC".to_owned()),
         workdays: workdays.cloned(),
@@ -167,52 +113,6 @@ fn schedule(
         takes_over: takes_over.clone(),
         target: target?,
     })
-}
-
-/// Checks the cron expression, and the fields that go with it.
-fn check_cron(
-    schedule: &Schedule,
-    field: &impl Fn(&str) -> String,
-    refuse: &mut impl FnMut(ValidationError),
-) {
-    let Schedule {
-        cron: expression,
-        every,
-        time_zone,
-        calendar,
-        ..
-    } = schedule;
-    if expression.is_some() == every.is_some() {
-        refuse(ValidationError::invalid(
-            field("cron"),
-            "exactly one of cron and every must be written",
-        ));
-    }
-    if let Some(expression) = expression
-        && let Err(error) = cron::parse(expression)
-    {
-        refuse(ValidationError::invalid(field("cron"), error.to_string()));
-    }
-    if time_zone.is_some() && expression.is_none() {
-        refuse(ValidationError::invalid(
-            field("timeZone"),
-            "goes with cron: remove it, because every counts from the Unix epoch",
-        ));
-    }
-    if let Some(zone) = time_zone
-        && let Err(error) = cron::time_zone(zone)
-    {
-        refuse(ValidationError::invalid(
-            field("timeZone"),
-            error.to_string(),
-        ));
-    }
-    if calendar.is_some() && expression.is_none() {
-        refuse(ValidationError::invalid(
-            field("calendar"),
-            "goes with cron: remove it, or write a cron expression",
-        ));
-    }
 }
 
 fn resolved_catch_up(catch_up: Option<&CatchUp>) -> agent_config::CatchUp {
@@ -235,7 +135,8 @@ fn startup(
     let StartupTask {
         name,
         run,
-        revision,
+        // `build` uses it.
+        revision: _,
         after,
         gate,
         timeout,
@@ -244,21 +145,9 @@ fn startup(
     } = task;
     let field = |part: &str| format!("startups[{name}].{part}");
     let run = run.unwrap_or_default();
-    if revision.is_some() && run != StartupRun::OncePerRevision {
-        refusals.push(ValidationError::invalid(
-            field("revision"),
-            "goes with run: OncePerRevision. Remove it, because OncePerPod runs at each start of a pod",
-        ));
-    }
     let timeout = timeout.unwrap_or(DEFAULT_STARTUP_TIMEOUT);
-    if timeout.as_millis() < 1_000 {
-        refusals.push(ValidationError::invalid(
-            field("timeout"),
-            "must be at least 1s",
-        ));
-    }
     let retry = retry(retries.as_ref(), Retry::STARTUP, &field, refusals);
-    let target = targets::of_startup(context, called, &field, refusals);
+    let target = targets::of_startup(context, called);
     (refusals.len() == before).then_some(())?;
     Some(agent_config::Startup {
         name: name.clone(),
@@ -309,16 +198,10 @@ fn retry(
             "must not be shorter than initialDelay",
         ));
     }
-    if !(1.0..=10.0).contains(&resolved.factor) {
-        refusals.push(ValidationError::invalid(
-            field("retry.factor"),
-            "must be between 1 and 10",
-        ));
-    }
     resolved
 }
 
-/// Checks that `after` names existing tasks, and that no tasks wait for each other.
+/// Checks that no tasks wait for each other.
 fn check_order(startups: &[StartupTask], refusals: &mut Vec<ValidationError>) {
     let after: BTreeMap<&str, Vec<&str>> = startups
         .iter()
@@ -329,18 +212,8 @@ fn check_order(startups: &[StartupTask], refusals: &mut Vec<ValidationError>) {
             )
         })
         .collect();
-    for (name, before) in &after {
-        for one in before {
-            if !after.contains_key(one) {
-                refusals.push(ValidationError::invalid(
-                    format!("startups[{name}].after"),
-                    format!("there is no task {one}: correct the name, or add the task"),
-                ));
-            }
-        }
-    }
     // Removes each task whose predecessors are all removed. If tasks remain, some of them wait for each other.
-    let mut left = after.clone();
+    let mut left = after;
     while let Some(free) = left
         .iter()
         .find(|(_, before)| !before.iter().any(|one| left.contains_key(one)))

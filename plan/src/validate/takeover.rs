@@ -24,10 +24,6 @@ pub(super) fn resolve(
     {
         let Some(native) = takes_over else { continue };
         let field = format!("schedules[{name}].takesOver");
-        if !is_schedule(native) {
-            let message = "must be a schedule of the app's own as <module>.<schedule>, such as shop-report.nightly";
-            refusals.push(ValidationError::invalid(field.clone(), message));
-        }
         if let Some((other, _)) = seen.iter().find(|(_, of_other)| of_other == native) {
             let message =
                 format!("{native} is taken over by {other} already: remove it from one of the two");
@@ -59,17 +55,6 @@ pub(super) fn resolve(
         prefix: format!("bull_{app_name}:queue"),
         queue: queue.to_owned(),
     })
-}
-
-fn is_schedule(text: &str) -> bool {
-    let is_word = |word: &str| {
-        !word.is_empty()
-            && word
-                .chars()
-                .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
-    };
-    text.split_once('.')
-        .is_some_and(|(module, name)| is_word(module) && is_word(name))
 }
 
 #[cfg(test)]

@@ -9,9 +9,11 @@ use cabloy_crds::{
         StartupTarget, Target,
     },
 };
+use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::{ResolvedRole, ValidationError, is_path, roles::has_one_connection};
+use super::{ResolvedRole, ValidationError, roles::has_one_connection};
+use crate::error::shortened;
 
 /// Maximum length of a name.
 const MAX_NAME: usize = 128;
@@ -43,7 +45,7 @@ pub(super) fn of_schedule(
         bean,
         queue,
         broadcast,
-    } = check_one(target, field, refusals);
+    } = target;
     let tenants = tenants_of(tenants, field, refusals);
     if tenants != agent_config::Tenants::default() && bean.is_none() {
         let instead = if queue.is_some() || broadcast.is_some() {
@@ -57,11 +59,8 @@ pub(super) fn of_schedule(
         ));
     }
     http.as_ref()
-        .map(|it| resolve_http(it, field, refusals))
-        .or_else(|| {
-            bean.as_ref()
-                .and_then(|it| resolve_bean(context, it, tenants, field, refusals))
-        })
+        .map(resolve_http)
+        .or_else(|| bean.as_ref().map(|it| resolve_bean(context, it, tenants)))
         .or_else(|| {
             queue
                 .as_ref()
@@ -77,74 +76,21 @@ pub(super) fn of_schedule(
 pub(super) fn of_startup(
     context: &TargetContext,
     target: &StartupTarget,
-    field: &impl Field,
-    refusals: &mut Vec<ValidationError>,
 ) -> Option<agent_config::Target> {
-    match target {
-        StartupTarget {
-            http: Some(http),
-            bean: None,
-        } => Some(resolve_http(http, field, refusals)),
-        StartupTarget {
-            http: None,
-            bean: Some(bean),
-        } => {
-            let tenants = agent_config::Tenants::default();
-            resolve_bean(context, bean, tenants, field, refusals)
-        }
-        StartupTarget { http: _, bean: _ } => {
-            refusals.push(ValidationError::invalid(
-                field("target"),
-                "exactly one of http and bean must be written: a queue or a broadcast does not report when the work is done",
-            ));
-            None
-        }
-    }
+    let StartupTarget { http, bean } = target;
+    let bean = bean
+        .as_ref()
+        .map(|it| resolve_bean(context, it, agent_config::Tenants::default()));
+    http.as_ref().map(resolve_http).or(bean)
 }
 
-fn check_one<'a>(
-    target: &'a Target,
-    field: &impl Field,
-    refusals: &mut Vec<ValidationError>,
-) -> &'a Target {
-    let Target {
-        http,
-        bean,
-        queue,
-        broadcast,
-    } = target;
-    let written = [
-        http.is_some(),
-        bean.is_some(),
-        queue.is_some(),
-        broadcast.is_some(),
-    ];
-    if written.iter().filter(|written| **written).count() != 1 {
-        refusals.push(ValidationError::invalid(
-            field("target"),
-            "exactly one of http, bean, queue and broadcast must be written",
-        ));
-    }
-    target
-}
-
-fn resolve_http(
-    http: &HttpTarget,
-    field: &impl Field,
-    refusals: &mut Vec<ValidationError>,
-) -> agent_config::Target {
+fn resolve_http(http: &HttpTarget) -> agent_config::Target {
     let HttpTarget {
         path,
         method,
         body,
         idempotent,
     } = http;
-    if !is_path(path) {
-        refusals.push(ValidationError::invalid(
-            field("target.http.path"),
-            "must be a path that begins with '/', such as /api/shop/report/nightly",
-        ));
-    }
     agent_config::Target::Http(agent_config::HttpTarget {
         // Agents encode it too, but those of `f8ae3f4` refuse their whole file otherwise.
         path: request_path::encode(path),
@@ -158,18 +104,9 @@ fn resolve_bean(
     context: &TargetContext,
     bean: &BeanTarget,
     tenants: agent_config::Tenants,
-    field: &impl Field,
-    refusals: &mut Vec<ValidationError>,
-) -> Option<agent_config::Target> {
+) -> agent_config::Target {
     let BeanTarget { module, name, data } = bean;
-    let field = |part: &str| field(&format!("target.bean{part}"));
-    check_name(field(".module"), module, refusals);
-    check_name(field(".name"), name, refusals);
-    if context.app.framework == Framework::Generic {
-        refusals.push(generic(field("")));
-        return None;
-    }
-    Some(agent_config::Target::Bean(agent_config::BeanTarget {
+    agent_config::Target::Bean(agent_config::BeanTarget {
         path: request_path::encode(
             context
                 .app
@@ -181,7 +118,7 @@ fn resolve_bean(
         name: name.clone(),
         data: data.clone(),
         tenants,
-    }))
+    })
 }
 
 /// Parses `tenants`, which is a word or a list. The schema does not check it.
@@ -194,7 +131,7 @@ fn tenants_of(
         return agent_config::Tenants::default();
     };
     let field = field("tenants");
-    let Ok(tenants) = serde_json::from_value(written.clone()) else {
+    let Ok(tenants) = agent_config::Tenants::deserialize(written) else {
         refusals.push(ValidationError::invalid(
             field,
             "must be Default, All, or a list of subdomains such as [north, south]: remove it for Default",
@@ -207,13 +144,17 @@ fn tenants_of(
                 field.clone(),
                 format!("must name 1 to {MAX_TENANTS} subdomains: for more of them write All"),
             ));
+            return tenants;
         }
         for (index, subdomain) in list.iter().enumerate() {
             check_subdomain(format!("{field}[{index}]"), subdomain, refusals);
             if list[..index].contains(subdomain) {
                 refusals.push(ValidationError::invalid(
                     format!("{field}[{index}]"),
-                    format!("{subdomain} is listed twice: remove one of them"),
+                    format!(
+                        "{} is listed twice: remove one of them",
+                        shortened(subdomain)
+                    ),
                 ));
             }
         }
@@ -238,15 +179,9 @@ fn resolve_queue(
     } = queue;
     let field = |part: &str| field(&format!("target.queue{part}"));
     let subdomain = subdomain.clone().unwrap_or_default();
-    check_name(field(".module"), module, refusals);
-    check_name(field(".queueName"), queue_name, refusals);
-    check_subdomain(field(".subdomain"), &subdomain, refusals);
     check_text(field(".queueNameSub"), queue_name_sub.as_deref(), refusals);
     check_text(field(".jobName"), job_name.as_deref(), refusals);
-    let options = job_options
-        .as_ref()
-        .map(|options| options_of(options, &field, refusals))
-        .unwrap_or_default();
+    let options = job_options.as_ref().map(options_of).unwrap_or_default();
     let role = role(context, QUEUE_ROLE, field(""), refusals)?;
     let tenant = if subdomain.is_empty() {
         "-"
@@ -271,39 +206,13 @@ fn resolve_queue(
     }))
 }
 
-fn options_of(
-    options: &JobOptions,
-    field: &impl Field,
-    refusals: &mut Vec<ValidationError>,
-) -> agent_config::JobOptions {
+fn options_of(options: &JobOptions) -> agent_config::JobOptions {
     let JobOptions {
         attempts,
         backoff,
         remove_on_complete,
         remove_on_fail,
     } = options;
-    let field = |part: &str| field(&format!(".jobOptions{part}"));
-    if attempts.is_some_and(|attempts| !(1..=100).contains(&attempts)) {
-        refusals.push(ValidationError::invalid(
-            field(".attempts"),
-            "must be between 1 and 100",
-        ));
-    }
-    if backoff.is_some() && attempts.is_none() {
-        refusals.push(ValidationError::invalid(
-            field(".backoff"),
-            "goes with attempts: add it, or remove backoff",
-        ));
-    }
-    if backoff
-        .as_ref()
-        .is_some_and(|backoff| backoff.delay.as_millis() == 0)
-    {
-        refusals.push(ValidationError::invalid(
-            field(".backoff.delay"),
-            "must be more than 0s",
-        ));
-    }
     agent_config::JobOptions {
         attempts: attempts.and_then(|attempts| u32::try_from(attempts).ok()),
         backoff: backoff
@@ -331,9 +240,6 @@ fn resolve_broadcast(
     } = broadcast;
     let field = |part: &str| field(&format!("target.broadcast{part}"));
     let subdomain = subdomain.clone().unwrap_or_default();
-    check_name(field(".module"), module, refusals);
-    check_name(field(".broadcastName"), broadcast_name, refusals);
-    check_subdomain(field(".subdomain"), &subdomain, refusals);
     let role = role(context, BROADCAST_ROLE, field(""), refusals)?;
     Some(agent_config::Target::Broadcast(
         agent_config::BroadcastTarget {
@@ -347,13 +253,6 @@ fn resolve_broadcast(
     ))
 }
 
-fn generic(field: String) -> ValidationError {
-    ValidationError::invalid(
-        field,
-        "is one of CabloyJS, and framework generic has none: write target.http, or another app.framework",
-    )
-}
-
 /// Returns the role that the app uses for `name`.
 fn role(
     context: &TargetContext,
@@ -361,13 +260,10 @@ fn role(
     field: String,
     refusals: &mut Vec<ValidationError>,
 ) -> Option<String> {
-    let role = match context.app.framework {
-        Framework::Vona if has_one_connection(context.app) => DEFAULT_CONNECTION,
-        Framework::Cabloy4 | Framework::Vona => name,
-        Framework::Generic => {
-            refusals.push(generic(field));
-            return None;
-        }
+    let role = if has_one_connection(context.app) {
+        DEFAULT_CONNECTION
+    } else {
+        name
     };
     if !context.roles.iter().any(|one| one.name == role) {
         let message = if role == DEFAULT_CONNECTION {
@@ -387,21 +283,12 @@ fn role(
 /// Returns whether `text` can be a part of a Redis key.
 ///
 /// `BullMQ` rejects colons, and `CabloyJS` separates the parts by bars.
-pub(super) fn is_name(text: &str) -> bool {
+fn is_name(text: &str) -> bool {
     text.starts_with(|c: char| c.is_ascii_alphanumeric())
         && text
             .chars()
             .all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-'))
         && text.len() <= MAX_NAME
-}
-
-fn check_name(field: String, text: &str, refusals: &mut Vec<ValidationError>) {
-    if !is_name(text) {
-        refusals.push(ValidationError::invalid(
-            field,
-            "must be the name that the app uses: letters, digits, '.', '_' and '-', such as shop-report",
-        ));
-    }
 }
 
 fn check_subdomain(field: String, text: &str, refusals: &mut Vec<ValidationError>) {
@@ -414,7 +301,7 @@ fn check_subdomain(field: String, text: &str, refusals: &mut Vec<ValidationError
 }
 
 fn check_text(field: String, text: Option<&str>, refusals: &mut Vec<ValidationError>) {
-    if text.is_some_and(|text| text.is_empty() || text.chars().any(char::is_control)) {
+    if text.is_some_and(|text| text.chars().any(char::is_control)) {
         refusals.push(ValidationError::invalid(
             field,
             "must be one line of text: remove it if there is none",

@@ -19,7 +19,7 @@ pub(crate) fn identity() -> ClusterRef {
 }
 
 /// Returns a minimal valid spec, with the fields of `over` replaced.
-pub(crate) fn spec(over: &Value) -> CabloyClusterSpec {
+fn spec(over: &Value) -> Result<CabloyClusterSpec, Vec<ValidationError>> {
     let mut spec = json!({
         "app": { "name": "shop", "framework": "cabloy4" },
         "workloads": [{ "name": "web" }],
@@ -29,12 +29,14 @@ pub(crate) fn spec(over: &Value) -> CabloyClusterSpec {
     for (key, value) in over.as_object().into_iter().flatten() {
         spec[key] = value.clone();
     }
-    serde_json::from_value(spec).unwrap()
+    let object =
+        json!({ "apiVersion": "cabloy.io/v1alpha1", "metadata": { "name": "mall" }, "spec": spec });
+    Ok(crate::read_file(&object.to_string())?.spec)
 }
 
 /// Returns the result for a valid spec.
 pub(crate) fn sound(over: &Value) -> ValidatedCluster {
-    resolve(&identity(), &spec(over)).unwrap()
+    resolve(&identity(), &spec(over).unwrap()).unwrap()
 }
 
 /// Returns the errors for an invalid spec.
@@ -43,7 +45,9 @@ pub(crate) fn refused(over: &Value) -> Vec<ValidationError> {
 }
 
 fn refusals(over: &Value) -> Vec<ValidationError> {
-    resolve(&identity(), &spec(over)).expect_err("it must be refused")
+    spec(over)
+        .and_then(|spec| resolve(&identity(), &spec))
+        .expect_err("it must be refused")
 }
 
 fn endpoints(over: &Value) -> Vec<(String, String)> {
@@ -457,14 +461,17 @@ fn schedule(over: &Value) -> Value {
 
 /// Checks that each spec is rejected for this reason, at this field.
 fn assert_refused(cases: impl IntoIterator<Item = (Value, &'static str, &'static str)>) {
+    let mut wrong = Vec::new();
     for (over, reason, field) in cases {
         let all = refusals(&over);
-        let found = all
-            .iter()
-            .find(|refusal| refusal.to_string().starts_with(&format!("{field}: ")));
-        let found = found.unwrap_or_else(|| panic!("{field} is not refused, but {all:?}"));
-        assert_eq!(found.kind().as_str(), reason, "{found}");
+        let is_it = |it: &ValidationError| {
+            it.to_string().starts_with(&format!("{field}: ")) && it.kind().as_str() == reason
+        };
+        if !all.iter().any(is_it) {
+            wrong.push(format!("{field} is not refused, but {all:?}"));
+        }
     }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]
@@ -549,21 +556,9 @@ fn targets_that_cannot_be_are_refused() {
             "Invalid",
             "schedules[s].target.broadcast",
         ),
-        (
-            generic(queue(json!({}))),
-            "Invalid",
-            "schedules[s].target.queue",
-        ),
-        (
-            generic(broadcast(json!({}))),
-            "Invalid",
-            "schedules[s].target.broadcast",
-        ),
-        (
-            generic(bean(json!({}))),
-            "Invalid",
-            "schedules[s].target.bean",
-        ),
+        (generic(queue(json!({}))), "Invalid", "schedules[s]"),
+        (generic(broadcast(json!({}))), "Invalid", "schedules[s]"),
+        (generic(bean(json!({}))), "Invalid", "schedules[s]"),
         (
             bean(json!({ "module": "" })),
             "Invalid",
@@ -650,12 +645,12 @@ fn targets_that_cannot_be_are_refused() {
         (
             json!({ "startups": [{ "name": "a", "target": { "queue": { "module": "m", "queueName": "n" } } }] }),
             "Invalid",
-            "startups[a].target",
+            "startups[a].target.queue",
         ),
         (
             json!({ "startups": [{ "name": "a", "target": { "broadcast": { "module": "m", "broadcastName": "n" } } }] }),
             "Invalid",
-            "startups[a].target",
+            "startups[a].target.broadcast",
         ),
     ]);
 }
@@ -672,7 +667,7 @@ fn errors_name_the_field_and_the_fix() {
         (
             connection(json!({ "host": "r", "sentinel": sentinel })),
             "Invalid",
-            "redis.connections.default",
+            "redis.connections.default.host",
         ),
         (
             connection(json!({ "sentinel": sentinel, "port": 6379 })),
@@ -737,7 +732,7 @@ fn errors_name_the_field_and_the_fix() {
             "Invalid",
             "redis.host",
         ),
-        (json!({ "redis": {} }), "Invalid", "redis.host"),
+        (json!({ "redis": {} }), "Invalid", "redis"),
         (
             role("cache", json!({ "connections": ["b"] })),
             "Invalid",
@@ -751,7 +746,7 @@ fn errors_name_the_field_and_the_fix() {
         (
             role("redlock", json!({ "connections": ["b", "b"] })),
             "Invalid",
-            "redis.roles.redlock",
+            "redis.roles.redlock.connections[1]",
         ),
         (
             schedule(&json!({ "cron": "0 0 30 2 *" })),
@@ -824,12 +819,12 @@ fn errors_name_the_field_and_the_fix() {
         (
             json!({ "workloads": [{ "name": "web" }, { "name": "web", "kind": "Deployment" }] }),
             "Invalid",
-            "workloads[1].name",
+            "workloads[web].name",
         ),
         (
             json!({ "app": { "name": "shop", "framework": "generic" }, "workloads": [{ "name": "web", "nodeOptions": "-x" }] }),
             "Invalid",
-            "workloads[0].nodeOptions",
+            "workloads[web].nodeOptions",
         ),
         (
             json!({ "app": { "name": "shop", "framework": "vona", "configFrom": [{ "secretRef": { "name": "x" } }] } }),
@@ -943,11 +938,8 @@ fn work_needs_a_leader_and_a_leader_needs_masters() {
     let redis = json!({ "connections": { "b": { "host": "b" } }, "roles": { "cache": { "connection": "b" } } });
     let over =
         json!({ "redis": redis, "schedules": [{ "name": "s", "every": "5s", "target": http }] });
-    assert!(
-        refusals(&over)[0]
-            .to_string()
-            .starts_with("redis.roles.redlock: ")
-    );
+    let refusal = refusals(&over)[0].to_string();
+    assert!(refusal.contains("add redis.roles.redlock"), "{refusal}");
     assert!(!sound(&json!({ "redis": redis })).needs_leader);
 }
 
@@ -1119,7 +1111,7 @@ fn beans_are_run_by_the_module_of_the_app_for_the_tenants_that_are_named() {
             (&*schedule.module, &*schedule.name),
             ("shop-report", "schedule.nightly")
         );
-        assert_eq!(schedule.data, Some(json!({ "limit": 10 })));
+        assert_eq!(schedule.data, Some(json!({ "limit": 10 }).into()));
         assert_eq!(
             (&schedule.path, &startup.tenants),
             (&startup.path, &agent_config::Tenants::default())

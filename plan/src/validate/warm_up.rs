@@ -5,10 +5,8 @@ use std::collections::BTreeSet;
 use cabloy_crds::{
     agent_config::{BeanTarget, Retry, Schedule, Startup, Target, Tenants, WarmUpTarget},
     names::WARM_UP,
-    resource::{App, Framework, Gate, StartupRun},
+    resource::{App, Gate, StartupRun},
 };
-
-use super::{ValidationError, targets::is_name};
 
 /// Timeout of an attempt in milliseconds. A tenant creates its tables at its first start, which takes time.
 const TIMEOUT_MS: u64 = 5 * 60 * 1000;
@@ -21,46 +19,6 @@ const RETRY: Retry = Retry {
     factor: 2.0,
     max_delay_ms: 30_000,
 };
-
-/// Checks `app.warmUp` and `app.tenants`.
-pub(super) fn check(app: &App, startups: &[Startup], refusals: &mut Vec<ValidationError>) {
-    if (app.warm_up.is_some() || !app.tenants.is_empty()) && app.framework != Framework::Cabloy4 {
-        refusals.push(ValidationError::invalid(
-            if app.warm_up.is_some() {
-                "app.warmUp"
-            } else {
-                "app.tenants"
-            },
-            "is for framework cabloy4, whose processes wait for a first request: remove it",
-        ));
-    }
-    if app.warm_up == Some(false) && !app.tenants.is_empty() {
-        refusals.push(ValidationError::invalid(
-            "app.tenants",
-            "are those to be warmed up: remove them, or set app.warmUp to true",
-        ));
-    }
-    for (index, tenant) in app.tenants.iter().enumerate() {
-        let field = format!("app.tenants[{index}]");
-        if !is_name(tenant) {
-            refusals.push(ValidationError::invalid(
-                field,
-                "must be the name of a tenant: letters, digits, '.', '_' and '-'; the default one needs no name here",
-            ));
-        } else if app.tenants[..index].contains(tenant) {
-            refusals.push(ValidationError::invalid(
-                field,
-                format!("{tenant} is listed twice: remove one of them"),
-            ));
-        }
-    }
-    if app.warm_up() && startups.iter().any(|task| task.name == WARM_UP) {
-        refusals.push(ValidationError::invalid(
-            format!("startups[{WARM_UP}].name"),
-            "is the name of the task that warms up an app of framework cabloy4: write another name, or set app.warmUp to false",
-        ));
-    }
-}
 
 /// Returns the warm-up task, if the app needs one.
 ///

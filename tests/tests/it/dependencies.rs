@@ -2,15 +2,15 @@
 
 use std::{env, process::Command};
 
-#[test]
-fn the_agent_does_without_kubernetes() {
+/// Returns the crates that a package needs, one in each line.
+fn tree(package: &str) -> String {
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let tree = Command::new(cargo)
         .args([
             "tree",
             "--locked",
             "--package",
-            "cabloy-agent",
+            package,
             "--edges",
             "normal",
             "--prefix",
@@ -24,7 +24,24 @@ fn the_agent_does_without_kubernetes() {
         "{}",
         String::from_utf8_lossy(&tree.stderr)
     );
-    let tree = String::from_utf8_lossy(&tree.stdout);
+    String::from_utf8_lossy(&tree.stdout).into_owned()
+}
+
+#[test]
+fn the_planner_has_no_client_and_no_runtime() {
+    let tree = tree("cabloy-plan");
+    assert!(tree.contains("kube-core v"), "{tree}");
+    let is_io = |line: &&str| {
+        ["tokio", "hyper", "kube-client", "kube-runtime"]
+            .iter()
+            .any(|it| line.starts_with(it))
+    };
+    assert_eq!(tree.lines().find(is_io), None);
+}
+
+#[test]
+fn the_agent_does_without_kubernetes() {
+    let tree = tree("cabloy-agent");
     assert!(tree.contains("redis v"), "{tree}");
     let unwanted: Vec<_> = tree
         .lines()

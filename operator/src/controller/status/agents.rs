@@ -6,11 +6,11 @@ use cabloy_crds::{
     CabloyClusterStatus,
     agent_status::{self, AgentStatus, Problem, StartupState},
     judge::is_judged,
-    names::AGENT_PORT,
+    names::{AGENT_PORT, SECRETS_DIR},
     problem::ProblemKind,
-    resource::{LeaderStatus, StartupStatus},
+    resource::{LeaderStatus, SecretKeyRef, StartupStatus},
 };
-use cabloy_plan::{AgentPod, LiveWorkload, ObservedState, PollResult};
+use cabloy_plan::{AgentPod, LiveWorkload, ObservedState, PollResult, ValidatedCluster};
 
 use super::{Finding, finding, guard};
 
@@ -100,6 +100,26 @@ pub(super) fn findings(found: &ObservedState, needs_leader: bool) -> Vec<Finding
         }
     }
     findings
+}
+
+/// Says which Secret is missing. Agents know only the path of its file, which begins their message.
+pub(super) fn name_secrets(findings: &mut [Finding], validated: &ValidatedCluster) {
+    for finding in findings
+        .iter_mut()
+        .filter(|it| it.kind == ProblemKind::MissingSecret)
+    {
+        let mut secrets = validated.roles.iter().flat_map(|role| &role.secrets);
+        let missing = secrets.find(|it| {
+            finding
+                .message
+                .starts_with(&format!("{SECRETS_DIR}/{}/{}:", it.folder, it.file))
+        });
+        if let Some(SecretKeyRef { name, key }) = missing.map(|it| &it.key) {
+            let advice =
+                format!("create Secret {name} with a value for key {key}, or correct its name: ");
+            finding.message.insert_str(0, &advice);
+        }
+    }
 }
 
 fn from_problem(problem: &Problem, pods: &[&str]) -> Finding {

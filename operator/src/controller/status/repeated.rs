@@ -1,5 +1,6 @@
 //! Repeats the findings in the conditions that [`former`] lists. They cause no Events.
 
+use cabloy_crds::former::{CONDITIONS, Condition};
 use cabloy_crds::{CabloyClusterStatus, problem::ConditionType};
 use cabloy_plan::ObservedState;
 
@@ -14,14 +15,14 @@ pub(super) fn conditions(
     findings: &[Finding],
     found: &ObservedState,
 ) -> Vec<Draft> {
-    let applies = |it: &&former::Condition| match result {
-        Result::Applied(validated, _) => (it.applies)(validated),
+    let applies = |it: &&Condition| match result {
+        Result::Applied(validated, _) => former::applies(it, validated),
         Result::Refused(_) => {
             it.evidence.is_reported_by_agents()
                 && before.conditions.iter().any(|old| old.type_ == it.type_)
         }
     };
-    let repeat = |it: &former::Condition| {
+    let repeat = |it: &Condition| {
         let own = findings
             .iter()
             .filter(|finding| it.problems.contains(&finding.kind));
@@ -38,11 +39,7 @@ pub(super) fn conditions(
             draft(it.type_, status, reason, "no problem is known")
         }
     };
-    former::CONDITIONS
-        .iter()
-        .filter(applies)
-        .map(repeat)
-        .collect()
+    CONDITIONS.iter().filter(applies).map(repeat).collect()
 }
 
 /// Returns those of `Reconciling` and `Stalled` that are False.

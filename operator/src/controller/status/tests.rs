@@ -64,7 +64,6 @@ fn applied(outcome: WorkloadOutcome) -> Applied {
     };
     Applied {
         workloads: vec![(reference, outcome)],
-        agent_files: None,
         signing_secret_error: None,
         moves: RoleMoves::default(),
         writes: 0,
@@ -461,6 +460,24 @@ fn each_problem_appears_once_in_its_condition() {
     );
     assert!(
         self::message(&status, "AgentsHealthy").ends_with("what is wrong (pod web-0 and 1 more)")
+    );
+}
+
+#[test]
+fn a_missing_secret_is_named_with_its_key() {
+    let status = AgentStatus {
+        problems: vec![problem(
+            ProblemKind::MissingSecret,
+            "/etc/cabloy/secrets/default/password",
+        )],
+        ..leader("web-0")
+    };
+    let spec = json!({ "redis": { "host": "r", "passwordSecretRef": { "name": "redis", "key": "auth" } } });
+    let status = status_of(&spec, &found(vec![status]), &rolled_out());
+    let message = message(&status, "AgentsHealthy");
+    assert!(
+        message.starts_with("create Secret redis with a value for key auth"),
+        "{message}"
     );
 }
 
@@ -950,7 +967,7 @@ fn former_conditions_repeat_the_problems_and_cause_no_events() {
     assert!(
         !changes
             .iter()
-            .any(|it| crate::former::is_condition(it.type_)),
+            .any(|it| cabloy_crds::former::is_condition(it.type_)),
         "{changes:?}"
     );
 

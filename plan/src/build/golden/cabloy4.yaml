@@ -239,9 +239,7 @@ data:
             "http": {
               "path": "/api/shop/report/nightly",
               "method": "POST",
-              "body": {
-                "full": true
-              },
+              "body": {"full":true},
               "idempotent": true
             }
           }
@@ -271,9 +269,7 @@ data:
               "queueNameSub": "pdf",
               "jobName": "hourly",
               "subdomain": "",
-              "data": {
-                "pages": 2
-              },
+              "data": {"pages":2},
               "options": {
                 "attempts": 3,
                 "backoff": {
@@ -331,9 +327,7 @@ data:
               "path": "/api/cabloy/agent/run",
               "module": "shop-report",
               "name": "schedule.sync",
-              "data": {
-                "limit": 10
-              },
+              "data": {"limit":10},
               "tenants": [
                 "",
                 "north"

@@ -1,0 +1,302 @@
+//! Says a cron expression in words.
+
+use cabloy_crds::cron::{self, Fields, SpecialDay};
+
+/// Maximum number of times of day that are listed.
+const MAX_TIMES: usize = 6;
+
+/// Phrases of one language. `{}` stands for a value.
+pub struct Phrases {
+    /// Whether the largest unit comes first.
+    is_descending: bool,
+    between_parts: &'static str,
+    between_items: &'static str,
+    between_days: &'static str,
+    to: &'static str,
+    at: &'static str,
+    /// For seconds and minutes: each one, a step, and a list.
+    units: [[&'static str; 3]; 2],
+    each_hour: &'static str,
+    hours: &'static str,
+    each_day: &'static str,
+    days: &'static str,
+    on: &'static str,
+    last: &'static str,
+    last_weekday: &'static str,
+    nearest: &'static str,
+    /// The first to the fifth, and the last.
+    positions: [&'static str; 6],
+    weekdays: [&'static str; 7],
+    in_months: &'static str,
+    months: [&'static str; 12],
+    workdays: &'static str,
+}
+
+pub static EN: Phrases = Phrases {
+    is_descending: false,
+    between_parts: ", ",
+    between_items: " and ",
+    between_days: " and also ",
+    to: " to ",
+    at: "at {}",
+    units: [
+        ["every second", "every {} seconds", "at second {}"],
+        ["every minute", "every {} minutes", "at minute {}"],
+    ],
+    each_hour: "every hour",
+    hours: "in hour {}",
+    each_day: "every day",
+    days: "on day {} of the month",
+    on: "on {}",
+    last: "on the last day of the month",
+    last_weekday: "on the last weekday of the month",
+    nearest: "on the weekday nearest to day {}",
+    positions: [
+        "on the first {}",
+        "on the second {}",
+        "on the third {}",
+        "on the fourth {}",
+        "on the fifth {}",
+        "on the last {}",
+    ],
+    weekdays: [
+        "Sunday",
+        "Monday",
+        "Tuesday",
+        "Wednesday",
+        "Thursday",
+        "Friday",
+        "Saturday",
+    ],
+    in_months: "in {}",
+    months: [
+        "January",
+        "February",
+        "March",
+        "April",
+        "May",
+        "June",
+        "July",
+        "August",
+        "September",
+        "October",
+        "November",
+        "December",
+    ],
+    workdays: "only on working days",
+};
+
+pub static ZH: Phrases = Phrases {
+    is_descending: true,
+    between_parts: "，",
+    between_items: "、",
+    between_days: "以及",
+    to: "至",
+    at: "{}",
+    units: [
+        ["每秒", "每 {} 秒", "第 {} 秒"],
+        ["每分钟", "每 {} 分钟", "第 {} 分"],
+    ],
+    each_hour: "每小时",
+    hours: "{} 时",
+    each_day: "每天",
+    days: "每月 {} 日",
+    on: "每{}",
+    last: "每月最后一天",
+    last_weekday: "每月最后一个非周末日",
+    nearest: "每月离 {} 日最近的非周末日",
+    positions: [
+        "每月第一个{}",
+        "每月第二个{}",
+        "每月第三个{}",
+        "每月第四个{}",
+        "每月第五个{}",
+        "每月最后一个{}",
+    ],
+    weekdays: ["周日", "周一", "周二", "周三", "周四", "周五", "周六"],
+    in_months: "仅{}",
+    months: [
+        "一月",
+        "二月",
+        "三月",
+        "四月",
+        "五月",
+        "六月",
+        "七月",
+        "八月",
+        "九月",
+        "十月",
+        "十一月",
+        "十二月",
+    ],
+    workdays: "仅工作日",
+};
+
+/// Returns a valid expression in words, such as `at 09:00, on Monday to Friday`.
+pub fn in_words(expression: &str, has_calendar: bool, phrases: &Phrases) -> Option<String> {
+    let fields = cron::parse(expression).ok()?.fields();
+    let times = phrases.times(&fields);
+    let days = phrases
+        .days(&fields)
+        .or_else(|| (times.is_some() && !has_calendar).then(|| phrases.each_day.to_owned()));
+    let mut parts = times.map_or_else(|| phrases.repeats(&fields), |times| vec![times]);
+    parts.extend(days);
+    if fields.months.len() < 12 {
+        let months = phrases.list(&fields.months, |month| {
+            phrases.months[usize::from(month - 1)].to_owned()
+        });
+        parts.push(phrases.in_months.replace("{}", &months));
+    }
+    if phrases.is_descending {
+        parts.reverse();
+    }
+    parts.extend(has_calendar.then(|| phrases.workdays.to_owned()));
+    Some(parts.join(phrases.between_parts))
+}
+
+impl Phrases {
+    /// Lists values, with ranges for three or more in a row.
+    fn list(&self, values: &[u16], name: impl Fn(u16) -> String) -> String {
+        let items = values
+            .chunk_by(|one, next| one + 1 == *next)
+            .flat_map(|run| match run {
+                [first, _, .., last] => vec![format!("{}{}{}", name(*first), self.to, name(*last))],
+                few => few.iter().copied().map(&name).collect(),
+            });
+        items.collect::<Vec<_>>().join(self.between_items)
+    }
+
+    fn numbers(&self, phrase: &str, values: &[u16]) -> String {
+        phrase.replace("{}", &self.list(values, |it| it.to_string()))
+    }
+
+    /// Lists the times of a day, if they are few.
+    fn times(&self, fields: &Fields) -> Option<String> {
+        let [second] = fields.seconds[..] else {
+            return None;
+        };
+        let second = if second == 0 {
+            String::new()
+        } else {
+            format!(":{second:02}")
+        };
+        let times = fields
+            .hours
+            .iter()
+            .flat_map(|hour| fields.minutes.iter().map(move |minute| (hour, minute)));
+        let times: Vec<_> = times
+            .take(MAX_TIMES + 1)
+            .map(|(hour, minute)| format!("{hour:02}:{minute:02}{second}"))
+            .collect();
+        (times.len() <= MAX_TIMES).then(|| self.at.replace("{}", &times.join(self.between_items)))
+    }
+
+    /// Describes seconds, minutes and hours one after the other.
+    fn repeats(&self, fields: &Fields) -> Vec<String> {
+        let mut parts = Vec::new();
+        // After "every 5 seconds", "every minute" says nothing.
+        let mut repeats = false;
+        for (index, values) in [&fields.seconds, &fields.minutes].into_iter().enumerate() {
+            let [each, every, listed] = self.units[index];
+            let step = values.get(1).copied().filter(|step| {
+                60 % step == 0 && values.iter().copied().eq((0..60).step_by((*step).into()))
+            });
+            match step {
+                None if index == 0 && values == &[0] => {}
+                None => parts.push(self.numbers(listed, values)),
+                Some(1) if repeats => {}
+                Some(1) => parts.push(each.to_owned()),
+                Some(_) if repeats => parts.push(self.numbers(listed, values)),
+                Some(step) => parts.push(self.numbers(every, &[step])),
+            }
+            repeats = step == Some(1) || step.is_some() && !repeats;
+        }
+        match fields.hours.len() {
+            24 if repeats => {}
+            24 => parts.push(self.each_hour.to_owned()),
+            _ => parts.push(self.numbers(self.hours, &fields.hours)),
+        }
+        parts
+    }
+
+    fn days(&self, fields: &Fields) -> Option<String> {
+        let weekday = |day: u16| self.weekdays[usize::from(day % 7)].to_owned();
+        let days = fields.days.iter().filter(|it| !it.is_empty());
+        let weekdays = fields.weekdays.iter().filter(|it| !it.is_empty());
+        let special = fields.special_days.iter().map(|day| match *day {
+            SpecialDay::Last => self.last.to_owned(),
+            SpecialDay::LastWeekday => self.last_weekday.to_owned(),
+            SpecialDay::Nearest(day) => self.numbers(self.nearest, &[day]),
+            SpecialDay::LastOf(day) => self.positions[5].replace("{}", &weekday(day)),
+            SpecialDay::Nth(position, day) => {
+                self.positions[usize::from(position.clamp(1, 5) - 1)].replace("{}", &weekday(day))
+            }
+        });
+        let days = days.map(|days| self.numbers(self.days, days));
+        let weekdays = weekdays.map(|days| self.on.replace("{}", &self.list(days, weekday)));
+        let all: Vec<_> = days.chain(weekdays).chain(special).collect();
+        (!all.is_empty()).then(|| all.join(self.between_days))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn expressions_are_said_in_both_languages() {
+        for (expression, english, chinese) in [
+            ("@daily", "at 00:00, every day", "每天，00:00"),
+            (
+                "30 9,17 * * 1-5",
+                "at 09:30 and 17:30, on Monday to Friday",
+                "每周一至周五，09:30、17:30",
+            ),
+            ("*/5 * * * * *", "every 5 seconds", "每 5 秒"),
+            (
+                "*/5 */20 * * * *",
+                "every 5 seconds, at minute 0 and 20 and 40, every hour",
+                "每小时，第 0、20、40 分，每 5 秒",
+            ),
+            (
+                "*/30 22-6 * * *",
+                "every 30 minutes, in hour 0 to 6 and 22 and 23",
+                "0至6、22、23 时，每 30 分钟",
+            ),
+            (
+                "*/45 * * * *",
+                "at minute 0 and 45, every hour",
+                "每小时，第 0、45 分",
+            ),
+            (
+                "0 0 4 1-7 * SUN",
+                "at 04:00, on day 1 to 7 of the month and also on Sunday",
+                "每月 1至7 日以及每周日，04:00",
+            ),
+            (
+                "0 30 18 ? * 6L",
+                "at 18:30, on the last Saturday",
+                "每月最后一个周六，18:30",
+            ),
+            (
+                "0 9 * JAN MON#2",
+                "at 09:00, on the second Monday, in January",
+                "仅一月，每月第二个周一，09:00",
+            ),
+            (
+                "0 9 L,15W * *",
+                "at 09:00, on the last day of the month and also on the weekday nearest to day 15",
+                "每月最后一天以及每月离 15 日最近的非周末日，09:00",
+            ),
+        ] {
+            assert_eq!(
+                [&EN, &ZH].map(|it| in_words(expression, false, it).unwrap()),
+                [english, chinese]
+            );
+        }
+        assert_eq!(
+            in_words("0 9 * * *", true, &EN).unwrap(),
+            "at 09:00, only on working days"
+        );
+    }
+}

@@ -1,0 +1,82 @@
+//! Finds the line of a field, and the slips of typing that parsers do not name.
+
+use super::yaml::{Content, Node};
+
+/// Characters of Chinese input methods that look like those of YAML.
+const FULL_WIDTH: [(char, &str); 5] = [
+    ('：', "':' and a space"),
+    ('\u{3000}', "a plain space"),
+    ('，', "','"),
+    ('“', "'\"'"),
+    ('”', "'\"'"),
+];
+
+/// Returns the line of the field with which a message begins, such as `schedules[a].cron: ...`. A missing field has
+/// the line of its object.
+pub(super) fn line_of(object: &Node, message: &str) -> usize {
+    let path = format!(".{message}");
+    let annotation = format!(".metadata.annotations{path}");
+    let candidates = [format!(".spec{path}"), path, annotation];
+    let found = candidates
+        .iter()
+        .map(|path| deepest(object, object.line, path));
+    found
+        .min_by_key(|(rest, _)| *rest)
+        .map_or(object.line, |(_, line)| line)
+}
+
+/// Follows a path as far as possible. Returns the length of its rest, and the line.
+fn deepest(node: &Node, line: usize, path: &str) -> (usize, usize) {
+    let ends = |rest: &&str| rest.is_empty() || rest.starts_with(['.', '[', ':', ' ']);
+    let step = match &node.content {
+        // Keys can contain dots, so the longest one counts.
+        Content::Map(entries) => entries.iter().rev().find_map(|(key, (line, value))| {
+            let rest = path
+                .strip_prefix('.')?
+                .strip_prefix(key.as_str())
+                .filter(ends)?;
+            Some((value, *line, rest))
+        }),
+        Content::List(items) => path
+            .strip_prefix('[')
+            .and_then(|it| it.split_once(']'))
+            .and_then(|(name, rest)| {
+                let named = items.iter().find(|it| it.text("name") == Some(name));
+                let item = named.or_else(|| items.get(name.parse::<usize>().ok()?))?;
+                Some((item, item.line, rest))
+            }),
+        Content::Scalar(_) | Content::Merge => None,
+    };
+    step.map_or((path.len(), line), |(node, line, rest)| {
+        deepest(node, line, rest)
+    })
+}
+
+/// Returns the line and a description of a full-width character outside of quotes and comments, near `line`.
+pub(super) fn full_width(text: &str, line: usize) -> Option<(usize, String)> {
+    let mut near = (1..)
+        .zip(text.lines())
+        .take(line + 1)
+        .skip(line.saturating_sub(3));
+    near.find_map(|(number, text)| {
+        let code = text.split(['#', '"', '\'']).next()?;
+        let (found, instead) = FULL_WIDTH.iter().find(|(it, _)| code.contains(*it))?;
+        Some((number, format!("the full-width character '{found}' (U+{:04X}) has no meaning in YAML: write {instead}", u32::from(*found))))
+    })
+}
+
+/// Explains a value that begins with a character that YAML uses itself.
+pub(super) fn unquoted(text: &str, line: usize) -> Option<String> {
+    let line = text.lines().nth(line.checked_sub(1)?)?;
+    let is_cron = |value: &&str| {
+        value.starts_with('@')
+            || value
+                .strip_prefix('*')
+                .is_some_and(|it| !it.starts_with(char::is_alphanumeric))
+    };
+    let value = line.split(": ").skip(1).map(str::trim).find(is_cron)?;
+    Some(format!(
+        "a value that begins with {} needs quotes, as in cron: \"*/5 * * * *\"",
+        &value[..1]
+    ))
+}

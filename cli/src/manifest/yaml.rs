@@ -1,0 +1,278 @@
+//! Reads YAML and JSON as kubectl does, and remembers the line of each value.
+//!
+//! The parser of `serde-saphyr` reads the syntax. Its deserializer is not used: it cannot tell the line of a value in
+//! a body, and gives words such as `yEs` another meaning than kubectl.
+
+use std::collections::{BTreeMap, HashMap};
+use std::rc::Rc;
+
+use serde::{Serialize, Serializer};
+use serde_json::{Value, value::RawValue};
+use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle, Tag};
+
+use super::scalar;
+
+/// Maximum size of a file, and of all its values with aliases replaced.
+pub(super) const MAX_SIZE: usize = 16 << 20;
+
+/// Size that a value counts beside its text.
+const VALUE_SIZE: usize = 8;
+
+/// Maximum number of levels. It is above the limit of a resource, whose message names the field.
+const MAX_DEPTH: usize = 200;
+
+/// Mistake in a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Mistake {
+    pub line: usize,
+    pub message: String,
+}
+
+/// Value in a file. Aliases share their node.
+#[derive(Debug)]
+pub(super) struct Node {
+    pub line: usize,
+    pub content: Content,
+    /// First key in it that is written twice.
+    pub repeated: Option<Mistake>,
+    size: usize,
+    depth: usize,
+}
+
+#[derive(Debug)]
+pub(super) enum Content {
+    Scalar(Value),
+    List(Vec<Rc<Node>>),
+    /// Values by key, each with the line of its key.
+    Map(BTreeMap<String, (usize, Rc<Node>)>),
+    /// The key `<<`.
+    Merge,
+}
+
+impl Node {
+    /// Returns the value of a key.
+    pub fn get(&self, key: &str) -> Option<&Rc<Self>> {
+        match &self.content {
+            Content::Map(entries) => entries.get(key).map(|(_, value)| value),
+            _ => None,
+        }
+    }
+
+    /// Returns the text of a key.
+    pub fn text(&self, key: &str) -> Option<&str> {
+        match &self.get(key)?.content {
+            Content::Scalar(value) => value.as_str(),
+            _ => None,
+        }
+    }
+}
+
+impl Serialize for Node {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match &self.content {
+            Content::Scalar(value) => value.serialize(serializer),
+            Content::List(items) => serializer.collect_seq(items.iter().map(|it| &**it)),
+            Content::Map(entries) => {
+                serializer.collect_map(entries.iter().map(|(key, (_, value))| (key, &**value)))
+            }
+            Content::Merge => serializer.serialize_str("<<"),
+        }
+    }
+}
+
+/// Returns the text of a file. Its byte order mark selects the encoding, and bytes that are no text are replaced.
+pub(super) fn decode(bytes: &[u8]) -> String {
+    let utf_16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
+        let units: Vec<_> = bytes.as_chunks().0.iter().copied().map(unit).collect();
+        String::from_utf16_lossy(&units)
+    };
+    match bytes {
+        [0xff, 0xfe, rest @ ..] => utf_16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf_16(rest, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8_lossy(rest).into_owned(),
+    }
+}
+
+/// Returns the documents of a text.
+pub(super) fn documents(text: &str) -> Result<Vec<Rc<Node>>, Mistake> {
+    let mut reader = Reader::default();
+    // JSON objects need no `---` between them.
+    let objects = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>();
+    match objects.collect::<Result<Vec<_>, _>>() {
+        Ok(objects) if text.trim_start().starts_with('{') => {
+            let mut rest = text;
+            for object in objects {
+                let (before, after) =
+                    rest.split_at(rest.len() - rest.trim_start().len() + object.get().len());
+                reader.read(before)?;
+                reader.lines_before += before.matches('\n').count();
+                rest = after;
+            }
+        }
+        _ => reader.read(text)?,
+    }
+    Ok(reader.documents)
+}
+
+#[derive(Default)]
+struct Reader {
+    documents: Vec<Rc<Node>>,
+    /// Lists and maps that have not ended: line, anchor, and the nodes so far. Keys and values take turns.
+    open: Vec<(usize, usize, Vec<Rc<Node>>)>,
+    anchors: HashMap<usize, Rc<Node>>,
+    /// Size of all values so far.
+    size: usize,
+    lines_before: usize,
+}
+
+impl Reader {
+    fn read(&mut self, text: &str) -> Result<(), Mistake> {
+        for event in Parser::new_from_str(text) {
+            let (event, span) = event.map_err(|error| Mistake {
+                line: self.lines_before + error.marker().line(),
+                message: format!("this is no valid YAML: {}", error.info()),
+            })?;
+            self.take(event, self.lines_before + span.start.line())?;
+        }
+        Ok(())
+    }
+
+    fn take(&mut self, event: Event<'_>, line: usize) -> Result<(), Mistake> {
+        let mistake = |message: String| Mistake { line, message };
+        let (node, anchor, size) = match event {
+            Event::Scalar(text, style, anchor, tag) => {
+                let content = content(&text, style, tag.as_deref()).map_err(mistake)?;
+                let size = text.len() + VALUE_SIZE;
+                (
+                    Rc::new(Node {
+                        line,
+                        content,
+                        repeated: None,
+                        size,
+                        depth: 0,
+                    }),
+                    anchor,
+                    size,
+                )
+            }
+            Event::Alias(anchor) => {
+                let node = self.anchors.get(&anchor).cloned();
+                let node = node.ok_or_else(|| {
+                    mistake("an alias must come after the end of its anchor".into())
+                })?;
+                let size = node.size;
+                (node, 0, size)
+            }
+            Event::SequenceStart(_, anchor, _) | Event::MappingStart(_, anchor, _) => {
+                self.open.push((line, anchor, Vec::new()));
+                return self.check_depth(0).map_err(mistake);
+            }
+            Event::SequenceEnd | Event::MappingEnd => {
+                let (line, anchor, nodes) = self.open.pop().unwrap_or_default();
+                (
+                    Rc::new(collection(line, nodes, matches!(event, Event::MappingEnd))?),
+                    anchor,
+                    VALUE_SIZE,
+                )
+            }
+            _ => return Ok(()),
+        };
+        self.check_depth(node.depth).map_err(mistake)?;
+        self.size += size;
+        if self.size > MAX_SIZE {
+            return Err(mistake(format!(
+                "the file has more than {} MiB with its aliases replaced: keep large data in the app",
+                MAX_SIZE >> 20
+            )));
+        }
+        if anchor != 0 {
+            self.anchors.insert(anchor, Rc::clone(&node));
+        }
+        self.open
+            .last_mut()
+            .map_or(&mut self.documents, |(_, _, nodes)| nodes)
+            .push(node);
+        Ok(())
+    }
+
+    fn check_depth(&self, below: usize) -> Result<(), String> {
+        if self.open.len() + below > MAX_DEPTH {
+            return Err(format!(
+                "the file has more than {MAX_DEPTH} levels: write flatter data"
+            ));
+        }
+        Ok(())
+    }
+}
+
+fn content(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Content, String> {
+    let value = match (tag, style) {
+        (None, ScalarStyle::Plain) if text == "<<" => return Ok(Content::Merge),
+        (None, ScalarStyle::Plain) => scalar::plain(text)?,
+        (tag, _) => scalar::tagged(text, tag.and_then(Tag::core_suffix).unwrap_or("str"))?,
+    };
+    Ok(Content::Scalar(value))
+}
+
+fn collection(line: usize, nodes: Vec<Rc<Node>>, is_map: bool) -> Result<Node, Mistake> {
+    let size = VALUE_SIZE + nodes.iter().map(|it| it.size).sum::<usize>();
+    let depth = 1 + nodes.iter().map(|it| it.depth).max().unwrap_or_default();
+    let mut repeated = nodes.iter().find_map(|it| it.repeated.clone());
+    let content = if is_map {
+        map(&nodes, &mut repeated)?
+    } else {
+        Content::List(nodes)
+    };
+    Ok(Node {
+        line,
+        content,
+        repeated,
+        size,
+        depth,
+    })
+}
+
+/// Pairs keys and values. As in kubectl, a merge replaces the keys before it.
+fn map(nodes: &[Rc<Node>], repeated: &mut Option<Mistake>) -> Result<Content, Mistake> {
+    let (mut entries, mut written) = (BTreeMap::new(), HashMap::new());
+    for [key, value] in nodes.as_chunks().0 {
+        let line = key.line;
+        let mistake = |message: &str| Mistake {
+            line,
+            message: message.to_owned(),
+        };
+        let name = match &key.content {
+            Content::Scalar(Value::String(text)) => text.clone(),
+            Content::Scalar(word) if !word.is_null() => word.to_string(),
+            Content::Merge => {
+                let sources = match &value.content {
+                    Content::List(sources) => sources,
+                    _ => std::slice::from_ref(value),
+                };
+                for source in sources.iter().rev() {
+                    let Content::Map(merged) = &source.content else {
+                        return Err(mistake(
+                            "<< merges only maps: write <<: *name, or a list of such aliases",
+                        ));
+                    };
+                    entries.extend(merged.clone());
+                }
+                continue;
+            }
+            _ => {
+                return Err(mistake(
+                    "a key must be text: write it in quotes, or render the template first",
+                ));
+            }
+        };
+        if let Some(first) = written.insert(name.clone(), line) {
+            let message = format!(
+                "key {name} is written twice, first in line {first}: remove one, or write the - of a new item or the --- \
+                 of a new object"
+            );
+            repeated.get_or_insert(mistake(&message));
+        }
+        entries.insert(name, (line, Rc::clone(value)));
+    }
+    Ok(Content::Map(entries))
+}

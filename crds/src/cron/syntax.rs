@@ -1,0 +1,223 @@
+//! Reads the text of a cron expression.
+//!
+//! Agents of earlier releases know only the *strict* syntax. [`parse`] rewrites the other forms for them.
+
+use croner::parser::{CronParser, Seconds, Year};
+
+/// Macros with their expressions.
+const MACROS: [(&str, &str); 10] = [
+    ("@yearly", "0 0 1 1 *"),
+    ("@annually", "0 0 1 1 *"),
+    ("@monthly", "0 0 1 * *"),
+    ("@weekly", "0 0 * * 0"),
+    ("@daily", "0 0 * * *"),
+    ("@weekdays", "0 0 * * 1-5"),
+    ("@weekends", "0 0 * * 0,6"),
+    ("@hourly", "0 * * * *"),
+    ("@minutely", "* * * * *"),
+    ("@secondly", "* * * * * *"),
+];
+
+const MONTHS: [&str; 12] = [
+    "JANUARY",
+    "FEBRUARY",
+    "MARCH",
+    "APRIL",
+    "MAY",
+    "JUNE",
+    "JULY",
+    "AUGUST",
+    "SEPTEMBER",
+    "OCTOBER",
+    "NOVEMBER",
+    "DECEMBER",
+];
+
+const DAYS: [&str; 7] = [
+    "SUNDAY",
+    "MONDAY",
+    "TUESDAY",
+    "WEDNESDAY",
+    "THURSDAY",
+    "FRIDAY",
+    "SATURDAY",
+];
+
+/// Field of an expression.
+pub(super) struct Field {
+    pub name: &'static str,
+    /// Lowest value.
+    first: u16,
+    /// Number of different values.
+    pub count: u16,
+    /// Names of the values.
+    names: &'static [&'static str],
+    /// Example of what the field takes.
+    example: &'static str,
+}
+
+const fn field(name: &'static str, first: u16, count: u16, example: &'static str) -> Field {
+    Field {
+        name,
+        first,
+        count,
+        names: &[],
+        example,
+    }
+}
+
+/// All fields, seconds first.
+pub(super) const FIELDS: [Field; 6] = [
+    field("second", 0, 60, "0 to 59"),
+    field("minute", 0, 60, "0 to 59"),
+    field("hour", 0, 24, "0 to 23"),
+    field("day of the month", 1, 31, "1 to 31, L, LW or 15W"),
+    Field {
+        names: &MONTHS,
+        ..field("month", 1, 12, "1 to 12 or JAN to DEC")
+    },
+    Field {
+        names: &DAYS,
+        ..field("weekday", 0, 7, "0 to 7, SUN to SAT, FRI#2 or FRIL")
+    },
+];
+
+pub(super) const DAY: usize = 3;
+pub(super) const WEEKDAY: usize = 5;
+
+/// Returns the six fields as they are written, seconds first.
+pub(super) fn split(expression: &str) -> Result<[&str; 6], String> {
+    let expression = expression.trim();
+    let fields = match MACROS.iter().find(|(name, _)| *name == expression) {
+        Some((_, fields)) => fields,
+        None if expression.starts_with('@') => {
+            let names = MACROS.map(|(name, _)| name).join(", ");
+            return Err(format!("there is no such macro: write one of {names}"));
+        }
+        None => expression,
+    };
+    let mut fields: Vec<_> = fields.split_whitespace().collect();
+    if fields.len() == 5 {
+        fields.insert(0, "0");
+    }
+    let count = fields.len();
+    fields.try_into().map_err(|_| {
+        format!(
+            "it has {count} fields: write 5, or 6 with seconds first, or a macro such as @daily"
+        )
+    })
+}
+
+/// Parses the strict syntax.
+fn strict(fields: [&str; 6]) -> Option<croner::Cron> {
+    let mut plain = Vec::new();
+    for (kind, field) in fields.into_iter().enumerate() {
+        let mut field = field.to_uppercase();
+        if kind == WEEKDAY {
+            // A range may end with Sunday as the last day of the week. A range from Sunday to Sunday is only Sunday.
+            field = field
+                .replace("SUN-SUN", "0")
+                .replace("0-SUN", "0")
+                .replace("-SUN", "-7");
+        }
+        let field = numbers(field, &FIELDS[kind]);
+        field
+            .split(',')
+            .all(|item| is_sound(item, kind))
+            .then_some(())?;
+        plain.push(field);
+    }
+    let parser = CronParser::builder()
+        .seconds(Seconds::Required)
+        .year(Year::Disallowed)
+        .sloppy_ranges(true)
+        .build();
+    parser.parse(&plain.join(" ")).ok()
+}
+
+/// Replaces names of three letters by numbers.
+fn numbers(text: String, field: &Field) -> String {
+    let names = (field.first..).zip(field.names);
+    names.fold(text, |text, (number, name)| {
+        text.replace(&name[..3], &number.to_string())
+    })
+}
+
+/// Returns whether an item of a field is valid. `croner` accepts some invalid ones.
+fn is_sound(item: &str, kind: usize) -> bool {
+    let letters = item.bytes().filter(u8::is_ascii_alphabetic).count();
+    let (start, end) = (item.as_bytes().first(), item.as_bytes().last());
+    let has = |sign: char| item.contains(sign);
+    !matches!(start, None | Some(b'/' | b'+'))
+        && match kind {
+            3 => {
+                letters == 0 || item == "L" || item == "LW" || (letters == 1 && end == Some(&b'W'))
+            }
+            5 if has('L') => letters == 1 && item.len() == 2 && end == Some(&b'L'),
+            5 => letters == 0 && !(has('#') && has('/')),
+            _ => letters == 0,
+        }
+}
+
+/// Rewrites long names, and ranges that pass the end of their field.
+fn rewrite(text: &str, kind: usize) -> String {
+    let field = &FIELDS[kind];
+    let mut text = text.to_uppercase();
+    for name in field.names {
+        for length in (4..=name.len()).rev() {
+            text = text.replace(&name[..length], &name[..3]);
+        }
+    }
+    let items = text
+        .split(',')
+        .map(|item| wrapped(item, kind).unwrap_or_else(|| item.to_owned()));
+    items.collect::<Vec<_>>().join(",")
+}
+
+/// Lists the values of a range such as `22-6`. Returns `None` for other items.
+fn wrapped(item: &str, kind: usize) -> Option<String> {
+    let field @ Field { first, count, .. } = &FIELDS[kind];
+    let number = |text: &str| {
+        let is_plain = text.bytes().all(|it| it.is_ascii_digit());
+        text.parse::<u16>().ok().filter(|_| is_plain)
+    };
+    let item = numbers(item.to_owned(), field);
+    let (range, step) = item.split_once('/').unwrap_or((&item, "1"));
+    let (start, end) = range.split_once('-')?;
+    let (start, end, step) = (number(start)?, number(end)?, number(step)?);
+    let last = first + count - u16::from(kind != WEEKDAY);
+    // Months differ in length, so a step across their end has no single meaning.
+    let has_meaning = step == 1 || step > 1 && kind != DAY;
+    (*first <= end && end < start && start <= last && has_meaning).then_some(())?;
+    let values = (start..=end + count).step_by(step.into());
+    let values: Vec<_> = values
+        .map(|it| ((it - first) % count + first).to_string())
+        .collect();
+    Some(values.join(","))
+}
+
+/// Parses an expression. Also returns it in the strict syntax.
+pub(super) fn parse(expression: &str) -> Result<(croner::Cron, String), String> {
+    let name = expression.trim().to_lowercase();
+    let name = if name == "@midnight" { "@daily" } else { &name };
+    let is_other_name = name.starts_with('@') && name != expression.trim();
+    let expression = if is_other_name { name } else { expression };
+    let written = split(expression)?;
+    if let Some(cron) = strict(written) {
+        return Ok((cron, expression.to_owned()));
+    }
+    let fields: [_; 6] = std::array::from_fn(|kind| rewrite(written[kind], kind));
+    let fields = fields.each_ref().map(String::as_str);
+    let cron = strict(fields).ok_or_else(|| {
+        let is_invalid = |kind: &usize| {
+            let mut alone = ["*"; 6];
+            alone[*kind] = fields[*kind];
+            strict(alone).is_none()
+        };
+        let kind = (0..6).find(is_invalid).unwrap_or_default();
+        let Field { name, example, .. } = FIELDS[kind];
+        let text = written[kind];
+        format!("{text:?} is no {name}: write {example}, or *, or a list, range or step of them")
+    })?;
+    Ok((cron, fields.join(" ")))
+}

@@ -1,0 +1,100 @@
+//! State that reconciliations share.
+
+use super::apply::{self, WriteCache};
+use super::events::ReportedFailures;
+use super::pacing::Pace;
+use super::removal_tracker::RemovalTracker;
+use crate::agent_poller::AgentPoller;
+use crate::metrics::Metrics;
+use crate::server::ServerState;
+use crate::watches::Stores;
+use cabloy_crds::CabloyClusterStatus;
+use cabloy_plan::ValidationError;
+use cabloy_plan::{ClusterRef, ObservedState, Settings};
+use kube::Client;
+use kube::runtime::events::Recorder;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+use tokio::sync::Semaphore;
+
+/// State that all watched namespaces share.
+pub struct OperatorContext {
+    /// Client of the API server.
+    pub client: Client,
+    /// Settings of the installation.
+    pub settings: Settings,
+    /// Metrics of the operator.
+    pub metrics: Arc<Metrics>,
+    /// Readiness of the operator.
+    pub health: ServerState,
+    /// Limits the concurrent reconciliations in all namespaces together.
+    pub permits: Semaphore,
+    /// Maximum number of concurrent reconciliations in each watched namespace.
+    pub concurrency: u16,
+}
+
+/// State of a resource between its reconciliations.
+#[derive(Default)]
+pub(super) struct ResourceState {
+    pub pace: Pace,
+    /// Last generation that was checked against the schema, and its errors.
+    pub schema_errors: Option<(i64, Vec<ValidationError>)>,
+    /// Status that was last written, and the time of the write.
+    pub last_status: Option<(CabloyClusterStatus, Instant)>,
+    /// Failures that Events have reported. `None` before the first reconciliation.
+    pub reported_failures: Option<ReportedFailures>,
+    /// Removals of the injected fields, by UID of the workload.
+    removals: HashMap<String, RemovalTracker>,
+}
+
+/// State for one watched namespace, or for all namespaces.
+pub(super) struct Context {
+    pub shared: Arc<OperatorContext>,
+    pub stores: Stores,
+    pub agents: AgentPoller,
+    pub cache: WriteCache,
+    pub recorder: Recorder,
+    pub memory: Mutex<HashMap<String, ResourceState>>,
+}
+
+impl Context {
+    pub(super) fn memory(&self) -> MutexGuard<'_, HashMap<String, ResourceState>> {
+        // A panic under this lock leaves no invalid state, so a poisoned lock can be used.
+        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns the workloads from which the injected fields were removed too often.
+pub(super) fn workloads_over_removal_limit(
+    scope: &Context,
+    identity: &ClusterRef,
+    found: &ObservedState,
+) -> BTreeSet<cabloy_plan::WorkloadRef> {
+    let mut memory = scope.memory();
+    let removals = &mut memory.entry(identity.uid.clone()).or_default().removals;
+    let now = Instant::now();
+    found
+        .workloads
+        .iter()
+        .filter_map(|(reference, live)| Some((reference, live.as_ref()?)))
+        .filter(|(_, live)| {
+            !removals.entry(live.uid().to_owned()).or_default().observe(
+                live.is_injected(),
+                identity.generation,
+                now,
+            )
+        })
+        .map(|(reference, _)| reference.clone())
+        .collect()
+}
+
+pub(super) fn remember_applied(scope: &Context, identity: &ClusterRef, applied: &apply::Applied) {
+    let mut memory = scope.memory();
+    let removals = &mut memory.entry(identity.uid.clone()).or_default().removals;
+    for (_, outcome) in &applied.workloads {
+        if let apply::WorkloadOutcome::Applied { live, .. } = outcome {
+            removals.entry(live.uid().to_owned()).or_default().applied();
+        }
+    }
+}

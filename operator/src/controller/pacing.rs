@@ -1,0 +1,167 @@
+//! Decides when a resource is reconciled again.
+
+use super::status;
+use cabloy_crds::{CabloyClusterStatus, resource::ScheduleStatus};
+use jiff::Timestamp;
+use std::time::{Duration, Instant};
+
+/// Delay after the first failure. It doubles after each further failure.
+const MIN_BACKOFF: Duration = Duration::from_secs(1);
+
+/// Delay after the first conflict with another write. The watch has received that write by then.
+pub(super) const CONFLICT_RETRY: Duration = Duration::from_millis(100);
+
+const MAX_BACKOFF: Duration = Duration::from_mins(2);
+
+/// Interval between two reconciliations if no event arrives.
+const RESYNC: Duration = Duration::from_mins(10);
+
+/// Interval between two attempts while a person has to act. The operator does not watch everything that they may
+/// correct.
+const STALLED_REQUEUE: Duration = Duration::from_mins(1);
+
+/// Interval between two reconciliations while the election moves to other masters.
+const MOVE_REQUEUE: Duration = Duration::from_secs(3);
+
+/// Minimum time between two reconciliations, per pod of the resource: 10 seconds with 10,000 pods.
+const REST_PER_POD: Duration = Duration::from_millis(1);
+
+/// Past reconciliations of a resource.
+#[derive(Default)]
+pub(super) struct Pace {
+    /// Number of failures in a row.
+    pub failures: u32,
+    /// Generation and time of the last reconciliation.
+    pub reconciled: Option<(i64, Instant)>,
+    pub pods: usize,
+}
+
+impl Pace {
+    /// Returns the number of failures in a row after another one. Only retries count: an event, such as a new pod, can
+    /// trigger a reconciliation at any time.
+    pub(super) fn failures_now(&self, now: Instant) -> u32 {
+        let pause = self.reconciled.map(|(_, at)| now.duration_since(at));
+        match self.failures {
+            failures @ 1.. if pause.is_some_and(|it| it < backoff(failures) / 2) => failures,
+            failures => failures.saturating_add(1),
+        }
+    }
+
+    /// Returns the remaining time before the next reconciliation may start. Edits do not wait.
+    ///
+    /// The cost of a reconciliation grows with the number of pods, and so does the number of events.
+    pub(super) fn rest(&self, generation: i64, now: Instant) -> Option<Duration> {
+        let (reconciled, at) = self.reconciled?;
+        let pods = u32::try_from(self.pods).unwrap_or(u32::MAX);
+        let rest = REST_PER_POD
+            .saturating_mul(pods)
+            .saturating_sub(now.duration_since(at));
+        (reconciled == generation && !rest.is_zero()).then_some(rest)
+    }
+}
+
+pub(super) fn backoff(failures: u32) -> Duration {
+    MIN_BACKOFF
+        .saturating_mul(2_u32.saturating_pow(failures.saturating_sub(1)))
+        .min(MAX_BACKOFF)
+}
+
+/// Returns the delay before the next reconciliation if no event arrives.
+pub(super) fn requeue_interval(status: &CabloyClusterStatus, now: Timestamp) -> Duration {
+    if status.redlock_move.is_some() {
+        MOVE_REQUEUE
+    } else if !status.schedules.is_empty()
+        || status.native_schedules.is_some()
+        || !status.moves.is_empty()
+    {
+        // Ticks and counts trigger no reconciliation. Nor does a tick that becomes overdue.
+        let stored = status.schedules.iter().filter_map(ScheduleStatus::stored);
+        let overdue = stored.filter_map(|it| it.overdue_in(now));
+        overdue.fold(status::TICK_STATUS_INTERVAL, Duration::min)
+    } else if status
+        .conditions
+        .iter()
+        .any(|it| it.type_ == "Stalled" && it.status == "True")
+    {
+        STALLED_REQUEUE
+    } else {
+        RESYNC
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cabloy_plan::ClusterRef;
+
+    use super::status::Hold;
+    use super::*;
+
+    #[test]
+    fn corrections_outside_of_the_resource_are_noticed_within_a_minute() {
+        let identity = ClusterRef::default();
+        let held = |hold| {
+            let now = Timestamp::now();
+            status::not_reconciled(&identity, hold, "Reason", "message", None, now).0
+        };
+        assert_eq!(
+            requeue_interval(&held(Hold::Malformed), Timestamp::now()),
+            STALLED_REQUEUE
+        );
+        assert_eq!(
+            requeue_interval(&CabloyClusterStatus::default(), Timestamp::now()),
+            RESYNC
+        );
+    }
+
+    #[test]
+    fn the_status_is_computed_again_when_a_tick_becomes_overdue() {
+        let status = serde_json::json!({
+            "schedules": [{"name": "a", "state": "Ok", "nextTick": "1970-01-01T00:00:00Z"}]
+        });
+        let status = serde_json::from_value(status).unwrap();
+        let at = |second| requeue_interval(&status, Timestamp::from_second(second).unwrap());
+        assert_eq!([0, 70, 76].map(|it| at(it).as_secs()), [30, 5, 30]);
+    }
+
+    #[test]
+    fn with_10_000_pods_only_edits_are_reconciled_sooner_than_after_10_s() {
+        let start = Instant::now();
+        let state = Pace {
+            pods: 10_000,
+            reconciled: Some((1, start)),
+            failures: 0,
+        };
+        let rest = |generation, seconds| {
+            let rest = state.rest(generation, start + Duration::from_secs(seconds));
+            rest.map(|rest| rest.as_secs())
+        };
+        assert_eq!(
+            [0, 9, 10].map(|second| rest(1, second)),
+            [Some(10), Some(1), None]
+        );
+        assert_eq!(rest(2, 0), None);
+    }
+
+    #[test]
+    fn events_during_a_failure_do_not_delay_the_next_attempt() {
+        let now = Instant::now();
+        let failed = |failures: u32, seconds: u64| {
+            let state = Pace {
+                failures,
+                reconciled: Some((1, now)),
+                ..Pace::default()
+            };
+            state.failures_now(now + Duration::from_secs(seconds))
+        };
+        assert_eq!([failed(0, 0), failed(1, 0), failed(1, 1)], [1, 1, 2]);
+        assert_eq!([failed(5, 7), failed(5, 12)], [5, 6]);
+    }
+
+    #[test]
+    fn failures_are_tried_again_later_and_later() {
+        assert_eq!(
+            [1, 2, 3, 8, 9, 4_000].map(|failures| backoff(failures).as_secs()),
+            [1, 2, 4, 120, 120, 120]
+        );
+    }
+}

@@ -1,0 +1,275 @@
+//! Writes the status of a resource, and publishes its Events.
+
+use cabloy_crds::{CabloyCluster, CabloyClusterStatus, object_names::FIELD_MANAGER};
+use cabloy_plan::{ClusterRef, ObservedState, StoredCluster};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ObjectReference;
+use kube::api::{Api, Patch, PatchParams};
+use kube::runtime::controller::Action;
+use kube::runtime::events::{Event, EventType};
+use kube::{Client, Resource};
+use serde_json::json;
+use std::time::{Duration, Instant};
+
+use super::context::Context;
+use super::events::{self, FailureEvent, ReportedFailures, change_event};
+use super::pacing::requeue_interval;
+use super::status::{self, ConditionChange, Hold};
+use super::{Error, apply, dereference};
+
+/// Interval between two reconciliations until the first agent has answered.
+const AGENTS_REQUEUE: Duration = Duration::from_secs(1);
+
+/// Reason why the status could not be written. The variant's name is the reason of the Event.
+#[derive(Debug, thiserror::Error)]
+pub enum WriteError {
+    /// The API server does not answer, or rejects the status.
+    #[error("the status cannot be written: {0}")]
+    WriteStatus(Box<kube::Error>),
+}
+
+impl WriteError {
+    /// Returns the reason of the Event.
+    #[must_use]
+    pub fn reason(&self) -> &'static str {
+        match self {
+            Self::WriteStatus(_) => "WriteStatus",
+        }
+    }
+}
+
+/// Reports a failure in the status and in an Event.
+pub(super) async fn failure(
+    resource: &StoredCluster,
+    identity: &ClusterRef,
+    error: &Error,
+    scope: &Context,
+) {
+    let message = format!("{error}; the operator keeps trying");
+    let reported = not_reconciled(
+        resource,
+        identity,
+        Hold::Failed,
+        error.reason(),
+        &message,
+        scope,
+    )
+    .await;
+    if let Err(error) = reported {
+        tracing::warn!(%error, "the failure cannot be reported");
+    }
+}
+
+/// Writes the status if it has changed, and publishes Events about the changes.
+pub(super) async fn update_status(
+    cluster: &StoredCluster,
+    identity: &ClusterRef,
+    found: &ObservedState,
+    result: &status::Result<'_>,
+    scope: &Context,
+) -> Result<Action, Error> {
+    scope
+        .memory()
+        .entry(identity.uid.clone())
+        .or_default()
+        .pace
+        .pods = found.pods.len();
+    let before = last_status(scope, identity, cluster.status.as_ref());
+    // After a restart of the operator, the old status stays valid until an agent has answered.
+    if before.is_some() && status::awaits_agents(found) {
+        return Ok(Action::requeue(AGENTS_REQUEUE));
+    }
+    let (status, changes) =
+        status::compute(identity, found, result, before.as_ref(), Timestamp::now());
+    publish_failures(identity, before.as_ref(), &status, scope).await;
+    write_status(identity, status, changes, before, scope).await
+}
+
+/// Returns the status that was last written, because the watch may not have received it yet.
+pub(super) fn last_status(
+    scope: &Context,
+    identity: &ClusterRef,
+    seen: Option<&CabloyClusterStatus>,
+) -> Option<CabloyClusterStatus> {
+    let memory = scope.memory();
+    let written = memory
+        .get(&identity.uid)
+        .and_then(|known| known.last_status.as_ref());
+    written
+        .map(|(status, _)| status.clone())
+        .or_else(|| seen.cloned())
+}
+
+async fn write_status(
+    identity: &ClusterRef,
+    status: CabloyClusterStatus,
+    changes: Vec<ConditionChange>,
+    before: Option<CabloyClusterStatus>,
+    scope: &Context,
+) -> Result<Action, Error> {
+    let requeue = requeue_interval(&status, Timestamp::now());
+    let Some(interval) = status::write_interval(before.as_ref(), &status) else {
+        return Ok(Action::requeue(requeue));
+    };
+    let last = scope
+        .memory()
+        .get(&identity.uid)
+        .and_then(|known| known.last_status.as_ref().map(|(_, at)| *at));
+    let rest = last.map_or(Duration::ZERO, |last| {
+        interval.saturating_sub(last.elapsed())
+    });
+    if !rest.is_zero() {
+        return Ok(Action::requeue(rest.min(requeue)));
+    }
+    for change in changes {
+        publish(identity, events::of_condition(change), scope).await;
+    }
+    let put_back = events::put_back(before.as_ref(), &status)
+        .map(|note| ("SchedulePutBack", note, "GuardSchedules"));
+    let moved = events::redlock_move_change(before.as_ref(), &status)
+        .map(|(reason, note)| (reason, note, "MoveRedlock"));
+    for (reason, note, action) in put_back.into_iter().chain(moved) {
+        let event = change_event(EventType::Normal, reason.to_owned(), action, note);
+        publish(identity, event, scope).await;
+    }
+    for event in events::of_removed_runs(before.as_ref(), &status) {
+        publish(identity, event, scope).await;
+    }
+    patch_status(&scope.shared.client, identity, &status).await?;
+    scope.shared.metrics.record_writes("status", 1);
+    scope
+        .memory()
+        .entry(identity.uid.clone())
+        .or_default()
+        .last_status = Some((status, Instant::now()));
+    Ok(Action::requeue(requeue))
+}
+
+/// Reports in the status and in an Event why a resource is not reconciled.
+pub(super) async fn not_reconciled(
+    resource: &StoredCluster,
+    identity: &ClusterRef,
+    hold: Hold,
+    reason: &str,
+    message: &str,
+    scope: &Context,
+) -> Result<Action, Error> {
+    let before = last_status(scope, identity, resource.status.as_ref());
+    let now = Timestamp::now();
+    let found = dereference::agents(&scope.stores, &scope.agents, identity);
+    let present = before.as_ref();
+    let present = present.map(|it| status::with_present_schedules(identity, &found, it, now));
+    let (status, changes) =
+        status::not_reconciled(identity, hold, reason, message, present.as_ref(), now);
+    publish_failures(identity, before.as_ref(), &status, scope).await;
+    write_status(identity, status, changes, before, scope).await
+}
+
+/// Publishes Events about failed schedules and startup tasks.
+async fn publish_failures(
+    identity: &ClusterRef,
+    before: Option<&CabloyClusterStatus>,
+    status: &CabloyClusterStatus,
+    scope: &Context,
+) {
+    let occurrences = {
+        let mut memory = scope.memory();
+        let reported = &mut memory
+            .entry(identity.uid.clone())
+            .or_default()
+            .reported_failures;
+        reported
+            .get_or_insert_with(|| ReportedFailures::new(before))
+            .new_failures(status, Instant::now())
+    };
+    for FailureEvent {
+        reason,
+        action,
+        note,
+    } in occurrences
+    {
+        let event = Event {
+            type_: EventType::Warning,
+            reason: reason.to_owned(),
+            note: Some(note),
+            action,
+            secondary: None,
+        };
+        publish(identity, event, scope).await;
+    }
+}
+
+/// Publishes Events about changes of workloads and moves that no condition shows.
+pub(super) async fn publish_notices(
+    identity: &ClusterRef,
+    applied: &apply::Applied,
+    scope: &Context,
+) {
+    for (reference, outcome) in &applied.workloads {
+        let apply::WorkloadOutcome::Applied { notes, .. } = outcome else {
+            continue;
+        };
+        for notice in notes {
+            let Some(event) = events::of_workload(reference, notice) else {
+                continue;
+            };
+            publish(identity, event, scope).await;
+        }
+    }
+    for notice in &applied.moves.notices {
+        let type_ = if notice.is_warning {
+            EventType::Warning
+        } else {
+            EventType::Normal
+        };
+        let event = change_event(type_, notice.reason.into(), "MoveData", notice.note.clone());
+        publish(identity, event, scope).await;
+    }
+}
+
+/// Publishes an Event. A lost Event does not fail the reconciliation.
+async fn publish(identity: &ClusterRef, event: Event, scope: &Context) {
+    let regarding = ObjectReference {
+        api_version: Some(CabloyCluster::api_version(&()).into_owned()),
+        kind: Some(CabloyCluster::kind(&()).into_owned()),
+        name: Some(identity.name.clone()),
+        namespace: Some(identity.namespace.clone()),
+        uid: Some(identity.uid.clone()),
+        ..ObjectReference::default()
+    };
+    let event = Event {
+        note: event.note.map(events::truncate_note),
+        ..event
+    };
+    if let Err(error) = scope.recorder.publish(&event, &regarding).await {
+        tracing::warn!(%error, reason = event.reason, "an Event could not be published");
+    }
+}
+
+/// Writes the status.
+async fn patch_status(
+    client: &Client,
+    identity: &ClusterRef,
+    status: &CabloyClusterStatus,
+) -> Result<(), WriteError> {
+    let patch = json!({
+        "apiVersion": CabloyCluster::api_version(&()),
+        "kind": CabloyCluster::kind(&()),
+        "metadata": { "name": identity.name, "namespace": identity.namespace, "uid": identity.uid },
+        "status": status,
+    });
+    let api = Api::<StoredCluster>::namespaced(client.clone(), &identity.namespace);
+    match api
+        .patch_status(
+            &identity.name,
+            &PatchParams::apply(FIELD_MANAGER).force(),
+            &Patch::Apply(patch),
+        )
+        .await
+    {
+        Ok(_) => Ok(()),
+        // The resource was deleted or replaced, so its status is not needed any more.
+        Err(kube::Error::Api(error)) if error.is_not_found() || error.is_conflict() => Ok(()),
+        Err(error) => Err(WriteError::WriteStatus(Box::new(error))),
+    }
+}

@@ -1,0 +1,194 @@
+//! Starts the watches and the tasks beside them, and lets each resource be reconciled.
+
+use super::apply::WriteCache;
+use super::cleanup::{Cleanup, DeletionPolicies};
+use super::context::{Context, OperatorContext};
+use super::pacing::{CONFLICT_RETRY, backoff};
+use super::triggers::{Trigger, collected, controller};
+use super::{Error, reconcile_steps, report};
+use crate::agent_poller::AgentPoller;
+use crate::watches::watch;
+use cabloy_crds::object_names::FIELD_MANAGER;
+use cabloy_plan::{ClusterRef, StoredCluster};
+use futures::{StreamExt as _, TryStreamExt as _};
+use kube::Resource;
+use kube::runtime::controller::Action;
+use kube::runtime::events::{Recorder, Reporter};
+use kube::runtime::reflector::ObjectRef;
+use rand::RngExt as _;
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+use tracing::Instrument as _;
+
+/// Interval between two counts of the resources for the metrics.
+const COUNT_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Reconciles the resources of one namespace, or of all, until `shutdown`.
+///
+/// Finishes the running reconciliations before it returns.
+pub async fn run(
+    shared: Arc<OperatorContext>,
+    namespace: Option<String>,
+    shutdown: CancellationToken,
+) {
+    let client = shared.client.clone();
+    let (stores, mut watches) = watch(&client, namespace.as_deref());
+    let policies = DeletionPolicies::default();
+    watches.clusters = watches
+        .clusters
+        .inspect_ok({
+            let policies = policies.clone();
+            move |cluster| policies.observe(cluster)
+        })
+        .boxed();
+    let reporter = Reporter {
+        controller: FIELD_MANAGER.into(),
+        instance: std::env::var("HOSTNAME").ok(),
+    };
+    let agents = AgentPoller::default();
+    let (trigger, triggered) = mpsc::unbounded_channel();
+    let trigger = Trigger(trigger);
+    let on_change = {
+        let trigger = trigger.clone();
+        move |namespace: &str, cluster: &str| {
+            trigger.send([ObjectRef::new(cluster).within(namespace)]);
+        }
+    };
+    let polling = agents
+        .clone()
+        .run(stores.pods.clone(), on_change)
+        .instrument(tracing::info_span!("agents"));
+    let recorder = Recorder::new(client.clone(), reporter);
+    let cleaning = Cleanup {
+        client,
+        stores: stores.clone(),
+        policies,
+        recorder: recorder.clone(),
+    }
+    .run()
+    .instrument(tracing::info_span!("cleanup"));
+    let scope = Arc::new(Context {
+        recorder,
+        memory: Mutex::default(),
+        cache: WriteCache::default(),
+        stores: stores.clone(),
+        agents: agents.clone(),
+        shared: shared.clone(),
+    });
+    let counting = {
+        let scope = scope.clone();
+        async move {
+            if scope.stores.ready().await.is_ok() {
+                scope.shared.health.synced();
+            }
+            loop {
+                count_resources(&scope, namespace.as_deref());
+                tokio::time::sleep(COUNT_INTERVAL).await;
+            }
+        }
+    };
+    let reconciling = controller(&shared, stores, watches, &agents, trigger)
+        .reconcile_on(collected(triggered))
+        .graceful_shutdown_on(shutdown.cancelled_owned())
+        .run(reconcile, error_policy, scope)
+        .for_each(async |outcome| {
+            if let Err(error) = outcome {
+                // `reconcile` reports its own failures. This error comes from the watches.
+                tracing::debug!(%error, "the controller met with an error");
+            }
+        });
+    // Only the controller handles `shutdown`. The other tasks stop with it.
+    tokio::select! {
+        () = reconciling => {}
+        () = polling => {}
+        () = counting => {}
+        () = cleaning => {}
+    }
+}
+
+/// Reconciles a resource, and reports duration and failure.
+///
+/// kube adds the tracing span with the resource and the cause.
+async fn reconcile(resource: Arc<StoredCluster>, scope: Arc<Context>) -> Result<Action, Error> {
+    let identity = ClusterRef::of(resource.meta());
+    let rest = {
+        let memory = scope.memory();
+        let known = memory.get(&identity.uid);
+        known.and_then(|known| known.pace.rest(identity.generation, Instant::now()))
+    };
+    if let Some(rest) = rest {
+        return Ok(Action::requeue(rest));
+    }
+    // The semaphore is never closed.
+    let _permit = scope.shared.permits.acquire().await;
+    let started = Instant::now();
+    let result = reconcile_steps(&resource, &identity, &scope).await;
+    scope
+        .shared
+        .metrics
+        .record_reconcile(started.elapsed(), result.as_ref().err().map(Error::reason));
+    let failures = {
+        let mut memory = scope.memory();
+        let known = memory.entry(identity.uid.clone()).or_default();
+        let known = &mut known.pace;
+        let now = Instant::now();
+        known.failures = match &result {
+            Ok(_) => 0,
+            Err(_) => known.failures_now(now),
+        };
+        known.reconciled = Some((identity.generation, now));
+        known.failures
+    };
+    match &result {
+        Ok(_) => tracing::debug!(duration = ?started.elapsed(), "reconciled"),
+        Err(error) => {
+            tracing::warn!(reason = error.reason(), %error, failures, "could not be reconciled");
+            // Does not report a single failure, such as a write conflict. The retry a second later usually succeeds.
+            if failures > 1 {
+                report::failure(&resource, &identity, error, &scope).await;
+            }
+        }
+    }
+    result
+}
+
+/// Retries with exponential backoff and jitter.
+#[expect(clippy::needless_pass_by_value, reason = "kube calls it so")]
+fn error_policy(resource: Arc<StoredCluster>, error: &Error, scope: Arc<Context>) -> Action {
+    let failures = scope
+        .memory()
+        .get(&ClusterRef::of(resource.meta()).uid)
+        .map_or(1, |known| known.pace.failures);
+    if failures == 1 && matches!(error, Error::Apply(error) if error.is_conflict()) {
+        return Action::requeue(CONFLICT_RETRY);
+    }
+    Action::requeue(backoff(failures).mul_f64(rand::rng().random_range(0.75..1.25)))
+}
+
+/// Counts the resources for the metrics, and deletes the state of deleted resources.
+fn count_resources(scope: &Context, namespace: Option<&str>) {
+    let clusters = scope.stores.clusters.state();
+    let ready = clusters.iter().filter(|cluster| is_ready(cluster)).count();
+    scope
+        .shared
+        .metrics
+        .set_resource_counts(namespace, clusters.len(), ready);
+    let resources = clusters.iter().map(|it| &**it);
+    let metrics = &scope.shared.metrics;
+    metrics.set_schedule_states(namespace, resources);
+    let present: HashSet<_> = clusters
+        .iter()
+        .filter_map(|cluster| cluster.meta().uid.as_deref())
+        .collect();
+    scope
+        .memory()
+        .retain(|uid, _| present.contains(uid.as_str()));
+}
+
+fn is_ready(cluster: &StoredCluster) -> bool {
+    let mut conditions = cluster.status.iter().flat_map(|status| &status.conditions);
+    conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
+}

@@ -1,0 +1,178 @@
+//! Removes the fields of watched objects that reconciliations do not need.
+
+use super::alone::Watched;
+use cabloy_crds::names::{AGENT_CONTAINER, PRELOAD_FILE};
+use cabloy_crds::object_names::{
+    BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, WORKLOAD_INPUTS, boot_prefix, prefix,
+};
+use cabloy_plan::StoredCluster;
+use k8s_openapi::{
+    api::{
+        apps::v1::{ControllerRevision, ReplicaSet},
+        core::v1::{
+            ConfigMap, Container, ContainerState, ContainerStatus, Pod, PodSpec, PodStatus,
+        },
+    },
+    apimachinery::pkg::runtime::RawExtension,
+};
+use kube::{Resource, ResourceExt as _, core::PartialObjectMeta};
+use serde_json::json;
+
+/// Annotation with the revision number that a Deployment gives its `ReplicaSets`.
+pub const DEPLOYMENT_REVISION: &str = "deployment.kubernetes.io/revision";
+
+/// Annotation in which `kubectl apply` keeps a copy of the object.
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+
+impl Watched for StoredCluster {
+    /// It keeps its spec as text, and checks its limits itself.
+    fn parse(json: &str) -> Self {
+        serde_json::from_str(json).unwrap_or_default()
+    }
+
+    fn prune(&mut self) {
+        self.annotations_mut().remove(LAST_APPLIED);
+    }
+}
+
+impl<K: Resource + Default> Watched for PartialObjectMeta<K> {
+    fn prune(&mut self) {
+        let prefix = prefix();
+        crate::former::label_claim(&mut self.metadata);
+        if let Some(labels) = &mut self.metadata.labels {
+            labels.retain(|name, _| name == CLAIMED_BY);
+        }
+        if let Some(annotations) = &mut self.metadata.annotations {
+            annotations.retain(|name, _| name.starts_with(&prefix));
+        }
+    }
+}
+
+fn prune_pod_spec(spec: &mut PodSpec) {
+    let containers = std::mem::take(&mut spec.containers);
+    *spec = PodSpec {
+        containers: containers
+            .into_iter()
+            .map(|container| Container {
+                name: container.name,
+                image: container.image,
+                ..Container::default()
+            })
+            .collect(),
+        ..PodSpec::default()
+    };
+}
+
+impl Watched for ReplicaSet {
+    fn prune(&mut self) {
+        self.status = None;
+        self.annotations_mut()
+            .retain(|name, _| name == DEPLOYMENT_REVISION);
+        if let Some(template) = self.spec.as_mut().and_then(|spec| spec.template.as_mut()) {
+            if let Some(annotations) = template
+                .metadata
+                .as_mut()
+                .and_then(|metadata| metadata.annotations.as_mut())
+            {
+                annotations.retain(|name, _| name == BOOT_CONFIG_MAP);
+            }
+            if let Some(spec) = &mut template.spec {
+                prune_pod_spec(spec);
+            }
+        }
+    }
+}
+
+/// The data is a patch with the whole pod template.
+impl Watched for ControllerRevision {
+    fn prune(&mut self) {
+        self.annotations_mut().clear();
+        let Some(RawExtension(data)) = &self.data else {
+            return;
+        };
+        let template = &data["spec"]["template"];
+        let containers: Vec<_> = template["spec"]["containers"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|container| json!({ "name": container["name"], "image": container["image"] }))
+            .collect();
+        self.data = Some(RawExtension(json!({ "spec": { "template": {
+        "metadata": { "annotations": { BOOT_CONFIG_MAP: template["metadata"]["annotations"][BOOT_CONFIG_MAP] } },
+        "spec": { "containers": containers },
+    } } })));
+    }
+}
+
+impl Watched for ConfigMap {
+    fn prune(&mut self) {
+        let cluster = self
+            .labels()
+            .get(CLUSTER_LABEL)
+            .cloned()
+            .unwrap_or_default();
+        if self.name_any().starts_with(&boot_prefix(&cluster))
+            && let Some(data) = &mut self.data
+        {
+            data.remove(PRELOAD_FILE);
+        }
+        self.annotations_mut()
+            .retain(|name, _| [REDIS_INPUTS, WORKLOAD_INPUTS].contains(&name.as_str()));
+    }
+}
+
+impl Watched for Pod {
+    fn prune(&mut self) {
+        let prefix = prefix();
+        self.annotations_mut()
+            .retain(|name, _| name.starts_with(&prefix));
+        if let Some(spec) = &mut self.spec {
+            let agent = spec
+                .init_containers
+                .take()
+                .into_iter()
+                .flatten()
+                .find(|container| container.name == AGENT_CONTAINER)
+                .map(|container| Container {
+                    name: container.name,
+                    image: container.image,
+                    ..Container::default()
+                });
+            let node_name = spec.node_name.take();
+            *spec = PodSpec {
+                node_name,
+                init_containers: agent.map(|agent| vec![agent]),
+                ..PodSpec::default()
+            };
+        }
+        if let Some(status) = self.status.take() {
+            self.status = Some(PodStatus {
+                phase: status.phase,
+                pod_ip: status.pod_ip,
+                start_time: status.start_time,
+                conditions: status.conditions.map(|mut conditions| {
+                    conditions.retain(|condition| condition.type_ == "Ready");
+                    conditions
+                }),
+                init_container_statuses: status.init_container_statuses.map(|mut statuses| {
+                    statuses.retain(|container| container.name == AGENT_CONTAINER);
+                    statuses
+                }),
+                container_statuses: status.container_statuses.map(|statuses| {
+                    let running = |state: ContainerState| ContainerState {
+                        running: state.running,
+                        ..ContainerState::default()
+                    };
+                    let pruned = statuses.into_iter().map(|container| ContainerStatus {
+                        name: container.name,
+                        ready: container.ready,
+                        state: container.state.map(running),
+                        ..ContainerStatus::default()
+                    });
+                    pruned.collect()
+                }),
+                ..PodStatus::default()
+            });
+        }
+    }
+}

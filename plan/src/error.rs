@@ -1,0 +1,78 @@
+//! Reasons why a resource is not accepted.
+
+use cabloy_crds::problem::ProblemKind;
+
+/// Maximum number of names in a message.
+const MAX_NAMES: usize = 10;
+
+/// Maximum number of characters of a user's text in a message.
+const MAX_QUOTE: usize = 130;
+
+/// Reason why the resource is not accepted. The variant's name is the reason of the condition and of the Event.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ValidationError {
+    /// A field is invalid.
+    #[error("{field}: {message}")]
+    Invalid {
+        /// Path of the field.
+        field: String,
+        /// Description of the problem, with the fix.
+        message: String,
+    },
+}
+
+impl ValidationError {
+    /// Returns the kind of the problem.
+    #[must_use]
+    pub fn kind(&self) -> ProblemKind {
+        match self {
+            Self::Invalid { .. } => ProblemKind::Invalid,
+        }
+    }
+
+    /// Creates an error for a field.
+    pub fn invalid(field: impl Into<String>, message: impl Into<String>) -> Self {
+        Self::Invalid {
+            field: field.into(),
+            message: message.into(),
+        }
+    }
+}
+
+/// Returns the start of a user's text, for a message.
+pub(crate) fn shortened(text: &str) -> String {
+    match text.char_indices().nth(MAX_QUOTE) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Says what to write instead of an unknown name.
+pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
+    let known: Vec<_> = known.into_iter().collect();
+    let name = shortened(name).to_lowercase();
+    let distances = known
+        .iter()
+        .map(|it| (strsim::osa_distance(&name, &it.to_lowercase()), it));
+    let nearest = distances
+        .min()
+        .filter(|(distance, it)| *distance <= name.len().max(it.len()) / 3);
+    // Such as `password` for `passwordSecretRef`.
+    let longer = || {
+        known
+            .iter()
+            .find(|it| name.len() > 2 && it.to_lowercase().starts_with(&name))
+    };
+    match nearest.map(|(_, it)| it).or_else(longer) {
+        Some(nearest) => format!("did you mean {nearest}?"),
+        None => format!("write one of {}", some_of(&known)),
+    }
+}
+
+/// Lists the first names.
+pub(crate) fn some_of(names: &[&str]) -> String {
+    match names.split_at_checked(MAX_NAMES) {
+        Some((first, rest @ [_, ..])) => format!("{} and {} more", first.join(", "), rest.len()),
+        _ => names.join(", "),
+    }
+}

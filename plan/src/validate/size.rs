@@ -1,0 +1,107 @@
+//! Finds the parts of a resource that make the agents' files large.
+
+use std::collections::BTreeMap;
+
+use cabloy_crds::{agent_config::Target, json_text::JsonText};
+use serde::Serialize;
+
+use super::ValidatedCluster;
+use crate::limits::{Extent, MAX_FILES};
+
+/// Maximum size of a body without a warning.
+const USUAL_BODY: usize = 64 << 10;
+
+/// Maximum number of levels of a body without a warning.
+const USUAL_DEPTH: usize = 32;
+
+/// Maximum size of all schedules and startup tasks without a warning.
+const USUAL_FILES: usize = MAX_FILES / 4 * 3;
+
+fn bytes(value: &impl Serialize) -> usize {
+    serde_json::to_string(value).map_or(0, |text| text.len())
+}
+
+/// Returns each `body` and `data` with its field.
+fn bodies(validated: &ValidatedCluster) -> impl Iterator<Item = (String, &JsonText)> {
+    let schedules = validated
+        .schedules
+        .iter()
+        .map(|it| ("schedules", &it.name, &it.target));
+    let startups = validated
+        .startups
+        .iter()
+        .map(|it| ("startups", &it.name, &it.target));
+    schedules
+        .chain(startups)
+        .filter_map(|(list, name, target)| {
+            let (field, body) = match target {
+                Target::Http(it) => ("http.body", &it.body),
+                Target::Bean(it) => ("bean.data", &it.data),
+                Target::Queue(it) => ("queue.data", &it.data),
+                Target::Broadcast(it) => ("broadcast.data", &it.data),
+                Target::WarmUp(_) => return None,
+            };
+            Some((format!("{list}[{name}].target.{field}"), body.as_ref()?))
+        })
+}
+
+/// Returns the largest part of the agents' files, and a message about it. `total` is their size.
+pub(crate) fn largest_part(validated: &ValidatedCluster, total: usize) -> (String, String) {
+    let of_body = |(field, body): (_, &JsonText)| {
+        (field, (body.as_str().len(), "keep large data in the app"))
+    };
+    let mut parts: BTreeMap<_, _> = bodies(validated).map(of_body).collect();
+    let mut add =
+        |field: String, size: usize, advice| parts.entry(field).or_insert((0, advice)).0 += size;
+    for (spec, schedule) in validated.spec.schedules.iter().zip(&validated.schedules) {
+        if let Some(name) = &spec.calendar {
+            let advice = "each schedule has a copy of it, so remove past days, and write periods such as 2026-10-01/2026-10-07";
+            add(
+                format!("calendars[{name}]"),
+                bytes(&schedule.workdays),
+                advice,
+            );
+        }
+        if let Some(tenants) = &spec.tenants {
+            add(
+                format!("schedules[{}].tenants", spec.name),
+                bytes(tenants),
+                "write All",
+            );
+        }
+        if let Target::Http(http) = &schedule.target {
+            add(
+                "schedules".to_owned(),
+                http.path.len(),
+                "write shorter paths, or fewer schedules",
+            );
+        }
+    }
+    let largest = parts.into_iter().max_by_key(|(_, (size, _))| *size);
+    let (field, (size, advice)) =
+        largest.unwrap_or(("spec".to_owned(), (total, "remove schedules")));
+    let [size, total, limit] = [size, total, MAX_FILES].map(|it| it.div_ceil(1_024));
+    let message = format!(
+        "is the largest part of the app's files, {size} of {total} KiB, and their limit is {limit} KiB: {advice}"
+    );
+    (field, message)
+}
+
+/// Returns warnings about parts that come near a limit.
+pub(super) fn warnings(validated: &ValidatedCluster) -> Vec<String> {
+    let large = bodies(validated).filter_map(|(field, body)| {
+        let (size, depth) = (body.as_str().len(), Extent::of(body.as_str()).depth);
+        if size > USUAL_BODY {
+            let [size, usual] = [size, USUAL_BODY].map(|it| it.div_ceil(1_024));
+            Some(format!("{field}: has {size} KiB, which each agent keeps in memory: write at most {usual} KiB"))
+        } else {
+            (depth > USUAL_DEPTH).then(|| format!("{field}: has {depth} levels, which some apps refuse: write at most {USUAL_DEPTH}"))
+        }
+    });
+    let total = bytes(&validated.schedules) + bytes(&validated.startups);
+    let all = (total > USUAL_FILES).then(|| largest_part(validated, total));
+    all.map(|(field, message)| format!("{field}: {message}"))
+        .into_iter()
+        .chain(large)
+        .collect()
+}
