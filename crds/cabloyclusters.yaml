@@ -138,7 +138,6 @@ spec:
                     enum:
                     - WithRollout
                     - Manual
-                    nullable: true
                     type: string
                   version:
                     description: 'Deprecated: agent.version selects no image any more. Agents get the operator''s version at once if it names that version: remove it, and see agent.update.'
@@ -357,7 +356,6 @@ spec:
                 enum:
                 - Withdraw
                 - Orphan
-                nullable: true
                 type: string
               nativeScheduleHistory:
                 description: |-
@@ -388,8 +386,7 @@ spec:
                 enum:
                 - Guard
                 - Ignore
-                - Off
-                nullable: true
+                - 'Off'
                 type: string
               redis:
                 description: 'Redis servers of the app. The shortest form is `redis: {host: redis}`: one server for everything.'
@@ -772,7 +769,6 @@ spec:
                           enum:
                           - Copy
                           - None
-                          nullable: true
                           type: string
                         passwordSecretRef:
                           description: 'Secret with the password. Default: the password of the connection, or none beside `host`.'
@@ -965,7 +961,6 @@ spec:
                     enum:
                     - Restart
                     - Manual
-                    nullable: true
                     type: string
                 type: object
               schedules:
@@ -1057,14 +1052,12 @@ spec:
                       enum:
                       - Fail
                       - Retry
-                      nullable: true
                       type: string
                     onUnknown:
                       description: 'Deprecated: write onTimeout, and Fail instead of Skip.'
                       enum:
                       - Skip
                       - Retry
-                      nullable: true
                       type: string
                     overlap:
                       description: |-
@@ -1077,7 +1070,6 @@ spec:
                       - BufferAll
                       - CancelOther
                       - AllowAll
-                      nullable: true
                       type: string
                     pauseOnFailure:
                       description: |-
@@ -1220,7 +1212,6 @@ spec:
                               - PUT
                               - PATCH
                               - DELETE
-                              nullable: true
                               type: string
                             path:
                               description: Path and query, such as /api/shop/report/nightly.
@@ -1285,7 +1276,6 @@ spec:
                                       enum:
                                       - fixed
                                       - exponential
-                                      nullable: true
                                       type: string
                                   required:
                                   - delay
@@ -1395,7 +1385,6 @@ spec:
                       enum:
                       - Ready
                       - None
-                      nullable: true
                       type: string
                     name:
                       description: Name of the task, unique in this resource.
@@ -1461,14 +1450,12 @@ spec:
                       enum:
                       - OncePerRevision
                       - OncePerPod
-                      nullable: true
                       type: string
                     scope:
                       description: 'Deprecated: write run, and OncePerRevision instead of Cluster, and OncePerPod instead of Instance.'
                       enum:
                       - Cluster
                       - Instance
-                      nullable: true
                       type: string
                     target:
                       description: 'Target of the task: either `http` or `bean`.'
@@ -1520,7 +1507,6 @@ spec:
                               - PUT
                               - PATCH
                               - DELETE
-                              nullable: true
                               type: string
                             path:
                               description: Path and query, such as /api/shop/report/nightly.
@@ -1594,7 +1580,6 @@ spec:
                       - Deployment
                       - StatefulSet
                       - DaemonSet
-                      nullable: true
                       type: string
                     name:
                       description: Name of the workload, in the namespace of this resource.

@@ -250,7 +250,20 @@ pub fn crd() -> serde_json::Value {
     let mut crd = serde_json::json!(<CabloyCluster as kube::CustomResourceExt>::crd());
     let schema = &mut crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
     former::add_to_schema(&mut schema["properties"]["spec"]);
+    allow_empty_choices(&mut schema["properties"]["spec"]);
     crd
+}
+
+/// Lets a key without a value count as absent in a choice too. The API server refuses `null` in an `enum`, but removes
+/// it first if the field is not nullable.
+fn allow_empty_choices(schema: &mut Value) {
+    let Some(schema) = schema.as_object_mut() else {
+        return;
+    };
+    if schema.contains_key("enum") {
+        schema.remove("nullable");
+    }
+    schema.values_mut().for_each(allow_empty_choices);
 }
 
 /// Returns the `CustomResourceDefinition` as YAML.
@@ -258,7 +271,8 @@ pub fn crd() -> serde_json::Value {
 /// # Errors
 /// Returns an error if the definition cannot be YAML. A test rules this out.
 pub fn crd_yaml() -> Result<String, serde_yaml::Error> {
-    serde_yaml::to_string(&crd())
+    // kubectl and Helm read YAML 1.1, in which this word is `false`.
+    Ok(serde_yaml::to_string(&crd())?.replace("- Off\n", "- 'Off'\n"))
 }
 
 #[cfg(test)]

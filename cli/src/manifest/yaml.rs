@@ -209,7 +209,10 @@ fn content(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Content,
     let value = match (tag, style) {
         (None, ScalarStyle::Plain) if text == "<<" => return Ok(Content::Merge),
         (None, ScalarStyle::Plain) => scalar::plain(text)?,
-        (tag, _) => scalar::tagged(text, tag.and_then(Tag::core_suffix).unwrap_or("str"))?,
+        (Some(tag), _) if tag.handle() == "tag:yaml.org,2002:" => {
+            scalar::tagged(text, tag.suffix())?
+        }
+        _ => text.into(),
     };
     Ok(Content::Scalar(value))
 }

@@ -1116,3 +1116,16 @@ async fn rules_hold_for_former_names_too() {
         );
     }
 }
+
+#[tokio::test]
+async fn kubectl_reads_the_crd_as_it_was_generated() {
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crds/cabloyclusters.yaml");
+    let file = format!("--filename={}", file.display());
+    let read = Cluster::control_plane()
+        .kubectl(&["create", "--dry-run=client", "--output=json", &file])
+        .await;
+    let read: CustomResourceDefinition = serde_json::from_str(&read.stdout).unwrap();
+    let generated: CustomResourceDefinition =
+        serde_json::from_value(cabloy_crds::resource::crd()).unwrap();
+    assert!(read.spec == generated.spec);
+}

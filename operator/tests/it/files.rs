@@ -54,7 +54,7 @@ fn places(value: &Value, pointer: &str) -> Vec<String> {
     };
     let below = children
         .into_iter()
-        .flat_map(|(name, it)| places(it, &format!("{pointer}/{name}")));
+        .flat_map(|(name, it)| places(it, &format!("{pointer}/{}", name.replace('/', "~1"))));
     below.chain([pointer.to_owned()]).collect()
 }
 
