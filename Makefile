@@ -1,5 +1,5 @@
 # The commands of the project. CONTRIBUTING.md says when to use which.
-.PHONY: try unit test e2e nightly build lint sim check-model chaos soak moves operations bench demo image crds release setup
+.PHONY: try unit test e2e nightly build lint sim fuzz check-model chaos soak moves operations bench demo image crds release setup
 
 # Tests mostly wait, so more of them run than there are cores.
 export RUST_TEST_THREADS ?= 5
@@ -69,6 +69,10 @@ SEEDS ?= 1000000
 FROM ?= 0
 sim:
 	@cargo run --locked -p cabloy-sim -- --seeds $(SEEDS) --from $(FROM) $(if $(ENGINE),--engine)
+
+# Our own parsers under libFuzzer, each for five minutes. TARGETS='cron ledger' selects some of fuzz/seeds.
+fuzz:
+	@fuzz/run.sh $(or $(FUZZ_MINUTES),5) $(TARGETS)
 
 # Every state of three masters and up to three agents, within bounds. LARGER=1, 2, … widens the bounds; then each of the 18
 # scenarios goes as far as it can in SECONDS.

@@ -35,12 +35,12 @@ use jiff::Timestamp;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::watch;
 
-use self::body::Body;
+pub use self::body::Body;
 pub(crate) use self::call::{CONNECTION_BROKE, NOT_IN_THIS_VERSION, not_started, outcome_now};
 pub use self::call::{Call, CallResult};
 use self::headers::{add_headers, headers};
 use self::response::{POLL_INTERVAL, interpret_query_response};
-use self::response::{RequestKind, Response, ResponseAction, interpret_response};
+pub use self::response::{RequestKind, Response, ResponseAction, interpret_response};
 pub use self::transport::CallError;
 use self::transport::{exchange, is_read_at_once};
 use crate::app::connection_pool::{AppConnection, ConnectionPool};

@@ -17,7 +17,7 @@ const BYTE_ORDER_MARK: [u8; 3] = [0xEF, 0xBB, 0xBF];
 
 /// The parts of a body that the agent uses.
 #[derive(Debug, Default)]
-pub(super) struct Body {
+pub struct Body {
     /// First bytes of the body.
     pub(super) start: Vec<u8>,
     /// The body is not made of JSON objects, so it has no code.
@@ -44,7 +44,7 @@ pub(super) enum Code {
 
 impl Body {
     /// Reads the next part of the body.
-    pub(super) fn push(&mut self, data: &[u8]) {
+    pub fn push(&mut self, data: &[u8]) {
         let room = MAX_START - self.start.len();
         self.start.extend_from_slice(&data[..data.len().min(room)]);
         for byte in data {

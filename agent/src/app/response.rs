@@ -30,16 +30,21 @@ const REPLAYED: &str = "idempotent-replayed";
 
 /// The parts of an HTTP response that the agent uses.
 #[derive(Debug)]
-pub(super) struct Response {
+pub struct Response {
     /// Path and query of the request.
-    pub(super) path: String,
-    pub(super) status: StatusCode,
-    pub(super) headers: HeaderMap,
-    pub(super) body: Body,
+    pub path: String,
+    /// Status of the response.
+    pub status: StatusCode,
+    /// Headers of the response.
+    pub headers: HeaderMap,
+    /// Body, read to its end.
+    pub body: Body,
 }
 
 impl Response {
-    pub(super) fn worker(&self) -> Option<Worker> {
+    /// Returns the worker process that has answered, if the response names it.
+    #[must_use]
+    pub fn worker(&self) -> Option<Worker> {
         let (id, of) = self
             .headers
             .get("cabloy-worker")?
@@ -55,23 +60,30 @@ impl Response {
 
 /// Meaning of a response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum ResponseAction {
+pub enum ResponseAction {
     /// The run has finished.
     Finished(Outcome),
     /// The run is in progress. Send the same request again after this delay.
     InProgress(Duration),
     /// The run was accepted. Poll this location for the result.
-    Accepted { location: String, after: Duration },
+    Accepted {
+        /// Path and query to poll.
+        location: String,
+        /// Delay before the first poll.
+        after: Duration,
+    },
     /// The app has seen a higher token.
     StaleToken {
+        /// That token, if the app names it.
         highest: Option<u64>,
+        /// Outcome of the attempt.
         outcome: Outcome,
     },
 }
 
 /// Kind of the request. It decides whether a response can mean that the run is in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum RequestKind {
+pub enum RequestKind {
     /// Request to a route without idempotency: 409 can mean anything.
     Plain,
     /// Request to an idempotent route: 409 means that the run is in progress.
@@ -81,7 +93,8 @@ pub(super) enum RequestKind {
 }
 
 /// Interprets a response. See the table in docs/agent.md.
-pub(super) fn interpret_response(
+#[must_use]
+pub fn interpret_response(
     framework: Framework,
     response: &Response,
     request: RequestKind,

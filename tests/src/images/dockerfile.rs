@@ -13,7 +13,7 @@ use super::{
 };
 
 /// Files and folders of the checkout that the images are built from.
-const SOURCES: [&str; 16] = [
+const SOURCES: [&str; 17] = [
     ".dockerignore",
     "Cargo.lock",
     "Cargo.toml",
@@ -24,6 +24,7 @@ const SOURCES: [&str; 16] = [
     "cli",
     "crds",
     "engine",
+    "fuzz/Cargo.toml",
     "operator",
     "plan",
     "redlock",

@@ -1,0 +1,27 @@
+//! Input: annotations such as `trigger=report/once`, with tabs between them.
+
+use std::sync::LazyLock;
+
+use cabloy_crds::resource::CabloyClusterSpec;
+
+use crate::resources;
+
+static SPEC: LazyLock<CabloyClusterSpec> = LazyLock::new(resources::sample);
+
+pub(crate) fn check(text: &str) -> bool {
+    let pairs = text.split('\t').filter_map(|it| it.split_once('='));
+    let annotations = pairs.map(|(key, value)| (format!("cabloy.io/{key}"), value.to_owned()));
+    let Ok(validated) = resources::validate(&SPEC, &annotations.collect()) else {
+        panic!("an annotation has made the resource invalid");
+    };
+    for refusal in validated.bad_triggers.iter().map(ToString::to_string) {
+        assert!(refusal.len() < 2_000, "{refusal}");
+        assert!(!refusal.contains(char::is_control), "{refusal:?}");
+    }
+    let file = resources::agent_file(&validated);
+    assert_eq!(
+        file.map(|it| it.schedules.len()),
+        Some(SPEC.schedules.len())
+    );
+    validated.bad_triggers.is_empty()
+}

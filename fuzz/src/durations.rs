@@ -1,0 +1,13 @@
+//! Input: a duration.
+
+use cabloy_crds::duration::Duration;
+
+pub(crate) fn check(text: &str) -> bool {
+    let Ok(duration) = text.parse::<Duration>() else {
+        return false;
+    };
+    let written = duration.to_string();
+    assert!(!written.contains('d'), "earlier releases read no days");
+    assert_eq!(written.parse(), Ok(duration));
+    true
+}
