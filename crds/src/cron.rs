@@ -8,9 +8,12 @@ mod fields;
 mod syntax;
 
 use jiff::civil::{Date, DateTime};
-use jiff::{Timestamp, ToSpan as _, tz::Offset, tz::TimeZone};
+use jiff::{SignedDuration, Timestamp, ToSpan as _, tz::Offset, tz::TimeZone};
 
 pub use self::fields::{Fields, SpecialDay};
+
+/// More than any time zone has ever moved its clocks.
+const CHANGE_MARGIN: SignedDuration = SignedDuration::from_hours(72);
 
 /// Error for an invalid cron expression or time zone.
 #[derive(Debug, thiserror::Error)]
@@ -125,6 +128,10 @@ impl Cron {
                 .and_then(|wall| span.instant(wall));
             match (tick, span.end) {
                 (Some(tick), end) if end.is_none_or(|end| tick < end) => return Some(tick),
+                // Each span before a distant tick would repeat the search. No change of clocks reaches across the margin.
+                (Some(tick), Some(end)) if end.duration_since(from) > CHANGE_MARGIN => {
+                    from = end.max(tick.checked_sub(CHANGE_MARGIN).ok()?);
+                }
                 (_, end) => from = end?,
             }
         }
@@ -404,6 +411,20 @@ mod tests {
                 "03-08 03:30:00 -04:00",
                 "03-08 04:30:00 -04:00"
             ]
+        );
+    }
+
+    #[test]
+    fn a_distant_tick_has_the_offset_of_its_own_day() {
+        let next = |expression, start| ticks(expression, "Europe/Berlin", start, 1);
+        assert_eq!(
+            next("0 3 ? 2 MON#5", "2026-07-01T00:00:00Z"),
+            ["02-29 03:00:00 +01:00"]
+        );
+        // Clocks skip this time.
+        assert_eq!(
+            next("30 2 28 3 *", "2026-07-01T00:00:00Z"),
+            ["03-28 03:30:00 +02:00"]
         );
     }
 

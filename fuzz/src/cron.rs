@@ -23,6 +23,8 @@ pub(crate) fn check(text: &str) -> bool {
                 panic!("no tick after {time} in {name}");
             };
             assert!(tick > time);
+            let halfway = time + tick.duration_since(time) / 2;
+            assert_eq!(parsed.next_after(halfway, &zone), Some(tick));
             assert!(parsed.has_day(zone.to_datetime(tick).date()), "{tick}");
             time = tick;
         }
