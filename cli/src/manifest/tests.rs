@@ -193,7 +193,7 @@ fn files_past_a_limit_are_refused() {
             nested(130),
             "f:13: schedules[job].target.http.body: has 130 levels",
         ),
-        (nested(30_000), "f:13: "),
+        (nested(30_000), "f:13: the file has more than 200 levels"),
         (deep_aliases, "f:13: the file has more than 200 levels"),
         (
             aliases,

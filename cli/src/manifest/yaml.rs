@@ -130,7 +130,12 @@ impl Reader {
         for event in Parser::new_from_str(text) {
             let (event, span) = event.map_err(|error| Mistake {
                 line: self.lines_before + error.marker().line(),
-                message: format!("this is no valid YAML: {}", error.info()),
+                // The parser reads ahead in brackets, and has a limit of its own.
+                message: if error.info().contains("recursion limit") {
+                    too_deep()
+                } else {
+                    format!("this is no valid YAML: {}", error.info())
+                },
             })?;
             self.take(event, self.lines_before + span.start.line())?;
         }
@@ -197,12 +202,14 @@ impl Reader {
 
     fn check_depth(&self, below: usize) -> Result<(), String> {
         if self.open.len() + below > MAX_DEPTH {
-            return Err(format!(
-                "the file has more than {MAX_DEPTH} levels: write flatter data"
-            ));
+            return Err(too_deep());
         }
         Ok(())
     }
+}
+
+fn too_deep() -> String {
+    format!("the file has more than {MAX_DEPTH} levels: write flatter data")
 }
 
 fn content(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Content, String> {
