@@ -1,6 +1,6 @@
 #!/bin/sh
 # Usage: fuzz/run.sh MINUTES [TARGET...]. Runs each target with libFuzzer, two at a time. Needs a C++ compiler.
-# Inputs and logs stay in target/fuzz/<target>/, and the next run goes on from them.
+# Inputs and logs stay in target/fuzz/<target>/, and the next run continues with them.
 set -eu
 cd "$(dirname "$0")/.."
 

@@ -7,7 +7,7 @@ use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 use super::TARGETS;
 
-/// Texts at the edges of what parsers expect.
+/// Extreme numbers, signs of the syntax, and odd characters.
 const EDGES: &[&str] = &[
     "",
     "0",

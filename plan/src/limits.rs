@@ -14,7 +14,7 @@ const LEVELS_TO_BODY: usize = 5;
 /// Maximum number of levels in a body. Readers of JSON stop at 128, and count the levels around it too.
 const MAX_BODY_DEPTH: usize = 120;
 
-/// Maximum number of lines of a spec as indented JSON. Parsing takes up to 350 bytes for each.
+/// Maximum number of lines of a spec as indented JSON. Parsing needs up to 350 bytes for each.
 const MAX_LINES: usize = 80_000;
 
 /// Maximum size of the agents' files together. A `ConfigMap` holds no more.

@@ -20,7 +20,7 @@ use crate::workload::WorkloadRef;
 /// Maximum size of all annotations of an object in Kubernetes.
 const MAX_ANNOTATIONS: usize = 256 << 10;
 
-/// Reads the JSON of a resource that nobody has checked. It ignores the status, as the API server does.
+/// Reads the JSON of an unchecked resource. It ignores the status, as the API server does.
 ///
 /// # Errors
 /// The API server would refuse the resource, or it is past a limit.

@@ -52,7 +52,7 @@ pub(super) struct Field {
     pub count: u16,
     /// Names of the values.
     names: &'static [&'static str],
-    /// Example of what the field takes.
+    /// Example of valid values.
     example: &'static str,
 }
 
