@@ -327,7 +327,22 @@ fn a_refused_file_is_explained_with_exit_code_1() {
     let message = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1), "{message}");
     assert!(
-        message.contains("spec.schedules[0].evry: there is no such field"),
+        message.contains("shop.yaml:22: schedules[restock].evry: there is no such field"),
         "{message}"
+    );
+}
+
+#[test]
+fn bash_completes_a_command_with_the_printed_script() {
+    let script = "source <(\"$0\" completion bash); COMP_WORDS=(cabloy sta); COMP_CWORD=1; _cabloy cabloy sta cabloy; echo $COMPREPLY";
+    let mut bash = std::process::Command::new("bash");
+    let output = bash
+        .args(["-c", script, env!("CARGO_BIN_EXE_cabloy")])
+        .output()
+        .unwrap();
+    assert_eq!(
+        String::from_utf8_lossy(&output.stdout),
+        "status\n",
+        "{output:?}"
     );
 }

@@ -270,12 +270,9 @@ const ACCEPTED: [&str; 24] = [
 ];
 
 /// Expressions that the agent and both versions refuse.
-const REFUSED: [&str; 33] = [
+const REFUSED: [&str; 29] = [
     "0 0 0-31 * *",
-    "@midnight",
     "@every 5m",
-    "@DAILY",
-    "22-6 0 * * *",
     "*/0 * * * *",
     "/10 * * * *",
     "0, * * * *",
@@ -298,7 +295,6 @@ const REFUSED: [&str; 33] = [
     "0 0 * * 1#6",
     "0 0 * * 1-5/2#1",
     "0 0 * * +1",
-    "0 0 * * MONDAY",
     "0 0 * * JAN",
     "0 0 * MON *",
     "mon 0 * * *",
@@ -307,7 +303,7 @@ const REFUSED: [&str; 33] = [
 ];
 
 /// Expressions that only some accept: the agent, version 4 and version 5.
-const DISPUTED: [(&str, [bool; 3]); 26] = [
+const DISPUTED: [(&str, [bool; 3]); 30] = [
     // Only the agent accepts these.
     ("0 0 15W * *", [true, false, false]),
     ("0 0 LW * *", [true, false, false]),
@@ -315,6 +311,10 @@ const DISPUTED: [(&str, [bool; 3]); 26] = [
     ("0 0 * * FRI-SUN", [true, false, false]),
     ("0 0 * * MON-FRI#1", [true, false, false]),
     ("0 0 * * 1#2,3#1", [true, false, false]),
+    ("@DAILY", [true, false, false]),
+    ("@midnight", [true, false, false]),
+    ("22-6 0 * * *", [true, false, false]),
+    ("0 0 * * MONDAY", [true, false, false]),
     // The versions disagree about these.
     ("@annually", [true, false, true]),
     ("@minutely", [true, false, true]),
