@@ -466,9 +466,13 @@ async fn a_failure_pauses_a_schedule_until_it_is_triggered() {
         .files
         .edit(|file| file["schedules"][0]["triggers"] = json!([{"id": "again"}]));
     let calls = stage.calls_until("ticks", |calls| calls.len() >= 7).await;
-    assert_eq!(calls[3].key, "\"prod/shop/a@again\"");
+    // The pause ends when the manual run starts. So the next tick can reach the app first.
+    let (manual, ticks): (Vec<_>, Vec<_>) = calls[3..]
+        .iter()
+        .partition(|call| call.key == "\"prod/shop/a@again\"");
+    assert_eq!(manual.len(), 1);
     assert!(
-        calls[4..].iter().all(|call| call.tick() >= triggered),
+        ticks.iter().all(|call| call.tick() >= triggered),
         "what fell due meanwhile is not caught up"
     );
     agent
