@@ -48,6 +48,12 @@ fn only_a_paused_machine_calls_after_a_final_result() {
     holds_in(1_798_261_726_000_672, RuleSets::with_engine());
 }
 
+/// In this world, a leader gives up a run and starts the next tick, but its state is lost.
+#[test]
+fn a_run_that_was_given_up_does_not_return_beside_the_next() {
+    holds_in(1_798_261_726_008_899, RuleSets::with_engine());
+}
+
 fn holds_in(seed: u64, rules: RuleSets) {
     let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
     assert_eq!(found.map(|(_, violation)| violation.to_string()), None);

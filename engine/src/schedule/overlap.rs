@@ -86,7 +86,16 @@ impl ActiveSchedule {
         };
         let together =
             self.schedule.overlap == Overlap::AllowAll || !self.rules.hold(Rule::NoOverlap);
-        together || self.ticks().next().is_none_or(|(first, _)| first == tick)
+        together || self.tick_in_turn().is_none_or(|turn| turn == tick)
+    }
+
+    /// Returns the open tick whose attempt may run longest, or else the first.
+    ///
+    /// A former leader may have given up a run and started the next, and then failed to save the state.
+    fn tick_in_turn(&self) -> Option<Timestamp> {
+        let ends = |(_, open): &(_, &OpenRun)| open.run.running().map(|it| it.deadline);
+        // The last of equal ones wins.
+        self.ticks().rev().max_by_key(ends).map(|(tick, _)| tick)
     }
 
     /// Cancels open runs that a newer tick replaces.

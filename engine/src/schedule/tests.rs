@@ -294,6 +294,19 @@ fn a_new_leader_awaits_the_run_of_another() {
 }
 
 #[test]
+fn an_earlier_run_is_not_retried_beside_a_later_one() {
+    let mut schedule = every(1_000);
+    (schedule.on_timeout, schedule.retry.limit) = (OnTimeout::Retry, 1);
+    let records = [record(1_000, 1_900, vec![]), record(2_000, 2_900, vec![])];
+    let mut former = active(schedule.clone(), 500);
+    let mut active = take_over(schedule, &mut former, &records, 2_100);
+    assert_eq!(drive(&mut active, 2_100), NOTHING);
+    assert_eq!(active.wake(), Some(at(2_900)));
+    end_of(&mut active, &tick(2_000), 2_200, OutcomeKind::Done);
+    assert_eq!(drive(&mut active, 2_200), [1_000]);
+}
+
+#[test]
 fn finished_ticks_stay_finished_when_a_stale_record_returns() {
     let mut first = active(every(1_000), 500);
     drive(&mut first, 1_000);
