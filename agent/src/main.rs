@@ -1,6 +1,6 @@
 //! `cabloy-agent`: the sidecar of a `CabloyJS` app.
 
-use std::net::SocketAddr;
+use std::net::{Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -64,8 +64,8 @@ struct Run {
     /// drain`. Without it, both are unavailable
     #[arg(long, env = "CABLOY_STATE_DIR")]
     state_dir: Option<PathBuf>,
-    /// Address of /healthz, /readyz, /status and /metrics
-    #[arg(long, env = "CABLOY_LISTEN", default_value_t = SocketAddr::from(([0, 0, 0, 0], AGENT_PORT)))]
+    /// Address of /healthz, /readyz, /status and /metrics. `[::]` includes IPv4
+    #[arg(long, env = "CABLOY_LISTEN", default_value_t = SocketAddr::from((Ipv6Addr::UNSPECIFIED, AGENT_PORT)))]
     listen: SocketAddr,
     /// Name of the pod. Omit it outside Kubernetes
     #[arg(long, env = "CABLOY_POD_NAME")]

@@ -44,7 +44,7 @@ struct Run {
     #[command(flatten)]
     agent: AgentOptions,
     /// Address that serves /metrics, /healthz and /readyz.
-    #[arg(long, env = "CABLOY_LISTEN", default_value = "0.0.0.0:8080")]
+    #[arg(long, env = "CABLOY_LISTEN", default_value = "[::]:8080")]
     listen: SocketAddr,
     /// Namespace to watch. Can be repeated. Default: all namespaces.
     #[arg(

@@ -54,7 +54,7 @@ spec:
             {{- if include "cabloy-operator.hasAgentResources" . }}
             - {{ printf "--agent-resources=%s" (toJson .Values.agent.resources) | quote }}
             {{- end }}
-            - --listen=0.0.0.0:8080
+            - --listen=[::]:8080
             - --lease={{ .Release.Namespace }}/{{ include "cabloy-operator.fullname" . }}
             - --concurrency={{ .Values.concurrency }}
             - --log-format={{ .Values.log.format }}
