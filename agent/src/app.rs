@@ -7,6 +7,7 @@
 //! * [`signing`] signs calls, which use the connections of [`connection_pool`].
 //! * [`warm_up`] sends the first requests to the worker processes of `CabloyJS` 4.
 
+mod address;
 mod body;
 mod call;
 pub mod connection_pool;
@@ -17,7 +18,7 @@ pub mod signing;
 mod transport;
 pub mod warm_up;
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,7 +33,7 @@ use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper_util::rt::TokioIo;
 use jiff::Timestamp;
-use tokio::net::{TcpSocket, TcpStream};
+use tokio::net::TcpStream;
 use tokio::sync::watch;
 
 pub use self::body::Body;
@@ -64,7 +65,7 @@ pub struct AppClient {
 #[derive(Debug, thiserror::Error)]
 pub enum Unhealthy {
     /// The app does not respond.
-    #[error(transparent)]
+    #[error("{0}{hint}", hint = port_hint(.0))]
     Call(#[from] CallError),
     /// The status of the response is not 2xx.
     #[error("the health check is answered by {0}")]
@@ -77,6 +78,13 @@ pub enum Unhealthy {
     /// The app did not respond in time.
     #[error("the health check is not answered within {} s", HEALTH_TIMEOUT.as_secs())]
     Timeout,
+}
+
+fn port_hint(error: &CallError) -> &'static str {
+    match error {
+        CallError::Connect { .. } => "; if the app listens on another port, write it in app.port",
+        _ => "",
+    }
 }
 
 impl Unhealthy {
@@ -309,13 +317,7 @@ impl AppClient {
             if let Some(host) = &self.host {
                 return TcpStream::connect((host.as_str(), self.port)).await;
             }
-            let socket = TcpSocket::new_v4()?;
-            if from != Ipv4Addr::LOCALHOST {
-                socket.bind(SocketAddr::from((from, 0)))?;
-            }
-            socket
-                .connect(SocketAddr::from((Ipv4Addr::LOCALHOST, self.port)))
-                .await
+            address::connect_in_pod(from, self.port, *address::POD_IP).await
         };
         let stream = connect.await.map_err(|source| {
             let host = self.host.as_deref().unwrap_or("127.0.0.1");
