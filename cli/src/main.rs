@@ -54,6 +54,11 @@ enum Command {
     Doctor(doctor::DoctorArgs),
     /// Shows what an edit of a file changes, and which pods restart
     Plan(Box<plan::PlanArgs>),
+    /// Prints the script with which a shell completes commands and options
+    Completion {
+        /// Shell for the script. Load it with: source <(cabloy completion bash)
+        shell: clap_complete::Shell,
+    },
 }
 
 /// Returns the command as the user calls it. `kubectl-cabloy` is a link to this program.
@@ -95,5 +100,11 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Rewind(args) => rewind::run(args).await,
         Command::Doctor(args) => doctor::run(args).await,
         Command::Plan(args) => plan::run(*args).await,
+        Command::Completion { shell } => {
+            let mut script = Vec::new();
+            clap_complete::generate(shell, &mut Cli::command(), "cabloy", &mut script);
+            let written = std::io::Write::write_all(&mut std::io::stdout(), &script);
+            Ok(written.map_err(anyhow::Error::from)?)
+        }
     }
 }
