@@ -1561,7 +1561,9 @@ spec:
                   description: Workload that runs the app.
                   properties:
                     container:
-                      description: 'Container that runs the app. Default: the first container.'
+                      description: |-
+                        Container that runs the app. Default: the one that has the configuration already, or that declares `app.port`, or
+                        that the annotation `kubectl.kubernetes.io/default-container` names, or else the first.
                       maxLength: 63
                       nullable: true
                       type: string
@@ -1641,6 +1643,8 @@ spec:
               message: 'write either connection or host: a role with a host inherits nothing from a connection'
               rule: has(self.app.generation) || !has(self.redis.roles) || self.redis.roles.all(r, !has(self.redis.roles[r].host) || !has(self.redis.roles[r].connection))
           status:
+            default:
+              observedGeneration: -1
             description: Observed state of the `CabloyCluster`.
             nullable: true
             properties:

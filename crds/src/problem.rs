@@ -103,6 +103,8 @@ problems! {
         WorkloadRefused: Error,
         /// `envFrom` of a workload may also set `NODE_OPTIONS`.
         AppliedOverEnvFrom: Hint,
+        /// A workload has several containers, and does not show which one runs the app.
+        ContainerUnclear: Hint,
         /// The termination grace period is too short for the requested pause.
         GracePeriodTooShort: Hint,
         /// A newer agent is available.

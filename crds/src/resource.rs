@@ -251,6 +251,8 @@ pub fn crd() -> serde_json::Value {
     let schema = &mut crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
     former::add_to_schema(&mut schema["properties"]["spec"]);
     allow_empty_choices(&mut schema["properties"]["spec"]);
+    // Flux and Helm take a resource without this field for ready.
+    schema["properties"]["status"]["default"] = serde_json::json!({ "observedGeneration": -1 });
     crd
 }
 

@@ -1,7 +1,9 @@
 //! Renders all objects to write.
 
 mod agent_file;
+mod agent_resources;
 mod boot;
+mod containers;
 mod former_secrets;
 mod injection;
 mod master_sets;

@@ -43,6 +43,8 @@ pub struct AgentPod {
     pub was_ready: bool,
     /// Image of the agent, if the pod has one.
     pub agent_image: Option<String>,
+    /// Whether kubelet cannot get that image.
+    pub lacks_agent_image: bool,
     /// Whether the agent's container runs.
     pub agent_runs: bool,
     /// Whether the agent's container has ended and restarts. It then uses the files that the pod has, possibly old ones.
@@ -106,6 +108,10 @@ impl AgentPod {
             }),
             was_ready: status.is_some_and(was_ready),
             agent_image: agent.and_then(|agent| agent.image.clone()),
+            lacks_agent_image: agent_state
+                .and_then(|agent| agent.state.as_ref()?.waiting.as_ref()?.reason.as_ref())
+                // ErrImagePull, ImagePullBackOff, ErrImageNeverPull and InvalidImageName.
+                .is_some_and(|reason| reason.contains("Image")),
             agent_runs,
             agent_restarts: !agent_runs && agent_state.is_some_and(has_ended),
             synced_config_hash: pod.annotations().get(CONFIG_SYNCED).cloned(),

@@ -4,12 +4,14 @@ use std::fmt;
 
 use cabloy_crds::{
     names::AGENT_CONTAINER,
-    object_names::{BOOT_CONFIG_MAP, CLAIMED_BY, INJECT, SECRETS_CHANGED_AT},
+    object_names::{
+        BOOT_CONFIG_MAP, BOOT_VOLUME, CLAIMED_BY, FIELD_MANAGER, INJECT, SECRETS_CHANGED_AT,
+    },
     resource::{Workload, WorkloadKind},
 };
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use kube_core::ApiResource;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::former;
 
@@ -117,9 +119,25 @@ impl LiveWorkload {
     }
 
     /// Returns the boot `ConfigMap` that the pod template names.
+    ///
+    /// A manifest with an empty `annotations:` deletes all annotations. The volume names the `ConfigMap` too.
     #[must_use]
     pub fn boot(&self) -> Option<&str> {
-        self.template_annotation(BOOT_CONFIG_MAP)
+        self.template_annotation(BOOT_CONFIG_MAP).or_else(|| {
+            self.claimed_by()?;
+            let mut volumes = self.list("/spec/template/spec/volumes").iter();
+            volumes.find(|it| has_name(it, BOOT_VOLUME))?["configMap"]["name"].as_str()
+        })
+    }
+
+    /// Returns whether the API server knows the operator as an owner of a container's `preStop` hook.
+    pub(crate) fn has_our_hook(&self, container: &str) -> bool {
+        let key = format!("k:{}", json!({ "name": container }));
+        self.list("/metadata/managedFields").iter().any(|it| {
+            let containers = &it["fieldsV1"]["f:spec"]["f:template"]["f:spec"]["f:containers"];
+            it["manager"] == FIELD_MANAGER
+                && containers[&key]["f:lifecycle"]["f:preStop"].is_object()
+        })
     }
 
     /// Returns the time of the password change for which the pods were last rolled out.
@@ -139,16 +157,6 @@ impl LiveWorkload {
     #[must_use]
     pub fn containers(&self) -> &[Value] {
         self.list("/spec/template/spec/containers")
-    }
-
-    /// Returns the container called `name`, or the first one.
-    #[must_use]
-    pub fn container(&self, name: Option<&str>) -> Option<&Value> {
-        let mut containers = self.containers().iter();
-        match name {
-            Some(name) => containers.find(|container| has_name(container, name)),
-            None => containers.next(),
-        }
     }
 
     /// Returns the agent's container.

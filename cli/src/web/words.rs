@@ -568,6 +568,7 @@ impl Words {
             "RepeatedlyRemoved" => "Agent 被反复移除",
             "WorkloadRefused" => "工作负载被集群拒绝",
             "AppliedOverEnvFrom" => "envFrom 可能设置 NODE_OPTIONS",
+            "ContainerUnclear" => "无法确定应用所在的容器",
             "GracePeriodTooShort" => "终止宽限期过短",
             "UpdateAvailable" => "有新版 Agent",
             "RollingOut" => "正在滚动更新",

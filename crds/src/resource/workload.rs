@@ -16,7 +16,8 @@ pub struct Workload {
     #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')")
         .message("must be the name of a workload of this namespace: lower-case letters, digits, '-' and '.'"))]
     pub name: String,
-    /// Container that runs the app. Default: the first container.
+    /// Container that runs the app. Default: the one that has the configuration already, or that declares `app.port`, or
+    /// that the annotation `kubectl.kubernetes.io/default-container` names, or else the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     #[x_kube(

@@ -150,7 +150,7 @@ pub fn compute(
                     .iter()
                     .map(|warning| finding(ProblemKind::AcceptedWithWarnings, warning)),
             );
-            findings.extend(workloads::findings(applied));
+            findings.extend(workloads::findings(applied, &found.pods));
             if validated.agent.is_none() {
                 // Without agents there are no schedules, startup tasks or leader.
                 status = CabloyClusterStatus::default();

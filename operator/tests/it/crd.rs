@@ -1129,3 +1129,15 @@ async fn kubectl_reads_the_crd_as_it_was_generated() {
         serde_json::from_value(cabloy_crds::resource::crd()).unwrap();
     assert!(read.spec == generated.spec);
 }
+
+#[tokio::test]
+async fn a_resource_that_no_operator_has_seen_is_behind_its_generation() {
+    let client = Cluster::control_plane().client().await;
+    install(&client).await;
+    let object = json!({
+        "apiVersion": "cabloy.io/v1alpha1", "kind": "CabloyCluster", "metadata": { "name": "unseen" },
+        "spec": { "app": { "framework": "generic" }, "workloads": [{ "name": "web" }], "redis": { "host": "redis" } },
+    });
+    let admitted = admit(&client, "default", &object).await.unwrap();
+    assert_eq!(admitted["status"], json!({ "observedGeneration": -1 }));
+}

@@ -665,3 +665,36 @@ async fn names_that_the_manifest_uses_are_reported_and_left_alone() {
     stage.apply(&deployment("web")).await;
     stage.await_agent("deployment", "web").await;
 }
+
+#[tokio::test]
+async fn the_record_survives_the_loss_of_annotations_and_of_its_config_map() {
+    let stage = Stage::set("record").await;
+    stage.apply(&deployment("web")).await;
+    stage.apply(&shop(&json!({}))).await;
+    stage.await_agent("deployment", "web").await;
+    stage.settle("shop").await;
+    let before = stage.get("deployment", "web").await;
+    let template = &before["spec"]["template"];
+    let boot = text(&template["metadata"]["annotations"]["cabloy.io/boot"]);
+
+    stage.kubectl(&["delete", "configmap", &boot]).await;
+    stage.settle("shop").await;
+    assert!(stage.config_maps().await.contains_key(&boot));
+    let after = stage.get("deployment", "web").await;
+    assert_eq!(
+        after["metadata"]["generation"],
+        before["metadata"]["generation"]
+    );
+
+    // kubectl and Helm 3 send this for a manifest with an empty `annotations:`.
+    let patch = r#"--patch={"spec":{"template":{"metadata":{"annotations":null}}}}"#;
+    stage.kubectl(&["patch", "deployment", "web", patch]).await;
+    stage.settle("shop").await;
+    let after = stage.get("deployment", "web").await["spec"]["template"].take();
+    assert_eq!(after["spec"], template["spec"]);
+    assert_eq!(after["metadata"]["annotations"]["cabloy.io/boot"], boot);
+    assert_eq!(
+        stage.condition("shop", "WorkloadsApplied").await["status"],
+        "True"
+    );
+}

@@ -13,6 +13,7 @@ use cabloy_crds::{
     role_move::RoleMove,
 };
 
+use super::containers;
 use super::master_sets::{with_master_sets, without_abandoned};
 use crate::{
     observed::{ObservedRevision, ObservedState},
@@ -233,16 +234,16 @@ fn image<'a>(
     found: &ObservedState,
     revision: &'a ObservedRevision,
 ) -> &'a str {
-    let workload = validated.workloads.iter().find(|workload| {
-        found
-            .live(&workload.reference)
-            .is_some_and(|live| live.uid() == revision.owner)
+    let owner = validated.workloads.iter().find_map(|workload| {
+        let live = found.live(&workload.reference)?;
+        (live.uid() == revision.owner).then_some((workload.container.as_deref(), live))
     });
-    let wanted = workload.and_then(|workload| workload.container.as_deref());
-    let mut containers = revision.containers.iter();
-    let container = match wanted {
-        Some(wanted) => containers.find(|(name, _)| name == wanted),
-        None => containers.next(),
+    let called = |wanted: &str| revision.containers.iter().find(|(name, _)| name == wanted);
+    let container = match owner {
+        Some((Some(named), _)) => called(named),
+        _ => owner
+            .and_then(|(_, live)| called(containers::of_app(live, None, validated.app.port)?.name))
+            .or(revision.containers.first()),
     };
     container.map_or("", |(_, image)| image)
 }

@@ -4,7 +4,7 @@
 //! names stores them. The operator applies the stored fields again until somebody edits the resource or the workload,
 //! or replaces the pods anyway. So a new version of the operator restarts no pods, even if it renders different fields.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use cabloy_crds::{
     digest::hex,
@@ -22,13 +22,14 @@ use cabloy_crds::{
     resource::{AgentUpdate, DeletionPolicy, Drain, OnRedisChange, Role, WorkloadKind},
     role_move::RoleMove,
 };
-use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube_core::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::{
-    BootConfig, Settings, WorkloadPlan,
+    BootConfig, Settings, WorkloadPlan, agent_resources,
     boot::has_preload,
+    containers,
     former_secrets::{self, FORMER_SECRETS_VOLUME},
     pre_stop, probes, secrets,
 };
@@ -36,7 +37,7 @@ use crate::{
     injected_fields::InjectedFields,
     observed::ObservedState,
     validate::{AgentSettings, Secret, ValidatedCluster, Workload},
-    workload::LiveWorkload,
+    workload::{LiveWorkload, has_name},
 };
 
 const APP_CONFIG_VOLUME: &str = "cabloy-app-config-";
@@ -78,8 +79,8 @@ pub enum Blocked {
     },
     /// The workload's manifest sets `NODE_OPTIONS`.
     #[error(
-        "its container {container} sets NODE_OPTIONS itself, and the preload needs it: move its flags to \
-         workloads[].nodeOptions, and remove it from the manifest"
+        "its container {container} sets NODE_OPTIONS itself, so new pods start without the preload and use the Redis \
+         of the image: move its flags to workloads[].nodeOptions, and remove it from the manifest"
     )]
     NodeOptionsConflict {
         /// Container that sets it.
@@ -87,13 +88,19 @@ pub enum Blocked {
     },
     /// Something keeps removing the injected fields.
     #[error(
-        "a tool removed the agent three times in ten minutes, so the operator stopped adding it: deploy with kubectl \
-         apply, Helm, Flux or Argo CD, and then edit this resource"
+        "a tool removed the agent three times in ten minutes, so the operator stopped adding it: deploy without \
+         kubectl replace, helm --force and Replace=true of Argo CD, and then edit this resource"
     )]
     RepeatedlyRemoved,
     /// The workload's manifest uses names that the agent needs.
     #[error("its manifest uses names that the agent needs: {0}; rename them there")]
     NameConflict(String),
+    /// This container of the workload declares the agent's port.
+    #[error(
+        "its container {0} declares port {AGENT_PORT}, which the agent needs: give the container another port, or \
+         remove the declaration if it does not listen there"
+    )]
+    PortConflict(String),
     /// The pods need a `ConfigMap`, but somebody else has created one with this name.
     #[error(
         "its pods need ConfigMap {0}, but somebody else has created one with this name: rename it, or this CabloyCluster"
@@ -119,7 +126,7 @@ impl Blocked {
             Self::ContainerNotFound { .. } => ProblemKind::ContainerNotFound,
             Self::NodeOptionsConflict { .. } => ProblemKind::NodeOptionsConflict,
             Self::RepeatedlyRemoved => ProblemKind::RepeatedlyRemoved,
-            Self::NameConflict(_) => ProblemKind::NameConflict,
+            Self::NameConflict(_) | Self::PortConflict(_) => ProblemKind::NameConflict,
             Self::ConfigMapConflict(_) => ProblemKind::ConfigMapConflict,
             Self::InjectionForbidden | Self::WorkloadRefused(_) | Self::RemovalRefused(_) => {
                 ProblemKind::WorkloadRefused
@@ -151,6 +158,8 @@ pub enum WorkloadNotice {
         /// Image that the operator would inject now.
         available: String,
     },
+    /// This container has the configuration, but nothing shows that it runs the app.
+    ContainerUnclear(String),
     /// `envFrom` may set `NODE_OPTIONS`. The operator cannot read its sources.
     EnvFrom,
     /// Pods get the preload for the first time. It replaces `NODE_OPTIONS` of the image.
@@ -212,23 +221,27 @@ fn injection(
     if let Some(injected) = &injected {
         injected.remove_from(&mut own.0);
     }
-    let container = own
-        .container(workload.container.as_deref())
-        .ok_or_else(|| Blocked::ContainerNotFound {
-            wanted: workload.container.clone().unwrap_or_default(),
-            present: names(own.containers()),
-        })?;
-    let container_name = container["name"].as_str().unwrap_or_default();
-
     let mut notes = Vec::new();
+    let container_name = app_container(validated, workload, live, &mut notes)?;
+    let mut container = (own.containers().iter())
+        .find(|it| has_name(it, container_name))
+        .map_or(Value::Null, Value::clone);
+    if is_record_lost && live.has_our_hook(container_name) {
+        container["lifecycle"] = Value::Null;
+    }
+    let recorded = injected.as_ref().map(|it| &it.0["metadata"]["annotations"]);
+    let last_change = live
+        .secrets()
+        .or_else(|| recorded?[SECRETS_CHANGED_AT].as_str());
     let mut target = Target {
         validated,
         workload,
         settings,
         container: container_name,
         runs_as_root: own.run_as_user() == Some(0),
-        pre_stop: pre_stop::seconds(validated.pause, &own, container, &mut notes),
-        secrets_changed_at: secrets_changed_at(validated, live, container_name, found, &mut notes),
+        pre_stop: pre_stop::seconds(validated.pause, &own, &container, &mut notes),
+        secrets_changed_at: secrets_changed_at(validated, live, container_name, found, &mut notes)
+            .or(last_change.map(str::to_owned)),
         former_files: former_secrets::needed_files(moves),
     };
     let [is_same_redis, is_same_workload] = target.inputs().map(|(name, digest)| {
@@ -289,6 +302,31 @@ fn injection(
     Ok((patch(validated, workload, live, &fields), notes, config_map))
 }
 
+/// Returns the name of the container that gets the configuration.
+fn app_container<'a>(
+    validated: &ValidatedCluster,
+    workload: &Workload,
+    live: &'a LiveWorkload,
+    notes: &mut Vec<WorkloadNotice>,
+) -> Result<&'a str, Blocked> {
+    // If the agent is there already, the port may be declared for it.
+    let gets_agent = validated.agent.is_some() && !live.is_injected();
+    if let Some(container) = containers::with_agent_port(live).filter(|_| gets_agent) {
+        return Err(Blocked::PortConflict(container.to_owned()));
+    }
+    let named = workload.container.as_deref();
+    let app = containers::of_app(live, named, validated.app.port).ok_or_else(|| {
+        Blocked::ContainerNotFound {
+            wanted: named.unwrap_or_default().to_owned(),
+            present: names(live.containers()),
+        }
+    })?;
+    if !app.is_evident {
+        notes.push(WorkloadNotice::ContainerUnclear(app.name.to_owned()));
+    }
+    Ok(app.name)
+}
+
 /// Returns whether the first rollout with the injected fields is still to finish.
 fn is_first_injection(workload: &Workload, live: &LiveWorkload, found: &ObservedState) -> bool {
     let revisions = found.revisions.iter();
@@ -339,8 +377,7 @@ fn names(items: &[Value]) -> String {
         .join(", ")
 }
 
-/// Returns the time of the password change for which the pods were last rolled out, or for which they are rolled out
-/// now.
+/// Returns the time of a password change, if the pods must be rolled out for it now.
 fn secrets_changed_at(
     validated: &ValidatedCluster,
     live: &LiveWorkload,
@@ -356,9 +393,9 @@ fn secrets_changed_at(
         }
         (OnRedisChange::Manual, Some(_)) => {
             notes.push(WorkloadNotice::RolloutPending);
-            live.secrets().map(str::to_owned)
+            None
         }
-        (_, None) => live.secrets().map(str::to_owned),
+        (_, None) => None,
     }
 }
 
@@ -579,7 +616,7 @@ impl Target<'_> {
             "readinessProbe": probes::readiness(),
             // Kubernetes runs this hook as soon as the pod terminates, long before the app stops.
             "lifecycle": { "preStop": { "exec": { "command": ["/cabloy-agent", "drain"] } } },
-            "resources": resources(&agent.resources, &self.settings.agent_resources),
+            "resources": agent_resources::with_defaults(&agent.resources, &self.settings.agent_resources),
             "securityContext": security,
             "terminationMessagePolicy": "FallbackToLogsOnError",
             "volumeMounts": mounts,
@@ -641,23 +678,6 @@ fn config_volume(validated: &ValidatedCluster) -> Value {
         } })
     }));
     json!({ "name": CONFIG_VOLUME, "projected": { "sources": sources } })
-}
-
-/// Adds the installation's defaults to the resource requirements of the agent.
-fn resources(
-    asked: &ResourceRequirements,
-    defaults: &ResourceRequirements,
-) -> ResourceRequirements {
-    let with_defaults = |asked: &Option<BTreeMap<_, _>>, defaults: &Option<BTreeMap<_, _>>| {
-        let mut quantities = defaults.clone().unwrap_or_default();
-        quantities.extend(asked.clone().unwrap_or_default());
-        Some(quantities).filter(|quantities| !quantities.is_empty())
-    };
-    ResourceRequirements {
-        requests: with_defaults(&asked.requests, &defaults.requests),
-        limits: with_defaults(&asked.limits, &defaults.limits),
-        claims: asked.claims.clone(),
-    }
 }
 
 #[cfg(test)]

@@ -1,13 +1,17 @@
 //! Reports whether workloads have their configuration, and how far their rollouts are.
 
-use cabloy_crds::{names::AGENT_CONTAINER, problem::ProblemKind, resource::WorkloadStatus};
-use cabloy_plan::{LiveWorkload, WorkloadNotice, WorkloadRef};
+use cabloy_crds::{
+    names::AGENT_CONTAINER,
+    problem::ProblemKind,
+    resource::{WorkloadKind, WorkloadStatus},
+};
+use cabloy_plan::{AgentPod, LiveWorkload, WorkloadNotice, WorkloadRef};
 
 use super::{Finding, finding};
 use crate::controller::apply::{Applied, WorkloadOutcome};
 
 /// Returns the problems of all workloads.
-pub(super) fn findings(applied: &Applied) -> Vec<Finding> {
+pub(super) fn findings(applied: &Applied, pods: &[AgentPod]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (reference, outcome) in &applied.workloads {
         match outcome {
@@ -23,7 +27,7 @@ pub(super) fn findings(applied: &Applied) -> Vec<Finding> {
                 // The pods run an older configuration on purpose. So the rollout is not reported until somebody starts
                 // it.
                 if !notes.contains(&WorkloadNotice::RolloutPending) {
-                    findings.extend(rollout(reference, live));
+                    findings.extend(rollout(reference, live, pods));
                 }
             }
         }
@@ -38,6 +42,13 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
             format!(
                 "{reference} runs on an older Redis configuration or older passwords, because rollout.onRedisChange is \
                  Manual: set it to Restart to restart the pods"
+            ),
+        ),
+        WorkloadNotice::ContainerUnclear(container) => (
+            ProblemKind::ContainerUnclear,
+            format!(
+                "{reference}: its container {container} has the configuration, but the manifest does not show that it \
+                 runs the app: write the app's container in workloads[].container"
             ),
         ),
         WorkloadNotice::EnvFrom => (
@@ -67,24 +78,59 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
     Some(finding(kind, message))
 }
 
-fn rollout(reference: &WorkloadRef, live: &LiveWorkload) -> Option<Finding> {
+fn rollout(reference: &WorkloadRef, live: &LiveWorkload, pods: &[AgentPod]) -> Option<Finding> {
     let wanted = live.replicas(reference.kind);
     let progress = live.progress(reference.kind);
     if live.is_rolled_out(reference.kind) {
         return None;
     }
+    let obstacle = obstacle(reference, live, pods).map_or_else(String::new, |it| format!("; {it}"));
     if let Some(failure) = live.rollout_failure().filter(|_| live.is_observed()) {
         return Some(finding(
             ProblemKind::RolloutFailed,
-            format!("{reference}: {failure}{}", resources_hint(failure)),
+            format!(
+                "{reference}: {failure}{}{obstacle}",
+                resources_hint(failure)
+            ),
         ));
     }
     let message = format!(
-        "{reference}: {} of {wanted} pods run the newest revision, {} are ready",
+        "{reference}: {} of {wanted} pods run the newest revision, {} are ready{obstacle}",
         progress.updated.min(wanted),
         progress.available
     );
     Some(finding(ProblemKind::RollingOut, message))
+}
+
+/// Returns why a rollout may never end by itself, and the way out.
+fn obstacle(reference: &WorkloadRef, live: &LiveWorkload, pods: &[AgentPod]) -> Option<String> {
+    let mut newest = pods
+        .iter()
+        .filter(|it| it.boot_config_map.as_deref() == live.boot());
+    if let Some(pod) = newest.find(|it| it.lacks_agent_image) {
+        return Some(format!(
+            "pod {} cannot pull the agent's image {}: push it to that registry, or add imagePullSecrets to the pods",
+            pod.name,
+            pod.agent_image.as_deref().unwrap_or_default()
+        ));
+    }
+    if !live.is_rolling(reference.kind) {
+        return None;
+    }
+    if live.0["spec"]["updateStrategy"]["type"] == "OnDelete" {
+        return Some("its updateStrategy is OnDelete: delete the old pods".to_owned());
+    }
+    let progress = live.progress(reference.kind);
+    let is_stuck = progress.updated == 0 && progress.available == 0;
+    (reference.kind == WorkloadKind::StatefulSet && is_stuck).then(|| {
+        format!(
+            "a StatefulSet replaces no pod that is not ready: if it stays so, delete pod {}-{}",
+            reference.name,
+            live.0["spec"]["ordinals"]["start"]
+                .as_i64()
+                .unwrap_or_default()
+        )
+    })
 }
 
 /// Returns a hint if a quota or a `LimitRange` rejects pods because of the agent's container.
@@ -139,5 +185,46 @@ fn status(reference: &WorkloadRef, outcome: &WorkloadOutcome) -> WorkloadStatus 
                 ..status
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn a_rollout_that_cannot_end_names_the_way_out() {
+        let said = |kind, live: Value, pods: &[AgentPod]| {
+            let name = "web".to_owned();
+            let finding = rollout(&WorkloadRef { kind, name }, &LiveWorkload(live), pods);
+            finding.unwrap().message
+        };
+        let set = WorkloadKind::StatefulSet;
+        let unready = json!({ "status": { "replicas": 1 } });
+        assert!(said(set, unready.clone(), &[]).ends_with("delete pod web-0"));
+        assert!(said(WorkloadKind::Deployment, unready.clone(), &[]).ends_with("0 are ready"));
+        let mut ready = json!({ "status": { "replicas": 1, "readyReplicas": 1 } });
+        assert!(said(set, ready.clone(), &[]).ends_with("1 are ready"));
+        ready["spec"]["updateStrategy"]["type"] = "OnDelete".into();
+        assert!(said(set, ready, &[]).ends_with("OnDelete: delete the old pods"));
+
+        let pod = json!({
+            "metadata": { "name": "web-0" },
+            "spec": { "containers": [], "initContainers": [{ "name": AGENT_CONTAINER, "image": "agent:2" }] },
+            "status": { "initContainerStatuses": [
+                { "name": AGENT_CONTAINER, "state": { "waiting": { "reason": "ImagePullBackOff" } } },
+            ] },
+        });
+        let pod = AgentPod::of(
+            &serde_json::from_value(pod).unwrap(),
+            jiff::Timestamp::UNIX_EPOCH,
+        );
+        let message = said(set, unready, &[pod.unwrap()]);
+        assert!(
+            message.contains("pod web-0 cannot pull the agent's image agent:2"),
+            "{message}"
+        );
     }
 }

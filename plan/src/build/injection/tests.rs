@@ -4,6 +4,7 @@ use cabloy_crds::{
     agent_status::{AgentStatus, ConfigStatus, RevisionStatus},
     object_names::INJECTED_FIELDS,
 };
+use k8s_openapi::api::core::v1::ResourceRequirements;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -181,10 +182,14 @@ proptest! {
         let validated = sound(&json!({ "redis": { "connections": { "default": secret } }, "agent": { "enabled": agent } }));
         let before = World::new(&pod);
         let mut world = before.clone();
-        prop_assert_eq!(world.reconcile(&validated), vec![]);
+        let notes = match before.live.containers() {
+            [first, _, ..] => vec![WorkloadNotice::ContainerUnclear(first["name"].as_str().unwrap().into())],
+            _ => vec![],
+        };
+        prop_assert_eq!(&world.reconcile(&validated), &notes);
         prop_assert!(world.template() != before.template());
         let injected = world.clone();
-        prop_assert_eq!(world.reconcile(&validated), vec![]);
+        prop_assert_eq!(world.reconcile(&validated), notes);
         prop_assert_eq!(&world.live, &injected.live);
         world.withdraw();
         prop_assert_eq!(&world.live, &before.live);
@@ -652,6 +657,116 @@ fn the_resource_overrides_the_resources_of_the_installation() {
         world.agent()["resources"],
         json!({ "requests": { "cpu": "1", "memory": "16Mi" }, "limits": { "cpu": "2", "memory": "64Mi" } })
     );
+}
+
+#[test]
+fn a_default_never_puts_a_request_above_its_limit() {
+    for (side, asked, request, limit) in [
+        ("requests", "128Mi", "128Mi", "128Mi"),
+        ("requests", "0.5G", "0.5G", "0.5G"),
+        ("requests", "65M", "65M", "64Mi"),
+        ("limits", "8Mi", "8Mi", "8Mi"),
+    ] {
+        let mut world = World::with_app(&json!({}));
+        let memory = |request, limit| json!({ "requests": { "memory": request }, "limits": { "memory": limit } });
+        world.settings.agent_resources = serde_json::from_value(memory("16Mi", "64Mi")).unwrap();
+        let resources = json!({ side: { "memory": asked } });
+        world.reconcile(&sound(&json!({ "agent": { "resources": resources } })));
+        assert_eq!(world.agent()["resources"], memory(request, limit));
+    }
+}
+
+#[test]
+fn deleted_annotations_return_as_they_were() {
+    let validated = sound(&json!({}));
+    let mut world = World::with_app(&json!({}));
+    world.live.0["metadata"]["labels"] = json!({ CLAIMED_BY: "uid-of-mall" });
+    world.reconcile(&validated);
+    let before = world.live.clone();
+    world.settings.agent_version = "2.0.0".into();
+    world.live.0["spec"]["template"]["metadata"]["annotations"] = Value::Null;
+    world.reconcile(&validated);
+    assert_eq!(world.live, before);
+}
+
+/// Returns the container with the configuration, and whether the user is asked to name it.
+fn configured(world: &mut World) -> (String, bool) {
+    let notes = world.reconcile(&sound(&json!({})));
+    let mut all = world.live.containers().iter();
+    let name = all.find(|it| it["env"].is_array()).unwrap()["name"].as_str();
+    assert!(all.all(|it| it["env"].is_null()));
+    let name = name.unwrap().to_owned();
+    let is_unclear = notes.contains(&WorkloadNotice::ContainerUnclear(name.clone()));
+    (name, is_unclear)
+}
+
+#[test]
+fn the_app_is_found_behind_a_proxy() {
+    let behind_proxy = |app| World::new(&json!({ "containers": [{ "name": "proxy" }, app] }));
+    let mut world = behind_proxy(json!({ "name": "app", "ports": [{ "containerPort": 7002 }] }));
+    assert_eq!(configured(&mut world), ("app".into(), false));
+
+    let mut world = behind_proxy(json!({ "name": "app" }));
+    let mut unclear = world.clone();
+    let default = json!({ "kubectl.kubernetes.io/default-container": "app" });
+    world.live.0["spec"]["template"]["metadata"]["annotations"] = default.clone();
+    assert_eq!(configured(&mut world), ("app".into(), false));
+
+    assert_eq!(configured(&mut unclear), ("proxy".into(), true));
+    merge(
+        &mut unclear.live.0["spec"]["template"]["metadata"]["annotations"],
+        &default,
+    );
+    assert_eq!(configured(&mut unclear), ("proxy".into(), true));
+}
+
+#[test]
+fn a_proxy_that_is_added_in_front_does_not_take_the_configuration() {
+    let validated =
+        sound(&json!({ "startups": [{ "name": "m", "target": { "http": { "path": "/" } } }] }));
+    let revisions = |world: &mut World| {
+        let containers = world.live.containers().iter();
+        let text = |value: &Value| value.as_str().unwrap().to_owned();
+        world.found.revisions = vec![ObservedRevision {
+            owner: world.live.uid().into(),
+            hash: "h".into(),
+            containers: containers
+                .map(|it| (text(&it["name"]), text(&it["image"])))
+                .collect(),
+            ..ObservedRevision::default()
+        }];
+        let mut files = world
+            .plan(&validated)
+            .1
+            .into_iter()
+            .filter_map(|it| it.data);
+        let file = files.find_map(|mut it| it.remove(AGENT_FILE)).unwrap();
+        serde_json::from_str::<Value>(&file).unwrap()["revisions"]["h"]["startups"]["m"].clone()
+    };
+    let mut world = World::with_app(&json!({}));
+    assert_eq!(configured(&mut world), ("app".into(), false));
+    let before = revisions(&mut world);
+    let all = &mut world.live.0["spec"]["template"]["spec"]["containers"];
+    all.as_array_mut()
+        .unwrap()
+        .insert(0, json!({ "name": "proxy", "image": "proxy:1" }));
+    assert_eq!(configured(&mut world), ("app".into(), true));
+    assert!(before.is_string());
+    assert_eq!(revisions(&mut world), before, "no migration runs again");
+}
+
+#[test]
+fn no_agent_is_added_beside_a_container_with_its_port() {
+    let on = |protocol| {
+        World::with_app(&json!({ "ports": [{ "containerPort": 7070, "protocol": protocol }] }))
+    };
+    let validated = sound(&json!({}));
+    assert_eq!(
+        on("TCP").blocked(&validated),
+        Blocked::PortConflict("app".into())
+    );
+    on("UDP").reconcile(&validated);
+    on("TCP").reconcile(&sound(&json!({ "agent": { "enabled": false } })));
 }
 
 #[test]

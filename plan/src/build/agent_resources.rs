@@ -1,0 +1,54 @@
+//! CPU and memory of the agent's container.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::{
+    api::core::v1::ResourceRequirements, apimachinery::pkg::api::resource::Quantity,
+};
+
+/// Adds the installation's defaults. A default gives way if it would put a request above its limit.
+pub(super) fn with_defaults(
+    asked: &ResourceRequirements,
+    defaults: &ResourceRequirements,
+) -> ResourceRequirements {
+    let all = |quantities: &Option<BTreeMap<_, _>>| quantities.clone().unwrap_or_default();
+    let (mut requests, mut limits) = (all(&defaults.requests), all(&defaults.limits));
+    for (name, request) in all(&asked.requests) {
+        if limits.get(&name).is_some_and(|it| is_above(&request, it)) {
+            limits.insert(name.clone(), request.clone());
+        }
+        requests.insert(name, request);
+    }
+    for (name, limit) in all(&asked.limits) {
+        let is_default = !all(&asked.requests).contains_key(&name);
+        if is_default && requests.get(&name).is_some_and(|it| is_above(it, &limit)) {
+            requests.insert(name.clone(), limit.clone());
+        }
+        limits.insert(name, limit);
+    }
+    ResourceRequirements {
+        requests: Some(requests).filter(|it| !it.is_empty()),
+        limits: Some(limits).filter(|it| !it.is_empty()),
+        claims: asked.claims.clone(),
+    }
+}
+
+fn is_above(one: &Quantity, other: &Quantity) -> bool {
+    value(one).zip(value(other)).is_some_and(|(a, b)| a > b)
+}
+
+fn value(Quantity(text): &Quantity) -> Option<f64> {
+    let number = text.trim_end_matches(char::is_alphabetic);
+    let factor = match &text[number.len()..] {
+        "" => 1.0,
+        "m" => 1e-3,
+        "k" => 1e3,
+        "M" => 1e6,
+        "G" => 1e9,
+        "Ki" => 1024.0,
+        "Mi" => 1024.0 * 1024.0,
+        "Gi" => 1024.0 * 1024.0 * 1024.0,
+        _ => return None,
+    };
+    Some(number.parse::<f64>().ok()? * factor)
+}
