@@ -252,7 +252,8 @@ pub fn crd() -> serde_json::Value {
     former::add_to_schema(&mut schema["properties"]["spec"]);
     allow_empty_choices(&mut schema["properties"]["spec"]);
     // Flux and Helm take a resource without this field for ready.
-    schema["properties"]["status"]["default"] = serde_json::json!({ "observedGeneration": -1 });
+    schema["properties"]["status"]["default"] =
+        serde_json::json!({ "observedGeneration": status::NO_GENERATION });
     crd
 }
 

@@ -54,6 +54,17 @@ pub struct CabloyClusterStatus {
     pub native_schedules: Option<NativeSchedulesStatus>,
 }
 
+/// `observedGeneration` that the API server shows until an operator writes the status.
+pub(super) const NO_GENERATION: i64 = -1;
+
+impl CabloyClusterStatus {
+    /// Returns whether an operator has written this status. Otherwise it is the default of the schema.
+    #[must_use]
+    pub fn is_written(&self) -> bool {
+        self.observed_generation != Some(NO_GENERATION)
+    }
+}
+
 /// State of the guard of native schedules.
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -97,7 +97,7 @@ pub(super) fn last_status(
         .and_then(|known| known.last_status.as_ref());
     written
         .map(|(status, _)| status.clone())
-        .or_else(|| seen.cloned())
+        .or_else(|| seen.filter(|it| it.is_written()).cloned())
 }
 
 async fn write_status(
