@@ -24,19 +24,17 @@ pub(super) fn of_app<'a>(
 ) -> Option<AppContainer<'a>> {
     let all = live.containers();
     let called = |name: &str| all.iter().find(|it| has_name(it, name));
-    let (chosen, evident) = if let Some(name) = named {
-        (called(name)?, called(name))
-    } else {
-        let annotations = &live.0["spec"]["template"]["metadata"]["annotations"];
-        let evident = (all.iter().find(|it| all.len() == 1 || declares(it, port)))
-            .or_else(|| called(annotations[DEFAULT_CONTAINER].as_str()?));
-        let is_configured = |it: &&Value| {
-            let mut mounts = it["volumeMounts"].as_array().into_iter().flatten();
-            mounts.any(|it| has_name(it, BOOT_VOLUME))
-        };
-        let configured = all.iter().find(is_configured);
-        (configured.or(evident).or(all.first())?, evident)
+    let default = &live.0["spec"]["template"]["metadata"]["annotations"][DEFAULT_CONTAINER];
+    let evident = match (named, all) {
+        (Some(name), _) => Some(called(name)?),
+        (None, [only]) => Some(only),
+        (None, _) => {
+            let with_port = all.iter().find(|it| declares(it, port));
+            with_port.or_else(|| called(default.as_str()?))
+        }
     };
+    let configured = all.iter().find(|it| named.is_none() && is_configured(it));
+    let chosen = configured.or(evident).or(all.first())?;
     Some(AppContainer {
         name: chosen["name"].as_str().unwrap_or_default(),
         is_evident: evident == Some(chosen),
@@ -47,6 +45,11 @@ pub(super) fn of_app<'a>(
 pub(super) fn with_agent_port(live: &LiveWorkload) -> Option<&str> {
     let mut all = live.containers().iter();
     all.find(|it| declares(it, AGENT_PORT))?["name"].as_str()
+}
+
+fn is_configured(container: &Value) -> bool {
+    let mut mounts = container["volumeMounts"].as_array().into_iter().flatten();
+    mounts.any(|it| has_name(it, BOOT_VOLUME))
 }
 
 fn declares(container: &Value, port: u16) -> bool {

@@ -464,10 +464,8 @@ fn assert_refused(cases: impl IntoIterator<Item = (Value, &'static str, &'static
     let mut wrong = Vec::new();
     for (over, reason, field) in cases {
         let all = refusals(&over);
-        let is_it = |it: &ValidationError| {
-            it.to_string().starts_with(&format!("{field}: ")) && it.kind().as_str() == reason
-        };
-        if !all.iter().any(is_it) {
+        let at_field = |it: &&ValidationError| it.to_string().starts_with(&format!("{field}: "));
+        if all.iter().find(at_field).map(|it| it.kind().as_str()) != Some(reason) {
             wrong.push(format!("{field} is not refused, but {all:?}"));
         }
     }
