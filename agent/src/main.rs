@@ -77,6 +77,9 @@ struct Run {
     /// the pod of a Job, never leads
     #[arg(long, env = "CABLOY_POD_HASH", default_value = "")]
     pod_hash: String,
+    /// The same in a pod of Argo Rollouts: its label rollouts-pod-template-hash
+    #[arg(long, env = "CABLOY_ROLLOUT_HASH", default_value = "")]
+    rollout_hash: String,
     /// Whether this agent may lead
     #[arg(long, env = "CABLOY_ELECT", default_value_t = true, action = clap::ArgAction::Set)]
     elect: bool,
@@ -127,6 +130,7 @@ impl Run {
             pod_name,
             pod_uid,
             pod_hash,
+            rollout_hash,
             elect,
             name,
             control_port,
@@ -134,6 +138,11 @@ impl Run {
         let uid = pod_uid
             .filter(|uid| !uid.is_empty())
             .unwrap_or_else(|| uuid::Uuid::new_v4().to_string());
+        let pod_hash = if rollout_hash.is_empty() {
+            pod_hash
+        } else {
+            rollout_hash
+        };
         let (pod, environment) = match pod_name.filter(|name| !name.is_empty()) {
             Some(pod) if pod_hash.is_empty() => (pod, RuntimeEnvironment::PodWithoutRevision),
             Some(pod) => (pod, RuntimeEnvironment::Pod(pod_hash)),

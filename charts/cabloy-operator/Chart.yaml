@@ -4,8 +4,8 @@ description: Runs CabloyJS apps on Kubernetes without lost schedules, failed req
 type: application
 version: 0.1.0
 appVersion: "0.1.0"
-# Native sidecars are stable since Kubernetes 1.33.
-kubeVersion: ">=1.33.0-0"
+# Kubernetes 1.30 is the first one with admission policies in v1, and with preStop.sleep by default.
+kubeVersion: ">=1.30.0-0"
 keywords:
   - cabloyjs
   - vona

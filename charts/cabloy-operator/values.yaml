@@ -19,7 +19,7 @@ agent:
   # Image of the agent, which the operator adds to the app's pods. A CabloyCluster cannot choose another repository.
   image:
     repository: localhost/cabloy-agent
-    # Default: the chart's appVersion. Existing agents get a new version with the next rollout of their workload.
+    # Default: the chart's appVersion. Existing agents get a new version with the next restart of their workload.
     tag: ""
     pullPolicy: IfNotPresent
   # CPU and memory of an agent, unless its CabloyCluster has agent.resources. If a quota or LimitRange requires a CPU

@@ -247,7 +247,8 @@ fn revision(pod: &core::Pod) -> &str {
     let labels = pod.labels();
     let hash = labels
         .get("pod-template-hash")
-        .or_else(|| labels.get("controller-revision-hash"));
+        .or_else(|| labels.get("controller-revision-hash"))
+        .or_else(|| labels.get(cabloy_crds::object_names::ROLLOUT_HASH));
     hash.map(String::as_str).unwrap_or_default()
 }
 

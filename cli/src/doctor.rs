@@ -34,7 +34,7 @@ use crate::{
 };
 
 /// Minor version of Kubernetes 1 that the operator needs.
-const MIN_MINOR: u32 = 33;
+const MIN_MINOR: u32 = 30;
 
 /// Namespace in which the README installs the operator.
 const OPERATOR_NAMESPACE: &str = "cabloy-system";
@@ -370,7 +370,7 @@ mod tests {
     #[test]
     fn missing_requirements_are_shown_with_the_command_that_installs_them() {
         let groups = [
-            Group::new("Kubernetes", vec![kubernetes("1", "32+")]),
+            Group::new("Kubernetes", vec![kubernetes("1", "29+")]),
             Group::new("Operator", vec![not_installed(&[])]),
             Group::new(
                 "Operator",

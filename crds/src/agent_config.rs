@@ -278,6 +278,9 @@ pub struct Revision {
     /// Whether the workload has a newer revision.
     #[serde(default, skip_serializing_if = "is_default")]
     pub outdated: bool,
+    /// Port of the app in these pods, if their manifest decides that. Default: that of [`App`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub port: Option<u16>,
     /// Startup tasks of the revision, with the revision of each task.
     #[serde(default)]
     pub startups: BTreeMap<String, String>,
@@ -426,6 +429,9 @@ pub struct BootFile {
     /// Whether a `CabloyJS` 4 app repeats a startup with `debounce` after it failed or its process died.
     #[serde(default, skip_serializing_if = "is_default")]
     pub guards_startups: bool,
+    /// Whether database 0 is only the default. Then the preload warns if the app's own setting names another.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub assumes_database: bool,
     /// Native schedules, as `<module>.<schedule>`, that the app must not run, because schedules of the resource replace
     /// them.
     #[serde(default, skip_serializing_if = "is_default")]

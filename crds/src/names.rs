@@ -19,6 +19,9 @@ pub const AGENT_PORT: u16 = 7070;
 /// Default TCP port of the app. The project template of `CabloyJS` uses it.
 pub const DEFAULT_APP_PORT: u16 = 7002;
 
+/// Default TCP port of a Vona app.
+pub const DEFAULT_VONA_PORT: u16 = 7102;
+
 /// Default route of the integration module in the app.
 pub const DEFAULT_BEAN_PATH: &str = "/api/cabloy/agent/run";
 

@@ -52,6 +52,29 @@ pub const BOOT_VOLUME: &str = "cabloy-boot";
 /// Volume of a pod with the passwords and certificates of the present Redis servers.
 pub const SECRETS_VOLUME: &str = "cabloy-secrets";
 
+/// Volume of a pod with the passwords and certificates of servers that roles have left.
+///
+/// It is not part of [`SECRETS_VOLUME`], because pods restart when a Secret of that volume changes or disappears.
+pub const FORMER_SECRETS_VOLUME: &str = "cabloy-former-secrets";
+
+/// Prefix of the volumes with the Secrets of `app.configFrom`.
+pub const APP_CONFIG_VOLUME: &str = "cabloy-app-config-";
+
+/// Volume of a pod with the signing key.
+pub const SIGNING_VOLUME: &str = "cabloy-signing";
+
+/// Volume of a pod that agent and app share.
+pub const STATE_VOLUME: &str = "cabloy-state";
+
+/// Volume of a pod with the agent's files.
+pub const CONFIG_VOLUME: &str = "cabloy-config";
+
+/// Label of a pod of Argo Rollouts: hash of its revision.
+pub const ROLLOUT_HASH: &str = "rollouts-pod-template-hash";
+
+/// Annotation of a pod template that `kubectl rollout restart` writes.
+pub const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
+
 /// Annotation of a pod template: time of the password change for which the pods were last rolled out.
 pub const SECRETS_CHANGED_AT: &str = "cabloy.io/secrets";
 

@@ -105,6 +105,16 @@ problems! {
         AppliedOverEnvFrom: Hint,
         /// A workload has several containers, and does not show which one runs the app.
         ContainerUnclear: Hint,
+        /// The app's container has several ports, and does not show on which one the app listens.
+        PortUnclear: Hint,
+        /// The manifest names another Redis database than 0, and the resource names none.
+        OtherDatabase: Warning,
+        /// The last deploy removed the agent, and the operator has added it again.
+        AgentRemoved: Hint,
+        /// The agent changes the quality of service of the pods from Guaranteed to Burstable.
+        NotGuaranteed: Hint,
+        /// A dry run could not show that the new pods are admitted.
+        PodsNotChecked: Hint,
         /// The termination grace period is too short for the requested pause.
         GracePeriodTooShort: Hint,
         /// A newer agent is available.

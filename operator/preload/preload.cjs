@@ -195,7 +195,8 @@ function readBoot() {
   }
   if (boot.takesOver !== undefined && !strings(boot.takesOver)) refuse('takesOver', 'is not a list of schedules');
   const { app, framework, roles, configFrom = [], configMerge = false, guardsStartups = false, takesOver = [] } = boot;
-  return { dir, app, framework, roles, configFrom, configMerge, guardsStartups, takesOver };
+  const assumesDatabase = boot.assumesDatabase === true;
+  return { dir, app, framework, roles, configFrom, configMerge, guardsStartups, takesOver, assumesDatabase };
 }
 
 /**
@@ -321,6 +322,13 @@ function regularFiles(folder, remedy) {
   return files;
 }
 
+/** Warns if the app gets database 0, which is the default of the resource, and its own setting names another. */
+function warnOfDatabase(setting, own, given) {
+  if (given !== 0 || !(Number(own) > 0)) return;
+  process.stderr.write(`cabloy: warning: the app's ${setting} is ${own}, but the CabloyCluster gives it database 0; `
+    + `write db: ${own} there to keep its jobs and sessions, or db: 0 if you mean that\n`);
+}
+
 // ---- CabloyJS 4 ----
 
 /** Returns what is merged into the app's own configuration: {config, clients, secrets}. */
@@ -340,12 +348,15 @@ function eggConfig(boot) {
     masters.forEach((master, i) => { clients[names[i]] = toRedisOptions(master, masters.length > 1 ? FAIL_FAST : {}); });
     merge(config, { queue: { redlock: { clients: names } } });
   }
-  if (roles.size > 0) merge(config, { redis: { clients } });
+  // `applyClients` sets the databases, after it has read those of the image.
+  for (const name of Object.keys(clients)) {
+    merge(config, { redis: { clients: { [name]: Object.assign({}, clients[name], { db: undefined }) } } });
+  }
   for (const [module, name] of boot.takesOver.map(native => native.split('.'))) {
     // CabloyJS does not start with a schedule that has no bean, and the app may not have this schedule.
     merge(config, { modules: { [module]: { schedules: { [name]: { disable: true, bean: name } } } } });
   }
-  return { config, clients, secrets, app: boot.app };
+  return { config, clients, secrets, app: boot.app, assumesDatabase: boot.assumesDatabase };
 }
 
 /** Checks the app's name, which CabloyJS reads from package.json. */
@@ -488,7 +499,11 @@ function hookLoader(loader, filename, readBoot4, drain) {
 }
 
 /** Replaces the server settings of the image. */
-function applyClients(config, { clients, secrets, app }) {
+function applyClients(config, { clients, secrets, app, assumesDatabase }) {
+  for (const name of assumesDatabase ? Object.keys(clients) : []) {
+    const { db = (config.redis.default || {}).db } = config.redis.clients[name];
+    warnOfDatabase(`redis.clients.${name}.db`, db, clients[name].db);
+  }
   // The deep merge could have kept keys of the image inside `tls` and `redisOptions`.
   for (const name of Object.keys(clients)) Object.assign(config.redis.clients[name], clients[name]);
   // An image without client auth keeps sessions in client cache. Here their keys get the prefix of CabloyJS' own
@@ -555,6 +570,15 @@ function vonaEnv(boot) {
   // Without role `default`, clients without a role use the server in the image.
   if (boot.roles.includes('default')) env.REDIS_DEFAULT_HOST = NOT_MERGED;
   return { env };
+}
+
+/** Returns the database that the pod names, or else the one that Vona's builder has written into the main script. */
+function vonaDatabase() {
+  try {
+    return ENV.REDIS_DEFAULT_DB || /REDIS_DEFAULT_DB["']?\s*:\s*["'`](\d+)/.exec(fs.readFileSync(process.argv[1], 'latin1'))[1];
+  } catch (_) {
+    return undefined;
+  }
 }
 
 const notDeclared = () => new StartupError(`environment variable ${VONA_CONFIG}`, "is not declared in the app's build",
@@ -840,8 +864,9 @@ function start() {
         checkEggName(config);
         checkEggCore();
         eggConfig(config);
-      } else {
-        readEnv();
+      } else if (readEnv() && boot.assumesDatabase) {
+        const role = readRoles(boot, new Set()).get('default');
+        if (role) warnOfDatabase('REDIS_DEFAULT_DB', vonaDatabase(), role.client.db || 0);
       }
     });
   }

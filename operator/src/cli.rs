@@ -7,7 +7,7 @@ use cabloy_crds::names::{DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES};
 use cabloy_plan::Settings;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use k8s_openapi::api::core::v1::ResourceRequirements;
-use kube::Client;
+use kube::{Api, Client};
 use tokio::{
     signal::unix::{SignalKind, signal},
     sync::Semaphore,
@@ -18,6 +18,7 @@ use tracing::Instrument as _;
 use tracing_subscriber::EnvFilter;
 
 use crate::{
+    check::check,
     controller::{self, OperatorContext},
     lease::LeaseLock,
     metrics::Metrics,
@@ -35,7 +36,20 @@ pub struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Runs the operator.
-    Run(Run),
+    Run(Box<Run>),
+    /// Checks that an installed operator works.
+    Check(Check),
+}
+
+/// Options of `check`.
+#[derive(Debug, Args)]
+struct Check {
+    /// Namespace that the operator watches. Can be repeated. Default: all namespaces.
+    #[arg(long = "watch-namespace")]
+    watch_namespaces: Vec<String>,
+    /// Lease of the operator, as NAMESPACE/NAME.
+    #[arg(long, value_parser = lease_name)]
+    lease: LeaseName,
 }
 
 /// Options of `run`.
@@ -134,18 +148,34 @@ impl Cli {
     /// # Errors
     /// The operator cannot start, or must stop.
     pub async fn run(self) -> anyhow::Result<()> {
-        let Command::Run(options) = self.command;
-        options.run().await
+        match self.command {
+            Command::Run(options) => options.run().await,
+            Command::Check(Check {
+                watch_namespaces,
+                lease,
+            }) => {
+                let client = connect().await?;
+                let leases = Api::namespaced(client.clone(), &lease.namespace);
+                let holder =
+                    check(&client, &scopes(watch_namespaces), &leases, &lease.name).await?;
+                println!("operator {holder} works");
+                Ok(())
+            }
+        }
     }
+}
+
+async fn connect() -> anyhow::Result<Client> {
+    // `main` has installed the cryptography provider before this first TLS connection.
+    Client::try_default()
+        .await
+        .context("no way to the API server is configured")
 }
 
 impl Run {
     async fn run(self) -> anyhow::Result<()> {
         log(&self.log, self.log_format)?;
-        // `main` has installed the cryptography provider before this first TLS connection.
-        let client = Client::try_default()
-            .await
-            .context("no way to the API server is configured")?;
+        let client = connect().await?;
         let shutdown = CancellationToken::new();
         let mut tasks = JoinSet::new();
         let metrics = Arc::new(Metrics::default());

@@ -42,6 +42,9 @@ use crate::former;
 /// Interval between two attempts to remove a finalizer from a deleted resource.
 const FINALIZER_RETRY: Duration = Duration::from_secs(5);
 
+/// Interval between two reconciliations while an Argo Rollout is in progress. The operator does not watch Rollouts.
+const ROLLOUT_POLL: Duration = Duration::from_secs(5);
+
 /// Reason why a reconciliation failed, with one variant for each step.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -165,7 +168,18 @@ async fn reconcile_steps(
     // 5. status
     report::publish_notices(identity, &applied, scope).await;
     let result = status::Result::Applied(&validated, &applied);
-    report::update_status(resource, identity, &found, &result, scope).await
+    let next = report::update_status(resource, identity, &found, &result, scope).await?;
+    let mut rollouts = found.rollouts.iter();
+    let is_rolling = rollouts.any(|(it, _)| {
+        found
+            .live(it)
+            .is_some_and(|live| !live.is_rolled_out(it.kind))
+    });
+    Ok(if is_rolling {
+        Action::requeue(ROLLOUT_POLL)
+    } else {
+        next
+    })
 }
 
 /// Validates a resource. The rules of the schema take longest, so they run once for each generation.

@@ -9,6 +9,7 @@
 
 mod agent_poller;
 mod api_error;
+mod check;
 mod cli;
 mod controller;
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::{
     net::{Ipv4Addr, Ipv6Addr, SocketAddr},
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
 };
 
@@ -24,8 +24,10 @@ use crate::metrics::Metrics;
 #[derive(Clone)]
 pub struct ServerState {
     metrics: Arc<Metrics>,
-    /// Number of watched namespaces whose lists have not been read yet.
+    /// Number of watched namespaces for whose lists the operator waits.
     unsynced: Arc<AtomicUsize>,
+    /// Whether the operator works, and has not read the lists of any namespace.
+    is_blind: Arc<AtomicBool>,
 }
 
 impl ServerState {
@@ -35,21 +37,28 @@ impl ServerState {
         Self {
             metrics,
             unsynced: Arc::default(),
+            is_blind: Arc::default(),
         }
     }
 
-    /// Makes readiness depend on `scopes` calls of [`Self::synced`].
+    /// Makes readiness depend on `scopes` calls of [`Self::stop_waiting`], and on one of [`Self::synced`].
     pub fn starts(&self, scopes: usize) {
         self.unsynced.store(scopes, Ordering::Relaxed);
+        self.is_blind.store(true, Ordering::Relaxed);
     }
 
-    /// Records that one scope has read all its lists. Must be called once for each scope.
-    pub fn synced(&self) {
+    /// Records that one scope has read all its lists, or takes too long. Must be called once for each scope.
+    pub fn stop_waiting(&self) {
         self.unsynced.fetch_sub(1, Ordering::Relaxed);
     }
 
+    /// Records that one scope has read all its lists.
+    pub fn synced(&self) {
+        self.is_blind.store(false, Ordering::Relaxed);
+    }
+
     fn is_ready(&self) -> bool {
-        self.unsynced.load(Ordering::Relaxed) == 0
+        self.unsynced.load(Ordering::Relaxed) == 0 && !self.is_blind.load(Ordering::Relaxed)
     }
 }
 

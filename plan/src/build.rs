@@ -7,6 +7,8 @@ mod containers;
 mod former_secrets;
 mod injection;
 mod master_sets;
+mod notices;
+mod ports;
 mod pre_stop;
 mod probes;
 mod role_moves;
@@ -25,7 +27,7 @@ use kube_core::ObjectMeta;
 use serde_json::Value;
 
 pub use boot::BootConfig;
-pub use injection::{Blocked, WorkloadNotice};
+pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_moves::{RoleMoves, progress};
 pub use roles::FLAT_KEYS;
 
@@ -98,6 +100,8 @@ pub enum WorkloadPlan {
     Apply {
         /// Server-side apply patch.
         patch: Value,
+        /// Pod template with the injected fields, if these are new or have changed.
+        template: Option<Value>,
         /// Notices for the user.
         notes: Vec<WorkloadNotice>,
     },

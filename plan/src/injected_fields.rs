@@ -1,13 +1,23 @@
 //! Reads and removes the fields that the operator has added to a pod template.
 //!
 //! The boot `ConfigMap` stores the fields exactly as they were applied. So any version of the operator can remove them,
-//! and removes nothing else.
+//! and removes nothing else. If that `ConfigMap` is lost, the names of the fields identify them.
 
-use cabloy_crds::object_names::INJECTED_FIELDS;
+use cabloy_crds::{
+    names::{AGENT_CONTAINER, BOOT_DIR},
+    object_names::{
+        APP_CONFIG_VOLUME, BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, CONFIG_VOLUME,
+        FORMER_SECRETS_VOLUME, INJECTED_FIELDS, SECRETS_CHANGED_AT, SECRETS_VOLUME, SIGNING_VOLUME,
+        STATE_VOLUME,
+    },
+};
 use k8s_openapi::api::core::v1::ConfigMap;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::{former, workload::LiveWorkload};
+use crate::{
+    former,
+    workload::{LiveWorkload, has_name},
+};
 
 /// Fields that the operator adds to a pod template.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,11 +32,60 @@ impl InjectedFields {
             .map(Self)
     }
 
-    /// Returns the fields in a workload, if they are known. `boot` is the `ConfigMap` that it names.
+    /// Returns the fields in a workload, if it has any. `boot` is the `ConfigMap` that it names.
     #[must_use]
     pub fn of(live: &LiveWorkload, boot: Option<&ConfigMap>) -> Option<Self> {
+        let template = &live.0["spec"]["template"];
         boot.and_then(Self::read)
-            .or_else(|| former::injected_fields(&live.0, boot).map(Self))
+            .or_else(|| former::injected_fields(template, boot))
+            .or_else(|| {
+                live.boot()
+                    .map(|_| Self::by_names(template, |it| live.has_our_hook(it)))
+            })
+    }
+
+    /// Finds the fields in a pod template by their names. A `preStop` hook has no name, so `has_our_hook` decides for
+    /// the app's container.
+    pub(crate) fn by_names(template: &Value, has_our_hook: impl Fn(&str) -> bool) -> Self {
+        let (metadata, pod) = (&template["metadata"], &template["spec"]);
+        let select = |object: &Value, list, is_ours: &dyn Fn(&Value) -> bool| {
+            let ours = items(object, list).iter().filter(|it| is_ours(it));
+            ours.cloned().collect::<Vec<_>>()
+        };
+        let app = |container: &Value| {
+            let mounts = select(container, "volumeMounts", &is_our_volume);
+            mounts.iter().find(|it| has_name(it, BOOT_VOLUME))?;
+            let env = select(container, "env", &|it| {
+                let value = it["value"].as_str().unwrap_or_default();
+                has_name(it, "CABLOY_BOOT_DIR")
+                    || has_name(it, "NODE_OPTIONS")
+                        && value.starts_with(&format!("--require {BOOT_DIR}/"))
+            });
+            let mut app = json!({ "name": container["name"], "env": env, "volumeMounts": mounts });
+            let hook = &container["lifecycle"]["preStop"];
+            if has_our_hook(container["name"].as_str()?) && hook["sleep"].is_object() {
+                app["lifecycle"] = json!({ "preStop": hook });
+            }
+            Some(app)
+        };
+        let annotations = [BOOT_CONFIG_MAP, SECRETS_CHANGED_AT]
+            .map(|it| (it, metadata["annotations"][it].clone()));
+        Self(json!({
+            "metadata": {
+                "labels": { CLUSTER_LABEL: metadata["labels"][CLUSTER_LABEL] },
+                "annotations": Value::from_iter(annotations),
+            },
+            "spec": {
+                "initContainers": select(pod, "initContainers", &|it| has_name(it, AGENT_CONTAINER)),
+                "containers": items(pod, "containers").iter().filter_map(app).collect::<Value>(),
+                "volumes": select(pod, "volumes", &is_our_volume),
+            },
+        }))
+    }
+
+    /// Adds the fields to a pod template that has none of them.
+    pub(crate) fn add_to(&self, template: &mut Value) {
+        add(template, &self.0, "");
     }
 
     /// Returns the agent's container, if there is one.
@@ -106,6 +165,39 @@ impl InjectedFields {
             }
         }
         conflicts
+    }
+}
+
+fn is_our_volume(item: &Value) -> bool {
+    let name = item["name"].as_str().unwrap_or_default();
+    let names = [
+        BOOT_VOLUME,
+        CONFIG_VOLUME,
+        FORMER_SECRETS_VOLUME,
+        SECRETS_VOLUME,
+        SIGNING_VOLUME,
+        STATE_VOLUME,
+    ];
+    names.contains(&name) || name.starts_with(APP_CONFIG_VOLUME)
+}
+
+/// Adds `ours` to `present`, which is the value of `key`. Only containers are merged by name.
+fn add(present: &mut Value, ours: &Value, key: &str) {
+    match (present, ours) {
+        (Value::Object(present), Value::Object(ours)) => {
+            for (key, ours) in ours {
+                add(present.entry(key).or_insert(Value::Null), ours, key);
+            }
+        }
+        (Value::Array(present), Value::Array(ours)) if key == "containers" => {
+            for container in present {
+                if let Some(ours) = ours.iter().find(|it| has_same_name(it, container)) {
+                    add(container, ours, "");
+                }
+            }
+        }
+        (Value::Array(present), Value::Array(ours)) => present.extend(ours.iter().cloned()),
+        (present, ours) => *present = ours.clone(),
     }
 }
 

@@ -15,13 +15,14 @@ mod limits;
 mod observed;
 mod pod;
 mod read;
+mod releases;
 mod schema;
 mod validate;
 mod workload;
 
 pub use build::{
     Blocked, BuildError, FLAT_KEYS, Prepared, RoleMoves, Settings, WorkloadNotice, WorkloadPlan,
-    build, labels, progress,
+    build, labels, progress, refusal_hint,
 };
 pub use error::{ValidationError, instead};
 pub use injected_fields::InjectedFields;
@@ -29,5 +30,6 @@ pub use limits::is_parsable;
 pub use observed::{ObservedRevision, ObservedState, PollResult};
 pub use pod::AgentPod;
 pub use read::{ReadError, StoredCluster, read_file};
+pub use releases::earlier_release;
 pub use validate::{ClusterRef, Requests, ResolvedRole, ValidatedCluster, validate};
-pub use workload::{DEFAULT_GRACE_PERIOD, LiveWorkload, WorkloadRef};
+pub use workload::{DEFAULT_GRACE_PERIOD, LiveWorkload, WorkloadRef, has_lost_agent};

@@ -8,6 +8,7 @@ use std::{
 use cabloy_crds::{agent_config::AgentFile, agent_status::AgentStatus};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::Value;
 
 use crate::{
     pod::AgentPod,
@@ -19,6 +20,10 @@ use crate::{
 pub struct ObservedRevision {
     /// UID of the workload.
     pub owner: String,
+    /// UID of the Argo Rollout that runs the workload's template, if it is a revision of that.
+    pub rollout: Option<String>,
+    /// Whether a deploy has removed the agent, and kept the other injected fields.
+    pub has_lost_agent: bool,
     /// Hash in the labels of the pods.
     pub hash: String,
     /// Revision number. Newer revisions have higher numbers.
@@ -34,6 +39,8 @@ pub struct ObservedRevision {
 pub struct ObservedState {
     /// Workloads that the resource lists or has claimed. `None` if a workload does not exist.
     pub workloads: BTreeMap<WorkloadRef, Option<LiveWorkload>>,
+    /// Argo Rollouts, each with the Deployment whose template it runs. The pods of those Deployments include theirs.
+    pub rollouts: Vec<(WorkloadRef, Value)>,
     /// Workloads that the resource has claimed.
     pub claimed: BTreeSet<WorkloadRef>,
     /// Names of other resources that have claimed one of the workloads, by UID.

@@ -7,7 +7,9 @@ use std::{
 
 use cabloy_crds::{
     names::{AGENT_CONTAINER, AGENT_PORT},
-    object_names::{BOOT_CONFIG_MAP, CLUSTER_LABEL, CONFIG_SYNCED, SECRETS_CHANGED_AT},
+    object_names::{
+        BOOT_CONFIG_MAP, CLUSTER_LABEL, CONFIG_SYNCED, RESTARTED_AT, SECRETS_CHANGED_AT,
+    },
 };
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
@@ -53,6 +55,8 @@ pub struct AgentPod {
     pub synced_config_hash: Option<String>,
     /// Time of the password change for which the pod template was last rolled out.
     pub secrets_changed_at: Option<String>,
+    /// Time of the last `kubectl rollout restart` before the pod was created.
+    pub restarted_at: Option<Timestamp>,
     /// Start times of the running containers, in whole seconds, without init containers.
     pub container_starts: BTreeMap<String, Timestamp>,
     /// Boot `ConfigMap` of the app.
@@ -116,6 +120,10 @@ impl AgentPod {
             agent_restarts: !agent_runs && agent_state.is_some_and(has_ended),
             synced_config_hash: pod.annotations().get(CONFIG_SYNCED).cloned(),
             secrets_changed_at: pod.annotations().get(SECRETS_CHANGED_AT).cloned(),
+            restarted_at: pod
+                .annotations()
+                .get(RESTARTED_AT)
+                .and_then(|it| it.parse().ok()),
             container_starts: containers
                 .filter_map(|container| Some((container.name.clone(), started_at(container)?)))
                 .collect(),

@@ -5,10 +5,12 @@ use std::fmt;
 use cabloy_crds::{
     names::AGENT_CONTAINER,
     object_names::{
-        BOOT_CONFIG_MAP, BOOT_VOLUME, CLAIMED_BY, FIELD_MANAGER, INJECT, SECRETS_CHANGED_AT,
+        BOOT_CONFIG_MAP, BOOT_VOLUME, CLAIMED_BY, CONFIG_VOLUME, FIELD_MANAGER, INJECT,
+        RESTARTED_AT, SECRETS_CHANGED_AT, boot_prefix,
     },
     resource::{Workload, WorkloadKind},
 };
+use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use kube_core::ApiResource;
 use serde_json::{Value, json};
@@ -124,9 +126,9 @@ impl LiveWorkload {
     #[must_use]
     pub fn boot(&self) -> Option<&str> {
         self.template_annotation(BOOT_CONFIG_MAP).or_else(|| {
-            self.claimed_by()?;
             let mut volumes = self.list("/spec/template/spec/volumes").iter();
-            volumes.find(|it| has_name(it, BOOT_VOLUME))?["configMap"]["name"].as_str()
+            let name = volumes.find(|it| has_name(it, BOOT_VOLUME))?["configMap"]["name"].as_str();
+            name.filter(|it| it.contains(&boot_prefix("")))
         })
     }
 
@@ -138,6 +140,27 @@ impl LiveWorkload {
             it["manager"] == FIELD_MANAGER
                 && containers[&key]["f:lifecycle"]["f:preStop"].is_object()
         })
+    }
+
+    /// Returns whether somebody else owns injected fields too, as after `kubectl rollout undo` or the apply of an export.
+    /// A server-side apply does not remove such fields.
+    #[must_use]
+    pub fn shares_injected_fields(&self) -> bool {
+        self.list("/metadata/managedFields").iter().any(|it| {
+            let is_ours = it["manager"] == FIELD_MANAGER && it["operation"] == "Apply";
+            let pod = &it["fieldsV1"]["f:spec"]["f:template"]["f:spec"];
+            let has = |list: &str| {
+                pod[list]
+                    .as_object()
+                    .is_some_and(|it| it.keys().any(|key| key.contains("\"cabloy-")))
+            };
+            !is_ours && (has("f:volumes") || has("f:initContainers"))
+        })
+    }
+
+    /// Returns the time of the last `kubectl rollout restart`.
+    pub(crate) fn restarted_at(&self) -> Option<Timestamp> {
+        self.template_annotation(RESTARTED_AT)?.parse().ok()
     }
 
     /// Returns the time of the password change for which the pods were last rolled out.
@@ -241,6 +264,51 @@ impl LiveWorkload {
         progress.updated < progress.total
     }
 
+    /// Returns whether the workload should have pods, and none is ready.
+    pub(crate) fn is_down(&self, kind: WorkloadKind) -> bool {
+        let ready = self
+            .number("/status/readyReplicas")
+            .or(self.number("/status/numberReady"));
+        self.is_observed() && self.replicas(kind) > 0 && ready.unwrap_or_default() == 0
+    }
+
+    /// Adds the pods and conditions of the Argo Rollouts that run the template of this workload.
+    pub fn add_rollouts(&mut self, reference: &WorkloadRef, rollouts: &[(WorkloadRef, Value)]) {
+        for (_, rollout) in rollouts.iter().filter(|(it, _)| it == reference) {
+            self.add_rollout(rollout);
+        }
+    }
+
+    fn add_rollout(&mut self, rollout: &Value) {
+        let status = &rollout["status"];
+        let wanted = rollout["spec"]["replicas"].as_i64().unwrap_or(1);
+        self.0["spec"]["replicas"] = json!(self.replicas(WorkloadKind::Deployment) + wanted);
+        let observed = status["workloadObservedGeneration"]
+            .as_str()
+            .and_then(|it| it.parse().ok());
+        let observed = self.observed_generation().min(observed.unwrap_or_default());
+        let conditions = status["conditions"].as_array().into_iter().flatten();
+        let conditions: Value = conditions
+            .chain(self.list("/status/conditions"))
+            .cloned()
+            .collect();
+        let own = &mut self.0["status"];
+        (own["observedGeneration"], own["conditions"]) = (json!(observed), conditions);
+        for count in [
+            "replicas",
+            "updatedReplicas",
+            "readyReplicas",
+            "availableReplicas",
+        ] {
+            own[count] = json!(
+                [&own[count], &status[count]]
+                    .iter()
+                    .filter_map(|it| it.as_i64())
+                    .sum::<i64>()
+            );
+        }
+    }
+
     /// Returns whether all pods run the newest revision and are ready.
     #[must_use]
     pub fn is_rolled_out(&self, kind: WorkloadKind) -> bool {
@@ -275,8 +343,53 @@ pub struct Progress {
     pub total: i64,
 }
 
+/// Returns whether the spec of a pod has the agent's files, but no agent. An empty `initContainers:` causes that.
+#[must_use]
+pub fn has_lost_agent(pod: &Value) -> bool {
+    let has = |list: &str, name| {
+        pod[list]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|it| has_name(it, name))
+    };
+    has("volumes", CONFIG_VOLUME) && !has("initContainers", AGENT_CONTAINER)
+}
+
 /// Returns whether `item` has this name.
 #[must_use]
 pub fn has_name(item: &Value, name: &str) -> bool {
     item.get("name").and_then(Value::as_str) == Some(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deployment_is_rolled_out_when_its_rollout_is() {
+        let web = WorkloadRef {
+            kind: WorkloadKind::Deployment,
+            name: "web".into(),
+        };
+        for (observed, updated, is_done) in [("2", 3, true), ("1", 3, false), ("2", 2, false)] {
+            let mut live = LiveWorkload(json!({
+                "metadata": { "generation": 2 }, "spec": { "replicas": 0 }, "status": { "observedGeneration": 2 },
+            }));
+            let status = json!({
+                "workloadObservedGeneration": observed, "replicas": 3, "updatedReplicas": updated, "availableReplicas": 3,
+            });
+            live.add_rollouts(
+                &web,
+                &[(
+                    web.clone(),
+                    json!({ "spec": { "replicas": 3 }, "status": status }),
+                )],
+            );
+            assert_eq!(
+                (live.replicas(web.kind), live.is_rolled_out(web.kind)),
+                (3, is_done)
+            );
+        }
+    }
 }

@@ -70,11 +70,14 @@ impl PodRevision {
         self.hash.is_some() && !self.is_described && !self.is_assumed && !is_late
     }
 
-    /// Adds a description of the revision to `loaded` if the operator has not provided one in time.
+    /// Applies the port of the revision. Adds a description of it if the operator has not provided one in time.
     fn complete(&mut self, loaded: &mut LoadedConfig) {
         let Some(hash) = &self.hash else {
             return;
         };
+        if let Some(port) = loaded.file.revisions.get(hash).and_then(|it| it.port) {
+            Arc::make_mut(&mut loaded.file).app.port = port;
+        }
         self.is_described |= !self.is_assumed && loaded.file.revisions.contains_key(hash);
         let mut tasks = loaded.file.startups.iter();
         let has_tasks = tasks.any(|task| task.run == StartupRun::OncePerRevision);
@@ -515,5 +518,19 @@ mod tests {
             now
         ));
         assert_eq!(config.loaded.as_ref().unwrap().hash, "1");
+    }
+
+    #[tokio::test]
+    async fn the_port_of_its_own_revision_counts() {
+        for (hash, port) in [("old", 3000), ("new", 4000), ("unknown", 5000)] {
+            let mut loaded = describing(&["old", "new"]);
+            let file = Arc::make_mut(&mut loaded.file);
+            file.app.port = 5000;
+            for (hash, port) in [("old", 3000), ("new", 4000)] {
+                file.revisions.get_mut(hash).unwrap().port = Some(port);
+            }
+            PodRevision::new(&RuntimeEnvironment::Pod(hash.into())).complete(&mut loaded);
+            assert_eq!(loaded.file.app.port, port);
+        }
     }
 }

@@ -133,8 +133,8 @@ spec:
                     type: object
                   update:
                     description: |-
-                      When agents get a new version after an upgrade of the operator. `WithRollout`: when you deploy or restart the
-                      workload. `Manual`: only when a change of this resource restarts the pods. Default `WithRollout`.
+                      When agents get a new version after an upgrade of the operator. `WithRollout`: when you restart the workload,
+                      when a change of this resource restarts the pods, and when no pod is ready. `Manual`: only when a change of this resource restarts the pods. Default `WithRollout`.
                     enum:
                     - WithRollout
                     - Manual
@@ -262,7 +262,9 @@ spec:
                     - message: 'must be the name in the app''s package.json: letters, digits, ''.'', ''_'' and ''-'', beginning with a letter or digit'
                       rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*$')
                   port:
-                    description: Port on which the app listens in its pod. Default 7002.
+                    description: |-
+                      Port on which the app listens in its pod. Default: the one that the manifest of its container shows, or else 7002,
+                      and 7102 for vona.
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0

@@ -72,6 +72,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 - apiGroups: [apps]
   resources: [replicasets, controllerrevisions]
   verbs: [get, list, watch]
+# Argo Rollouts that run the template of a Deployment: they have its pods.
+- apiGroups: [argoproj.io]
+  resources: [rollouts]
+  verbs: [list]
 # Files for agents and apps
 - apiGroups: [""]
   resources: [configmaps]
@@ -81,9 +85,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
   resources: [secrets]
   verbs: [create]
 # Pods: the operator polls their agents. A changed annotation makes kubelet refresh mounted files at once.
+# It creates pods only as a dry run, before it changes a workload: see dryrun.yaml.
 - apiGroups: [""]
   resources: [pods]
-  verbs: [get, list, watch, patch]
+  verbs: [get, list, watch, patch, create]
 # Events for kubectl describe
 - apiGroups: [events.k8s.io]
   resources: [events]

@@ -94,6 +94,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         .filter(|it| it.run == StartupRun::OncePerRevision);
     let revision = Revision {
         outdated: false,
+        port: None,
         startups: once
             .map(|it| (it.name.clone(), revision(&it.name)))
             .collect(),

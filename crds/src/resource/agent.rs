@@ -47,11 +47,11 @@ impl Agent {
     }
 }
 
-/// When agents get a new version after an upgrade of the operator. `WithRollout`: when you deploy or restart the
-/// workload. `Manual`: only when a change of this resource restarts the pods. Default `WithRollout`.
+/// When agents get a new version after an upgrade of the operator. `WithRollout`: when you restart the workload,
+/// when a change of this resource restarts the pods, and when no pod is ready. `Manual`: only when a change of this resource restarts the pods. Default `WithRollout`.
 #[derive(JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AgentUpdate {
-    /// With the next deployment or restart of the workload.
+    /// With the next restart of the workload, or when no pod is ready.
     #[default]
     WithRollout,
     /// When a change of the resource restarts the pods.

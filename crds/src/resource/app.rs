@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::SecretRef;
 use crate::duration::Duration;
 use crate::enums::Framework;
-use crate::names::DEFAULT_APP_PORT;
+use crate::names::{DEFAULT_APP_PORT, DEFAULT_VONA_PORT};
 
 /// The app that the workloads run.
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -37,7 +37,8 @@ pub struct App {
     /// Framework of the app. `cabloy4`: CabloyJS 4. `vona`: CabloyJS 5. `generic`: any other HTTP app, which
     /// reads its Redis configuration from files.
     pub framework: Framework,
-    /// Port on which the app listens in its pod. Default 7002.
+    /// Port on which the app listens in its pod. Default: the one that the manifest of its container shows, or else 7002,
+    /// and 7102 for vona.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     #[x_kube(validation = Rule::new("self != 7070")
@@ -99,12 +100,15 @@ impl App {
         self.framework == Framework::Cabloy4 && self.warm_up.unwrap_or(true)
     }
 
-    /// Returns the port on which the app listens.
+    /// Returns the port on which the app listens, as far as the resource shows it.
     #[must_use]
     pub fn port(&self) -> u16 {
         self.port
             .and_then(|port| u16::try_from(port).ok())
-            .unwrap_or(DEFAULT_APP_PORT)
+            .unwrap_or(match self.framework {
+                Framework::Vona => DEFAULT_VONA_PORT,
+                Framework::Cabloy4 | Framework::Generic => DEFAULT_APP_PORT,
+            })
     }
 }
 

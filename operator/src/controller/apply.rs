@@ -1,35 +1,26 @@
 //! Step 4 (client): writes only the objects that differ.
 
 pub mod config_maps;
-
-use std::{
-    collections::HashMap,
-    sync::{Mutex, PoisonError},
-};
+mod dry_run;
+pub mod workloads;
 
 use cabloy_crds::{
-    digest::hex,
-    format::Format,
-    names::BOOT_FILE,
-    object_names::{CLAIMED_BY, CLUSTER_LABEL, CONFIG_SYNCED, FIELD_MANAGER, ON_DELETION},
-    problem::ProblemKind,
-    role_move::RoleMove,
+    digest::hex, object_names::CONFIG_SYNCED, problem::ProblemKind, role_move::RoleMove,
 };
 use cabloy_plan::{
-    AgentPod, Blocked, ClusterRef, InjectedFields, LiveWorkload, ObservedState, PollResult,
-    Prepared, RoleMoves, WorkloadNotice, WorkloadPlan, WorkloadRef,
+    AgentPod, Blocked, ClusterRef, LiveWorkload, ObservedState, PollResult, Prepared, RoleMoves,
+    WorkloadNotice, WorkloadPlan, WorkloadRef,
 };
 use futures::StreamExt as _;
-use k8s_openapi::api::core::v1::{ConfigMap, Pod};
+use k8s_openapi::api::core::v1::Pod;
 use kube::{
     Api, Client,
-    api::{DynamicObject, Patch, PatchParams},
+    api::{Patch, PatchParams},
 };
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::{
     api_error::refusal,
-    controller::dereference::workload_api,
     signing::{self, SecretOutcome},
 };
 
@@ -38,9 +29,6 @@ const WRITE_CONCURRENCY: usize = 8;
 
 /// Maximum number of pods that one reconciliation annotates. With thousands of pods, all other changes would wait.
 const MAX_SYNCED_PODS: usize = 500;
-
-/// Maximum number of retries after a conflict with another write to the workload.
-const CONFLICT_RETRIES: usize = 5;
 
 /// Reason why a write failed. The variant's name is the reason of the Event.
 #[derive(Debug, thiserror::Error)]
@@ -139,6 +127,8 @@ pub enum WorkloadOutcome {
 pub struct Applied {
     /// Workloads that the resource lists, and workloads that could not be released.
     pub workloads: Vec<(WorkloadRef, WorkloadOutcome)>,
+    /// Workloads from which the injected fields were removed just now.
+    pub released: Vec<WorkloadRef>,
     /// Message of the API server if it does not allow the operator to create the signing key.
     pub signing_secret_error: Option<String>,
     /// Moves of data to other Redis servers.
@@ -150,25 +140,8 @@ pub struct Applied {
 /// Cache of writes that need no repetition.
 #[derive(Debug, Default)]
 pub struct WriteCache {
-    patches: AppliedPatches,
+    patches: workloads::AppliedPatches,
     signing_secrets: signing::Attempts,
-}
-
-/// Patches that are still in effect, by UID of the workload. An equal patch need not be sent again.
-#[derive(Debug, Default)]
-struct AppliedPatches(Mutex<HashMap<String, (String, i64)>>);
-
-impl AppliedPatches {
-    fn is_in_force(&self, live: &LiveWorkload, patch: &str) -> bool {
-        let sent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        sent.get(live.uid())
-            .is_some_and(|(hash, generation)| hash == patch && *generation == live.generation())
-    }
-
-    fn remember(&self, live: &LiveWorkload, patch: String) {
-        let mut sent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        sent.insert(live.uid().to_owned(), (patch, live.generation()));
-    }
 }
 
 /// Writes the objects that differ.
@@ -234,44 +207,45 @@ pub async fn apply(
             (WorkloadPlan::Apply { .. }, Some(blocked)) => {
                 WorkloadOutcome::NotApplied(blocked.clone())
             }
-            (WorkloadPlan::Apply { patch, notes }, None) => {
-                let live = found
-                    .live(&reference)
-                    .cloned()
-                    .unwrap_or(LiveWorkload(Value::Null));
-                let hash = hex(&[patch.to_string().as_bytes()], 64);
-                let claimed = live.claimed_by() == Some(&identity.uid);
-                if claimed && cache.patches.is_in_force(&live, &hash) {
-                    WorkloadOutcome::Applied { live, notes }
-                } else {
-                    match apply_workload(client, identity, &reference, &patch).await? {
-                        Ok(now) => {
-                            writes +=
-                                usize::from(now.resource_version() != live.resource_version());
-                            cache.patches.remember(&now, hash);
-                            WorkloadOutcome::Applied { live: now, notes }
-                        }
-                        Err(blocked) => WorkloadOutcome::NotApplied(blocked),
-                    }
-                }
+            (
+                WorkloadPlan::Apply {
+                    patch,
+                    template,
+                    notes,
+                },
+                None,
+            ) => {
+                let write = workloads::Write {
+                    client,
+                    identity,
+                    reference: &reference,
+                    found,
+                };
+                let (outcome, count) = write.apply(&cache.patches, &patch, template, notes).await?;
+                writes += count;
+                outcome
             }
         };
         outcomes.push((reference, outcome));
     }
+    let mut released = Vec::new();
     for reference in withdrawn {
-        if let Err(error) = remove_injection(client, identity, &reference).await {
-            let Some(message) = error.withdrawal_refusal() else {
-                return Err(error);
-            };
-            let blocked = Blocked::RemovalRefused(message.to_owned());
-            outcomes.push((reference, WorkloadOutcome::NotApplied(blocked)));
-        } else {
-            writes += 1;
+        match workloads::remove_injection(client, identity, &reference).await {
+            Ok(is_removed) => released.extend(is_removed.then_some(reference)),
+            Err(error) => {
+                let Some(message) = error.withdrawal_refusal() else {
+                    return Err(error);
+                };
+                let blocked = Blocked::RemovalRefused(message.to_owned());
+                outcomes.push((reference, WorkloadOutcome::NotApplied(blocked)));
+            }
         }
     }
+    writes += released.len();
     writes += config_maps::delete_unneeded(client, identity, &outcomes, found, &unneeded).await?;
     Ok(Applied {
         workloads: outcomes,
+        released,
         signing_secret_error: signing_refused,
         moves,
         writes,
@@ -359,166 +333,14 @@ async fn sync_pod(api: Api<Pod>, name: String, hash: String) -> bool {
     }
 }
 
-/// Applies the injected fields to a workload.
-async fn apply_workload(
-    client: &Client,
-    identity: &ClusterRef,
-    reference: &WorkloadRef,
-    patch: &Value,
-) -> Result<Result<LiveWorkload, Blocked>, Error> {
-    let failed = |source: kube::Error| Error::ApplyWorkload {
-        workload: reference.clone(),
-        source: Box::new(source),
-    };
-    let api = workload_api(client, &identity.namespace, reference);
-    // Forces ownership. The workload's owner does not use these names. Another manager owns these fields only if it
-    // wrote back a copy of the workload.
-    let parameters = PatchParams::apply(FIELD_MANAGER).force();
-    match api
-        .patch(&reference.name, &parameters, &Patch::Apply(patch))
-        .await
-    {
-        Ok(object) => Ok(Ok(to_live(object).map_err(failed)?)),
-        Err(error) => match refusal(&error) {
-            Some(message) => Ok(Err(Blocked::WorkloadRefused(message.to_owned()))),
-            None => Err(failed(error)),
-        },
-    }
-}
-
-fn to_live(object: DynamicObject) -> kube::Result<LiveWorkload> {
-    let object = serde_json::to_value(object).map_err(kube::Error::SerdeError)?;
-    Ok(LiveWorkload(object))
-}
-
-/// Removes the injected fields from a workload, if the resource still claims it.
-///
-/// Afterwards the workload is as its owner wrote it.
-///
-/// # Errors
-/// The API server does not answer, or rejects the change.
-pub async fn remove_injection(
-    client: &Client,
-    identity: &ClusterRef,
-    reference: &WorkloadRef,
-) -> Result<(), Error> {
-    let failed = |source: kube::Error| Error::WithdrawWorkload {
-        workload: reference.clone(),
-        source: Box::new(source),
-    };
-    for _ in 0..CONFLICT_RETRIES {
-        match try_remove_injection(client, identity, reference).await {
-            // Kubernetes writes the status of a workload during a rollout.
-            Err(kube::Error::Api(status)) if status.is_conflict() => {}
-            removed => return removed.map_err(failed),
-        }
-    }
-    try_remove_injection(client, identity, reference)
-        .await
-        .map_err(failed)
-}
-
-async fn try_remove_injection(
-    client: &Client,
-    identity: &ClusterRef,
-    reference: &WorkloadRef,
-) -> kube::Result<()> {
-    let api = workload_api(client, &identity.namespace, reference);
-    let Some(object) = api.get_opt(&reference.name).await? else {
-        return Ok(());
-    };
-    let live = to_live(object)?;
-    if live.claimed_by() != Some(&identity.uid) {
-        return Ok(());
-    }
-    tracing::info!(workload = %reference, "removes the injected fields");
-    let boot = match live.boot() {
-        Some(name) => {
-            Api::<ConfigMap>::namespaced(client.clone(), &identity.namespace)
-                .get_opt(name)
-                .await?
-        }
-        None => None,
-    };
-    let file = boot
-        .as_ref()
-        .and_then(|it| it.data.as_ref()?.get(BOOT_FILE));
-    if let Some(Ok(file)) = file.map(|text| serde_json::from_str(text)) {
-        Format::check(&file).map_err(kube::Error::SerdeError)?;
-    }
-    let mut own = live.0.clone();
-    match InjectedFields::of(&live, boot.as_ref()) {
-        Some(fields) => fields.remove_from(&mut own),
-        // The ConfigMap was deleted. The API server also knows the fields.
-        None => remove_owned_fields(&api, reference, &live).await?,
-    }
-    for field in ["/metadata/labels", "/metadata/annotations"] {
-        if let Some(entries) = own.pointer_mut(field).and_then(Value::as_object_mut) {
-            entries.retain(|name, _| {
-                ![CLAIMED_BY, CLUSTER_LABEL, ON_DELETION].contains(&name.as_str())
-            });
-        }
-    }
-    // A single patch causes a single rollout.
-    let mut patch = merge_patch(&live.0, &own);
-    if patch.get("spec").is_some() {
-        patch["metadata"]["resourceVersion"] = json!(live.resource_version());
-    }
-    let parameters = PatchParams {
-        field_manager: Some(FIELD_MANAGER.to_owned()),
-        ..PatchParams::default()
-    };
-    api.patch(&reference.name, &parameters, &Patch::Merge(patch))
-        .await?;
-    Ok(())
-}
-
-/// Removes the fields that only the operator owns, except for the labels and annotations of the workload itself.
-async fn remove_owned_fields(
-    api: &Api<DynamicObject>,
-    reference: &WorkloadRef,
-    live: &LiveWorkload,
-) -> kube::Result<()> {
-    let claim = json!({
-        "apiVersion": "apps/v1",
-        "kind": reference.kind.as_str(),
-        "metadata": {
-            "name": reference.name,
-            "uid": live.uid(),
-            "resourceVersion": live.resource_version(),
-            "labels": { CLAIMED_BY: live.claimed_by() },
-        },
-    });
-    let parameters = PatchParams::apply(FIELD_MANAGER).force();
-    api.patch(&reference.name, &parameters, &Patch::Apply(&claim))
-        .await?;
-    Ok(())
-}
-
-fn merge_patch(before: &Value, after: &Value) -> Value {
-    let (Value::Object(old), Value::Object(new)) = (before, after) else {
-        return after.clone();
-    };
-    let removed = old.keys().filter(|key| !new.contains_key(*key));
-    let changed = new
-        .iter()
-        .filter(|(key, value)| old.get(*key) != Some(value));
-    let changed = changed.map(|(key, value)| {
-        let before = old.get(key).unwrap_or(&Value::Null);
-        (key.clone(), merge_patch(before, value))
-    });
-    removed
-        .map(|key| (key.clone(), Value::Null))
-        .chain(changed)
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use hyper::Method;
 
+    use super::workloads::{Write, remove_injection};
     use super::*;
     use crate::fake_api;
+    use cabloy_crds::object_names::CLAIMED_BY;
 
     fn web() -> WorkloadRef {
         WorkloadRef {
@@ -656,9 +478,21 @@ mod tests {
             (409, denial, false),
         ] {
             let client = fake_api::client(move |_, _, _| fake_api::failure(code, message));
-            let outcome = apply_workload(&client, &ClusterRef::default(), &web(), &json!({})).await;
-            let refused =
-                matches!(&outcome, Ok(Err(Blocked::WorkloadRefused(found))) if found == message);
+            let write = Write {
+                client: &client,
+                identity: &ClusterRef::default(),
+                reference: &web(),
+                found: &ObservedState::default(),
+            };
+            let outcome = write
+                .apply(
+                    &workloads::AppliedPatches::default(),
+                    &json!({}),
+                    None,
+                    Vec::new(),
+                )
+                .await;
+            let refused = matches!(&outcome, Ok((WorkloadOutcome::NotApplied(Blocked::WorkloadRefused(found)), _)) if found == message);
             assert_eq!(
                 (refused, outcome.is_err()),
                 (is_refused, !is_refused),

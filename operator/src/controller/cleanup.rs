@@ -15,6 +15,7 @@ use cabloy_crds::{
     resource::{DeletionPolicy, WorkloadKind},
 };
 use cabloy_plan::{ClusterRef, StoredCluster, WorkloadRef};
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{
     Api, Client, Resource, ResourceExt as _,
@@ -29,7 +30,7 @@ use serde_json::json;
 
 use crate::{
     controller::{
-        apply::{self, config_maps, remove_injection},
+        apply::{self, config_maps, workloads::remove_injection},
         dereference::workload_api,
         events, pause,
     },
@@ -42,24 +43,50 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// Interval after a failure.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Whether workloads keep the injected fields after their resource is deleted, by UID of the resource.
-///
-/// The values come from the last state that the watch has shown.
-#[derive(Clone, Debug, Default)]
-pub struct DeletionPolicies(Arc<Mutex<HashMap<String, bool>>>);
+/// Minimum age of a `ConfigMap` whose resource was never seen. A restore brings `ConfigMaps` before resources.
+const RESTORE_TIME: SignedDuration = SignedDuration::from_hours(1);
 
-impl DeletionPolicies {
-    fn by_uid(&self) -> MutexGuard<'_, HashMap<String, bool>> {
+/// Last state of the resources that the watch has shown, by namespace and name.
+#[derive(Clone, Debug, Default)]
+pub struct SeenResources(Arc<Mutex<HashMap<(String, String), Seen>>>);
+
+#[derive(Clone, Debug)]
+struct Seen {
+    uid: String,
+    /// Whether workloads keep the injected fields after the resource is deleted.
+    keeps_fields: bool,
+    at: Timestamp,
+}
+
+impl SeenResources {
+    fn all(&self) -> MutexGuard<'_, HashMap<(String, String), Seen>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Records the policy of a resource. The watch also shows the last state of a deleted resource.
+    fn get(&self, cluster: &ClusterRef) -> Option<Seen> {
+        self.all()
+            .get(&(cluster.namespace.clone(), cluster.name.clone()))
+            .cloned()
+    }
+
+    /// Records a resource. The watch also shows the last state of a deleted resource.
     pub fn observe(&self, cluster: &StoredCluster) {
-        let is_paused = pause::is_paused(cluster);
-        let policy = cluster.deletion_policy;
-        let uid = cluster.meta().uid.clone().unwrap_or_default();
-        self.by_uid()
-            .insert(uid, is_paused || policy == Some(DeletionPolicy::Orphan));
+        let ClusterRef {
+            namespace,
+            name,
+            uid,
+            ..
+        } = ClusterRef::of(cluster.meta());
+        let keeps_fields =
+            pause::is_paused(cluster) || cluster.deletion_policy == Some(DeletionPolicy::Orphan);
+        self.all().insert(
+            (namespace, name),
+            Seen {
+                uid,
+                keeps_fields,
+                at: Timestamp::now(),
+            },
+        );
     }
 }
 
@@ -70,7 +97,7 @@ struct Orphan {
     workload: WorkloadRef,
     /// UID of the workload.
     uid: String,
-    /// Whether the workload keeps the injected fields, if [`DeletionPolicies`] does not know the resource.
+    /// Whether the workload keeps the injected fields, if [`SeenResources`] does not know the resource.
     keeps_fields: bool,
 }
 
@@ -80,8 +107,8 @@ pub struct Cleanup {
     pub client: Client,
     /// Stores with the watched objects.
     pub stores: Stores,
-    /// Policies for workloads of deleted resources.
-    pub policies: DeletionPolicies,
+    /// Resources that exist or have existed.
+    pub seen: SeenResources,
     /// Publisher of Events.
     pub recorder: Recorder,
 }
@@ -103,15 +130,11 @@ impl Cleanup {
     async fn clean_up(&self) -> bool {
         let mut is_done = true;
         let clusters = self.stores.clusters.state();
-        let uids = clusters
-            .iter()
-            .filter_map(|cluster| cluster.meta().uid.as_deref());
-        let uids: HashSet<_> = uids.collect();
-        let orphans = orphans(&self.stores, &clusters, &uids);
+        let orphans = orphans(&self.stores, &clusters);
         if orphans.is_empty() {
-            self.policies
-                .by_uid()
-                .retain(|uid, _| uids.contains(uid.as_str()));
+            self.seen
+                .all()
+                .retain(|_, it| Timestamp::now().duration_since(it.at) < RESTORE_TIME);
         }
         for orphan in orphans {
             if let Err(error) = self.release(&orphan).await {
@@ -119,7 +142,7 @@ impl Cleanup {
                 self.report(&orphan, &error).await;
             }
         }
-        for (cluster, name) in unused_config_maps(&self.stores) {
+        for (cluster, name) in unused_config_maps(&self.stores, &self.seen) {
             if let Err(error) = config_maps::delete(&self.client, &cluster, &name).await {
                 is_done = false;
                 tracing::warn!(cluster = cluster.name, namespace = cluster.namespace, %error, "a ConfigMap of a deleted resource stays");
@@ -150,9 +173,17 @@ impl Cleanup {
         if present.is_some_and(|present| present.metadata.uid.as_ref() == Some(&cluster.uid)) {
             return Ok(());
         }
-        let last = self.policies.by_uid().get(&cluster.uid).copied();
-        if !last.unwrap_or(*keeps_fields) {
-            return remove_injection(&self.client, cluster, workload).await;
+        let last = self.seen.get(cluster).filter(|it| it.uid == cluster.uid);
+        if !last.map_or(*keeps_fields, |it| it.keeps_fields) {
+            if remove_injection(&self.client, cluster, workload).await? {
+                let cause = format!(
+                    "this namespace has no CabloyCluster {} that lists it",
+                    cluster.name
+                );
+                self.publish(orphan, &events::of_release(workload, &cause))
+                    .await;
+            }
+            return Ok(());
         }
         tracing::info!(%workload, cluster = cluster.name, "leaves the injected fields in place");
         let mut released = json!({ "metadata": {
@@ -177,10 +208,7 @@ impl Cleanup {
     /// Reports a failure in an Event of the workload, because the resource does not exist any more.
     async fn report(&self, orphan: &Orphan, error: &apply::Error) {
         let Orphan {
-            cluster,
-            workload,
-            uid,
-            ..
+            cluster, workload, ..
         } = orphan;
         tracing::warn!(%workload, cluster = cluster.name, namespace = cluster.namespace, %error, "a workload of a deleted resource stays as it is");
         let event = Event {
@@ -193,6 +221,16 @@ impl Cleanup {
             action: "Cleanup".to_owned(),
             secondary: None,
         };
+        self.publish(orphan, &event).await;
+    }
+
+    async fn publish(&self, orphan: &Orphan, event: &Event) {
+        let Orphan {
+            cluster,
+            workload,
+            uid,
+            ..
+        } = orphan;
         let regarding = ObjectReference {
             api_version: Some("apps/v1".to_owned()),
             kind: Some(workload.kind.as_str().to_owned()),
@@ -201,18 +239,23 @@ impl Cleanup {
             uid: Some(uid.clone()),
             ..ObjectReference::default()
         };
-        if let Err(error) = self.recorder.publish(&event, &regarding).await {
+        if let Err(error) = self.recorder.publish(event, &regarding).await {
             tracing::warn!(%error, reason = event.reason, "an Event could not be published");
         }
     }
 }
 
 /// Returns the workloads whose resource is deleted and that no other resource lists.
-fn orphans(stores: &Stores, clusters: &[Arc<StoredCluster>], uids: &HashSet<&str>) -> Vec<Orphan> {
+fn orphans(stores: &Stores, clusters: &[Arc<StoredCluster>]) -> Vec<Orphan> {
+    // A copy of a workload in another namespace has the claim of the original.
+    let uids = clusters.iter().map(|it| it.meta());
+    let uids: HashSet<_> = uids
+        .filter_map(|it| it.namespace.as_ref().zip(it.uid.as_ref()))
+        .collect();
     let mut orphans = claimed(&stores.deployments, WorkloadKind::Deployment);
     orphans.extend(claimed(&stores.stateful_sets, WorkloadKind::StatefulSet));
     orphans.extend(claimed(&stores.daemon_sets, WorkloadKind::DaemonSet));
-    orphans.retain(|orphan| !uids.contains(orphan.cluster.uid.as_str()));
+    orphans.retain(|orphan| !uids.contains(&(&orphan.cluster.namespace, &orphan.cluster.uid)));
     // A recreated resource takes over its workloads without a rollout.
     orphans.retain(
         |Orphan {
@@ -261,7 +304,7 @@ where
 /// Returns `ConfigMaps` of deleted resources without remaining workloads, revisions and pods.
 ///
 /// While a revision exists, somebody may roll back to it.
-fn unused_config_maps(stores: &Stores) -> Vec<(ClusterRef, String)> {
+fn unused_config_maps(stores: &Stores, seen: &SeenResources) -> Vec<(ClusterRef, String)> {
     let mut unused = stores.config_maps.clusters();
     for cluster in stores.clusters.state() {
         unused.remove(&(cluster.namespace().unwrap_or_default(), cluster.name_any()));
@@ -287,7 +330,13 @@ fn unused_config_maps(stores: &Stores) -> Vec<(ClusterRef, String)> {
             name,
             ..ClusterRef::default()
         };
-        found.extend(maps.iter().map(|map| (cluster.clone(), map.name_any())));
+        let until = seen
+            .get(&cluster)
+            .map_or(Timestamp::now() - RESTORE_TIME, |it| it.at);
+        let old = maps
+            .iter()
+            .filter(|map| map.creation_timestamp().is_none_or(|it| it.0 <= until));
+        found.extend(old.map(|map| (cluster.clone(), map.name_any())));
     }
     found
 }

@@ -1,36 +1,25 @@
 //! Step 1 (client): reads the present state of all objects related to a resource.
 
+pub mod revisions;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
     agent_config::{AgentFile, BootFile, RoleFile},
     format,
     names::{AGENT_FILE, BOOT_FILE, LEADER_FILE, REDLOCK_ROLE},
-    object_names::{
-        BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map,
-        role_config_map,
-    },
+    object_names::{CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map, role_config_map},
     resource::WorkloadKind,
 };
-use cabloy_plan::{
-    AgentPod, ClusterRef, LiveWorkload, ObservedRevision, ObservedState, PollResult, WorkloadRef,
-};
+use cabloy_plan::{AgentPod, ClusterRef, LiveWorkload, ObservedState, PollResult, WorkloadRef};
 use jiff::Timestamp;
-use k8s_openapi::api::{
-    apps::v1::{ControllerRevision, ReplicaSet},
-    core::v1::ConfigMap,
-};
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{
     Api, Client, Resource, ResourceExt as _, api::DynamicObject, core::PartialObjectMeta,
     runtime::reflector::Store,
 };
 
-use crate::{
-    agent_poller::AgentPoller,
-    former,
-    terminated_pods::terminated_pods,
-    watches::{DEPLOYMENT_REVISION, Stores},
-};
+use crate::{agent_poller::AgentPoller, former, terminated_pods::terminated_pods, watches::Stores};
 
 /// Reason why the state could not be read. The variant's name is the reason of the Event.
 #[derive(Debug, thiserror::Error)]
@@ -43,6 +32,9 @@ pub enum Error {
         /// Cause of the failure.
         source: Box<kube::Error>,
     },
+    /// The Argo Rollouts of the namespace could not be listed.
+    #[error("Argo Rollouts cannot be listed: {0}")]
+    ListRollouts(Box<kube::Error>),
     /// A `ConfigMap` could not be read.
     #[error("ConfigMap {name} cannot be read: {source}")]
     ReadConfigMap {
@@ -72,6 +64,7 @@ impl Error {
     pub fn reason(&self) -> &'static str {
         match self {
             Self::ReadWorkload { .. } => "ReadWorkload",
+            Self::ListRollouts(_) => "ListRollouts",
             Self::ReadConfigMap { .. } => "ReadConfigMap",
             Self::UnreadableFile { .. } => "UnreadableFile",
         }
@@ -108,11 +101,14 @@ pub async fn dereference(
         let live = read_workload(client, identity, &reference).await?;
         workloads.insert(reference, live);
     }
-    let owners: BTreeSet<_> = workloads
-        .values()
-        .flatten()
-        .map(|live| live.uid().to_owned())
-        .collect();
+    let all_revisions = revisions::stored(stores, identity);
+    let rollouts = revisions::rollouts(client, identity, &workloads, &all_revisions).await;
+    let rollouts = rollouts.map_err(|source| Error::ListRollouts(Box::new(source)))?;
+    for (reference, live) in &mut workloads {
+        if let Some(live) = live {
+            live.add_rollouts(reference, &rollouts);
+        }
+    }
     let agent_map = read_config_map(client, identity, &agent_config_map(&identity.name)).await?;
     let mut agent_file = match &agent_map {
         Some(map) => {
@@ -165,7 +161,8 @@ pub async fn dereference(
     Ok(ObservedState {
         claimed,
         others: other_clusters(stores, identity, workloads.values().flatten()),
-        revisions: revisions(stores, identity, &owners),
+        revisions: revisions::of_workloads(all_revisions, &workloads, &rollouts),
+        rollouts,
         config_maps,
         agent_file,
         agent_file_version: agent_map.and_then(|map| map.metadata.resource_version),
@@ -348,104 +345,6 @@ pub fn pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
     pods
 }
 
-fn revisions(
-    stores: &Stores,
-    identity: &ClusterRef,
-    owners: &BTreeSet<String>,
-) -> Vec<ObservedRevision> {
-    let sets = stores
-        .replica_sets
-        .of_cluster(&identity.namespace, &identity.name);
-    let controller_revisions = stores
-        .controller_revisions
-        .of_cluster(&identity.namespace, &identity.name);
-    let mut revisions: Vec<_> = sets
-        .iter()
-        .filter_map(replica_set)
-        .chain(controller_revisions.iter().filter_map(controller_revision))
-        .filter(|revision| owners.contains(&revision.owner))
-        .collect();
-    revisions.sort_by(|one, other| (&one.owner, one.number).cmp(&(&other.owner, other.number)));
-    revisions
-}
-
-fn owner<K: Resource>(object: &K) -> Option<(String, String)> {
-    let owner = object
-        .owner_references()
-        .iter()
-        .find(|owner| owner.controller == Some(true))?;
-    Some((owner.kind.clone(), owner.uid.clone()))
-}
-
-/// Returns the boot `ConfigMap` that the pods of a `ReplicaSet` use.
-#[must_use]
-pub fn replica_set_boot(set: &ReplicaSet) -> Option<String> {
-    set.spec
-        .as_ref()?
-        .template
-        .as_ref()?
-        .metadata
-        .as_ref()?
-        .annotations
-        .as_ref()?
-        .get(BOOT_CONFIG_MAP)
-        .cloned()
-}
-
-/// Returns the boot `ConfigMap` that the pods of a `ControllerRevision` use.
-#[must_use]
-pub fn controller_revision_boot(revision: &ControllerRevision) -> Option<String> {
-    revision.data.as_ref()?.0["spec"]["template"]["metadata"]["annotations"][BOOT_CONFIG_MAP]
-        .as_str()
-        .map(str::to_owned)
-}
-
-/// Reads a revision of a Deployment from its `ReplicaSet`.
-#[must_use]
-pub fn replica_set(set: &ReplicaSet) -> Option<ObservedRevision> {
-    let template = set.spec.as_ref()?.template.as_ref()?;
-    let containers = template.spec.iter().flat_map(|spec| &spec.containers);
-    Some(ObservedRevision {
-        owner: owner(set)?.1,
-        hash: set.labels().get("pod-template-hash")?.clone(),
-        // A new ReplicaSet has no number for a moment. The next event contains it.
-        number: set.annotations().get(DEPLOYMENT_REVISION)?.parse().ok()?,
-        boot: replica_set_boot(set),
-        containers: containers
-            .map(|container| {
-                (
-                    container.name.clone(),
-                    container.image.clone().unwrap_or_default(),
-                )
-            })
-            .collect(),
-    })
-}
-
-/// Reads a revision of a `StatefulSet` or `DaemonSet` from its `ControllerRevision`.
-#[must_use]
-pub fn controller_revision(revision: &ControllerRevision) -> Option<ObservedRevision> {
-    let (kind, owner) = owner(revision)?;
-    let template = &revision.data.as_ref()?.0["spec"]["template"];
-    let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
-    Some(ObservedRevision {
-        owner,
-        // Pods of a StatefulSet carry the name of the revision, and pods of a DaemonSet its hash.
-        hash: match kind.as_str() {
-            "StatefulSet" => revision.name_any(),
-            _ => revision.labels().get("controller-revision-hash")?.clone(),
-        },
-        number: u64::try_from(revision.revision).ok()?,
-        boot: controller_revision_boot(revision),
-        containers: template["spec"]["containers"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .map(|container| (text(&container["name"]), text(&container["image"])))
-            .collect(),
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -467,54 +366,5 @@ mod tests {
             parse::<AgentFile>(&map(json!({})), AGENT_FILE),
             Ok(None)
         ));
-    }
-
-    #[test]
-    fn revisions_are_read_from_both_kinds_of_history() {
-        let set: ReplicaSet = serde_json::from_value(json!({
-            "metadata": {
-                "name": "web-7d", "labels": {"pod-template-hash": "7d"},
-                "annotations": {"deployment.kubernetes.io/revision": "3"},
-                "ownerReferences": [{"apiVersion": "apps/v1", "kind": "Deployment", "name": "web", "uid": "w", "controller": true}],
-            },
-            "spec": {"selector": {}, "template": {
-                "metadata": {"annotations": {"cabloy.io/boot": "shop-boot-1"}},
-                "spec": {"containers": [{"name": "app", "image": "shop:1"}]},
-            }},
-        }))
-        .unwrap();
-        let expected = ObservedRevision {
-            owner: "w".into(),
-            hash: "7d".into(),
-            number: 3,
-            boot: Some("shop-boot-1".into()),
-            containers: vec![("app".into(), "shop:1".into())],
-        };
-        assert_eq!(replica_set(&set), Some(expected.clone()));
-        let revision = |kind: &str| -> ControllerRevision {
-            serde_json::from_value(json!({
-                "metadata": {
-                    "name": "web-7d", "labels": {"controller-revision-hash": "7d"},
-                    "ownerReferences": [{"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": "w", "controller": true}],
-                },
-                "revision": 3,
-                "data": {"spec": {"template": {
-                    "metadata": {"annotations": {"cabloy.io/boot": "shop-boot-1"}},
-                    "spec": {"containers": [{"name": "app", "image": "shop:1"}]},
-                }}},
-            }))
-            .unwrap()
-        };
-        assert_eq!(
-            controller_revision(&revision("DaemonSet")),
-            Some(expected.clone())
-        );
-        assert_eq!(
-            controller_revision(&revision("StatefulSet")),
-            Some(ObservedRevision {
-                hash: "web-7d".into(),
-                ..expected
-            })
-        );
     }
 }

@@ -51,6 +51,20 @@ pub fn of_condition(change: ConditionChange) -> Event {
 #[must_use]
 pub fn of_workload(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Event> {
     let (reason, note) = match notice {
+        WorkloadNotice::EarlierRelease(number) => {
+            let note = format!(
+                "{reference}: the operator has added a revision, so a plain undo stays on this release. To go back: \
+                 kubectl rollout undo {}/{} --to-revision={number}",
+                reference.kind.as_str().to_lowercase(),
+                reference.name
+            );
+            return Some(change_event(
+                EventType::Warning,
+                "RevisionAdded".into(),
+                "RollOut",
+                note,
+            ));
+        }
         WorkloadNotice::SecretsChanged => (
             "PasswordsChanged",
             format!(
@@ -72,6 +86,15 @@ pub fn of_workload(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<E
         action: "RollOut".to_owned(),
         secondary: None,
     })
+}
+
+/// Creates the Event about a workload that has lost the injected fields.
+#[must_use]
+pub fn of_release(reference: &WorkloadRef, cause: &str) -> Event {
+    let note = format!(
+        "{reference}: the operator has removed the agent and the Redis configuration, because {cause}"
+    );
+    change_event(EventType::Normal, "FieldsRemoved".into(), "Cleanup", note)
 }
 
 /// Returns the note of an Event if the guard has restored schedules since the last status.

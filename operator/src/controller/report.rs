@@ -216,6 +216,10 @@ pub(super) async fn publish_notices(
             publish(identity, event, scope).await;
         }
     }
+    for reference in &applied.released {
+        let cause = "workloads does not list it, or its annotation forbids them";
+        publish(identity, events::of_release(reference, cause), scope).await;
+    }
     for notice in &applied.moves.notices {
         let type_ = if notice.is_warning {
             EventType::Warning

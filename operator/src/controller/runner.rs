@@ -1,7 +1,7 @@
 //! Starts the watches and the tasks beside them, and lets each resource be reconciled.
 
 use super::apply::WriteCache;
-use super::cleanup::{Cleanup, DeletionPolicies};
+use super::cleanup::{Cleanup, SeenResources};
 use super::context::{Context, OperatorContext};
 use super::pacing::{CONFLICT_RETRY, backoff};
 use super::triggers::{Trigger, collected, controller};
@@ -26,6 +26,9 @@ use tracing::Instrument as _;
 /// Interval between two counts of the resources for the metrics.
 const COUNT_INTERVAL: Duration = Duration::from_secs(5);
 
+/// Timeout after which a namespace no longer keeps the operator unready. It has no rights in a deleted one.
+const LIST_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// Reconciles the resources of one namespace, or of all, until `shutdown`.
 ///
 /// Finishes the running reconciliations before it returns.
@@ -36,12 +39,12 @@ pub async fn run(
 ) {
     let client = shared.client.clone();
     let (stores, mut watches) = watch(&client, namespace.as_deref());
-    let policies = DeletionPolicies::default();
+    let seen = SeenResources::default();
     watches.clusters = watches
         .clusters
         .inspect_ok({
-            let policies = policies.clone();
-            move |cluster| policies.observe(cluster)
+            let seen = seen.clone();
+            move |cluster| seen.observe(cluster)
         })
         .boxed();
     let reporter = Reporter {
@@ -65,7 +68,7 @@ pub async fn run(
     let cleaning = Cleanup {
         client,
         stores: stores.clone(),
-        policies,
+        seen,
         recorder: recorder.clone(),
     }
     .run()
@@ -81,12 +84,32 @@ pub async fn run(
     let counting = {
         let scope = scope.clone();
         async move {
+            let health = &scope.shared.health;
+            if tokio::time::timeout(LIST_TIMEOUT, scope.stores.ready())
+                .await
+                .is_err()
+            {
+                tracing::warn!(
+                    namespace,
+                    "the lists cannot be read yet: if the namespace is deleted, remove it from watchNamespaces"
+                );
+            }
+            health.stop_waiting();
             if scope.stores.ready().await.is_ok() {
-                scope.shared.health.synced();
+                health.synced();
             }
             loop {
                 count_resources(&scope, namespace.as_deref());
                 tokio::time::sleep(COUNT_INTERVAL).await;
+            }
+        }
+    };
+    // The controller waits for its first list, also during a shutdown.
+    let abandoned = {
+        let (stores, shutdown) = (stores.clone(), shutdown.clone());
+        async move {
+            if shutdown.run_until_cancelled(stores.ready()).await.is_some() {
+                std::future::pending::<()>().await;
             }
         }
     };
@@ -103,6 +126,7 @@ pub async fn run(
     // Only the controller handles `shutdown`. The other tasks stop with it.
     tokio::select! {
         () = reconciling => {}
+        () = abandoned => {}
         () = polling => {}
         () = counting => {}
         () = cleaning => {}

@@ -333,7 +333,15 @@ fn lack_of_evidence(
     }
     let not_reported = ProblemKind::NotReported.as_str();
     let has_no_leader = findings.iter().any(|it| it.kind == ProblemKind::NoLeader);
+    let is_skipped = |it: &Finding| {
+        it.kind.condition() == ConditionType::WorkloadsApplied
+            && it.kind.severity() == Severity::Error
+    };
     match type_ {
+        ConditionType::RolledOut if findings.iter().any(is_skipped) => Some((
+            not_reported,
+            "a workload does not have its configuration: see WorkloadsApplied",
+        )),
         ConditionType::SchedulesHealthy if has_no_leader => Some((
             ProblemKind::NoLeader.as_str(),
             "no schedule runs while no pod leads",
@@ -352,6 +360,8 @@ fn lack_of_evidence(
 fn summarize(findings: &[Finding]) -> Vec<Draft> {
     let Some(worst) = findings
         .iter()
+        // Most apps have `envFrom`, and nobody can end this hint.
+        .filter(|finding| finding.kind != ProblemKind::AppliedOverEnvFrom)
         .min_by_key(|finding| Reverse(finding.kind.severity()))
     else {
         return vec![draft(
@@ -361,7 +371,24 @@ fn summarize(findings: &[Finding]) -> Vec<Draft> {
             "all pods are ready, and no problem is known",
         )];
     };
-    let (reason, message) = (worst.kind.as_str(), worst.message.as_str());
+    let mut messages = vec![worst.message.as_str()];
+    if matches!(
+        worst.kind,
+        ProblemKind::RollingOut | ProblemKind::RolloutFailed
+    ) {
+        // The numbers of a rollout do not say what it waits for.
+        let causes = [
+            ProblemKind::AppUnhealthy,
+            ProblemKind::DataNotMoved,
+            ProblemKind::NoAnswer,
+            ProblemKind::MovingData,
+        ];
+        let causes = causes
+            .iter()
+            .filter_map(|kind| findings.iter().find(|it| it.kind == *kind));
+        messages.extend(causes.map(|it| it.message.as_str()));
+    }
+    let (reason, message) = (worst.kind.as_str(), &messages.join("; "));
     match worst.kind.severity() {
         // `kubectl get` shows this message, so people see the warning.
         Severity::Hint | Severity::Warning => vec![draft("Ready", "True", "Ready", message)],

@@ -3,9 +3,10 @@
 use super::alone::Watched;
 use cabloy_crds::names::{AGENT_CONTAINER, PRELOAD_FILE};
 use cabloy_crds::object_names::{
-    BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, WORKLOAD_INPUTS, boot_prefix, prefix,
+    BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RESTARTED_AT, WORKLOAD_INPUTS,
+    boot_prefix, prefix,
 };
-use cabloy_plan::StoredCluster;
+use cabloy_plan::{StoredCluster, has_lost_agent};
 use k8s_openapi::{
     api::{
         apps::v1::{ControllerRevision, ReplicaSet},
@@ -20,6 +21,12 @@ use serde_json::json;
 
 /// Annotation with the revision number that a Deployment gives its `ReplicaSets`.
 pub const DEPLOYMENT_REVISION: &str = "deployment.kubernetes.io/revision";
+
+/// The same annotation of Argo Rollouts.
+pub const ROLLOUT_REVISION: &str = "rollout.argoproj.io/revision";
+
+/// Annotation of a stored revision whose pruned template had the agent's files, but no agent.
+pub const HAS_LOST_AGENT: &str = "has-lost-agent";
 
 /// Annotation in which `kubectl apply` keeps a copy of the object.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -67,7 +74,15 @@ impl Watched for ReplicaSet {
     fn prune(&mut self) {
         self.status = None;
         self.annotations_mut()
-            .retain(|name, _| name == DEPLOYMENT_REVISION);
+            .retain(|name, _| name == DEPLOYMENT_REVISION || name == ROLLOUT_REVISION);
+        let pod = self
+            .spec
+            .as_ref()
+            .and_then(|it| it.template.as_ref()?.spec.as_ref());
+        if has_lost_agent(&json!(pod)) {
+            self.annotations_mut()
+                .insert(HAS_LOST_AGENT.into(), String::new());
+        }
         if let Some(template) = self.spec.as_mut().and_then(|spec| spec.template.as_mut()) {
             if let Some(annotations) = template
                 .metadata
@@ -91,6 +106,9 @@ impl Watched for ControllerRevision {
             return;
         };
         let template = &data["spec"]["template"];
+        if has_lost_agent(&template["spec"]) {
+            self.metadata.annotations = Some([(HAS_LOST_AGENT.into(), String::new())].into());
+        }
         let containers: Vec<_> = template["spec"]["containers"]
             .as_array()
             .into_iter()
@@ -125,7 +143,7 @@ impl Watched for Pod {
     fn prune(&mut self) {
         let prefix = prefix();
         self.annotations_mut()
-            .retain(|name, _| name.starts_with(&prefix));
+            .retain(|name, _| name.starts_with(&prefix) || name == RESTARTED_AT);
         if let Some(spec) = &mut self.spec {
             let agent = spec
                 .init_containers

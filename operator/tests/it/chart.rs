@@ -133,6 +133,7 @@ fn values_choose_the_objects() {
         "ClusterRoleBinding",
         "CustomResourceDefinition",
         "Deployment",
+        "Pod",
         "PodDisruptionBudget",
         "Role",
         "RoleBinding",
@@ -140,6 +141,8 @@ fn values_choose_the_objects() {
         "ServiceAccount",
         "ValidatingAdmissionPolicy",
         "ValidatingAdmissionPolicy",
+        "ValidatingAdmissionPolicy",
+        "ValidatingAdmissionPolicyBinding",
         "ValidatingAdmissionPolicyBinding",
         "ValidatingAdmissionPolicyBinding",
     ];
@@ -298,10 +301,10 @@ fn collect(values: &Value, schema: &Value, path: &str, leaves: &mut Vec<String>)
 fn old_kubernetes_is_refused() {
     let chart = chart();
     let old = Command::new(&Tools::get().helm)
-        .args(["template", "x", &chart, "--kube-version", "1.32.9"])
+        .args(["template", "x", &chart, "--kube-version", "1.29.9"])
         .output();
     let old = old.unwrap();
-    assert!(!old.status.success() && String::from_utf8_lossy(&old.stderr).contains(">=1.33.0-0"));
+    assert!(!old.status.success() && String::from_utf8_lossy(&old.stderr).contains(">=1.30.0-0"));
 }
 
 /// Checks that the API server accepts all objects, even if it refuses unknown fields.
@@ -309,6 +312,15 @@ fn old_kubernetes_is_refused() {
 async fn api_server_takes_every_object() {
     let cluster = Cluster::start(Shape::ControlPlane).unwrap();
     let namespace = cluster.namespace("cabloy-system").await;
+    // The pod of `helm test` needs the account, which a dry run does not create.
+    let account = [
+        "create",
+        "serviceaccount",
+        "cabloy-operator",
+        "--namespace",
+        &namespace,
+    ];
+    let _ = cluster.kubectl(&account).await.success();
     let chart = chart();
     let watched = format!("watchNamespaces={{default,{namespace}}}");
     for sets in [
@@ -558,7 +570,7 @@ async fn install_upgrade_uninstall() {
         ("delete", "configmaps", true),
         ("deletecollection", "configmaps", false),
         ("patch", "pods", true),
-        ("create", "pods", false),
+        ("create", "pods", true),
         ("delete", "pods", false),
         ("create", "pods/exec", false),
         ("create", "events.events.k8s.io", true),
@@ -594,6 +606,18 @@ async fn install_upgrade_uninstall() {
     )
     .await;
     let _ = cluster.kubectl(&create).await.success();
+    let run = ["run", "a", "--image=a", "--as", &robot];
+    let _ = cluster
+        .kubectl(&[&run[..], &["--dry-run=server"]].concat())
+        .await
+        .success();
+    assert!(
+        cluster
+            .kubectl(&run)
+            .await
+            .stderr
+            .contains("only as a dry run")
+    );
     for (role, verb, allowed) in [
         ("view", "get", true),
         ("view", "create", false),

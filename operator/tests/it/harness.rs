@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use cabloy_crds::CabloyCluster;
+use cabloy_crds::{CabloyCluster, resource::WorkloadKind};
+use cabloy_plan::LiveWorkload;
 use cabloy_testkit::process::{Process, child_command, program};
 use cabloy_testkit::wait::until;
 use cabloy_tests::cluster::{Cluster, Namespace};
@@ -66,6 +67,16 @@ impl Operator {
         version: &str,
         options: &[&str],
     ) -> Self {
+        Self::start_as(cluster.kubeconfig(), namespace, version, options).await
+    }
+
+    /// Starts an operator with the rights of this kubeconfig.
+    pub async fn start_as(
+        kubeconfig: &Path,
+        namespace: &str,
+        version: &str,
+        options: &[&str],
+    ) -> Self {
         let dir = TempDir::with_prefix("cabloy-operator-").expect("a folder for the log");
         let log = dir.path().join("log");
         let mut command = child_command(env!("CARGO_BIN_EXE_cabloy-operator"));
@@ -79,7 +90,7 @@ impl Operator {
                 version,
             ])
             .args(options)
-            .env("KUBECONFIG", cluster.kubeconfig())
+            .env("KUBECONFIG", kubeconfig)
             .env("CABLOY_LOG", "info,cabloy_operator=debug");
         let process = Process::spawn("operator", command, &log).expect("the operator starts");
         let listen = until("the operator to listen", SOON, async || {
@@ -326,6 +337,23 @@ impl Stage {
         .await
     }
 
+    /// Waits for an Event with this reason whose note contains a text.
+    pub async fn await_event(&self, reason: &str, part: &str) {
+        until(&format!("Event {reason} with {part}"), SOON, async || {
+            let events = self.list("event").await.into_iter();
+            let notes: Vec<_> = events
+                .filter(|it| it["reason"] == reason)
+                .map(|it| text(&it["note"]))
+                .collect();
+            notes
+                .iter()
+                .any(|it| it.contains(part))
+                .then_some(())
+                .ok_or(notes.join("\n"))
+        })
+        .await;
+    }
+
     /// Adds a policy that rejects all changes of a Deployment, with this message.
     pub async fn deny_changes(&self, deployment: &str, message: &str) {
         let name = self.namespace.to_string();
@@ -435,6 +463,27 @@ impl Stage {
         })
         .await;
     }
+}
+
+/// Reports all pods of a namespace as ready, as kubelet does, until its Deployments are rolled out.
+pub async fn make_ready(cluster: &Cluster, namespace: &str) {
+    let pods = Api::<Pod>::namespaced(cluster.client().await, namespace);
+    let deployments = Api::<Deployment>::namespaced(cluster.client().await, namespace);
+    let ready = json!({ "status": { "phase": "Running", "conditions": [{ "type": "Ready", "status": "True" }] } });
+    until("ready pods", SOON, async || {
+        for pod in pods.list(&ListParams::default()).await.unwrap() {
+            let name = pod.metadata.name.unwrap();
+            // The pod may be gone by now.
+            drop(
+                pods.patch_status(&name, &PatchParams::default(), &Patch::Merge(&ready))
+                    .await,
+            );
+        }
+        let all = deployments.list(&ListParams::default()).await.unwrap();
+        all.iter()
+            .all(|it| LiveWorkload(json!(it)).is_rolled_out(WorkloadKind::Deployment))
+    })
+    .await;
 }
 
 /// Returns an object as `kubectl get --output=json` shows it.

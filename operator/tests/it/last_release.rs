@@ -1,4 +1,4 @@
-//! Tests of agents of the last release beside this operator. Pods keep their agent until the next deploy.
+//! Tests of agents of the last release beside this operator. Pods keep their agent until they are restarted.
 
 use std::fs;
 use std::path::Path;

@@ -7,8 +7,10 @@
 
 mod chart;
 mod cli;
+mod copies;
 mod crd;
 mod deletion;
+mod deploys;
 mod files;
 mod harness;
 mod injection;

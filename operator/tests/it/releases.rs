@@ -250,6 +250,13 @@ async fn is_deleted(stage: &Stage) {
 async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namespace) {
     let sample = Sample::of(commit);
     let old = sample.json("objects.json", &namespace).unwrap();
+    // The open CRD has no keys for conditions, so nobody owns them. In a real upgrade the operator does.
+    let own = format!(
+        "kubectl --namespace {namespace} get cabloycluster shop --output json |
+         kubectl apply --server-side --field-manager cabloy-operator --subresource status --filename -"
+    );
+    let _ = cluster.shell(&own).await.success();
+    crate::harness::make_ready(cluster, &namespace).await;
     let operator = Operator::start(cluster, &namespace, "1.0.0").await;
     let stage = Stage::new(cluster, namespace, operator).await;
     let reason = if commit == FORMAT_1 {
@@ -313,7 +320,9 @@ async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namesp
             .map(|it| text(&it["type"]))
             .collect::<BTreeSet<_>>()
     };
-    let (before, now) = (types(&old["resource"]), types(&resource));
+    let (mut before, now) = (types(&old["resource"]), types(&resource));
+    // The sample was recorded during a rollout. Format 2 has this condition only then.
+    before.retain(|it| commit == FORMAT_1 || it != "Reconciling");
     assert!(
         now == before || commit == FORMAT_1 && now.is_superset(&before),
         "{before:?} {now:?}"
@@ -321,10 +330,18 @@ async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namesp
     let without_agents =
         items(&resource["status"]["conditions"]).filter(|it| it["status"] == "True");
     let without_agents: Vec<_> = without_agents.map(|it| text(&it["type"])).collect();
-    assert_eq!(
-        without_agents,
-        ["Reconciling", "Accepted", "WorkloadsApplied", "DataMoved"]
-    );
+    let expected: &[_] = if commit == FORMAT_1 {
+        &["Reconciling", "Accepted", "WorkloadsApplied", "DataMoved"]
+    } else {
+        &[
+            "Ready",
+            "Accepted",
+            "WorkloadsApplied",
+            "RolledOut",
+            "DataMoved",
+        ]
+    };
+    assert_eq!(without_agents, expected);
 
     // The agents find the ledger under the same keys.
     ledger_opens(&sample, &stage.namespace, &maps).await;

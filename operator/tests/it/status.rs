@@ -21,8 +21,14 @@ async fn describe_names_the_quota_that_refuses_pods() {
     user["spec"]["strategy"] = json!({ "type": "Recreate" });
     user["spec"]["template"]["spec"]["containers"][0]["resources"] =
         json!({ "limits": { "cpu": "1" } });
+    // Without pods there is no dry run, and the workload gets the agent.
+    user["spec"]["replicas"] = json!(0);
     stage.apply(&user).await;
     stage.apply(&shop(&json!({}))).await;
+    stage.await_agent("deployment", "web").await;
+    stage
+        .kubectl(&["scale", "deployment/web", "--replicas=1"])
+        .await;
     // The API server may first refuse pods because it has not yet counted what the quota covers.
     until("the quota in the condition", SOON, async || {
         let condition = stage.condition("shop", "RolledOut").await;

@@ -3,21 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
-    agent_config::{AgentFile, PersistedState, Revision},
+    agent_config::{AgentFile, App, PersistedState, Revision},
     agent_status::StartupState,
     digest::hex,
     format::Format,
     former,
-    names::REDLOCK_ROLE,
+    names::{DEFAULT_APP_PORT, REDLOCK_ROLE},
     resource::StartupRun,
     role_move::RoleMove,
 };
 
-use super::containers;
 use super::master_sets::{with_master_sets, without_abandoned};
+use super::{containers, ports};
 use crate::{
     observed::{ObservedRevision, ObservedState},
-    validate::{AgentSettings, ResolvedRole, ValidatedCluster},
+    validate::{AgentSettings, ResolvedRole, ValidatedCluster, Workload},
+    workload::LiveWorkload,
 };
 
 /// Minimum increase of the token that causes a write on its own. Each write reaches every pod.
@@ -49,7 +50,10 @@ pub(super) fn agent_file(
             "{}/{}",
             validated.identity.namespace, validated.identity.name
         ),
-        app: validated.app.clone(),
+        app: App {
+            port: common_port(validated, found),
+            ..validated.app.clone()
+        },
         election: without_abandoned(election, &validated.abandoned_moves, found),
         tracing: agent.tracing.clone(),
         floor: PersistedState {
@@ -137,10 +141,10 @@ fn finished_startups(
 
 /// Returns whether the workload has no newer revision.
 pub(super) fn is_newest(found: &ObservedState, revision: &ObservedRevision) -> bool {
-    !found
-        .revisions
-        .iter()
-        .any(|other| other.owner == revision.owner && other.number > revision.number)
+    !found.revisions.iter().any(|other| {
+        (&other.owner, &other.rollout) == (&revision.owner, &revision.rollout)
+            && other.number > revision.number
+    })
 }
 
 /// Returns the existing revisions, by the hash in the labels of their pods.
@@ -195,6 +199,13 @@ fn revisions(
             revision.hash.clone(),
             Revision {
                 outdated: !newest,
+                port: match before {
+                    Some(before) if !newest && follows_manifests(validated, found) => before
+                        .port
+                        .or(found.agent_file.as_ref().map(|it| it.app.port)),
+                    _ => owner(validated, found, revision)
+                        .and_then(|(workload, live)| port(validated, workload, live, found)),
+                },
                 startups,
             },
         );
@@ -228,22 +239,69 @@ fn is_assumed(found: &ObservedState, task: &str, hash: &str) -> bool {
         || startups.any(|it| it.name == task && it.revision == hash)
 }
 
+/// Returns the workload of a revision.
+fn owner<'a>(
+    validated: &'a ValidatedCluster,
+    found: &'a ObservedState,
+    revision: &ObservedRevision,
+) -> Option<(&'a Workload, &'a LiveWorkload)> {
+    validated.workloads.iter().find_map(|workload| {
+        let live = found.live(&workload.reference)?;
+        (live.uid() == revision.owner).then_some((workload, live))
+    })
+}
+
 /// Returns the image of the app's container in a revision.
 fn image<'a>(
     validated: &ValidatedCluster,
     found: &ObservedState,
     revision: &'a ObservedRevision,
 ) -> &'a str {
-    let owner = validated.workloads.iter().find_map(|workload| {
-        let live = found.live(&workload.reference)?;
-        (live.uid() == revision.owner).then_some((workload.container.as_deref(), live))
-    });
+    let owner = owner(validated, found, revision)
+        .map(|(workload, live)| (workload.container.as_deref(), live));
     let called = |wanted: &str| revision.containers.iter().find(|(name, _)| name == wanted);
     let container = match owner {
         Some((Some(named), _)) => called(named),
         _ => owner
-            .and_then(|(_, live)| called(containers::of_app(live, None, validated.app.port)?.name))
+            .and_then(|(_, live)| called(containers::of_app(live, None, &validated.spec.app)?.name))
             .or(revision.containers.first()),
     };
     container.map_or("", |(_, image)| image)
+}
+
+/// Returns whether the manifests decide the port.
+///
+/// They do not if agents call port 7002 of an existing revision, and no manifest has chosen that. Such an app may
+/// listen there, whatever its manifest says.
+pub(super) fn follows_manifests(validated: &ValidatedCluster, found: &ObservedState) -> bool {
+    let keeps_port = found.agent_file.as_ref().is_some_and(|file| {
+        let mut revisions = file.revisions.values().peekable();
+        file.app.port == DEFAULT_APP_PORT
+            && revisions.peek().is_some()
+            && revisions.all(|it| it.port.is_none())
+    });
+    validated.spec.app.port.is_none() && !keeps_port
+}
+
+/// Returns the port of a workload's present revision, if its manifest decides that.
+fn port(
+    validated: &ValidatedCluster,
+    workload: &Workload,
+    live: &LiveWorkload,
+    found: &ObservedState,
+) -> Option<u16> {
+    let app = &validated.spec.app;
+    let container = containers::of_app(live, workload.container.as_deref(), app)?;
+    follows_manifests(validated, found)
+        .then(|| ports::of_container(app, container.manifest).unwrap_or(app.port()))
+}
+
+/// Returns the port for agents whose revision has none of its own, and for those of `f8ae3f4`.
+fn common_port(validated: &ValidatedCluster, found: &ObservedState) -> u16 {
+    if validated.spec.app.port.is_none() && !follows_manifests(validated, found) {
+        return DEFAULT_APP_PORT;
+    }
+    let mut workloads = validated.workloads.iter();
+    let first = workloads.find_map(|it| port(validated, it, found.live(&it.reference)?, found));
+    first.unwrap_or(validated.app.port)
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::{
     api::core::v1::ResourceRequirements, apimachinery::pkg::api::resource::Quantity,
 };
+use serde_json::Value;
 
 /// Adds the installation's defaults. A default gives way if it would put a request above its limit.
 pub(super) fn with_defaults(
@@ -31,6 +32,26 @@ pub(super) fn with_defaults(
         limits: Some(limits).filter(|it| !it.is_empty()),
         claims: asked.claims.clone(),
     }
+}
+
+/// Returns whether the agent is the only container that keeps a pod out of the class Guaranteed.
+pub(super) fn end_guarantee(agent: &Value, pod: &Value) -> bool {
+    let all = ["initContainers", "containers"].map(|list| pod[list].as_array());
+    let mut own = all
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter(|it| it["name"] != agent["name"]);
+    pod["resources"].is_null() && own.all(is_guaranteed) && !is_guaranteed(agent)
+}
+
+fn is_guaranteed(container: &Value) -> bool {
+    ["cpu", "memory"].iter().all(|name| {
+        let [limit, request] =
+            ["limits", "requests"].map(|side| container["resources"][side][name].as_str());
+        let [limit, request] = [limit, request].map(|it| it.map(|it| Quantity(it.to_owned())));
+        limit.is_some_and(|limit| request.is_none_or(|it| !is_above(&limit, &it)))
+    })
 }
 
 fn is_above(one: &Quantity, other: &Quantity) -> bool {

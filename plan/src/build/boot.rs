@@ -68,6 +68,7 @@ pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfi
             .collect(),
         config_merge: validated.config_merge,
         guards_startups: validated.app.framework == Framework::Cabloy4 && validated.guard.is_some(),
+        assumes_database: assumes_database(validated),
         takes_over: validated
             .schedules
             .iter()
@@ -89,6 +90,15 @@ pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfi
         takes_over: file.takes_over,
         files,
     })
+}
+
+/// Returns whether the app gets a connection `default` whose database the resource does not name.
+pub(super) fn assumes_database(validated: &ValidatedCluster) -> bool {
+    let redis = validated.spec.redis.clone().expand();
+    let default = redis
+        .default_connection()
+        .filter(|_| has_preload(validated.app.framework));
+    default.is_some_and(|it| it.db.is_none() && it.secret_ref.is_none())
 }
 
 /// Returns whether apps of this framework read their configuration through the preload script.

@@ -1,8 +1,9 @@
 //! Finds the app among the containers of a workload.
 
-use cabloy_crds::{names::AGENT_PORT, object_names::BOOT_VOLUME};
+use cabloy_crds::{names::AGENT_PORT, object_names::BOOT_VOLUME, resource::App};
 use serde_json::Value;
 
+use super::ports::{self, declared};
 use crate::workload::{LiveWorkload, has_name};
 
 const DEFAULT_CONTAINER: &str = "kubectl.kubernetes.io/default-container";
@@ -10,6 +11,7 @@ const DEFAULT_CONTAINER: &str = "kubectl.kubernetes.io/default-container";
 /// Container that gets the configuration.
 pub(super) struct AppContainer<'a> {
     pub name: &'a str,
+    pub manifest: &'a Value,
     /// Whether the resource or the manifest shows that it runs the app.
     pub is_evident: bool,
 }
@@ -20,7 +22,7 @@ pub(super) struct AppContainer<'a> {
 pub(super) fn of_app<'a>(
     live: &'a LiveWorkload,
     named: Option<&str>,
-    port: u16,
+    app: &App,
 ) -> Option<AppContainer<'a>> {
     let all = live.containers();
     let called = |name: &str| all.iter().find(|it| has_name(it, name));
@@ -29,7 +31,8 @@ pub(super) fn of_app<'a>(
         (Some(name), _) => Some(called(name)?),
         (None, [only]) => Some(only),
         (None, _) => {
-            let with_port = all.iter().find(|it| declares(it, port));
+            let mut ports = ports::usual(app);
+            let with_port = ports.find_map(|port| all.iter().find(|it| declares(it, port)));
             with_port.or_else(|| called(default.as_str()?))
         }
     };
@@ -37,6 +40,7 @@ pub(super) fn of_app<'a>(
     let chosen = configured.or(evident).or(all.first())?;
     Some(AppContainer {
         name: chosen["name"].as_str().unwrap_or_default(),
+        manifest: chosen,
         is_evident: evident == Some(chosen),
     })
 }
@@ -53,6 +57,5 @@ fn is_configured(container: &Value) -> bool {
 }
 
 fn declares(container: &Value, port: u16) -> bool {
-    let mut ports = container["ports"].as_array().into_iter().flatten();
-    ports.any(|it| it["containerPort"] == port && it["protocol"] != "UDP")
+    declared(container).any(|(it, _)| it == port)
 }

@@ -3,6 +3,7 @@
 //! The resource does not name these Secrets any more, but the boot `ConfigMap` of older pods does. New pods mount them
 //! under paths with the names of Secret and key. So the client in `leader.json` says what to mount.
 
+use cabloy_crds::object_names::FORMER_SECRETS_VOLUME;
 use std::collections::BTreeSet;
 
 use cabloy_crds::{
@@ -15,11 +16,6 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use crate::{injected_fields::InjectedFields, workload::has_name};
-
-/// Volume of the agent with the former Secrets.
-///
-/// It is not part of [`SECRETS_VOLUME`], because pods restart when a Secret of that volume changes or disappears.
-pub(super) const FORMER_SECRETS_VOLUME: &str = "cabloy-former-secrets";
 
 /// Returns the Redis server that pods with this boot `ConfigMap` use for a role.
 pub(super) fn former_client(boot: &ConfigMap, role: &str) -> Option<RedisClient> {

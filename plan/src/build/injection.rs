@@ -4,22 +4,14 @@
 //! names stores them. The operator applies the stored fields again until somebody edits the resource or the workload,
 //! or replaces the pods anyway. So a new version of the operator restarts no pods, even if it renders different fields.
 
-use std::collections::BTreeSet;
+mod target;
+
+use self::target::Target;
+use super::{Blocked, WorkloadNotice, agent_file::follows_manifests, ports};
 
 use cabloy_crds::{
-    digest::hex,
-    names::{
-        AGENT_CONTAINER, AGENT_FILE, AGENT_PORT, APP_CONFIG_DIR, BOOT_DIR, CLIENT_FILE, CONFIG_DIR,
-        FORMER_SECRETS_DIR, LEADER_FILE, PRELOAD_FILE, REDLOCK_ROLE, SECRETS_DIR, SIGNING_DIR,
-        SIGNING_KEY, STATE_DIR, role_file,
-    },
-    object_names::{
-        BOOT_CONFIG_MAP, BOOT_VOLUME, CLAIMED_BY, CLUSTER_LABEL, INJECT, ON_DELETION, REDIS_INPUTS,
-        SECRETS_CHANGED_AT, SECRETS_VOLUME, WORKLOAD_INPUTS, agent_config_map, role_config_map,
-        signing_secret,
-    },
-    problem::ProblemKind,
-    resource::{AgentUpdate, DeletionPolicy, Drain, OnRedisChange, Role, WorkloadKind},
+    object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION, SECRETS_CHANGED_AT},
+    resource::{AgentUpdate, DeletionPolicy, Framework, OnRedisChange},
     role_move::RoleMove,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -28,150 +20,15 @@ use serde_json::{Value, json};
 
 use super::{
     BootConfig, Settings, WorkloadPlan, agent_resources,
-    boot::has_preload,
-    containers,
-    former_secrets::{self, FORMER_SECRETS_VOLUME},
-    pre_stop, probes, secrets,
+    boot::{assumes_database, has_preload},
+    containers, former_secrets, pre_stop, secrets,
 };
 use crate::{
     injected_fields::InjectedFields,
     observed::ObservedState,
-    validate::{AgentSettings, Secret, ValidatedCluster, Workload},
+    validate::{ValidatedCluster, Workload},
     workload::{LiveWorkload, has_name},
 };
-
-const APP_CONFIG_VOLUME: &str = "cabloy-app-config-";
-const SIGNING_VOLUME: &str = "cabloy-signing";
-const STATE_VOLUME: &str = "cabloy-state";
-const CONFIG_VOLUME: &str = "cabloy-config";
-
-/// Mount path of the service account's credentials.
-const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
-
-/// User of the agent if the pod runs as root.
-const AGENT_USER: i64 = 65532;
-
-const NODE_OPTIONS: &str = "NODE_OPTIONS";
-
-/// Reason why a workload is not changed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Blocked {
-    /// The workload does not exist.
-    #[error("it does not exist: create it, or correct workloads[].name")]
-    WorkloadNotFound,
-    /// The workload belongs to another resource.
-    #[error("it belongs to CabloyCluster {0}: remove it from the workloads of one of the two")]
-    AlreadyClaimed(String),
-    /// The owner of the workload forbids the injected fields.
-    #[error(
-        "its annotation {INJECT} is \"false\": remove the annotation, or remove the workload from this resource"
-    )]
-    InjectionForbidden,
-    /// The workload does not have the app's container.
-    #[error(
-        "it has no container {wanted}; its containers are {present}: correct workloads[].container"
-    )]
-    ContainerNotFound {
-        /// Container that the resource names.
-        wanted: String,
-        /// Containers of the workload.
-        present: String,
-    },
-    /// The workload's manifest sets `NODE_OPTIONS`.
-    #[error(
-        "its container {container} sets NODE_OPTIONS itself, so new pods start without the preload and use the Redis \
-         of the image: move its flags to workloads[].nodeOptions, and remove it from the manifest"
-    )]
-    NodeOptionsConflict {
-        /// Container that sets it.
-        container: String,
-    },
-    /// Something keeps removing the injected fields.
-    #[error(
-        "a tool removed the agent three times in ten minutes, so the operator stopped adding it: deploy without \
-         kubectl replace, helm --force and Replace=true of Argo CD, and then edit this resource"
-    )]
-    RepeatedlyRemoved,
-    /// The workload's manifest uses names that the agent needs.
-    #[error("its manifest uses names that the agent needs: {0}; rename them there")]
-    NameConflict(String),
-    /// This container of the workload declares the agent's port.
-    #[error(
-        "its container {0} declares port {AGENT_PORT}, which the agent needs: give the container another port, or \
-         remove the declaration if it does not listen there"
-    )]
-    PortConflict(String),
-    /// The pods need a `ConfigMap`, but somebody else has created one with this name.
-    #[error(
-        "its pods need ConfigMap {0}, but somebody else has created one with this name: rename it, or this CabloyCluster"
-    )]
-    ConfigMapConflict(String),
-    /// The API server, a policy or a quota rejects the workload with the injected fields.
-    #[error("the API server refuses to add the agent: {0}{hint}", hint = refusal_hint(.0))]
-    WorkloadRefused(String),
-    /// The API server, a policy or a quota rejects the workload without the injected fields.
-    #[error(
-        "it is no longer one of the workloads, and the API server refuses to remove the agent from it: {0}"
-    )]
-    RemovalRefused(String),
-}
-
-impl Blocked {
-    /// Returns the kind of the problem. Its name is the state of the workload.
-    #[must_use]
-    pub fn kind(&self) -> ProblemKind {
-        match self {
-            Self::WorkloadNotFound => ProblemKind::WorkloadNotFound,
-            Self::AlreadyClaimed(_) => ProblemKind::AlreadyClaimed,
-            Self::ContainerNotFound { .. } => ProblemKind::ContainerNotFound,
-            Self::NodeOptionsConflict { .. } => ProblemKind::NodeOptionsConflict,
-            Self::RepeatedlyRemoved => ProblemKind::RepeatedlyRemoved,
-            Self::NameConflict(_) | Self::PortConflict(_) => ProblemKind::NameConflict,
-            Self::ConfigMapConflict(_) => ProblemKind::ConfigMapConflict,
-            Self::InjectionForbidden | Self::WorkloadRefused(_) | Self::RemovalRefused(_) => {
-                ProblemKind::WorkloadRefused
-            }
-        }
-    }
-}
-
-/// Returns a hint for API servers that do not support `preStop` hooks with `sleep`.
-fn refusal_hint(message: &str) -> &'static str {
-    if message.contains("lifecycle.preStop") {
-        "; write app.drain.pause: 0s"
-    } else {
-        ""
-    }
-}
-
-/// Notice for the user about a workload with the injected fields.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WorkloadNotice {
-    /// The pods use an older configuration or older passwords until the workload is rolled out.
-    RolloutPending,
-    /// The workload is being rolled out, because passwords have changed since its pods started.
-    SecretsChanged,
-    /// The agents have another version than the one that the operator would inject now.
-    UpdateAvailable {
-        /// Image of the present agents.
-        present: String,
-        /// Image that the operator would inject now.
-        available: String,
-    },
-    /// This container has the configuration, but nothing shows that it runs the app.
-    ContainerUnclear(String),
-    /// `envFrom` may set `NODE_OPTIONS`. The operator cannot read its sources.
-    EnvFrom,
-    /// Pods get the preload for the first time. It replaces `NODE_OPTIONS` of the image.
-    ImageNodeOptions,
-    /// The pause before SIGTERM is shorter than requested, because the termination grace period is short.
-    PauseShortened {
-        /// Requested pause in seconds.
-        asked: i64,
-        /// Termination grace period in seconds.
-        grace: i64,
-    },
-}
 
 /// Plans the change of a workload. Also returns the boot `ConfigMap` if it must be written.
 pub(super) fn plan(
@@ -183,12 +40,10 @@ pub(super) fn plan(
     settings: &Settings,
 ) -> (WorkloadPlan, Option<ConfigMap>) {
     match injection(validated, workload, boot, moves, found, settings) {
-        Ok((patch, notes, config_map)) => (WorkloadPlan::Apply { patch, notes }, config_map),
+        Ok(planned) => planned,
         Err(blocked) => (WorkloadPlan::Skip(blocked), None),
     }
 }
-
-type Injection = (Value, Vec<WorkloadNotice>, Option<ConfigMap>);
 
 fn injection(
     validated: &ValidatedCluster,
@@ -197,7 +52,7 @@ fn injection(
     moves: &[RoleMove],
     found: &ObservedState,
     settings: &Settings,
-) -> Result<Injection, Blocked> {
+) -> Result<(WorkloadPlan, Option<ConfigMap>), Blocked> {
     let live = found
         .live(&workload.reference)
         .filter(|live| !live.deleted())
@@ -214,21 +69,15 @@ fn injection(
 
     let present = live.boot().and_then(|name| found.config_maps.get(name));
     let injected = InjectedFields::of(live, present);
-    // The boot ConfigMap was deleted, so the injected fields are unknown here. They would look like conflicts. The API
-    // server still knows who owns them.
-    let is_record_lost = live.boot().is_some() && injected.is_none();
     let mut own = live.clone();
     if let Some(injected) = &injected {
         injected.remove_from(&mut own.0);
     }
     let mut notes = Vec::new();
     let container_name = app_container(validated, workload, live, &mut notes)?;
-    let mut container = (own.containers().iter())
+    let container = (own.containers().iter())
         .find(|it| has_name(it, container_name))
         .map_or(Value::Null, Value::clone);
-    if is_record_lost && live.has_our_hook(container_name) {
-        container["lifecycle"] = Value::Null;
-    }
     let recorded = injected.as_ref().map(|it| &it.0["metadata"]["annotations"]);
     let last_change = live
         .secrets()
@@ -259,7 +108,7 @@ fn injection(
     let is_kept = live.boot() != Some(&rendered.name_any())
         && is_same_workload
         && (is_same_redis || validated.on_redis_change == OnRedisChange::Manual)
-        && !(is_same_redis && target.updates_now(live));
+        && !(is_same_redis && updates_now(&target, live, found));
     let (fields, config_map) = match injected.filter(|_| is_kept) {
         Some(injected) => (injected, None),
         None => (
@@ -271,15 +120,83 @@ fn injection(
         notes.push(WorkloadNotice::RolloutPending);
     }
 
-    if !is_record_lost {
-        let conflicts = fields.conflicts(&own.0["spec"]["template"]);
-        if conflicts.iter().any(|name| name == "env[NODE_OPTIONS]") {
-            return Err(Blocked::NodeOptionsConflict {
-                container: container_name.to_owned(),
-            });
+    let mut template = own.0["spec"]["template"].clone();
+    let conflicts = fields.conflicts(&template);
+    if conflicts.iter().any(|name| name == "env[NODE_OPTIONS]") {
+        return Err(Blocked::NodeOptionsConflict {
+            container: container_name.to_owned(),
+        });
+    }
+    if !conflicts.is_empty() {
+        return Err(Blocked::NameConflict(conflicts.join(", ")));
+    }
+    notes.extend(hints(&target, live, &container, &fields, found));
+    fields.add_to(&mut template);
+    let is_new = config_map
+        .as_ref()
+        .is_some_and(|it| live.boot() != Some(&it.name_any()));
+    let plan = WorkloadPlan::Apply {
+        patch: patch(validated, workload, live, &fields),
+        template: is_new.then_some(template),
+        notes,
+    };
+    Ok((plan, config_map))
+}
+
+/// Returns whether the workload gets the present agent now.
+///
+/// That adds a revision, and `kubectl rollout undo` goes back by one. So a deploy is no occasion for it.
+fn updates_now(target: &Target<'_>, live: &LiveWorkload, found: &ObservedState) -> bool {
+    let validated = target.validated;
+    let pods = found.pods.iter();
+    let mut pods =
+        pods.filter(|it| !it.terminating && it.boot_config_map.as_deref() == live.boot());
+    let restarted_at = live.restarted_at();
+    let is_restarting = pods.any(|it| it.restarted_at < restarted_at);
+    let update = validated.agent.as_ref().map(|agent| agent.update);
+    let asked = validated.spec.former.agent_version.as_ref();
+    let is_other = live
+        .agent_image()
+        .is_some_and(|it| it != target.agent_image());
+    update == Some(AgentUpdate::WithRollout)
+        && (is_restarting || live.is_down(target.workload.reference.kind))
+        || asked == Some(&target.settings.agent_version) && is_other
+}
+
+/// Returns what the user should know about a workload with these fields. `container` is that of the app, without them.
+fn hints(
+    target: &Target<'_>,
+    live: &LiveWorkload,
+    container: &Value,
+    fields: &InjectedFields,
+    found: &ObservedState,
+) -> Vec<WorkloadNotice> {
+    let Target {
+        validated,
+        workload,
+        ..
+    } = *target;
+    let mut notes = Vec::new();
+    let mut env = container["env"].as_array().into_iter().flatten();
+    let own = env.find(|it| has_name(it, "REDIS_DEFAULT_DB"));
+    if let Some(db) = own.and_then(|it| it["value"].as_str()?.parse().ok())
+        && db != 0
+        && validated.app.framework == Framework::Vona
+        && assumes_database(validated)
+    {
+        notes.push(WorkloadNotice::OtherDatabase(db));
+    }
+    if let Some(agent) = fields.agent() {
+        if has_lost_agent(live, found) {
+            notes.push(WorkloadNotice::AgentRemoved);
         }
-        if !conflicts.is_empty() {
-            return Err(Blocked::NameConflict(conflicts.join(", ")));
+        if agent_resources::end_guarantee(agent, &live.0["spec"]["template"]["spec"]) {
+            notes.push(WorkloadNotice::NotGuaranteed);
+        }
+        if follows_manifests(validated, found)
+            && ports::of_container(&validated.spec.app, container).is_none()
+        {
+            notes.push(WorkloadNotice::PortUnclear);
         }
     }
     if has_preload(validated.app.framework) {
@@ -299,7 +216,14 @@ fn injection(
             available,
         });
     }
-    Ok((patch(validated, workload, live, &fields), notes, config_map))
+    notes
+}
+
+/// Returns whether the last deploy has removed the agent alone, so that the operator had to add it again.
+fn has_lost_agent(live: &LiveWorkload, found: &ObservedState) -> bool {
+    let revisions = found.revisions.iter();
+    let own = revisions.filter(|it| it.owner == live.uid() && it.rollout.is_none());
+    own.rev().take(2).any(|it| it.has_lost_agent)
 }
 
 /// Returns the name of the container that gets the configuration.
@@ -315,7 +239,7 @@ fn app_container<'a>(
         return Err(Blocked::PortConflict(container.to_owned()));
     }
     let named = workload.container.as_deref();
-    let app = containers::of_app(live, named, validated.app.port).ok_or_else(|| {
+    let app = containers::of_app(live, named, &validated.spec.app).ok_or_else(|| {
         Blocked::ContainerNotFound {
             wanted: named.unwrap_or_default().to_owned(),
             present: names(live.containers()),
@@ -397,287 +321,6 @@ fn secrets_changed_at(
         }
         (_, None) => None,
     }
-}
-
-/// Workload to inject into, with everything that determines the injected fields.
-struct Target<'a> {
-    validated: &'a ValidatedCluster,
-    workload: &'a Workload,
-    settings: &'a Settings,
-    /// Name of the app's container.
-    container: &'a str,
-    runs_as_root: bool,
-    /// Seconds for which the app continues to serve before SIGTERM. `None` if the operator adds no `preStop` hook.
-    pre_stop: Option<i64>,
-    secrets_changed_at: Option<String>,
-    /// Files of servers that roles have left, as `<secret>/<key>`.
-    former_files: BTreeSet<String>,
-}
-
-impl Target<'_> {
-    /// Renders the boot `ConfigMap`. Its name contains a hash of its contents.
-    fn config_map(&self, boot: &BootConfig) -> ConfigMap {
-        let identity = &self.validated.identity;
-        let reference = self.workload.reference.to_string();
-        let fields = self.fields("").to_string();
-        let name = boot.name(identity, &[&reference, &fields]);
-        let fields = format!("{:#}\n", self.fields(&name));
-        boot.config_map(identity, name, fields, self.inputs())
-    }
-
-    /// Returns the annotations of the boot `ConfigMap`, which tell whether the user has changed a setting.
-    fn inputs(&self) -> [(String, String); 2] {
-        [
-            (REDIS_INPUTS.to_owned(), digest(&self.redis_inputs())),
-            (WORKLOAD_INPUTS.to_owned(), digest(&self.workload_inputs())),
-        ]
-    }
-
-    /// Returns the user's settings that determine how the app connects to Redis.
-    ///
-    /// If the result changes, all pods restart. So a new field must be absent unless the user has set it.
-    fn redis_inputs(&self) -> Value {
-        let spec = &self.validated.spec;
-        let schedules = spec.schedules.iter();
-        let takes_over: BTreeSet<_> = schedules
-            .filter_map(|schedule| schedule.takes_over.as_ref())
-            .collect();
-        let mut redis = spec.redis.clone().expand();
-        // `move` does not concern the app.
-        redis.roles.retain(|_, role| {
-            let is_moved = role.data_move.take().is_some();
-            !is_moved || *role != Role::default()
-        });
-        json!({
-            "app": self.validated.app.name,
-            "framework": spec.app.framework,
-            "configFrom": spec.app.config_from,
-            "configMerge": spec.app.config_merge,
-            "redis": redis,
-            "nativeSchedules": spec.native_schedules,
-            "takesOver": takes_over,
-            "secretsChangedAt": self.secrets_changed_at,
-        })
-    }
-
-    /// Returns the user's other settings that determine the injected fields.
-    ///
-    /// A change has the same effect as in [`Self::redis_inputs`].
-    fn workload_inputs(&self) -> Value {
-        let agent = self.validated.agent.as_ref();
-        let pause = self.validated.pause;
-        let is_pause_as_asked = self.pre_stop == Some(pause.unwrap_or(Drain::DEFAULT_PAUSE_SECS));
-        json!({
-            "container": self.container,
-            "elect": self.workload.elect,
-            "nodeOptions": self.workload.node_options,
-            "agent": agent.map(|agent| json!({ "resources": agent.resources })),
-            "runsAsRoot": self.runs_as_root,
-            "pause": pause,
-            "otherPause": (!is_pause_as_asked).then(|| self.pre_stop.unwrap_or_default()),
-        })
-    }
-
-    /// Renders the fields of the pod template.
-    fn fields(&self, boot_config_map: &str) -> Value {
-        let cluster = &self.validated.identity.name;
-        let mut annotations = json!({ BOOT_CONFIG_MAP: boot_config_map });
-        if let Some(since) = &self.secrets_changed_at {
-            annotations[SECRETS_CHANGED_AT] = json!(since);
-        }
-        let mut env = vec![json!({ "name": "CABLOY_BOOT_DIR", "value": BOOT_DIR })];
-        if has_preload(self.validated.app.framework) {
-            let flags = format!(
-                "--require {BOOT_DIR}/{PRELOAD_FILE} {}",
-                self.workload.node_options
-            );
-            env.push(json!({ "name": NODE_OPTIONS, "value": flags.trim_end() }));
-        }
-        let mut volumes =
-            vec![json!({ "name": BOOT_VOLUME, "configMap": { "name": boot_config_map } })];
-        let mut mounts = vec![mount(BOOT_VOLUME, BOOT_DIR)];
-        let secrets: BTreeSet<_> = self
-            .validated
-            .roles
-            .iter()
-            .flat_map(|role| &role.secrets)
-            .collect();
-        let has_secrets = !secrets.is_empty();
-        if has_secrets {
-            // The volume is optional: agent and preload report missing Secrets better than a pod that does not start.
-            let sources: Vec<_> = secrets.into_iter().map(secret_source).collect();
-            volumes.push(json!({ "name": SECRETS_VOLUME, "projected": { "sources": sources } }));
-            mounts.push(mount(SECRETS_VOLUME, SECRETS_DIR));
-        }
-        for (index, secret) in self.validated.config_from.iter().enumerate() {
-            let volume = format!("{APP_CONFIG_VOLUME}{index}");
-            mounts.push(mount(&volume, &format!("{APP_CONFIG_DIR}/{index}")));
-            volumes.push(
-                json!({ "name": volume, "secret": { "secretName": secret, "optional": true } }),
-            );
-        }
-        let mut pod = json!({});
-        if let Some(agent) = &self.validated.agent {
-            volumes.push(signing_volume(cluster));
-            mounts.push(mount(SIGNING_VOLUME, SIGNING_DIR));
-            // In memory, because the Cluster Autoscaler does not remove Kubernetes nodes with pods that use local
-            // storage.
-            let memory = json!({ "medium": "Memory", "sizeLimit": "1Mi" });
-            volumes.push(json!({ "name": STATE_VOLUME, "emptyDir": memory }));
-            mounts.push(mount(STATE_VOLUME, STATE_DIR));
-            volumes.push(config_volume(self.validated));
-            if !self.former_files.is_empty() {
-                volumes.push(former_secrets::volume(&self.former_files));
-            }
-            pod["initContainers"] = json!([self.agent_container(agent, has_secrets)]);
-        }
-        let mut app = json!({ "name": self.container, "env": env, "volumeMounts": mounts });
-        if let Some(seconds) = self.pre_stop {
-            app["lifecycle"] = json!({ "preStop": { "sleep": { "seconds": seconds } } });
-        }
-        pod["containers"] = json!([app]);
-        pod["volumes"] = Value::Array(volumes);
-        json!({
-            "metadata": { "labels": { CLUSTER_LABEL: cluster }, "annotations": annotations },
-            "spec": pod,
-        })
-    }
-
-    /// Returns whether the user asks for the new agent, or a rollout is running that may include it without a further
-    /// restart.
-    fn updates_now(&self, live: &LiveWorkload) -> bool {
-        let update = self.validated.agent.as_ref().map(|agent| agent.update);
-        let asked = self.validated.spec.former.agent_version.as_ref();
-        let is_other = live
-            .agent_image()
-            .is_some_and(|it| it != self.agent_image());
-        update == Some(AgentUpdate::WithRollout) && live.is_rolling(self.workload.reference.kind)
-            || asked == Some(&self.settings.agent_version) && is_other
-    }
-
-    /// Returns the image of a newly injected agent.
-    fn agent_image(&self) -> String {
-        format!(
-            "{}:{}",
-            self.settings.agent_image, self.settings.agent_version
-        )
-    }
-
-    fn agent_container(&self, agent: &AgentSettings, has_secrets: bool) -> Value {
-        let hash_label = match self.workload.reference.kind {
-            WorkloadKind::Deployment => "pod-template-hash",
-            WorkloadKind::StatefulSet | WorkloadKind::DaemonSet => "controller-revision-hash",
-        };
-        let value = |name: &str, value: &str| json!({ "name": name, "value": value });
-        let field = |name: &str, path: &str| json!({ "name": name, "valueFrom": { "fieldRef": { "fieldPath": path } } });
-        let mut mounts = vec![
-            mount(CONFIG_VOLUME, CONFIG_DIR),
-            // Hides the credentials of the pod's service account, because the agent does not need them.
-            mount(CONFIG_VOLUME, SERVICE_ACCOUNT_DIR),
-            json!({ "name": STATE_VOLUME, "mountPath": STATE_DIR }),
-            mount(SIGNING_VOLUME, SIGNING_DIR),
-        ];
-        if has_secrets {
-            mounts.push(mount(SECRETS_VOLUME, SECRETS_DIR));
-        }
-        if !self.former_files.is_empty() {
-            mounts.push(mount(FORMER_SECRETS_VOLUME, FORMER_SECRETS_DIR));
-        }
-        let mut security = json!({
-            "allowPrivilegeEscalation": false,
-            "capabilities": { "drop": ["ALL"] },
-            "readOnlyRootFilesystem": true,
-            "runAsNonRoot": true,
-            "seccompProfile": { "type": "RuntimeDefault" },
-        });
-        if self.runs_as_root {
-            security["runAsUser"] = json!(AGENT_USER);
-        }
-        json!({
-            "name": AGENT_CONTAINER,
-            "image": self.agent_image(),
-            "imagePullPolicy": self.settings.agent_pull_policy,
-            "restartPolicy": "Always",
-            "args": ["run"],
-            "env": [
-                value("CABLOY_CONFIG_DIR", CONFIG_DIR),
-                field("CABLOY_POD_NAME", "metadata.name"),
-                field("CABLOY_POD_NAMESPACE", "metadata.namespace"),
-                field("CABLOY_POD_UID", "metadata.uid"),
-                field("CABLOY_POD_IP", "status.podIP"),
-                field("CABLOY_POD_HASH", &format!("metadata.labels['{hash_label}']")),
-                value("CABLOY_ELECT", if self.workload.elect { "true" } else { "false" }),
-                value("CABLOY_STATE_DIR", STATE_DIR),
-                value("CABLOY_SIGNING_KEY_FILE", &format!("{SIGNING_DIR}/{SIGNING_KEY}")),
-            ],
-            "ports": [{ "name": AGENT_CONTAINER, "containerPort": AGENT_PORT, "protocol": "TCP" }],
-            "startupProbe": probes::startup(),
-            "livenessProbe": probes::liveness(),
-            "readinessProbe": probes::readiness(),
-            // Kubernetes runs this hook as soon as the pod terminates, long before the app stops.
-            "lifecycle": { "preStop": { "exec": { "command": ["/cabloy-agent", "drain"] } } },
-            "resources": agent_resources::with_defaults(&agent.resources, &self.settings.agent_resources),
-            "securityContext": security,
-            "terminationMessagePolicy": "FallbackToLogsOnError",
-            "volumeMounts": mounts,
-        })
-    }
-}
-
-fn digest(inputs: &Value) -> String {
-    hex(&[inputs.to_string().as_bytes()], 10)
-}
-
-fn secret_source(secret: &Secret) -> Value {
-    let path = format!("{}/{}", secret.folder, secret.file);
-    json!({ "secret": {
-        "name": secret.key.name,
-        "items": [{ "key": secret.key.key, "path": path }],
-        "optional": true,
-    } })
-}
-
-/// Returns the volume with the signing key, for the agent and for apps that verify calls.
-///
-/// The volume is optional: without the Secret, pods start and calls are not signed.
-fn signing_volume(cluster: &str) -> Value {
-    json!({ "name": SIGNING_VOLUME, "secret": {
-        "secretName": signing_secret(cluster),
-        "items": [{ "key": SIGNING_KEY, "path": SIGNING_KEY }],
-        "optional": true,
-    } })
-}
-
-fn mount(volume: &str, path: &str) -> Value {
-    json!({ "name": volume, "mountPath": path, "readOnly": true })
-}
-
-/// Returns the volume with the agent's files.
-///
-/// It is a single volume, so kubelet updates all files at once. It always includes role `redlock`, so that adding or
-/// removing this role does not change the pod template.
-fn config_volume(validated: &ValidatedCluster) -> Value {
-    let cluster = &validated.identity.name;
-    let roles: BTreeSet<&str> = validated
-        .roles
-        .iter()
-        .map(|role| role.name.as_str())
-        .chain([REDLOCK_ROLE])
-        .collect();
-    let items = [AGENT_FILE, LEADER_FILE].map(|file| json!({ "key": file, "path": file }));
-    let mut sources = vec![json!({ "configMap": {
-        "name": agent_config_map(cluster),
-        "items": items,
-        "optional": true,
-    } })];
-    sources.extend(roles.into_iter().map(|role| {
-        json!({ "configMap": {
-            "name": role_config_map(cluster, role),
-            "items": [{ "key": CLIENT_FILE, "path": role_file(role) }],
-            "optional": true,
-        } })
-    }));
-    json!({ "name": CONFIG_VOLUME, "projected": { "sources": sources } })
 }
 
 #[cfg(test)]

@@ -44,8 +44,8 @@ fn revision(hash: &str, number: u64, image: &str) -> ObservedRevision {
         owner: "uid-of-web".into(),
         hash: hash.into(),
         number,
-        boot: None,
         containers: vec![("app".into(), image.into())],
+        ..ObservedRevision::default()
     }
 }
 

@@ -118,7 +118,10 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
         let before = pods(stage).await;
         upgrade(stage).await;
         restarts_no_pod(before).await;
+        let restart = ["rollout", "restart", "deployment/shop-web"];
         stage.app(2, "2").await;
+        runs_with(stage, &release.commit).await;
+        stage.kubectl(&restart).await;
         runs_with(stage, images::VERSION).await;
         stage
             .condition("WorkloadsApplied", "True", "Applied", OPERATOR)

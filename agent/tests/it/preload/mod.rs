@@ -4,6 +4,7 @@
 //! After an intended change, run the tests with `CABLOY_BLESS=1`. It rewrites the files in `tests/preload/golden`.
 
 mod config;
+mod database;
 mod failover;
 mod locks;
 mod real_app;

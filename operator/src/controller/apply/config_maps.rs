@@ -17,12 +17,13 @@ use k8s_openapi::api::{
 use kube::{
     Api, Client, ResourceExt as _,
     api::{DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions},
+    core::PartialObjectMeta,
 };
 use serde_json::{Value, json};
 
 use super::{Error, WRITE_CONCURRENCY, WorkloadOutcome};
 use crate::api_error::refusal;
-use crate::controller::dereference;
+use crate::controller::dereference::revisions;
 
 /// Result of writing `ConfigMaps`.
 #[derive(Debug, Default)]
@@ -158,8 +159,9 @@ async fn create(api: &Api<ConfigMap>, wanted: &ConfigMap) -> kube::Result<Option
         Err(kube::Error::Api(status)) if status.is_already_exists() => {
             let present = api.get_metadata(&wanted.name_any()).await?;
             let mut labels = wanted.labels().iter();
-            if labels.all(|(name, value)| present.labels().get(name) == Some(value)) {
-                // The watch has not reported an earlier write yet.
+            let is_labelled = labels.all(|(name, value)| present.labels().get(name) == Some(value));
+            if is_labelled || is_ours(&present) && !present.labels().contains_key(CLUSTER_LABEL) {
+                // The watch has not reported an earlier write yet, or somebody has removed the labels.
                 update(api, wanted).await.map(Some)
             } else {
                 Ok(None)
@@ -213,7 +215,9 @@ pub(super) async fn delete_unneeded(
     let settled = lives
         .clone()
         .all(|live| live.observed_generation() >= live.generation());
-    if boots.is_empty() || !settled {
+    // A restore brings the workloads last.
+    let is_complete = found.workloads.values().all(Option::is_some);
+    if boots.is_empty() || !settled || !is_complete {
         return Ok(deleted);
     }
     let named = boot_maps_in_use(client, identity).await?;
@@ -238,12 +242,18 @@ async fn boot_maps_in_use(client: &Client, identity: &ClusterRef) -> Result<Vec<
         .list(&ours)
         .await
         .map_err(failed)?;
-    let of_sets = sets.items.iter().filter_map(dereference::replica_set_boot);
+    let of_sets = sets.items.iter().filter_map(revisions::replica_set_boot);
     let of_revisions = revisions
         .items
         .iter()
-        .filter_map(dereference::controller_revision_boot);
+        .filter_map(revisions::controller_revision_boot);
     Ok(of_sets.chain(of_revisions).collect())
+}
+
+/// Returns whether the operator created a `ConfigMap`. A copy has the same labels, so only the managed fields show that.
+fn is_ours(map: &PartialObjectMeta<ConfigMap>) -> bool {
+    let mut managers = map.managed_fields().iter();
+    managers.any(|entry| entry.manager.as_deref() == Some(FIELD_MANAGER))
 }
 
 /// Deletes a `ConfigMap` if the operator created it. Returns whether it was deleted.
@@ -259,9 +269,7 @@ pub async fn delete(client: &Client, identity: &ClusterRef, name: &str) -> Resul
     let Some(present) = api.get_metadata_opt(name).await.map_err(failed)? else {
         return Ok(false);
     };
-    // A copy of an operator's ConfigMap has the same labels. Only the managed fields show who created it.
-    let mut managers = present.managed_fields().iter();
-    if !managers.any(|entry| entry.manager.as_deref() == Some(FIELD_MANAGER)) {
+    if !is_ours(&present) {
         return Ok(false);
     }
     tracing::info!(config_map = name, "deletes a ConfigMap");

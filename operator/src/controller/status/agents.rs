@@ -161,6 +161,9 @@ fn no_leader(found: &ObservedState) -> Finding {
     let unfinished = tasks.find(|task| task.state != StartupState::Done);
     let message = match elections.filter(|election| election.standing).count() {
         0 if healthy.is_empty() => "no leader: no app passes its health check".to_owned(),
+        0 if healthy.iter().all(|it| it.revision.hash.is_empty()) && !found.rollouts.is_empty() => {
+            "no leader: these agents are too old for Argo Rollouts: run kubectl rollout restart for the Deployment".to_owned()
+        }
         0 => match unfinished {
             Some(task) => format!("no leader: startup task {} is not done", task.name),
             None => "no leader: no healthy pod is ready for schedules yet".to_owned(),

@@ -64,6 +64,7 @@ fn applied(outcome: WorkloadOutcome) -> Applied {
     };
     Applied {
         workloads: vec![(reference, outcome)],
+        released: Vec::new(),
         signing_secret_error: None,
         moves: RoleMoves::default(),
         writes: 0,

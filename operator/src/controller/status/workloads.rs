@@ -1,11 +1,10 @@
 //! Reports whether workloads have their configuration, and how far their rollouts are.
 
 use cabloy_crds::{
-    names::AGENT_CONTAINER,
     problem::ProblemKind,
     resource::{WorkloadKind, WorkloadStatus},
 };
-use cabloy_plan::{AgentPod, LiveWorkload, WorkloadNotice, WorkloadRef};
+use cabloy_plan::{AgentPod, LiveWorkload, WorkloadNotice, WorkloadRef, refusal_hint};
 
 use super::{Finding, finding};
 use crate::controller::apply::{Applied, WorkloadOutcome};
@@ -51,6 +50,39 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
                  runs the app: write the app's container in workloads[].container"
             ),
         ),
+        WorkloadNotice::PortUnclear => (
+            ProblemKind::PortUnclear,
+            format!(
+                "{reference}: the app's container has several ports: write the one of the app in app.port"
+            ),
+        ),
+        WorkloadNotice::OtherDatabase(db) => (
+            ProblemKind::OtherDatabase,
+            format!(
+                "{reference}: its REDIS_DEFAULT_DB is {db}, but the app now uses database 0: write db: {db} beside the \
+                 Redis host, or db: 0 if you mean that"
+            ),
+        ),
+        WorkloadNotice::AgentRemoved => (
+            ProblemKind::AgentRemoved,
+            format!(
+                "{reference}: the last deploy removed the agent, so pods may have started without it: remove the empty \
+                 key initContainers from its manifest, or use server-side apply"
+            ),
+        ),
+        WorkloadNotice::NotGuaranteed => (
+            ProblemKind::NotGuaranteed,
+            format!(
+                "{reference}: its pods are Burstable instead of Guaranteed because of the agent: write equal requests and \
+                 limits for cpu and memory in agent.resources"
+            ),
+        ),
+        WorkloadNotice::PodsNotChecked(message) => (
+            ProblemKind::PodsNotChecked,
+            format!(
+                "{reference}: a dry run could not show that its new pods are admitted: {message}"
+            ),
+        ),
         WorkloadNotice::EnvFrom => (
             ProblemKind::AppliedOverEnvFrom,
             format!(
@@ -70,10 +102,12 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
         WorkloadNotice::UpdateAvailable { present, available } => (
             ProblemKind::UpdateAvailable,
             format!(
-                "{reference} has {present}, and {available} is available: your next rollout brings it, unless agent.update is Manual"
+                "{reference} has {present}, and {available} is available: kubectl rollout restart brings it, unless agent.update is Manual"
             ),
         ),
-        WorkloadNotice::SecretsChanged | WorkloadNotice::ImageNodeOptions => return None,
+        WorkloadNotice::SecretsChanged
+        | WorkloadNotice::ImageNodeOptions
+        | WorkloadNotice::EarlierRelease(_) => return None,
     };
     Some(finding(kind, message))
 }
@@ -88,10 +122,7 @@ fn rollout(reference: &WorkloadRef, live: &LiveWorkload, pods: &[AgentPod]) -> O
     if let Some(failure) = live.rollout_failure().filter(|_| live.is_observed()) {
         return Some(finding(
             ProblemKind::RolloutFailed,
-            format!(
-                "{reference}: {failure}{}{obstacle}",
-                resources_hint(failure)
-            ),
+            format!("{reference}: {failure}{}{obstacle}", refusal_hint(failure)),
         ));
     }
     let message = format!(
@@ -131,16 +162,6 @@ fn obstacle(reference: &WorkloadRef, live: &LiveWorkload, pods: &[AgentPod]) -> 
                 .unwrap_or_default()
         )
     })
-}
-
-/// Returns a hint if a quota or a `LimitRange` rejects pods because of the agent's container.
-fn resources_hint(failure: &str) -> &'static str {
-    let is_unspecified = failure.contains("must specify") && failure.contains(AGENT_CONTAINER);
-    if is_unspecified || failure.contains(" per Container is ") {
-        "; write what the namespace asks for in agent.resources"
-    } else {
-        ""
-    }
 }
 
 /// Returns one entry for each workload.
@@ -190,6 +211,7 @@ fn status(reference: &WorkloadRef, outcome: &WorkloadOutcome) -> WorkloadStatus 
 
 #[cfg(test)]
 mod tests {
+    use cabloy_crds::names::AGENT_CONTAINER;
     use serde_json::{Value, json};
 
     use super::*;

@@ -476,6 +476,7 @@ data:
         "/etc/cabloy/app-config/0"
       ],
       "guardsStartups": true,
+      "assumesDatabase": true,
       "takesOver": [
         "shop-report.sync"
       ]
@@ -645,6 +646,10 @@ spec:
           value: /etc/cabloy/state
         - name: CABLOY_SIGNING_KEY_FILE
           value: /etc/cabloy/signing/key
+        - name: CABLOY_ROLLOUT_HASH
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.labels['rollouts-pod-template-hash']
         image: repo/agent:1.0.0
         imagePullPolicy: IfNotPresent
         lifecycle:

@@ -198,10 +198,12 @@ data:
       },
       "revisions": {
         "new": {
+          "port": 7002,
           "startups": {}
         },
         "old": {
           "outdated": true,
+          "port": 7002,
           "startups": {}
         }
       }
@@ -241,7 +243,8 @@ data:
         "redlock"
       ],
       "configFrom": [],
-      "guardsStartups": true
+      "guardsStartups": true,
+      "assumesDatabase": true
     }
   broadcast.json: |
     {
@@ -369,6 +372,10 @@ spec:
           value: /etc/cabloy/state
         - name: CABLOY_SIGNING_KEY_FILE
           value: /etc/cabloy/signing/key
+        - name: CABLOY_ROLLOUT_HASH
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.labels['rollouts-pod-template-hash']
         image: repo/agent:1.0.0
         imagePullPolicy: IfNotPresent
         lifecycle:

@@ -46,7 +46,7 @@ data:
       "app": {
         "name": "shop",
         "framework": "vona",
-        "port": 7002,
+        "port": 7102,
         "health": {
           "tcp": {}
         }
@@ -58,10 +58,12 @@ data:
       "startups": [],
       "revisions": {
         "new": {
+          "port": 7102,
           "startups": {}
         },
         "old": {
           "outdated": true,
+          "port": 7102,
           "startups": {}
         }
       }
@@ -197,6 +199,10 @@ spec:
           value: /etc/cabloy/state
         - name: CABLOY_SIGNING_KEY_FILE
           value: /etc/cabloy/signing/key
+        - name: CABLOY_ROLLOUT_HASH
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.labels['rollouts-pod-template-hash']
         image: repo/agent:1.0.0
         imagePullPolicy: IfNotPresent
         lifecycle:

@@ -16,6 +16,11 @@ use crate::{
     validate::{ValidatedCluster, tests::sound},
     workload::WorkloadRef,
 };
+use cabloy_crds::{
+    names::{AGENT_FILE, FORMER_SECRETS_DIR},
+    problem::ProblemKind,
+    resource::WorkloadKind,
+};
 
 /// Workload with the operator that manages it.
 #[derive(Clone)]
@@ -74,11 +79,20 @@ impl World {
 
     /// Applies the plan like the API server: removes fields that an earlier patch had and this one does not.
     fn reconcile(&mut self, validated: &ValidatedCluster) -> Vec<WorkloadNotice> {
-        let (WorkloadPlan::Apply { patch, notes }, config_maps) = self.plan(validated) else {
+        let (
+            WorkloadPlan::Apply {
+                patch,
+                template,
+                notes,
+            },
+            config_maps,
+        ) = self.plan(validated)
+        else {
             panic!("{}", self.blocked(validated));
         };
         self.withdraw();
         merge(&mut self.live.0["spec"], &patch["spec"]);
+        assert!(template.is_none_or(|it| it == *self.template()));
         let named = config_maps.into_iter().map(|map| (map.name_any(), map));
         self.found.config_maps.extend(named);
         let mut notes = notes;
@@ -239,8 +253,29 @@ fn a_new_operator_restarts_no_pods() {
     assert_eq!(world.reconcile(&validated), update);
     assert_eq!(world.live, before.live);
 
-    // A rollout for another reason brings the new agent too.
-    world.live.0["status"] = json!({ "replicas": 3, "updatedReplicas": 1 });
+    // A deploy must stay the newest revision, so that an undo goes back. A restart brings the new agent.
+    world.live.0["status"] =
+        json!({ "observedGeneration": 1, "replicas": 3, "updatedReplicas": 1, "readyReplicas": 2 });
+    world.found.pods = vec![AgentPod {
+        boot_config_map: Some(name),
+        ..AgentPod::default()
+    }];
+    assert_eq!(world.reconcile(&validated), update);
+    let mut down = world.clone();
+    down.live.0["status"]["readyReplicas"] = json!(0);
+    assert_eq!(down.reconcile(&validated), []);
+    let restart = json!({ "kubectl.kubernetes.io/restartedAt": "2026-11-27T18:00:00+08:00" });
+    merge(
+        &mut world.live.0["spec"]["template"]["metadata"]["annotations"],
+        &restart,
+    );
+    let mut restarted = world.clone();
+    restarted.found.pods[0].restarted_at = STARTED.parse().ok();
+    assert_eq!(
+        restarted.reconcile(&validated),
+        update,
+        "that restart is over"
+    );
     let manual = sound(&json!({ "agent": { "update": "Manual" } }));
     assert_eq!(world.reconcile(&manual), update);
     assert_eq!(world.agent()["image"], "repo/agent:1.0.0");
@@ -680,7 +715,6 @@ fn a_default_never_puts_a_request_above_its_limit() {
 fn deleted_annotations_return_as_they_were() {
     let validated = sound(&json!({}));
     let mut world = World::with_app(&json!({}));
-    world.live.0["metadata"]["labels"] = json!({ CLAIMED_BY: "uid-of-mall" });
     world.reconcile(&validated);
     let before = world.live.clone();
     world.settings.agent_version = "2.0.0".into();
@@ -799,5 +833,98 @@ fn a_former_agent_version_updates_agents_only_to_the_version_of_the_operator() {
     for (version, image) in [("1.0.0", "repo/agent:1.0.0"), ("2.0.0", "repo/agent:2.0.0")] {
         world.reconcile(&asks_for(version));
         assert_eq!(world.agent()["image"], image);
+    }
+}
+
+/// Returns the port in the agents' file, and that of each revision. The operator has then written that file.
+fn ports(
+    world: &mut World,
+    validated: &ValidatedCluster,
+    declared: u16,
+) -> (u16, Vec<Option<u16>>) {
+    world.live.0["spec"]["template"]["spec"]["containers"][0]["ports"] =
+        json!([{ "containerPort": declared }]);
+    let number = world.found.revisions.len() as u64;
+    world.found.revisions.push(ObservedRevision {
+        owner: world.live.uid().into(),
+        hash: number.to_string(),
+        number,
+        ..ObservedRevision::default()
+    });
+    let mut files = world.plan(validated).1.into_iter().filter_map(|it| it.data);
+    let file = files.find_map(|mut it| it.remove(AGENT_FILE)).unwrap();
+    let file = world
+        .found
+        .agent_file
+        .insert(serde_json::from_str(&file).unwrap());
+    (
+        file.app.port,
+        file.revisions.values().map(|it| it.port).collect(),
+    )
+}
+
+#[test]
+fn each_revision_has_the_port_of_its_manifest() {
+    let (mut world, validated) = (World::with_app(&json!({})), sound(&json!({})));
+    assert_eq!(
+        ports(&mut world, &validated, 7002),
+        (7002, vec![Some(7002)])
+    );
+    assert_eq!(
+        ports(&mut world, &validated, 3000),
+        (3000, vec![Some(7002), Some(3000)])
+    );
+    let named = sound(&json!({ "app": { "name": "shop", "framework": "cabloy4", "port": 80 } }));
+    assert_eq!(ports(&mut world, &named, 3000), (80, vec![None; 3]));
+    assert_eq!(
+        ports(&mut world, &validated, 3000),
+        (3000, vec![Some(80), Some(80), Some(80), Some(3000)])
+    );
+}
+
+#[test]
+fn an_app_that_is_called_on_the_former_default_port_keeps_it() {
+    let vona = |port: Option<u16>| {
+        sound(&json!({ "app": { "name": "shop", "framework": "vona", "port": port } }))
+    };
+    let mut world = World::with_app(&json!({}));
+    // Release f8ae3f4 wrote this file for a resource without a port.
+    assert_eq!(
+        ports(&mut world, &vona(Some(7002)), 9000),
+        (7002, vec![None])
+    );
+    assert_eq!(ports(&mut world, &vona(None), 9000), (7002, vec![None; 2]));
+}
+
+#[test]
+fn doubtful_manifests_get_a_notice_that_a_field_ends() {
+    let limits =
+        json!({ "limits": { "cpu": "1", "memory": "1Gi" }, "requests": { "cpu": "1000m" } });
+    let vona = json!({ "name": "shop", "framework": "vona" });
+    for (container, notice, cure) in [
+        (
+            json!({ "ports": [{ "containerPort": 80 }, { "containerPort": 81 }] }),
+            WorkloadNotice::PortUnclear,
+            json!({ "app": { "name": "shop", "framework": "vona", "port": 81 } }),
+        ),
+        (
+            json!({ "env": [{ "name": "REDIS_DEFAULT_DB", "value": "3" }] }),
+            WorkloadNotice::OtherDatabase(3),
+            json!({ "app": vona, "redis": { "host": "redis", "db": 0 } }),
+        ),
+        (
+            json!({ "resources": limits }),
+            WorkloadNotice::NotGuaranteed,
+            json!({ "app": vona, "agent": { "resources": limits } }),
+        ),
+    ] {
+        let mut world = World::with_app(&container);
+        assert_eq!(
+            world.reconcile(&sound(
+                &json!({ "app": vona, "redis": { "host": "redis" } })
+            )),
+            [notice]
+        );
+        assert_eq!(world.reconcile(&sound(&cure)), []);
     }
 }

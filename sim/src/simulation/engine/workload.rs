@@ -155,6 +155,7 @@ pub(crate) fn revision(number: u64, startups: &[Startup]) -> Revision {
         .collect();
     Revision {
         outdated: false,
+        port: None,
         startups,
     }
 }

@@ -1,0 +1,96 @@
+//! Checks with a dry run whether the API server would admit the pods of a changed workload.
+//!
+//! It admits a workload whose pods it then refuses. With the strategy Recreate, the old pods are gone by then.
+
+use cabloy_plan::{ClusterRef, LiveWorkload};
+use k8s_openapi::api::core::v1::Pod;
+use kube::{
+    Api, Client,
+    api::{ApiResource, DynamicObject, ObjectMeta, PostParams, TypeMeta},
+};
+use serde_json::{Value, json};
+
+use crate::api_error::refusal;
+
+/// Result of the check, with the message of the API server.
+pub(super) enum Verdict {
+    Admitted,
+    /// The change is the cause of a refusal.
+    Refused(String),
+    /// The refusal says nothing about the change.
+    Unknown(String),
+}
+
+/// Checks a pod of `template`, which is to replace the template of `live`.
+pub(super) async fn check(
+    client: &Client,
+    identity: &ClusterRef,
+    live: &LiveWorkload,
+    template: &Value,
+) -> kube::Result<Verdict> {
+    let api = Api::namespaced_with(
+        client.clone(),
+        &identity.namespace,
+        &ApiResource::erase::<Pod>(&()),
+    );
+    let Some(message) = refused(&api, live, template).await? else {
+        return Ok(Verdict::Admitted);
+    };
+    // Old pods free their share of a quota. The API server checks it last, so all other checks have passed.
+    let is_used_up = |message: &str| message.contains("exceeded quota");
+    if is_used_up(&message) {
+        return Ok(Verdict::Unknown(message));
+    }
+    // The operator may lack the right, or a policy may admit only pods of Kubernetes' own controllers.
+    Ok(
+        match refused(&api, live, &live.0["spec"]["template"]).await? {
+            Some(present) if !is_used_up(&present) => Verdict::Unknown(message),
+            _ => Verdict::Refused(message),
+        },
+    )
+}
+
+/// Returns the message with which the API server refuses a pod of this template.
+async fn refused(
+    api: &Api<DynamicObject>,
+    live: &LiveWorkload,
+    template: &Value,
+) -> kube::Result<Option<String>> {
+    let mut spec = template["spec"].clone();
+    // A StatefulSet adds a volume for each of its claims.
+    for claim in live.0["spec"]["volumeClaimTemplates"]
+        .as_array()
+        .into_iter()
+        .flatten()
+    {
+        let name = &claim["metadata"]["name"];
+        let volume = json!({ "name": name, "persistentVolumeClaim": { "claimName": name } });
+        let others = spec["volumes"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(|it| it["name"] != *name);
+        spec["volumes"] = others.cloned().chain([volume]).collect();
+    }
+    let metadata =
+        serde_json::from_value(template["metadata"].clone()).map_err(kube::Error::SerdeError)?;
+    let pod = DynamicObject {
+        types: Some(TypeMeta::resource::<Pod>()),
+        metadata: ObjectMeta {
+            // A random name would change the message, and so the status, at each attempt.
+            name: live.0["metadata"]["name"]
+                .as_str()
+                .map(|it| format!("{it}-dry-run")),
+            ..metadata
+        },
+        data: json!({ "spec": spec }),
+    };
+    let parameters = PostParams {
+        dry_run: true,
+        ..PostParams::default()
+    };
+    match api.create(&parameters, &pod).await {
+        Err(error) => refusal(&error).map(|it| Some(it.to_owned())).ok_or(error),
+        Ok(_) => Ok(None),
+    }
+}

@@ -1,0 +1,299 @@
+//! Adds the injected fields to workloads, and removes them.
+
+use std::{
+    collections::HashMap,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use cabloy_crds::{
+    digest::hex,
+    format::Format,
+    names::BOOT_FILE,
+    object_names::{CLAIMED_BY, CLUSTER_LABEL, FIELD_MANAGER, ON_DELETION},
+};
+use cabloy_plan::{
+    Blocked, ClusterRef, InjectedFields, LiveWorkload, ObservedState, WorkloadNotice, WorkloadRef,
+    earlier_release,
+};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::{
+    Api, Client,
+    api::{DynamicObject, Patch, PatchParams},
+};
+use serde_json::{Value, json};
+
+use super::{
+    Error, WorkloadOutcome,
+    dry_run::{self, Verdict},
+};
+use crate::{
+    api_error::refusal,
+    controller::dereference::{revisions, workload_api},
+};
+
+/// Maximum number of retries after a conflict with another write to the workload.
+const CONFLICT_RETRIES: usize = 5;
+
+/// Last patch of each workload, by its UID. An equal patch need not be sent again.
+#[derive(Debug, Default)]
+pub(super) struct AppliedPatches(Mutex<HashMap<String, AppliedPatch>>);
+
+#[derive(Clone, Debug, Default)]
+struct AppliedPatch {
+    hash: String,
+    /// Generation of the workload after the patch.
+    generation: i64,
+    /// Reason why the pods of the running rollout were not checked.
+    unchecked: Option<String>,
+}
+
+impl AppliedPatches {
+    fn by_uid(&self) -> MutexGuard<'_, HashMap<String, AppliedPatch>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Write to one workload.
+pub(super) struct Write<'a> {
+    pub client: &'a Client,
+    pub identity: &'a ClusterRef,
+    pub reference: &'a WorkloadRef,
+    pub found: &'a ObservedState,
+}
+
+impl Write<'_> {
+    /// Applies the injected fields, unless the workload has them. Also returns the number of writes.
+    ///
+    /// `template` is the pod template with the fields, if these are new or have changed.
+    pub(super) async fn apply(
+        &self,
+        patches: &AppliedPatches,
+        patch: &Value,
+        template: Option<Value>,
+        mut notes: Vec<WorkloadNotice>,
+    ) -> Result<(WorkloadOutcome, usize), Error> {
+        let Self {
+            client,
+            identity,
+            reference,
+            found,
+        } = *self;
+        let failed = |source| Error::ApplyWorkload {
+            workload: reference.clone(),
+            source: Box::new(source),
+        };
+        let before = found.live(reference).unwrap_or(&LiveWorkload(Value::Null));
+        let mut last = patches
+            .by_uid()
+            .get(before.uid())
+            .cloned()
+            .unwrap_or_default();
+        let hash = hex(&[patch.to_string().as_bytes()], 64);
+        let mut live = before.clone();
+        // Labels and annotations do not count for the generation.
+        if last.hash != hash
+            || last.generation != before.generation()
+            || lacks_metadata(before, patch)
+        {
+            if let Some(template) = template
+                .as_ref()
+                .filter(|_| before.progress(reference.kind).total > 0)
+            {
+                last.unchecked = match dry_run::check(client, identity, before, template)
+                    .await
+                    .map_err(failed)?
+                {
+                    Verdict::Admitted => None,
+                    Verdict::Unknown(message) => Some(message),
+                    Verdict::Refused(message) => {
+                        return Ok((
+                            WorkloadOutcome::NotApplied(Blocked::PodsRefused(message)),
+                            0,
+                        ));
+                    }
+                };
+            }
+            live = match self.send(before, patch, template).await {
+                Ok(live) => live,
+                Err(error) => {
+                    let message = refusal(&error)
+                        .map(str::to_owned)
+                        .ok_or_else(|| failed(error))?;
+                    return Ok((
+                        WorkloadOutcome::NotApplied(Blocked::WorkloadRefused(message)),
+                        0,
+                    ));
+                }
+            };
+            live.add_rollouts(reference, &found.rollouts);
+            (last.hash, last.generation) = (hash, live.generation());
+            if live.0["spec"]["template"] != before.0["spec"]["template"] {
+                notes.extend(
+                    self.earlier_release(&live)
+                        .await
+                        .map(WorkloadNotice::EarlierRelease),
+                );
+            }
+        }
+        last.unchecked
+            .take_if(|_| live.is_rolled_out(reference.kind));
+        notes.splice(
+            ..0,
+            last.unchecked.clone().map(WorkloadNotice::PodsNotChecked),
+        );
+        patches.by_uid().insert(live.uid().to_owned(), last);
+        let writes = usize::from(live.resource_version() != before.resource_version());
+        Ok((WorkloadOutcome::Applied { live, notes }, writes))
+    }
+
+    async fn send(
+        &self,
+        live: &LiveWorkload,
+        patch: &Value,
+        template: Option<Value>,
+    ) -> kube::Result<LiveWorkload> {
+        let api = workload_api(self.client, &self.identity.namespace, self.reference);
+        let (name, mut patch) = (&self.reference.name, patch.clone());
+        if let Some(template) = template.filter(|_| live.shares_injected_fields()) {
+            // Replaces the fields in one write, so that the pods roll once. The apply then only takes the ownership.
+            let mut wanted = live.0.clone();
+            wanted["spec"]["template"] = template;
+            let replaced = replace(&api, name, live, &wanted).await?;
+            if let Some(version) = patch["metadata"].get_mut("resourceVersion") {
+                *version = json!(replaced.metadata.resource_version);
+            }
+        }
+        // Forces ownership. The workload's owner does not use these names. Another manager owns these fields only if it
+        // wrote back a copy of the workload.
+        let parameters = PatchParams::apply(FIELD_MANAGER).force();
+        to_live(api.patch(name, &parameters, &Patch::Apply(patch)).await?)
+    }
+
+    /// Returns the revision of the release before the present one. The write has succeeded, so a failure is only logged.
+    async fn earlier_release(&self, live: &LiveWorkload) -> Option<u64> {
+        let templates =
+            revisions::templates(self.client, self.identity, self.reference.kind, live).await;
+        let templates =
+            templates.inspect_err(|error| tracing::warn!(%error, "revisions cannot be listed"));
+        earlier_release(live, &templates.ok()?)
+    }
+}
+
+/// Returns whether a workload lacks a label or an annotation of the patch.
+fn lacks_metadata(live: &LiveWorkload, patch: &Value) -> bool {
+    ["labels", "annotations"].iter().any(|map| {
+        let mut wanted = patch["metadata"][map].as_object().into_iter().flatten();
+        wanted.any(|(name, value)| live.0["metadata"][map][name] != *value)
+    })
+}
+
+fn to_live(object: DynamicObject) -> kube::Result<LiveWorkload> {
+    let object = serde_json::to_value(object).map_err(kube::Error::SerdeError)?;
+    Ok(LiveWorkload(object))
+}
+
+/// Removes the injected fields from a workload, if the resource still claims it.
+///
+/// Afterwards the workload is as its owner wrote it. Returns whether it was changed.
+///
+/// # Errors
+/// The API server does not answer, or rejects the change.
+pub async fn remove_injection(
+    client: &Client,
+    identity: &ClusterRef,
+    reference: &WorkloadRef,
+) -> Result<bool, Error> {
+    let failed = |source: kube::Error| Error::WithdrawWorkload {
+        workload: reference.clone(),
+        source: Box::new(source),
+    };
+    for _ in 0..CONFLICT_RETRIES {
+        match try_remove_injection(client, identity, reference).await {
+            // Kubernetes writes the status of a workload during a rollout.
+            Err(kube::Error::Api(status)) if status.is_conflict() => {}
+            removed => return removed.map_err(failed),
+        }
+    }
+    try_remove_injection(client, identity, reference)
+        .await
+        .map_err(failed)
+}
+
+async fn try_remove_injection(
+    client: &Client,
+    identity: &ClusterRef,
+    reference: &WorkloadRef,
+) -> kube::Result<bool> {
+    let api = workload_api(client, &identity.namespace, reference);
+    let Some(object) = api.get_opt(&reference.name).await? else {
+        return Ok(false);
+    };
+    let live = to_live(object)?;
+    if live.claimed_by() != Some(&identity.uid) {
+        return Ok(false);
+    }
+    tracing::info!(workload = %reference, "removes the injected fields");
+    let boot = match live.boot() {
+        Some(name) => {
+            Api::<ConfigMap>::namespaced(client.clone(), &identity.namespace)
+                .get_opt(name)
+                .await?
+        }
+        None => None,
+    };
+    let file = boot
+        .as_ref()
+        .and_then(|it| it.data.as_ref()?.get(BOOT_FILE));
+    if let Some(Ok(file)) = file.map(|text| serde_json::from_str(text)) {
+        Format::check(&file).map_err(kube::Error::SerdeError)?;
+    }
+    let mut own = live.0.clone();
+    if let Some(fields) = InjectedFields::of(&live, boot.as_ref()) {
+        fields.remove_from(&mut own);
+    }
+    for field in ["/metadata/labels", "/metadata/annotations"] {
+        if let Some(entries) = own.pointer_mut(field).and_then(Value::as_object_mut) {
+            entries.retain(|name, _| {
+                ![CLAIMED_BY, CLUSTER_LABEL, ON_DELETION].contains(&name.as_str())
+            });
+        }
+    }
+    replace(&api, &reference.name, &live, &own).await?;
+    Ok(true)
+}
+
+/// Changes a workload to `wanted`, whoever owns the fields. A single patch causes a single rollout.
+async fn replace(
+    api: &Api<DynamicObject>,
+    name: &str,
+    live: &LiveWorkload,
+    wanted: &Value,
+) -> kube::Result<DynamicObject> {
+    let mut patch = merge_patch(&live.0, wanted);
+    if patch.get("spec").is_some() {
+        patch["metadata"]["resourceVersion"] = json!(live.resource_version());
+    }
+    let parameters = PatchParams {
+        field_manager: Some(FIELD_MANAGER.to_owned()),
+        ..PatchParams::default()
+    };
+    api.patch(name, &parameters, &Patch::Merge(patch)).await
+}
+
+fn merge_patch(before: &Value, after: &Value) -> Value {
+    let (Value::Object(old), Value::Object(new)) = (before, after) else {
+        return after.clone();
+    };
+    let removed = old.keys().filter(|key| !new.contains_key(*key));
+    let changed = new
+        .iter()
+        .filter(|(key, value)| old.get(*key) != Some(value));
+    let changed = changed.map(|(key, value)| {
+        let before = old.get(key).unwrap_or(&Value::Null);
+        (key.clone(), merge_patch(before, value))
+    });
+    removed
+        .map(|key| (key.clone(), Value::Null))
+        .chain(changed)
+        .collect()
+}

@@ -1,0 +1,264 @@
+//! Reads the revisions of workloads, and the Argo Rollouts that run their templates.
+
+use std::collections::BTreeMap;
+
+use cabloy_crds::{
+    object_names::{BOOT_CONFIG_MAP, ROLLOUT_HASH},
+    resource::WorkloadKind,
+};
+use cabloy_plan::{ClusterRef, LiveWorkload, ObservedRevision, WorkloadRef};
+use k8s_openapi::api::apps::v1::{ControllerRevision, ReplicaSet};
+use kube::{
+    Api, Client, Resource, ResourceExt as _,
+    api::{ApiResource, DynamicObject, GroupVersionKind, ListParams},
+};
+use serde_json::{Value, json};
+
+use crate::watches::{DEPLOYMENT_REVISION, HAS_LOST_AGENT, ROLLOUT_REVISION, Stores};
+
+type Workloads = BTreeMap<WorkloadRef, Option<LiveWorkload>>;
+
+/// Returns the revisions that the stores have for a resource. Those of a Rollout still have it as their owner.
+pub(super) fn stored(stores: &Stores, identity: &ClusterRef) -> Vec<ObservedRevision> {
+    let (namespace, name) = (&identity.namespace, &identity.name);
+    let sets = stores.replica_sets.of_cluster(namespace, name);
+    let others = stores.controller_revisions.of_cluster(namespace, name);
+    let others = others.iter().filter_map(controller_revision);
+    sets.iter().filter_map(replica_set).chain(others).collect()
+}
+
+/// Returns the Argo Rollouts that run the template of one of the workloads.
+///
+/// Most clusters have none, so this asks only if a Deployment has no pods of its own, or a Rollout has a revision.
+pub(super) async fn rollouts(
+    client: &Client,
+    identity: &ClusterRef,
+    workloads: &Workloads,
+    revisions: &[ObservedRevision],
+) -> kube::Result<Vec<(WorkloadRef, Value)>> {
+    let kind = WorkloadKind::Deployment;
+    let mut all = workloads.iter().filter(|(it, _)| it.kind == kind);
+    let is_empty = all.any(|(_, live)| live.as_ref().is_some_and(|it| it.replicas(kind) == 0));
+    if !is_empty && revisions.iter().all(|it| it.rollout.is_none()) {
+        return Ok(Vec::new());
+    }
+    let resource =
+        ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", "Rollout"));
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), &identity.namespace, &resource);
+    let rollouts = match api.list(&ListParams::default()).await {
+        // Argo Rollouts is not installed, or the roles are the user's own. Agents then describe their revision themselves.
+        Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => Vec::new(),
+        listed => listed?.items,
+    };
+    let referring = rollouts.iter().filter_map(|rollout| {
+        let target = &rollout.data["spec"]["workloadRef"];
+        let name = target["name"].as_str()?.to_owned();
+        let reference = WorkloadRef { kind, name };
+        (target["kind"] == kind.as_str() && workloads.contains_key(&reference))
+            .then(|| (reference, json!(rollout)))
+    });
+    Ok(referring.collect())
+}
+
+/// Returns the revisions that belong to the workloads, directly or through a Rollout, oldest first.
+pub(super) fn of_workloads(
+    mut revisions: Vec<ObservedRevision>,
+    workloads: &Workloads,
+    rollouts: &[(WorkloadRef, Value)],
+) -> Vec<ObservedRevision> {
+    for revision in &mut revisions {
+        let rollout = rollouts
+            .iter()
+            .find(|(_, it)| it["metadata"]["uid"] == revision.owner);
+        if let Some(Some(live)) = rollout.and_then(|(reference, _)| workloads.get(reference)) {
+            live.uid().clone_into(&mut revision.owner);
+        }
+    }
+    revisions.retain(|it| {
+        workloads
+            .values()
+            .flatten()
+            .any(|live| live.uid() == it.owner)
+    });
+    revisions.sort_by(|one, other| (&one.owner, one.number).cmp(&(&other.owner, other.number)));
+    revisions
+}
+
+/// Lists all revisions of a workload from the API server, also those without injected fields: number and pod template.
+///
+/// # Errors
+/// The API server does not answer, or rejects the request.
+pub async fn templates(
+    client: &Client,
+    identity: &ClusterRef,
+    kind: WorkloadKind,
+    live: &LiveWorkload,
+) -> kube::Result<Vec<(u64, Value)>> {
+    let labels = live.0["spec"]["selector"]["matchLabels"]
+        .as_object()
+        .into_iter()
+        .flatten();
+    let labels: Vec<_> = labels
+        .filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)))
+        .collect();
+    let selected = ListParams::default().labels(&labels.join(","));
+    let resource = match kind {
+        WorkloadKind::Deployment => ApiResource::erase::<ReplicaSet>(&()),
+        WorkloadKind::StatefulSet | WorkloadKind::DaemonSet => {
+            ApiResource::erase::<ControllerRevision>(&())
+        }
+    };
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), &identity.namespace, &resource);
+    let revisions = api.list(&selected).await?.items.into_iter();
+    let own = revisions.filter(|it| owner(it).is_some_and(|(_, uid)| uid == live.uid()));
+    let numbered = own.filter_map(|it| match it.annotations().get(DEPLOYMENT_REVISION) {
+        Some(number) => Some((number.parse().ok()?, it.data["spec"]["template"].clone())),
+        None => Some((
+            it.data["revision"].as_u64()?,
+            it.data["data"]["spec"]["template"].clone(),
+        )),
+    });
+    Ok(numbered.collect())
+}
+
+fn owner<K: Resource>(object: &K) -> Option<(String, String)> {
+    let owner = object
+        .owner_references()
+        .iter()
+        .find(|owner| owner.controller == Some(true))?;
+    Some((owner.kind.clone(), owner.uid.clone()))
+}
+
+/// Returns the boot `ConfigMap` that the pods of a `ReplicaSet` use.
+#[must_use]
+pub fn replica_set_boot(set: &ReplicaSet) -> Option<String> {
+    set.spec
+        .as_ref()?
+        .template
+        .as_ref()?
+        .metadata
+        .as_ref()?
+        .annotations
+        .as_ref()?
+        .get(BOOT_CONFIG_MAP)
+        .cloned()
+}
+
+/// Returns the boot `ConfigMap` that the pods of a `ControllerRevision` use.
+#[must_use]
+pub fn controller_revision_boot(revision: &ControllerRevision) -> Option<String> {
+    revision.data.as_ref()?.0["spec"]["template"]["metadata"]["annotations"][BOOT_CONFIG_MAP]
+        .as_str()
+        .map(str::to_owned)
+}
+
+/// Reads a revision of a Deployment or Rollout from its `ReplicaSet`.
+#[must_use]
+pub fn replica_set(set: &ReplicaSet) -> Option<ObservedRevision> {
+    let template = set.spec.as_ref()?.template.as_ref()?;
+    let containers = template.spec.iter().flat_map(|spec| &spec.containers);
+    let (kind, owner) = owner(set)?;
+    let rollout = (kind == "Rollout").then(|| owner.clone());
+    let (hash, number) = match rollout {
+        Some(_) => (ROLLOUT_HASH, ROLLOUT_REVISION),
+        None => ("pod-template-hash", DEPLOYMENT_REVISION),
+    };
+    Some(ObservedRevision {
+        owner,
+        rollout,
+        has_lost_agent: set.annotations().contains_key(HAS_LOST_AGENT),
+        hash: set.labels().get(hash)?.clone(),
+        // A new ReplicaSet has no number for a moment. The next event contains it.
+        number: set.annotations().get(number)?.parse().ok()?,
+        boot: replica_set_boot(set),
+        containers: containers
+            .map(|container| {
+                (
+                    container.name.clone(),
+                    container.image.clone().unwrap_or_default(),
+                )
+            })
+            .collect(),
+    })
+}
+
+/// Reads a revision of a `StatefulSet` or `DaemonSet` from its `ControllerRevision`.
+#[must_use]
+pub fn controller_revision(revision: &ControllerRevision) -> Option<ObservedRevision> {
+    let (kind, owner) = owner(revision)?;
+    let template = &revision.data.as_ref()?.0["spec"]["template"];
+    let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
+    Some(ObservedRevision {
+        owner,
+        rollout: None,
+        has_lost_agent: revision.annotations().contains_key(HAS_LOST_AGENT),
+        // Pods of a StatefulSet carry the name of the revision, and pods of a DaemonSet its hash.
+        hash: match kind.as_str() {
+            "StatefulSet" => revision.name_any(),
+            _ => revision.labels().get("controller-revision-hash")?.clone(),
+        },
+        number: u64::try_from(revision.revision).ok()?,
+        boot: controller_revision_boot(revision),
+        containers: template["spec"]["containers"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|container| (text(&container["name"]), text(&container["image"])))
+            .collect(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn revisions_are_read_from_both_kinds_of_history() {
+        let set: ReplicaSet = serde_json::from_value(json!({
+            "metadata": {
+                "name": "web-7d", "labels": {"pod-template-hash": "7d"},
+                "annotations": {"deployment.kubernetes.io/revision": "3"},
+                "ownerReferences": [{"apiVersion": "apps/v1", "kind": "Deployment", "name": "web", "uid": "w", "controller": true}],
+            },
+            "spec": {"selector": {}, "template": {
+                "metadata": {"annotations": {"cabloy.io/boot": "shop-boot-1"}},
+                "spec": {"containers": [{"name": "app", "image": "shop:1"}]},
+            }},
+        }))
+        .unwrap();
+        let expected = ObservedRevision {
+            owner: "w".into(),
+            hash: "7d".into(),
+            number: 3,
+            boot: Some("shop-boot-1".into()),
+            containers: vec![("app".into(), "shop:1".into())],
+            ..ObservedRevision::default()
+        };
+        assert_eq!(replica_set(&set), Some(expected.clone()));
+        let revision = |kind: &str| -> ControllerRevision {
+            serde_json::from_value(json!({
+                "metadata": {
+                    "name": "web-7d", "labels": {"controller-revision-hash": "7d"},
+                    "ownerReferences": [{"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": "w", "controller": true}],
+                },
+                "revision": 3,
+                "data": {"spec": {"template": {
+                    "metadata": {"annotations": {"cabloy.io/boot": "shop-boot-1"}},
+                    "spec": {"containers": [{"name": "app", "image": "shop:1"}]},
+                }}},
+            }))
+            .unwrap()
+        };
+        assert_eq!(
+            controller_revision(&revision("DaemonSet")),
+            Some(expected.clone())
+        );
+        assert_eq!(
+            controller_revision(&revision("StatefulSet")),
+            Some(ObservedRevision {
+                hash: "web-7d".into(),
+                ..expected
+            })
+        );
+    }
+}

@@ -1,0 +1,128 @@
+//! Tests of exports, copies and restores of the objects that the operator has written.
+
+use cabloy_testkit::wait::until;
+use serde_json::{Value, json};
+
+use crate::harness::{SOON, Stage, agent, boot, deployment, shop};
+
+/// Returns an injected Deployment as `kubectl get` prints it, and its spec before the injection.
+async fn exported(stage: &Stage) -> (Value, Value) {
+    stage.apply(&deployment("web")).await;
+    let own = stage.get("deployment", "web").await["spec"].take();
+    stage.apply(&shop(&json!({ "app": { "name": "shop", "framework": "cabloy4", "drain": { "pause": "0s" } } }))).await;
+    (
+        without_identity(stage.await_agent("deployment", "web").await),
+        own,
+    )
+}
+
+fn without_identity(mut object: Value) -> Value {
+    let metadata = object["metadata"].as_object_mut().unwrap();
+    metadata.retain(|key, _| ["name", "labels", "annotations"].contains(&key.as_str()));
+    object
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_that_no_resource_lists_loses_the_fields_with_an_event() {
+    let stage = Stage::set("copy").await;
+    let (mut copy, own) = exported(&stage).await;
+    let other = Stage::set("copy-elsewhere").await;
+    for (stage, name) in [(&other, "web"), (&stage, "web-copy")] {
+        copy["metadata"]["name"] = json!(name);
+        stage.apply(&copy).await;
+        stage
+            .await_event("FieldsRemoved", &format!("Deployment {name}: "))
+            .await;
+        assert_eq!(stage.get("deployment", name).await["spec"], own);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_edit_removes_fields_that_kubectl_owns_too_in_one_rollout() {
+    let (copy, _) = exported(&Stage::set("export").await).await;
+    let stage = Stage::set("import").await;
+    stage.apply(&shop(&json!({}))).await;
+    stage.apply(&copy).await;
+    stage
+        .await_condition("shop", "WorkloadsApplied", "True", "Applied")
+        .await;
+    stage.settle("shop").await;
+    let revisions = stage.list("replicaset").await.len();
+    stage.edit(&json!({ "agent": { "enabled": false } })).await;
+    until("the agent to go", SOON, async || {
+        agent(&stage.get("deployment", "web").await).is_none()
+    })
+    .await;
+    stage.settle("shop").await;
+    let web = stage.get("deployment", "web").await;
+    let volumes = web["spec"]["template"]["spec"]["volumes"]
+        .as_array()
+        .unwrap();
+    assert_eq!(volumes.len(), 1, "{volumes:?}");
+    assert_eq!(stage.list("replicaset").await.len(), revisions + 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_that_begins_with_config_maps_loses_none() {
+    let stage = Stage::set("backup").await;
+    let (web, _) = exported(&stage).await;
+    let resource = without_identity(stage.get("cabloycluster", "shop").await);
+    let before = stage.config_maps().await;
+    let target = Stage::set("restore").await;
+    for name in before.keys() {
+        let map = without_identity(stage.get("configmap", name).await);
+        // Velero restores the managed fields too.
+        target
+            .write(&["create", "--field-manager=cabloy-operator"], &map)
+            .await;
+    }
+    // Each of these shows a round of the cleanup.
+    for name in ["first", "second"] {
+        let mut orphan = deployment(name);
+        orphan["metadata"]["labels"] = json!({ "cabloy.io/claimed-by": "gone" });
+        orphan["metadata"]["annotations"] = json!({ "cabloy.io/cluster": "gone" });
+        target.apply(&orphan).await;
+        target.await_event("FieldsRemoved", name).await;
+    }
+    assert_eq!(
+        target.config_maps().await.keys().collect::<Vec<_>>(),
+        before.keys().collect::<Vec<_>>()
+    );
+
+    target.apply(&resource).await;
+    target
+        .await_condition("shop", "WorkloadsApplied", "False", "WorkloadNotFound")
+        .await;
+    assert!(target.config_maps().await.contains_key(&boot(&web)));
+    target.apply(&web).await;
+    target
+        .await_condition("shop", "WorkloadsApplied", "True", "Applied")
+        .await;
+    assert_eq!(target.get("deployment", "web").await["spec"], web["spec"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn labels_that_a_tool_removes_return() {
+    let stage = Stage::set("labels").await;
+    let (web, _) = exported(&stage).await;
+    stage.settle("shop").await;
+    let patch = r#"--patch={"metadata":{"labels":null,"annotations":null}}"#;
+    for object in [
+        "deployment/web",
+        "configmap/shop-agent",
+        &format!("configmap/{}", boot(&web)),
+    ] {
+        stage.kubectl(&["patch", object, patch]).await;
+    }
+    stage.settle("shop").await;
+    let after = stage.get("deployment", "web").await;
+    assert_eq!(
+        (&after["spec"], &after["metadata"]["labels"]),
+        (&web["spec"], &web["metadata"]["labels"])
+    );
+    assert!(stage.config_maps().await.contains_key("shop-agent"));
+    assert_eq!(
+        stage.condition("shop", "WorkloadsApplied").await["status"],
+        "True"
+    );
+}

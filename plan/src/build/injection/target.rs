@@ -1,0 +1,312 @@
+//! Renders the injected fields of one workload.
+
+use crate::build::{
+    BootConfig, Settings, agent_resources, boot::has_preload, former_secrets, probes,
+};
+use crate::validate::{AgentSettings, Secret, ValidatedCluster, Workload};
+use cabloy_crds::object_names::{
+    APP_CONFIG_VOLUME, CONFIG_VOLUME, FORMER_SECRETS_VOLUME, ROLLOUT_HASH, SIGNING_VOLUME,
+    STATE_VOLUME,
+};
+use cabloy_crds::{
+    digest::hex,
+    names::{
+        AGENT_CONTAINER, AGENT_FILE, AGENT_PORT, APP_CONFIG_DIR, BOOT_DIR, CLIENT_FILE, CONFIG_DIR,
+        FORMER_SECRETS_DIR, LEADER_FILE, PRELOAD_FILE, REDLOCK_ROLE, SECRETS_DIR, SIGNING_DIR,
+        SIGNING_KEY, STATE_DIR, role_file,
+    },
+    object_names::{
+        BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, REDIS_INPUTS, SECRETS_CHANGED_AT,
+        SECRETS_VOLUME, WORKLOAD_INPUTS, agent_config_map, role_config_map, signing_secret,
+    },
+    resource::{Drain, Role, WorkloadKind},
+};
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+/// Mount path of the service account's credentials.
+const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+/// User of the agent if the pod runs as root.
+const AGENT_USER: i64 = 65532;
+
+/// Workload to inject into, with everything that determines the injected fields.
+pub(super) struct Target<'a> {
+    pub validated: &'a ValidatedCluster,
+    pub workload: &'a Workload,
+    pub settings: &'a Settings,
+    /// Name of the app's container.
+    pub container: &'a str,
+    pub runs_as_root: bool,
+    /// Seconds for which the app continues to serve before SIGTERM. `None` if the operator adds no `preStop` hook.
+    pub pre_stop: Option<i64>,
+    pub secrets_changed_at: Option<String>,
+    /// Files of servers that roles have left, as `<secret>/<key>`.
+    pub former_files: BTreeSet<String>,
+}
+
+impl Target<'_> {
+    /// Renders the boot `ConfigMap`. Its name contains a hash of its contents.
+    pub(super) fn config_map(&self, boot: &BootConfig) -> ConfigMap {
+        let identity = &self.validated.identity;
+        let reference = self.workload.reference.to_string();
+        let fields = self.fields("").to_string();
+        let name = boot.name(identity, &[&reference, &fields]);
+        let fields = format!("{:#}\n", self.fields(&name));
+        boot.config_map(identity, name, fields, self.inputs())
+    }
+
+    /// Returns the annotations of the boot `ConfigMap`, which tell whether the user has changed a setting.
+    pub(super) fn inputs(&self) -> [(String, String); 2] {
+        [
+            (REDIS_INPUTS.to_owned(), digest(&self.redis_inputs())),
+            (WORKLOAD_INPUTS.to_owned(), digest(&self.workload_inputs())),
+        ]
+    }
+
+    /// Returns the user's settings that determine how the app connects to Redis.
+    ///
+    /// If the result changes, all pods restart. So a new field must be absent unless the user has set it.
+    fn redis_inputs(&self) -> Value {
+        let spec = &self.validated.spec;
+        let schedules = spec.schedules.iter();
+        let takes_over: BTreeSet<_> = schedules
+            .filter_map(|schedule| schedule.takes_over.as_ref())
+            .collect();
+        let mut redis = spec.redis.clone().expand();
+        // `move` does not concern the app.
+        redis.roles.retain(|_, role| {
+            let is_moved = role.data_move.take().is_some();
+            !is_moved || *role != Role::default()
+        });
+        json!({
+            "app": self.validated.app.name,
+            "framework": spec.app.framework,
+            "configFrom": spec.app.config_from,
+            "configMerge": spec.app.config_merge,
+            "redis": redis,
+            "nativeSchedules": spec.native_schedules,
+            "takesOver": takes_over,
+            "secretsChangedAt": self.secrets_changed_at,
+        })
+    }
+
+    /// Returns the user's other settings that determine the injected fields.
+    ///
+    /// A change has the same effect as in [`Self::redis_inputs`].
+    fn workload_inputs(&self) -> Value {
+        let agent = self.validated.agent.as_ref();
+        let pause = self.validated.pause;
+        let is_pause_as_asked = self.pre_stop == Some(pause.unwrap_or(Drain::DEFAULT_PAUSE_SECS));
+        json!({
+            "container": self.container,
+            "elect": self.workload.elect,
+            "nodeOptions": self.workload.node_options,
+            "agent": agent.map(|agent| json!({ "resources": agent.resources })),
+            "runsAsRoot": self.runs_as_root,
+            "pause": pause,
+            "otherPause": (!is_pause_as_asked).then(|| self.pre_stop.unwrap_or_default()),
+        })
+    }
+
+    /// Renders the fields of the pod template.
+    pub(super) fn fields(&self, boot_config_map: &str) -> Value {
+        let cluster = &self.validated.identity.name;
+        let mut annotations = json!({ BOOT_CONFIG_MAP: boot_config_map });
+        if let Some(since) = &self.secrets_changed_at {
+            annotations[SECRETS_CHANGED_AT] = json!(since);
+        }
+        let mut env = vec![json!({ "name": "CABLOY_BOOT_DIR", "value": BOOT_DIR })];
+        if has_preload(self.validated.app.framework) {
+            let flags = format!(
+                "--require {BOOT_DIR}/{PRELOAD_FILE} {}",
+                self.workload.node_options
+            );
+            env.push(json!({ "name": "NODE_OPTIONS", "value": flags.trim_end() }));
+        }
+        let mut volumes =
+            vec![json!({ "name": BOOT_VOLUME, "configMap": { "name": boot_config_map } })];
+        let mut mounts = vec![mount(BOOT_VOLUME, BOOT_DIR)];
+        let secrets: BTreeSet<_> = self
+            .validated
+            .roles
+            .iter()
+            .flat_map(|role| &role.secrets)
+            .collect();
+        let has_secrets = !secrets.is_empty();
+        if has_secrets {
+            // The volume is optional: agent and preload report missing Secrets better than a pod that does not start.
+            let sources: Vec<_> = secrets.into_iter().map(secret_source).collect();
+            volumes.push(json!({ "name": SECRETS_VOLUME, "projected": { "sources": sources } }));
+            mounts.push(mount(SECRETS_VOLUME, SECRETS_DIR));
+        }
+        for (index, secret) in self.validated.config_from.iter().enumerate() {
+            let volume = format!("{APP_CONFIG_VOLUME}{index}");
+            mounts.push(mount(&volume, &format!("{APP_CONFIG_DIR}/{index}")));
+            volumes.push(
+                json!({ "name": volume, "secret": { "secretName": secret, "optional": true } }),
+            );
+        }
+        let mut pod = json!({});
+        if let Some(agent) = &self.validated.agent {
+            volumes.push(signing_volume(cluster));
+            mounts.push(mount(SIGNING_VOLUME, SIGNING_DIR));
+            // In memory, because the Cluster Autoscaler does not remove Kubernetes nodes with pods that use local
+            // storage.
+            let memory = json!({ "medium": "Memory", "sizeLimit": "1Mi" });
+            volumes.push(json!({ "name": STATE_VOLUME, "emptyDir": memory }));
+            mounts.push(mount(STATE_VOLUME, STATE_DIR));
+            volumes.push(config_volume(self.validated));
+            if !self.former_files.is_empty() {
+                volumes.push(former_secrets::volume(&self.former_files));
+            }
+            pod["initContainers"] = json!([self.agent_container(agent, has_secrets)]);
+        }
+        let mut app = json!({ "name": self.container, "env": env, "volumeMounts": mounts });
+        if let Some(seconds) = self.pre_stop {
+            app["lifecycle"] = json!({ "preStop": { "sleep": { "seconds": seconds } } });
+        }
+        pod["containers"] = json!([app]);
+        pod["volumes"] = Value::Array(volumes);
+        json!({
+            "metadata": { "labels": { CLUSTER_LABEL: cluster }, "annotations": annotations },
+            "spec": pod,
+        })
+    }
+
+    /// Returns the image of a newly injected agent.
+    pub(super) fn agent_image(&self) -> String {
+        format!(
+            "{}:{}",
+            self.settings.agent_image, self.settings.agent_version
+        )
+    }
+
+    fn agent_container(&self, agent: &AgentSettings, has_secrets: bool) -> Value {
+        let hash_label = match self.workload.reference.kind {
+            WorkloadKind::Deployment => "pod-template-hash",
+            WorkloadKind::StatefulSet | WorkloadKind::DaemonSet => "controller-revision-hash",
+        };
+        let value = |name: &str, value: &str| json!({ "name": name, "value": value });
+        let field = |name: &str, path: &str| json!({ "name": name, "valueFrom": { "fieldRef": { "fieldPath": path } } });
+        let mut mounts = vec![
+            mount(CONFIG_VOLUME, CONFIG_DIR),
+            // Hides the credentials of the pod's service account, because the agent does not need them.
+            mount(CONFIG_VOLUME, SERVICE_ACCOUNT_DIR),
+            json!({ "name": STATE_VOLUME, "mountPath": STATE_DIR }),
+            mount(SIGNING_VOLUME, SIGNING_DIR),
+        ];
+        if has_secrets {
+            mounts.push(mount(SECRETS_VOLUME, SECRETS_DIR));
+        }
+        if !self.former_files.is_empty() {
+            mounts.push(mount(FORMER_SECRETS_VOLUME, FORMER_SECRETS_DIR));
+        }
+        let mut security = json!({
+            "allowPrivilegeEscalation": false,
+            "capabilities": { "drop": ["ALL"] },
+            "readOnlyRootFilesystem": true,
+            "runAsNonRoot": true,
+            "seccompProfile": { "type": "RuntimeDefault" },
+        });
+        if self.runs_as_root {
+            security["runAsUser"] = json!(AGENT_USER);
+        }
+        let mut container = json!({
+            "name": AGENT_CONTAINER,
+            "image": self.agent_image(),
+            "imagePullPolicy": self.settings.agent_pull_policy,
+            "restartPolicy": "Always",
+            "args": ["run"],
+            "env": [
+                value("CABLOY_CONFIG_DIR", CONFIG_DIR),
+                field("CABLOY_POD_NAME", "metadata.name"),
+                field("CABLOY_POD_NAMESPACE", "metadata.namespace"),
+                field("CABLOY_POD_UID", "metadata.uid"),
+                field("CABLOY_POD_IP", "status.podIP"),
+                field("CABLOY_POD_HASH", &format!("metadata.labels['{hash_label}']")),
+                value("CABLOY_ELECT", if self.workload.elect { "true" } else { "false" }),
+                value("CABLOY_STATE_DIR", STATE_DIR),
+                value("CABLOY_SIGNING_KEY_FILE", &format!("{SIGNING_DIR}/{SIGNING_KEY}")),
+            ],
+            "ports": [{ "name": AGENT_CONTAINER, "containerPort": AGENT_PORT, "protocol": "TCP" }],
+            "startupProbe": probes::startup(),
+            "livenessProbe": probes::liveness(),
+            "readinessProbe": probes::readiness(),
+            // Kubernetes runs this hook as soon as the pod terminates, long before the app stops.
+            "lifecycle": { "preStop": { "exec": { "command": ["/cabloy-agent", "drain"] } } },
+            "resources": agent_resources::with_defaults(&agent.resources, &self.settings.agent_resources),
+            "securityContext": security,
+            "terminationMessagePolicy": "FallbackToLogsOnError",
+            "volumeMounts": mounts,
+        });
+        if let (WorkloadKind::Deployment, Some(env)) = (
+            self.workload.reference.kind,
+            container["env"].as_array_mut(),
+        ) {
+            // Argo Rollouts can run the template of a Deployment at any time.
+            env.push(field(
+                "CABLOY_ROLLOUT_HASH",
+                &format!("metadata.labels['{ROLLOUT_HASH}']"),
+            ));
+        }
+        container
+    }
+}
+
+fn digest(inputs: &Value) -> String {
+    hex(&[inputs.to_string().as_bytes()], 10)
+}
+
+fn secret_source(secret: &Secret) -> Value {
+    let path = format!("{}/{}", secret.folder, secret.file);
+    json!({ "secret": {
+        "name": secret.key.name,
+        "items": [{ "key": secret.key.key, "path": path }],
+        "optional": true,
+    } })
+}
+
+/// Returns the volume with the signing key, for the agent and for apps that verify calls.
+///
+/// The volume is optional: without the Secret, pods start and calls are not signed.
+fn signing_volume(cluster: &str) -> Value {
+    json!({ "name": SIGNING_VOLUME, "secret": {
+        "secretName": signing_secret(cluster),
+        "items": [{ "key": SIGNING_KEY, "path": SIGNING_KEY }],
+        "optional": true,
+    } })
+}
+
+fn mount(volume: &str, path: &str) -> Value {
+    json!({ "name": volume, "mountPath": path, "readOnly": true })
+}
+
+/// Returns the volume with the agent's files.
+///
+/// It is a single volume, so kubelet updates all files at once. It always includes role `redlock`, so that adding or
+/// removing this role does not change the pod template.
+fn config_volume(validated: &ValidatedCluster) -> Value {
+    let cluster = &validated.identity.name;
+    let roles: BTreeSet<&str> = validated
+        .roles
+        .iter()
+        .map(|role| role.name.as_str())
+        .chain([REDLOCK_ROLE])
+        .collect();
+    let items = [AGENT_FILE, LEADER_FILE].map(|file| json!({ "key": file, "path": file }));
+    let mut sources = vec![json!({ "configMap": {
+        "name": agent_config_map(cluster),
+        "items": items,
+        "optional": true,
+    } })];
+    sources.extend(roles.into_iter().map(|role| {
+        json!({ "configMap": {
+            "name": role_config_map(cluster, role),
+            "items": [{ "key": CLIENT_FILE, "path": role_file(role) }],
+            "optional": true,
+        } })
+    }));
+    json!({ "name": CONFIG_VOLUME, "projected": { "sources": sources } })
+}

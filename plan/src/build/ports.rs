@@ -1,0 +1,135 @@
+//! Finds the port of the app in the manifest of its container.
+
+use cabloy_crds::{
+    names::{AGENT_PORT, DEFAULT_APP_PORT},
+    resource::App,
+};
+use serde_json::Value;
+
+/// Parts of the names of ports that do not serve the app's routes.
+const OTHER_PURPOSES: [&str; 5] = ["metrics", "prom", "debug", "inspect", "grpc"];
+
+/// Returns `app.port`, or else the ports that the app's framework usually has.
+pub(super) fn usual(app: &App) -> impl Iterator<Item = u16> {
+    let former_default = app.port.is_none().then_some(DEFAULT_APP_PORT);
+    former_default.into_iter().chain([app.port()])
+}
+
+/// Returns the TCP ports that a container declares, with their names.
+pub(super) fn declared(container: &Value) -> impl Iterator<Item = (u16, &str)> {
+    let ports = container["ports"].as_array().into_iter().flatten();
+    let ports = ports.filter(|it| it["protocol"] != "UDP");
+    ports.filter_map(|it| {
+        Some((
+            number(&it["containerPort"])?,
+            it["name"].as_str().unwrap_or_default(),
+        ))
+    })
+}
+
+/// Returns the port of the app in this container. Returns `None` if it has several, and nothing shows which one it is.
+pub(super) fn of_container(app: &App, container: &Value) -> Option<u16> {
+    if app.port.is_some() {
+        return Some(app.port());
+    }
+    let serves_app = |(port, name): &(u16, &str)| {
+        *port != AGENT_PORT && !OTHER_PURPOSES.iter().any(|it| name.contains(it))
+    };
+    let (ports, others): (Vec<_>, Vec<_>) = declared(container).partition(serves_app);
+    let named = |name: &str| Some(ports.iter().find(|it| it.1 == name)?.0);
+    let kinds = ["readinessProbe", "startupProbe", "livenessProbe"].into_iter();
+    let probed =
+        kinds.flat_map(|probe| ["httpGet", "tcpSocket"].map(|it| &container[probe][it]["port"]));
+    let mut probed = probed.filter_map(|port| port.as_str().map_or_else(|| number(port), named));
+    let probed = probed.find(|port| others.iter().all(|it| it.0 != *port));
+    let mut env = container["env"].as_array().into_iter().flatten();
+    let variable = env.find(|it| it["name"] == "SERVER_LISTEN_PORT" || it["name"] == "PORT");
+    let variable = variable.and_then(|it| it["value"].as_str()?.parse().ok());
+    let usual = usual(app).find(|port| declared(container).any(|it| it.0 == *port));
+    usual.or(variable).or(match ports[..] {
+        [] => probed.or(Some(app.port())),
+        [(only, _)] => Some(only),
+        _ => named("http").or(probed),
+    })
+}
+
+fn number(port: &Value) -> Option<u16> {
+    u16::try_from(port.as_u64()?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_port_follows_from_the_manifest() {
+        let ports = |all: &[(u16, &str)]| -> Value {
+            all.iter()
+                .map(|(port, name)| json!({ "containerPort": port, "name": name }))
+                .collect()
+        };
+        let probe = |port: Value| json!({ "httpGet": { "port": port } });
+        let two = ports(&[(3000, "a"), (4000, "b")]);
+        for (framework, container, expected) in [
+            ("generic", json!({}), Some(7002)),
+            ("vona", json!({}), Some(7102)),
+            (
+                "vona",
+                json!({ "ports": ports(&[(80, "http"), (7002, "")]) }),
+                Some(7002),
+            ),
+            (
+                "vona",
+                json!({ "ports": ports(&[(80, "http"), (7102, "")]) }),
+                Some(7102),
+            ),
+            (
+                "vona",
+                json!({ "env": [{ "name": "SERVER_LISTEN_PORT", "value": "7002" }] }),
+                Some(7002),
+            ),
+            (
+                "generic",
+                json!({ "ports": ports(&[(3000, "")]) }),
+                Some(3000),
+            ),
+            (
+                "generic",
+                json!({ "ports": ports(&[(9090, "http-metrics")]), "readinessProbe": probe(json!(9090)) }),
+                Some(7002),
+            ),
+            (
+                "generic",
+                json!({ "ports": ports(&[(9229, "debug"), (3000, "")]) }),
+                Some(3000),
+            ),
+            (
+                "generic",
+                json!({ "ports": ports(&[(3000, "admin"), (4000, "http")]) }),
+                Some(4000),
+            ),
+            (
+                "generic",
+                json!({ "ports": two, "livenessProbe": probe(json!("b")) }),
+                Some(4000),
+            ),
+            (
+                "generic",
+                json!({ "readinessProbe": { "tcpSocket": { "port": 8080 } } }),
+                Some(8080),
+            ),
+            ("generic", json!({ "ports": two }), None),
+        ] {
+            let mut app: App = serde_json::from_value(json!({ "framework": framework })).unwrap();
+            assert_eq!(
+                of_container(&app, &container),
+                expected,
+                "{framework}: {container}"
+            );
+            app.port = Some(5000);
+            assert_eq!(of_container(&app, &container), Some(5000));
+        }
+    }
+}

@@ -1,0 +1,31 @@
+//! Tells the user's releases from the revisions that the operator has added.
+
+use cabloy_crds::object_names::RESTARTED_AT;
+use serde_json::{Value, json};
+
+use crate::{injected_fields::InjectedFields, workload::LiveWorkload};
+
+/// Returns the number of the newest revision whose pod template differs from that of `live` in what the user wrote.
+#[must_use]
+pub fn earlier_release(live: &LiveWorkload, revisions: &[(u64, Value)]) -> Option<u64> {
+    let present = release(&live.0["spec"]["template"]);
+    let others = revisions.iter().filter(|(_, it)| release(it) != present);
+    others.map(|(number, _)| *number).max()
+}
+
+/// Returns a pod template without the fields of the operator and of Kubernetes.
+fn release(template: &Value) -> [Value; 3] {
+    let mut workload = json!({ "spec": { "template": template } });
+    InjectedFields::by_names(template, |_| true).remove_from(&mut workload);
+    let template = &workload["spec"]["template"];
+    let without = |map: &str, key: &str| {
+        let entries = template["metadata"][map].as_object().into_iter().flatten();
+        let entries = entries.filter(|(name, _)| *name != key);
+        entries.map(|(name, value)| (name, value.clone())).collect()
+    };
+    [
+        without("labels", "pod-template-hash"),
+        without("annotations", RESTARTED_AT),
+        template["spec"].clone(),
+    ]
+}
