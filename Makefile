@@ -1,5 +1,5 @@
 # The commands of the project. CONTRIBUTING.md says when to use which.
-.PHONY: try unit test e2e nightly build lint sim fuzz check-model chaos soak moves operations bench demo image crds release setup
+.PHONY: try unit test e2e nightly build lint sim fuzz check-model chaos soak moves operations bench demo image dist publish crds release setup
 
 # Tests mostly wait, so more of them run than there are cores.
 export RUST_TEST_THREADS ?= 5
@@ -35,10 +35,13 @@ e2e: build
 		node tests/run.mjs -- --ignored --skip nightly_
 	$(report-not-run)
 
-# The upgrade from format 1. Then simulator, chaos, moves and operations with new seeds. SEED=… repeats a night.
-nightly: build
+# The files of a release, Helm 4, Argo Rollouts, Vona, the upgrade from format 1, the oldest Kubernetes and IPv6. Then
+# simulator, chaos, moves and operations with new seeds. SEED=… repeats a night.
+nightly: build dist
 	@rm -f $(NOT_RUN)
-	CABLOY_NOT_RUN=$(NOT_RUN) node tests/run.mjs --test it -- --ignored nightly_
+	CABLOY_NOT_RUN=$(NOT_RUN) RUST_TEST_THREADS=1 node tests/run.mjs --test it -- --ignored nightly_ --skip platforms::
+	CABLOY_NOT_RUN=$(NOT_RUN) CABLOY_KUBERNETES=1.30.3 node tests/run.mjs --test it -- --ignored platforms::
+	CABLOY_NOT_RUN=$(NOT_RUN) CABLOY_IPV6=1 node tests/run.mjs --test it -- --ignored platforms::
 	$(report-not-run)
 	@seed=$(or $(SEED),$$(date +%s)); echo "nightly: SEED=$$seed"; set -ex; \
 		$(MAKE) --no-print-directory sim SEEDS=100000 FROM=$${seed}000000; \
@@ -123,6 +126,17 @@ demo:
 image: setup
 	@cargo build --workspace --locked --bins
 	@target/debug/cabloy-test-images build
+
+# All files of a release, in target/dist. Its chart and install.yaml name the images in REGISTRY. Needs Docker, or else
+# what `make image` needs.
+REGISTRY ?= localhost
+PARTS ?= images cli chart packages
+dist:
+	REGISTRY=$(REGISTRY) packaging/dist.sh $(PARTS)
+
+# Pushes and signs the images and the chart in target/dist.
+publish:
+	REGISTRY=$(REGISTRY) packaging/publish.sh
 
 # The CRD from its types, and the chart's copy of it.
 crds:

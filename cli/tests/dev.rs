@@ -150,6 +150,42 @@ fn a_file_runs_without_kubernetes_and_without_redis() {
     assert!(ended.success(), "{ended}");
 }
 
+#[test]
+fn the_example_for_egg_runs_a_schedule_of_the_app_for_the_agent_only() {
+    require!(npm::available());
+    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/egg");
+    let file = fs::read_to_string(example.join("shop.yaml")).unwrap();
+    let mut dev = Dev::with(&file, &["dev", "shop.yaml"]);
+    dev.wait_for(&["nothing listens"], 0);
+    let app = dev.path("app");
+    npm::copy(&example, &app).unwrap();
+    npm::link(&npm::modules("egg"), &app.join("node_modules")).unwrap();
+    npm::copy(
+        &example.join("../../client"),
+        &app.join("node_modules/cabloy-agent-client"),
+    )
+    .unwrap();
+    let start = "require('egg').start({ env: 'prod' }).then(app => app.listen(process.argv[1], '127.0.0.1'))";
+    let mut command = child_command("node");
+    command
+        .args(["-e", start, &dev.port.to_string()])
+        .current_dir(&app);
+    command.env("EGG_HOME", &app).env("EGG_KEYS", "test");
+    command.env("CABLOY_SIGNING_KEY_FILE", dev.path("cabloy/dev-key"));
+    let app = Process::spawn("egg", command, &dev.path("app.log")).unwrap();
+    let seen = dev.wait_for(&["leads"], 0);
+    let unsigned = request(
+        &format!("127.0.0.1:{}", dev.port),
+        "POST /schedules/report",
+        &[],
+        "",
+    );
+    assert!(unsigned.contains(" 401 "), "{unsigned}");
+    writeln!(dev.input, "r report").unwrap();
+    dev.wait_for(&["report", "ok", "POST /schedules/report"], seen);
+    assert_eq!(app.log_tail(20).matches("the report is sent").count(), 1);
+}
+
 /// Dashboard of `cabloy dev`, as a browser sees it.
 struct Browser {
     host: String,

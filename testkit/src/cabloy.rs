@@ -117,7 +117,7 @@ impl Default for Project {
     }
 }
 
-/// Folders of the integration module, and their places in a project, as its README says.
+/// Folders of the integration module, and their places in a project that has a copy of it.
 pub const AGENT_MODULE: [(&str, &str); 2] = [
     ("examples/cabloy-v4-module", "src/module/cabloy-agent"),
     ("client", "src/module/cabloy-agent/backend/client"),

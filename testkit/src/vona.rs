@@ -41,7 +41,8 @@ pub fn available() -> Result<(), Unavailable> {
 }
 
 /// Returns the path of Node.js 24, which Vona needs.
-fn node() -> PathBuf {
+#[must_use]
+pub fn node() -> PathBuf {
     npm::modules("preload").join("node24/bin/node")
 }
 

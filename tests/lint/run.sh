@@ -8,11 +8,12 @@ lint=tests/lint
 tools=${CABLOY_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}}/cabloy/lint-tools
 PATH=$PATH:$tools/bin
 has() { command -v "$1" >/dev/null; }
-if has micromamba && ! { has cargo-deny && has lua-language-server; }; then
+if has micromamba && ! { has actionlint && has cargo-deny && has lua-language-server; }; then
+    rm -rf "$tools"
     micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge \
-        cargo-deny=0.19 lua-language-server=3.17
+        actionlint=1.7 cargo-deny=0.19 lua-language-server=3.17
 fi
-for tool in cargo-deny lua-language-server luacheck shellcheck; do
+for tool in actionlint cargo-deny lua-language-server luacheck shellcheck; do
     has $tool || { echo "$tool is missing: install it, or micromamba and Debian's packages (make setup)" >&2; exit 1; }
 done
 
@@ -35,7 +36,8 @@ files=$(new '*.js' '*.mjs' '*.cjs' | without_tests | sed 's|.*|"../../&"|' | pas
 echo "{\"extends\": \"./tsconfig.json\", \"files\": [$files]}" >$lint/tsconfig.files.json
 $lint/node_modules/.bin/tsc --project $lint/tsconfig.files.json
 
-new '*.sh' '.ci/*' | xargs -r shellcheck
+new '*.sh' '.ci/*' | xargs -r shellcheck --external-sources
+actionlint
 
 new '*.go' | xargs -r gofmt -l | if grep .; then exit 1; fi
 new '*.go' | xargs -r dirname | sort -u | xargs -I {} go -C {} vet .

@@ -12,11 +12,12 @@ use crate::supervisor::check_node;
 use crate::tools::Tools;
 
 /// Folders in `tests` that have npm packages.
-const PACKAGES: [&str; 8] = [
+const PACKAGES: [&str; 9] = [
     "cabloyjs",
     "cabloy-v4",
     "cron-parser",
     "dashboard",
+    "egg",
     "preload",
     "redlock",
     "vona",

@@ -8,11 +8,12 @@ mod cgroup;
 mod control_plane;
 mod exec;
 mod kubeconfig;
+mod network;
 mod node;
 mod state;
 
 use std::fs;
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread;
@@ -76,7 +77,7 @@ pub struct Info {
     /// Network namespace of the node, for `nsenter --net=`.
     pub netns: Option<PathBuf>,
     /// IP address of the node in that namespace.
-    pub node_address: Option<Ipv4Addr>,
+    pub node_address: Option<IpAddr>,
     /// Socket of the node's containerd, for `ctr --address`.
     pub containerd: Option<PathBuf>,
     /// Folder of kubectl and the other Kubernetes programs.
@@ -174,7 +175,10 @@ async fn start_once(shape: Shape, state: &State, tools: &Tools) -> anyhow::Resul
     };
     let (place, addresses) = match &namespaces {
         None => (ExecContext::host(state.id()), Addresses::free()?),
-        Some(namespaces) => (namespaces.place(), Addresses::usual(node::ADDRESS)),
+        Some(namespaces) => (
+            namespaces.place(),
+            Addresses::usual(network::network().node),
+        ),
     };
     let control = ControlPlane::new(dir, &place, tools, addresses)?;
     let node = namespaces
@@ -216,7 +220,7 @@ async fn start_once(shape: Shape, state: &State, tools: &Tools) -> anyhow::Resul
             kubeconfig,
             dir: dir.to_owned(),
             netns: place.netns(),
-            node_address: node.as_ref().map(|_| node::ADDRESS),
+            node_address: node.as_ref().map(|_| network::network().node),
             containerd: node.as_ref().map(|_| node::containerd_socket(dir)),
             bin: tools.kube.clone(),
             pid: std::process::id(),

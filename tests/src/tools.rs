@@ -9,14 +9,8 @@ use cabloy_testkit::cache::{self, checkout};
 use cabloy_testkit::go::GoModule;
 use cabloy_testkit::process::{child_command, succeed};
 
-/// Packages of conda-forge that contain the programs.
-const PACKAGES: [&str; 5] = [
-    "kubernetes-server==1.34.3",
-    "kubernetes-node==1.34.3",
-    "kubernetes-client==1.34.3",
-    "kubernetes-helm==3.19.0",
-    "coredns==1.8.4",
-];
+/// Version of the downloaded Kubernetes, unless `CABLOY_KUBERNETES` names another.
+const DOWNLOADED_VERSION: &str = "1.34.3";
 
 /// Version of the compiled Kubernetes. `tests/kube/go.mod` must require the same version.
 const COMPILED_VERSION: &str = "v1.35.4";
@@ -72,7 +66,14 @@ impl Tools {
     /// Fails if the download or the build fails.
     pub fn build() -> Result<Self> {
         let kube = if can_download() {
-            downloaded()?
+            let version = std::env::var("CABLOY_KUBERNETES");
+            let version = version.as_deref().unwrap_or(DOWNLOADED_VERSION);
+            let parts =
+                ["server", "node", "client"].map(|it| format!("kubernetes-{it}=={version}"));
+            downloaded(&format!(
+                "{} kubernetes-helm==3.19.0 coredns==1.8.4",
+                parts.join(" ")
+            ))?
         } else {
             compiled()?
         };
@@ -114,9 +115,50 @@ fn can_download() -> bool {
         && succeed(child_command("micromamba").arg("--version")).is_ok()
 }
 
-/// Returns the folder of the programs from conda-forge. Downloads them first if the cache does not have them.
-fn downloaded() -> Result<PathBuf> {
-    let digest = cache::sha256(PACKAGES.join(" ").as_bytes());
+/// Returns the path of Helm 4. Downloads it first if the cache does not have it.
+///
+/// # Errors
+/// Fails without micromamba.
+pub fn helm_4() -> Result<PathBuf> {
+    Ok(downloaded("kubernetes-helm==4.2.0")?.join("helm"))
+}
+
+/// Returns the sources of Argo Rollouts, with its manifests, and its controller. The first call compiles that.
+///
+/// # Errors
+/// Fails if the download or the build fails.
+pub fn argo_rollouts() -> Result<(PathBuf, PathBuf)> {
+    let mut download = child_command("go");
+    download.args([
+        "mod",
+        "download",
+        "-json",
+        "github.com/argoproj/argo-rollouts@v1.9.0",
+    ]);
+    let module: serde_json::Value = serde_json::from_slice(&download.output()?.stdout)?;
+    let sources = PathBuf::from(module["Dir"].as_str().with_context(|| module.to_string())?);
+    let folder = cache::made_once("argo-rollouts-1.9.0", |folder| {
+        cache::progress("building Argo Rollouts (minutes, once) …");
+        let mut build = child_command("go");
+        build
+            .args([
+                "build",
+                "-buildvcs=false",
+                "-gcflags=all=-N -l",
+                "-ldflags=-s -w",
+                "-o",
+            ])
+            .arg(folder.join("controller"))
+            .arg("./cmd/rollouts-controller");
+        succeed(build.current_dir(&sources))
+    })?;
+    Ok((sources, folder.join("controller")))
+}
+
+/// Returns the folder of the programs in these packages of conda-forge. Downloads them first if the cache does not have
+/// them.
+fn downloaded(packages: &str) -> Result<PathBuf> {
+    let digest = cache::sha256(packages.as_bytes());
     let folder = cache::made_once(&format!("kube-{}", &digest[..16]), |folder| {
         cache::progress("downloading Kubernetes from conda-forge …");
         // The root holds the archives, which are not needed afterwards.
@@ -129,7 +171,7 @@ fn downloaded() -> Result<PathBuf> {
             .arg(root.path())
             .arg("--prefix")
             .arg(folder)
-            .args(PACKAGES)
+            .args(packages.split(' '))
             .env("MAMBA_REGISTER_ENVS", "false");
         succeed(&mut create).context(
             "cannot download Kubernetes. To compile it instead, remove micromamba from PATH",

@@ -6,6 +6,7 @@
 
 use std::fs;
 use std::net::SocketAddr;
+use std::path::Path;
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -74,6 +75,12 @@ impl Project {
         );
         fs::write(dir.path().join("config/config.prod.ts"), merged)?;
         Ok(Self { dir })
+    }
+
+    /// Returns the root folder of the project.
+    #[must_use]
+    pub fn dir(&self) -> &Path {
+        self.dir.path()
     }
 
     /// Installs the integration module, which runs beans for the agent.

@@ -37,7 +37,7 @@ const SOURCES: [&str; 17] = [
 const TARGETS: [&str; 3] = ["agent", "operator", "cli"];
 
 /// Maximum size of the agent's image. Each pod of an app needs it.
-const AGENT_SIZE: u64 = 12_000_000;
+pub const AGENT_SIZE: u64 = 12_000_000;
 
 /// Packages whose programs the `Dockerfile` builds, with these programs.
 const PACKAGES: [(&str, &str); 3] = [

@@ -1,20 +1,16 @@
 //! etcd, API server, controller manager and scheduler.
 
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use super::exec::ExecContext;
 use super::kubeconfig;
+use super::network::network;
 use crate::tools::Tools;
 use cabloy_testkit::certs::{Authority, Identity, signing_keys};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::Process;
-
-/// Address range of Services. It is reserved for benchmarks, so no real network uses it.
-const SERVICES: &str = "198.19.0.0/24";
-/// Address of Service `kubernetes.default`. Kubernetes always uses the first one of the range.
-const KUBERNETES: &str = "198.19.0.1";
 
 /// Addresses on which the API server and etcd listen.
 #[derive(Debug, Clone, Copy)]
@@ -37,7 +33,7 @@ impl Addresses {
     }
 
     /// Returns the default ports, for a network namespace without other programs.
-    pub fn usual(node: Ipv4Addr) -> Self {
+    pub fn usual(node: IpAddr) -> Self {
         let local = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         Self {
             apiserver: SocketAddr::from((node, 6443)),
@@ -77,7 +73,7 @@ impl<'a> ControlPlane<'a> {
             "localhost",
             "127.0.0.1",
             &address,
-            KUBERNETES,
+            network().kubernetes,
             "kubernetes",
             "kubernetes.default",
             "kubernetes.default.svc",
@@ -121,7 +117,7 @@ impl<'a> ControlPlane<'a> {
             .arg(format!("--bind-address={}", apiserver.ip()))
             .arg(format!("--advertise-address={}", apiserver.ip()))
             .arg(format!("--secure-port={}", apiserver.port()))
-            .arg(format!("--service-cluster-ip-range={SERVICES}"))
+            .arg(format!("--service-cluster-ip-range={}", network().services))
             .args(["--authorization-mode=Node,RBAC", "--allow-privileged=true"])
             .arg("--kubelet-preferred-address-types=InternalIP")
             .arg("--service-account-issuer=https://kubernetes.default.svc.cluster.local");

@@ -7,7 +7,6 @@
 //! * Network namespace: no packet leaves the node.
 
 use std::fs;
-use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -20,6 +19,7 @@ use serde_json::json;
 
 use super::control_plane::ControlPlane;
 use super::exec::ExecContext;
+use super::network::network;
 use super::state::State;
 use super::{MARKER, START_TIMEOUT, cgroup};
 use crate::oci::Image;
@@ -28,11 +28,6 @@ use cabloy_testkit::process::{Process, child_command, signal, succeed};
 use cabloy_testkit::skip::Unavailable;
 use cabloy_testkit::wait::{try_until, try_until_blocking};
 
-/// IP address of the node. It is from a range for benchmarks that no real network uses, like those of pods and
-/// Services.
-pub const ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 1);
-/// Address range of pods.
-const PODS: &str = "198.18.1.0/24";
 const NAME: &str = "node";
 /// Image of the container that holds the namespaces of each pod.
 const PAUSE: &str = "cabloy.test/pause:1";
@@ -149,7 +144,7 @@ impl Namespaces {
             ])
             .args(["sh", "-euc", SETUP, "setup"])
             .arg(&root)
-            .arg(ADDRESS.to_string())
+            .arg(network().node.to_string())
             .arg(&tools.pod)
             .env(MARKER, state.id());
         let mut process = super::spawn(state.dir(), "namespaces", command)?;
@@ -195,10 +190,19 @@ for folder in run var/lib var/log; do
 done
 ip link set lo up
 ip link add node type bridge
-ip address add "$address/24" dev node
 ip link set node up
-ip route add default dev node
-echo 1 >/proc/sys/net/ipv4/ip_forward
+case $address in
+*:*)
+    ip address add "$address/64" dev node nodad
+    ip -6 route add default dev node
+    echo 1 >/proc/sys/net/ipv6/conf/all/forwarding
+    ;;
+*)
+    ip address add "$address/24" dev node
+    ip route add default dev node
+    echo 1 >/proc/sys/net/ipv4/ip_forward
+    ;;
+esac
 : >"$root/ready"
 exec "$pod" pause
 "#;
@@ -227,16 +231,16 @@ impl<'a> Node<'a> {
         };
         fs::create_dir_all(node.file("cni"))?;
         fs::write(node.file("containerd.toml"), node.containerd_config())?;
-        let address = ADDRESS.to_string();
+        let address = network().node.to_string();
         control.write_server("kubelet", &[NAME, &address])?;
         for (file, config) in [
-            ("cni/pods.conflist", network()),
+            ("cni/pods.conflist", pod_network()),
             ("kubelet.yaml", node.kubelet_config()),
             ("kube-proxy.yaml", node.proxy_config()?),
         ] {
             fs::write(node.file(file), serde_json::to_vec_pretty(&config)?)?;
         }
-        fs::write(node.file("resolv.conf"), format!("nameserver {ADDRESS}\n"))?;
+        fs::write(node.file("resolv.conf"), format!("nameserver {address}\n"))?;
         fs::write(node.file("Corefile"), node.corefile()?)?;
         Image::new(PAUSE)
             .file("/pause", &tools.pod)?
@@ -271,7 +275,7 @@ impl<'a> Node<'a> {
             .arg(format!("--config={}", self.file("kubelet.yaml").display()))
             .arg(format!("--kubeconfig={}", identity.display()))
             .arg(format!("--hostname-override={NAME}"))
-            .arg(format!("--node-ip={ADDRESS}"));
+            .arg(format!("--node-ip={}", network().node));
         let mut proxy = self.place.command(self.tools.kube.join("kube-proxy"));
         proxy.arg(format!(
             "--config={}",
@@ -311,7 +315,7 @@ impl<'a> Node<'a> {
                 let mut command = self.place.command(&self.tools.pod);
                 command.args([
                     "lookup",
-                    &ADDRESS.to_string(),
+                    &network().node.to_string(),
                     "kubernetes.default.svc.cluster.local.",
                 ]);
                 succeed(&mut command)
@@ -363,7 +367,7 @@ disabled_plugins = [
             "failCgroupV1": false,
             "failSwapOn": false,
             "clusterDomain": "cluster.local",
-            "clusterDNS": [ADDRESS],
+            "clusterDNS": [network().node],
             "resolvConf": self.file("resolv.conf"),
             // Tests must run even if the machine is low on disk space.
             "evictionHard": {"memory.available": "50Mi", "nodefs.available": "1%", "imagefs.available": "1%"},
@@ -381,7 +385,7 @@ disabled_plugins = [
             "clientConnection": {"kubeconfig": identity},
             "hostnameOverride": NAME,
             "mode": "iptables",
-            "clusterCIDR": PODS,
+            "clusterCIDR": network().pods,
             // These limits apply to the whole machine, so kube-proxy must not change them.
             "conntrack": {"maxPerCore": 0, "min": 0},
         }))
@@ -392,9 +396,10 @@ disabled_plugins = [
         let identity = self
             .control
             .component("coredns", "coredns", Some("system:masters"))?;
+        let address = network().node;
         Ok(format!(
             "cluster.local:53 in-addr.arpa:53 {{
-    bind {ADDRESS}
+    bind {address}
     errors
     cache 5
     kubernetes {{
@@ -403,7 +408,7 @@ disabled_plugins = [
     }}
 }}
 .:53 {{
-    bind {ADDRESS}
+    bind {address}
     template ANY ANY . {{
         rcode NXDOMAIN
     }}
@@ -424,7 +429,7 @@ disabled_plugins = [
 
 /// Returns the network configuration of pods: one link for each pod, without a bridge. So all packets between pods pass
 /// the node, where kube-proxy handles Services.
-fn network() -> serde_json::Value {
+fn pod_network() -> serde_json::Value {
     json!({
         "cniVersion": "0.4.0",
         "name": "pods",
@@ -432,8 +437,8 @@ fn network() -> serde_json::Value {
             "type": "ptp",
             "ipam": {
                 "type": "host-local",
-                "ranges": [[{"subnet": PODS}]],
-                "routes": [{"dst": "0.0.0.0/0"}],
+                "ranges": [[{"subnet": network().pods}]],
+                "routes": [{"dst": network().all}],
             },
         }],
     })

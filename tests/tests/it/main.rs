@@ -5,14 +5,19 @@
     reason = "tests and their helpers fail by panicking"
 )]
 
+mod argo_rollouts;
 mod cabloy_v4;
 mod cli;
 mod clusters;
 mod dependencies;
 mod deploys;
+mod dist;
+mod getting_started;
+mod helm;
 mod images;
 mod leadership;
 mod moves;
+mod platforms;
 mod resource;
 mod role_moves;
 mod roles;
@@ -21,3 +26,4 @@ mod startups;
 mod takeover;
 mod ticks;
 mod upgrades;
+mod vona;

@@ -1,0 +1,11 @@
+name: nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  nightly:
+    uses: ./.github/workflows/make.yml
+    with: {targets: nightly}

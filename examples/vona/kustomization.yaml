@@ -1,0 +1,6 @@
+# A Vona app with its CabloyCluster. You provide MySQL, Redis and the Secret shop. For a trial, add ../overlays/services
+# to the resources.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources: [web.yaml, cluster.yaml]
+images: [{name: shop, newTag: dev}]

@@ -1,0 +1,112 @@
+//! Image of the real Vona app in `tests/vona`, from `examples/vona/Dockerfile`.
+
+use std::os::unix::fs::symlink;
+use std::path::PathBuf;
+use std::process::Command;
+use std::{env, fs};
+
+use anyhow::{Context as _, Result};
+use cabloy_testkit::{cache, npm, vona};
+
+use super::{Key, Store, copy_program, output, program, programs, run};
+
+/// Name of the image.
+pub const NAME: &str = "docker.io/library/shop:vona";
+
+const BASE: &str = "docker.io/library/node:24";
+
+/// Does the rest of the work of Vona's builder, which is not in the npm registry. `start.mjs` does the other part.
+const BOOTSTRAP: &str = "await import('./server.mjs');\n";
+
+/// Configuration of the app: one of its own schedules runs each second.
+const CONFIG: &str = "export default async () => \
+    ({ onions: { schedule: { 'fx-probe:tally': { enable: true, repeat: { pattern: '* * * * * *' } } } } });\n";
+
+/// Returns the tar file of the image. The build installs the app's packages from the npm registry.
+///
+/// # Errors
+/// Fails if the image cannot be built.
+pub fn app() -> Result<PathBuf> {
+    let checkout = cache::checkout();
+    let parts = [
+        ("tests/vona/app", ""),
+        ("examples/vona-module", "src/module/cabloy-agent"),
+        (
+            "client",
+            "src/module/cabloy-agent/node_modules/cabloy-agent-client",
+        ),
+    ];
+    let packages = ["package.json", "package-lock.json"];
+    let mut key = Key::of("vona 1");
+    key.text(CONFIG);
+    let others = ["examples/vona/Dockerfile", "tests/vona/package-lock.json"];
+    for path in parts.iter().map(|it| it.0).chain(others) {
+        key.tree(&checkout, path.as_ref())?;
+    }
+    let dir = Store::open()?.kept("vona", &key, |store, dir| {
+        let project = tempfile::tempdir()?;
+        let built = project.path().join("dist/docker");
+        for (from, to) in parts {
+            npm::copy(&checkout.join(from), &built.join(to))?;
+        }
+        for file in packages {
+            fs::copy(npm::fixture("vona").join(file), built.join(file))?;
+        }
+        fs::write(built.join("bootstrap.js"), BOOTSTRAP)?;
+        fs::write(built.join("config/config.prod.ts"), CONFIG)?;
+        if !store.pull(BASE) {
+            store.node_base()?;
+        }
+        run(store
+            .buildah("bud")
+            .args([
+                "--isolation",
+                "chroot",
+                "--pull-never",
+                "--tag",
+                NAME,
+                "--format",
+                "docker",
+                "--file",
+            ])
+            .arg(checkout.join("examples/vona/Dockerfile"))
+            .arg(project.path()))?;
+        store.save(NAME, &dir.join("app.tar"))
+    })?;
+    Ok(dir.join("app.tar"))
+}
+
+impl Store {
+    /// Builds a replacement for the base image: Node.js 24, and this machine's npm with its registry and certificates.
+    fn node_base(&self) -> Result<()> {
+        let registry = output(Command::new("npm").args(["config", "get", "registry"]))?;
+        let registry = format!("npm_config_registry={}", registry.trim());
+        let config = [
+            ["--env", "PATH=/usr/local/bin:/usr/bin:/bin"],
+            ["--env", &registry],
+            ["--env", "npm_config_cafile=/etc/ca.crt"],
+        ];
+        self.make(BASE, &Key::of("node24 1"), &config, |root| {
+            programs(root, &[])?;
+            copy_program(root, &vona::node(), "usr/bin/node")?;
+            let script = program("npm")?.canonicalize()?;
+            let package = script.ancestors().nth(2).context("the folder of npm")?;
+            run(Command::new("cp")
+                .arg("-rL")
+                .arg(package)
+                .arg(root.join("usr/lib/npm")))?;
+            symlink("/usr/lib/npm/bin/npm-cli.js", root.join("usr/bin/npm"))?;
+            let certificates = env::var_os("NODE_EXTRA_CA_CERTS");
+            fs::copy(
+                certificates.unwrap_or("/etc/ssl/certs/ca-certificates.crt".into()),
+                root.join("etc/ca.crt"),
+            )?;
+            fs::create_dir_all(root.join("home/node"))?;
+            Ok(std::os::unix::fs::chown(
+                root.join("home/node"),
+                Some(1000),
+                Some(1000),
+            )?)
+        })
+    }
+}

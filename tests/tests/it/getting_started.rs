@@ -1,0 +1,109 @@
+//! Runs the files and commands of the getting-started guides as they stand.
+
+use std::fs::{self, OpenOptions};
+use std::io::Write as _;
+use std::path::Path;
+
+use cabloy_testkit::cache::checkout;
+use cabloy_testkit::process::program;
+use cabloy_tests::cluster::Cluster;
+use cabloy_tests::require_node;
+use cabloy_tests::testbed::{Testbed, redis_manifest};
+
+/// An app that knows nothing of the operator, on a port of its own choice.
+const APP: &str = "
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: shop-web}
+spec:
+  selector: {matchLabels: {app: shop-web}}
+  template:
+    metadata: {labels: {app: shop-web}}
+    spec:
+      terminationGracePeriodSeconds: 10
+      containers:
+        - name: web
+          image: node:20-slim
+          ports: [{containerPort: 3000}]
+          args:
+            - -e
+            - >-
+              require('http').createServer((request, response) => response.end(console.log(request.method, request.url))).listen(3000);
+              process.on('SIGTERM', () => process.exit())
+";
+
+/// Returns the code blocks of a guide without their comments, each with its language.
+fn blocks(guide: &str) -> Vec<(String, String)> {
+    let text = fs::read_to_string(checkout().join("docs/guides").join(guide)).unwrap();
+    let blocks = text
+        .split("```")
+        .skip(1)
+        .step_by(2)
+        .filter_map(|it| it.split_once('\n'));
+    let code = |block: &str| {
+        let lines = block
+            .lines()
+            .map(|it| it.split("  #").next().unwrap().trim_end());
+        lines.flat_map(|it| [it, "\n"]).collect()
+    };
+    blocks
+        .map(|(language, block)| (language.to_owned(), code(block)))
+        .collect()
+}
+
+/// Deploys an app and Redis, and follows the guide with the `cabloy` in the folder `bin`.
+pub(crate) async fn follow(cluster: &Cluster, namespace: &str, bin: &Path) {
+    let folder = tempfile::tempdir().unwrap();
+    let shell = async |script: &str| {
+        let (folder, bin) = (folder.path().display(), bin.display());
+        let script = format!(
+            "cd {folder}; [ -e config ] || cp $KUBECONFIG config; export KUBECONFIG=$PWD/config PATH={bin}:$PATH\n{script}"
+        );
+        cluster.shell(&script).await.success()
+    };
+    let manifests = [
+        APP,
+        &redis_manifest("redis", "[--appendonly, 'yes', --appendfsync, always]"),
+    ]
+    .join("---\n");
+    fs::write(folder.path().join("app.yaml"), manifests).unwrap();
+    shell(&format!(
+        "kubectl config set-context --current --namespace {namespace}
+        kubectl apply --filename app.yaml
+        kubectl wait deployment --all --for condition=Available --timeout 2m"
+    ))
+    .await;
+    for (language, code) in blocks("getting-started.md") {
+        match language.as_str() {
+            "yaml" => {
+                let file = OpenOptions::new()
+                    .create(true)
+                    .append(true)
+                    .open(folder.path().join("shop.yaml"));
+                file.unwrap().write_all(code.as_bytes()).unwrap();
+            }
+            "sh" => drop(shell(&code).await),
+            _ => {}
+        }
+    }
+    let log = shell("kubectl logs --selector app=shop-web --container web --tail 100").await;
+    assert_eq!(log.trim(), "POST /api/shop/report/nightly");
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn the_guide_leads_to_a_first_run() {
+    let stage = Testbed::new(require_node!(), "guide", &[]).await;
+    let cabloy = program("cabloy").unwrap();
+    follow(stage.cluster, stage.namespace(), cabloy.parent().unwrap()).await;
+}
+
+#[test]
+fn the_chinese_guides_have_the_same_commands() {
+    for guide in ["getting-started", "vona", "from-cron"] {
+        assert_eq!(
+            blocks(&format!("{guide}.zh-CN.md")),
+            blocks(&format!("{guide}.md"))
+        );
+    }
+}
