@@ -41,6 +41,8 @@ pub struct ObservedState {
     pub workloads: BTreeMap<WorkloadRef, Option<LiveWorkload>>,
     /// Argo Rollouts, each with the Deployment whose template it runs. The pods of those Deployments include theirs.
     pub rollouts: Vec<(WorkloadRef, Value)>,
+    /// Whether an Argo Rollout has pods of the resource, and the operator may not read it.
+    pub has_unknown_rollout: bool,
     /// Workloads that the resource has claimed.
     pub claimed: BTreeSet<WorkloadRef>,
     /// Names of other resources that have claimed one of the workloads, by UID.

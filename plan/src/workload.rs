@@ -142,7 +142,7 @@ impl LiveWorkload {
         })
     }
 
-    /// Returns whether somebody else owns injected fields too, as after `kubectl rollout undo` or the apply of an export.
+    /// Returns whether another manager owns injected fields too, as after `kubectl rollout undo` or the apply of an export.
     /// A server-side apply does not remove such fields.
     #[must_use]
     pub fn shares_injected_fields(&self) -> bool {

@@ -104,6 +104,7 @@ pub async fn dereference(
     let all_revisions = revisions::stored(stores, identity);
     let rollouts = revisions::rollouts(client, identity, &workloads, &all_revisions).await;
     let rollouts = rollouts.map_err(|source| Error::ListRollouts(Box::new(source)))?;
+    let (has_unknown_rollout, rollouts) = (rollouts.is_none(), rollouts.unwrap_or_default());
     for (reference, live) in &mut workloads {
         if let Some(live) = live {
             live.add_rollouts(reference, &rollouts);
@@ -163,6 +164,7 @@ pub async fn dereference(
         others: other_clusters(stores, identity, workloads.values().flatten()),
         revisions: revisions::of_workloads(all_revisions, &workloads, &rollouts),
         rollouts,
+        has_unknown_rollout,
         config_maps,
         agent_file,
         agent_file_version: agent_map.and_then(|map| map.metadata.resource_version),

@@ -342,6 +342,10 @@ fn lack_of_evidence(
             not_reported,
             "a workload does not have its configuration: see WorkloadsApplied",
         )),
+        ConditionType::RolledOut if found.has_unknown_rollout => Some((
+            not_reported,
+            "an Argo Rollout runs the pods: give the operator the right to list rollouts.argoproj.io",
+        )),
         ConditionType::SchedulesHealthy if has_no_leader => Some((
             ProblemKind::NoLeader.as_str(),
             "no schedule runs while no pod leads",
@@ -360,7 +364,7 @@ fn lack_of_evidence(
 fn summarize(findings: &[Finding]) -> Vec<Draft> {
     let Some(worst) = findings
         .iter()
-        // Most apps have `envFrom`, and nobody can end this hint.
+        // Most apps have `envFrom`, and no field ends this hint.
         .filter(|finding| finding.kind != ProblemKind::AppliedOverEnvFrom)
         .min_by_key(|finding| Reverse(finding.kind.severity()))
     else {

@@ -80,7 +80,7 @@ async fn refused(
             // A random name would change the message, and so the status, at each attempt.
             name: live.0["metadata"]["name"]
                 .as_str()
-                .map(|it| format!("{it}-dry-run")),
+                .map(|it| format!("{it}-cabloy-dry-run")),
             ..metadata
         },
         data: json!({ "spec": spec }),

@@ -30,23 +30,26 @@ pub(super) fn stored(stores: &Stores, identity: &ClusterRef) -> Vec<ObservedRevi
 /// Returns the Argo Rollouts that run the template of one of the workloads.
 ///
 /// Most clusters have none, so this asks only if a Deployment has no pods of its own, or a Rollout has a revision.
+/// Returns `None` if a Rollout has a revision, and the operator may not read it.
 pub(super) async fn rollouts(
     client: &Client,
     identity: &ClusterRef,
     workloads: &Workloads,
     revisions: &[ObservedRevision],
-) -> kube::Result<Vec<(WorkloadRef, Value)>> {
+) -> kube::Result<Option<Vec<(WorkloadRef, Value)>>> {
     let kind = WorkloadKind::Deployment;
     let mut all = workloads.iter().filter(|(it, _)| it.kind == kind);
     let is_empty = all.any(|(_, live)| live.as_ref().is_some_and(|it| it.replicas(kind) == 0));
-    if !is_empty && revisions.iter().all(|it| it.rollout.is_none()) {
-        return Ok(Vec::new());
+    let has_revision = revisions.iter().any(|it| it.rollout.is_some());
+    if !is_empty && !has_revision {
+        return Ok(Some(Vec::new()));
     }
     let resource =
         ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", "Rollout"));
     let api = Api::<DynamicObject>::namespaced_with(client.clone(), &identity.namespace, &resource);
     let rollouts = match api.list(&ListParams::default()).await {
-        // Argo Rollouts is not installed, or the roles are the user's own. Agents then describe their revision themselves.
+        Err(kube::Error::Api(status)) if status.code == 403 && has_revision => return Ok(None),
+        // Argo Rollouts is not installed, or the roles are the user's own.
         Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => Vec::new(),
         listed => listed?.items,
     };
@@ -57,7 +60,7 @@ pub(super) async fn rollouts(
         (target["kind"] == kind.as_str() && workloads.contains_key(&reference))
             .then(|| (reference, json!(rollout)))
     });
-    Ok(referring.collect())
+    Ok(Some(referring.collect()))
 }
 
 /// Returns the revisions that belong to the workloads, directly or through a Rollout, oldest first.
@@ -260,5 +263,32 @@ mod tests {
                 ..expected
             })
         );
+    }
+
+    #[tokio::test]
+    async fn rollouts_that_may_not_be_listed_are_unknown_and_not_absent() {
+        let web = WorkloadRef {
+            kind: WorkloadKind::Deployment,
+            name: "web".into(),
+        };
+        let workloads = [(
+            web,
+            Some(LiveWorkload(json!({ "spec": { "replicas": 0 } }))),
+        )]
+        .into();
+        for (code, rollout, expected) in [
+            (403, Some("r"), None),
+            (403, None, Some(vec![])),
+            (404, None, Some(vec![])),
+        ] {
+            let client =
+                crate::fake_api::client(move |_, _, _| crate::fake_api::failure(code, "no"));
+            let revision = ObservedRevision {
+                rollout: rollout.map(Into::into),
+                ..ObservedRevision::default()
+            };
+            let found = rollouts(&client, &ClusterRef::default(), &workloads, &[revision]).await;
+            assert_eq!(found.unwrap(), expected);
+        }
     }
 }

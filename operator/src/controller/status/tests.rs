@@ -991,3 +991,35 @@ fn former_conditions_repeat_the_problems_and_cause_no_events() {
         ["", ""]
     );
 }
+
+#[test]
+fn ready_names_what_a_rollout_waits_for_and_no_hint_without_an_end() {
+    let outcome = |ready| {
+        applied(WorkloadOutcome::Applied {
+            live: live(ready),
+            notes: vec![WorkloadNotice::EnvFrom],
+        })
+    };
+    let mut sick = agent("web-1");
+    sick.problems = vec![Problem {
+        reason: ProblemKind::AppUnhealthy,
+        message: "write app.port".into(),
+        path: None,
+    }];
+    let status = status_of(&json!({}), &found(vec![leader("web-0"), sick]), &outcome(1));
+    assert_eq!(condition(&status, "Ready"), "False:RollingOut");
+    assert!(message(&status, "Ready").ends_with("1 are ready; write app.port (pod web-1)"));
+
+    let mut found = found(vec![leader("web-0")]);
+    let status = status_of(&json!({}), &found, &outcome(2));
+    assert_eq!(
+        condition(&status, "WorkloadsApplied"),
+        "True:AppliedOverEnvFrom"
+    );
+    assert!(message(&status, "Ready").ends_with("no problem is known"));
+    found.has_unknown_rollout = true;
+    assert_eq!(
+        condition(&status_of(&json!({}), &found, &outcome(2)), "RolledOut"),
+        "Unknown:NotReported"
+    );
+}
