@@ -43,7 +43,10 @@ cli() {
 }
 
 chart() {
-    command -v helm >/dev/null || PATH=$(cargo run --quiet --locked -p cabloy-tests --bin cabloy-test-cluster build):$PATH
+    if ! command -v helm >/dev/null; then
+        cargo build --workspace --locked --bins
+        PATH=$(target/debug/cabloy-test-cluster build):$PATH
+    fi
     cp -R charts/cabloy-operator "$work/chart"
     sed "s|repository: localhost/|repository: $registry/|" charts/cabloy-operator/values.yaml >"$work/chart/values.yaml"
     helm package "$work/chart" --destination "$dist"

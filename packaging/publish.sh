@@ -23,7 +23,10 @@ for target in $targets; do
     for image in "$dist/cabloy-$target-$version-"*.image.tar; do
         buildah manifest add "$list" "docker-archive:$image"
     done
-    buildah manifest push --all --rm --digestfile "$digest" "$list" "docker://$name:$version"
+    : >"$digest"
+    buildah manifest push --all --rm --format oci --digestfile "$digest" "$list" "docker://$name:$version"
+    # Buildah 1.28 exits with 0 after a failed push.
+    [ -s "$digest" ] || fail "$name was not pushed: check the address of the registry, and your login"
     cosign sign --recursive "$name@$(cat "$digest")"
 done
 

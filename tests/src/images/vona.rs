@@ -84,6 +84,8 @@ impl Store {
         let config = [
             ["--env", "PATH=/usr/local/bin:/usr/bin:/bin"],
             ["--env", &registry],
+            // The driver of SQLite would download or compile its library. The app does not use it.
+            ["--env", "npm_config_ignore_scripts=true"],
             ["--env", "npm_config_cafile=/etc/ca.crt"],
         ];
         self.make(BASE, &Key::of("node24 1"), &config, |root| {

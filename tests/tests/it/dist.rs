@@ -144,7 +144,7 @@ async fn nightly_the_client_and_a_command_from_cargo_install_run_a_schedule() {
     // Without optimization, because the other tests run the optimized program.
     let (source, target) = (checkout(), checkout().join("target/installed"));
     let script = format!(
-        r#"npm init --yes; npm install --offline "$files"/cabloy-agent-client-*.tgz
+        r#"echo {{}} > package.json; npm install --offline "$files"/cabloy-agent-client-*.tgz
         cargo install --locked --debug --target-dir {} --root . --git file://{} cabloy-cli"#,
         target.display(),
         source.canonicalize().unwrap().display()
@@ -172,7 +172,8 @@ async fn nightly_the_client_and_a_command_from_cargo_install_run_a_schedule() {
 async fn nightly_both_modules_of_a_release_run_a_bean() {
     require!(cabloy::available());
     let (files, redis) = (download(), Redis::start());
-    let key = json!({"modules": {"cabloy-agent": {"keyFile": write_key(files.path())}}});
+    let key =
+        json!({"modules": {"cabloy-agent": {"keyFile": write_key(&files.path().join("config"))}}});
     let bean = "{bean: {module: fx-probe, name: schedule.report}}";
 
     // The packages of these projects are shared, so npm installs into an empty folder.
