@@ -109,8 +109,8 @@ problems! {
         PortUnclear: Hint,
         /// The manifest names another Redis database than 0, and the resource names none.
         OtherDatabase: Warning,
-        /// The last deploy removed the agent, and the operator has added it again.
-        AgentRemoved: Hint,
+        /// The last deploy removed injected fields, and the operator has added them again.
+        RemovedByDeploy: Hint,
         /// The agent changes the quality of service of the pods from Guaranteed to Burstable.
         NotGuaranteed: Hint,
         /// A dry run could not show that the new pods are admitted.

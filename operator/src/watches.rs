@@ -31,7 +31,7 @@ use tokio::sync::watch::error::RecvError;
 
 use self::alone::{Alone, Watched};
 pub use self::packed_store::PackedStore;
-pub use self::prune::{DEPLOYMENT_REVISION, HAS_LOST_AGENT, ROLLOUT_REVISION};
+pub use self::prune::{DEPLOYMENT_REVISION, EMPTIED_LIST, ROLLOUT_REVISION};
 use cabloy_crds::object_names::{CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY};
 use cabloy_plan::StoredCluster;
 

@@ -26,6 +26,7 @@ use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
 use kube_core::ObjectMeta;
 use serde_json::Value;
 
+pub use agent_resources::is_quota_used_up;
 pub use boot::BootConfig;
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_moves::{RoleMoves, progress};

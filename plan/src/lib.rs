@@ -22,7 +22,7 @@ mod workload;
 
 pub use build::{
     Blocked, BuildError, FLAT_KEYS, Prepared, RoleMoves, Settings, WorkloadNotice, WorkloadPlan,
-    build, labels, progress, refusal_hint,
+    build, is_quota_used_up, labels, progress, refusal_hint,
 };
 pub use error::{ValidationError, instead};
 pub use injected_fields::InjectedFields;
@@ -32,4 +32,4 @@ pub use pod::AgentPod;
 pub use read::{ReadError, StoredCluster, read_file};
 pub use releases::earlier_release;
 pub use validate::{ClusterRef, Requests, ResolvedRole, ValidatedCluster, validate};
-pub use workload::{DEFAULT_GRACE_PERIOD, LiveWorkload, WorkloadRef, has_lost_agent};
+pub use workload::{DEFAULT_GRACE_PERIOD, LiveWorkload, WorkloadRef, emptied_list};

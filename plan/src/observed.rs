@@ -22,8 +22,8 @@ pub struct ObservedRevision {
     pub owner: String,
     /// UID of the Argo Rollout that runs the workload's template, if it is a revision of that.
     pub rollout: Option<String>,
-    /// Whether a deploy has removed the agent, and kept the other injected fields.
-    pub has_lost_agent: bool,
+    /// List from which a deploy has removed the injected items, such as `initContainers`.
+    pub emptied_list: Option<String>,
     /// Hash in the labels of the pods.
     pub hash: String,
     /// Revision number. Newer revisions have higher numbers.

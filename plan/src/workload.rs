@@ -343,17 +343,35 @@ pub struct Progress {
     pub total: i64,
 }
 
-/// Returns whether the spec of a pod has the agent's files, but no agent. An empty `initContainers:` causes that.
+/// Returns the list from which the spec of a pod has lost its injected items, while it has the injected volumes.
+///
+/// `kubectl apply` and Helm 3 delete a whole list if the manifest has its key without a value.
 #[must_use]
-pub fn has_lost_agent(pod: &Value) -> bool {
-    let has = |list: &str, name| {
-        pod[list]
+pub fn emptied_list(pod: &Value) -> Option<&'static str> {
+    let has = |object: &Value, list: &str, name| {
+        object[list]
             .as_array()
             .into_iter()
             .flatten()
             .any(|it| has_name(it, name))
     };
-    has("volumes", CONFIG_VOLUME) && !has("initContainers", AGENT_CONTAINER)
+    let any_has = |list, name| {
+        pod["containers"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|it| has(it, list, name))
+    };
+    let lists = [
+        (
+            "initContainers",
+            has(pod, "volumes", CONFIG_VOLUME) && !has(pod, "initContainers", AGENT_CONTAINER),
+        ),
+        ("volumeMounts", !any_has("volumeMounts", BOOT_VOLUME)),
+        ("env", !any_has("env", "CABLOY_BOOT_DIR")),
+    ];
+    let (list, _) = lists.into_iter().find(|(_, is_lost)| *is_lost)?;
+    has(pod, "volumes", BOOT_VOLUME).then_some(list)
 }
 
 /// Returns whether `item` has this name.

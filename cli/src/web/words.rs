@@ -571,7 +571,7 @@ impl Words {
             "ContainerUnclear" => "无法确定应用所在的容器",
             "PortUnclear" => "无法确定应用的端口",
             "OtherDatabase" => "应用自己配置了另一个 Redis 数据库",
-            "AgentRemoved" => "上次发布移除了 Agent",
+            "RemovedByDeploy" => "上次发布移除了注入的字段",
             "NotGuaranteed" => "Pod 不再是 Guaranteed",
             "PodsNotChecked" => "未能预检新 Pod",
             "GracePeriodTooShort" => "终止宽限期过短",

@@ -10,7 +10,7 @@ use crate::server::ServerState;
 use crate::watches::Stores;
 use cabloy_crds::CabloyClusterStatus;
 use cabloy_plan::ValidationError;
-use cabloy_plan::{ClusterRef, ObservedState, Settings, has_lost_agent};
+use cabloy_plan::{ClusterRef, ObservedState, Settings, emptied_list};
 use kube::Client;
 use kube::runtime::events::Recorder;
 use std::collections::{BTreeSet, HashMap};
@@ -80,7 +80,7 @@ pub(super) fn workloads_over_removal_limit(
         .filter_map(|(reference, live)| Some((reference, live.as_ref()?)))
         .filter(|(_, live)| {
             !removals.entry(live.uid().to_owned()).or_default().observe(
-                live.is_injected() && !has_lost_agent(&live.0["spec"]["template"]["spec"]),
+                live.is_injected() && emptied_list(&live.0["spec"]["template"]["spec"]).is_none(),
                 identity.generation,
                 now,
             )

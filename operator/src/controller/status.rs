@@ -383,6 +383,8 @@ fn summarize(findings: &[Finding]) -> Vec<Draft> {
         // The numbers of a rollout do not say what it waits for.
         let causes = [
             ProblemKind::AppUnhealthy,
+            ProblemKind::ContainerUnclear,
+            ProblemKind::PortUnclear,
             ProblemKind::DataNotMoved,
             ProblemKind::NoAnswer,
             ProblemKind::MovingData,

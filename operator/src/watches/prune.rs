@@ -6,7 +6,7 @@ use cabloy_crds::object_names::{
     BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RESTARTED_AT, WORKLOAD_INPUTS,
     boot_prefix, prefix,
 };
-use cabloy_plan::{StoredCluster, has_lost_agent};
+use cabloy_plan::{StoredCluster, emptied_list};
 use k8s_openapi::{
     api::{
         apps::v1::{ControllerRevision, ReplicaSet},
@@ -25,8 +25,8 @@ pub const DEPLOYMENT_REVISION: &str = "deployment.kubernetes.io/revision";
 /// The same annotation of Argo Rollouts.
 pub const ROLLOUT_REVISION: &str = "rollout.argoproj.io/revision";
 
-/// Annotation of a stored revision whose pruned template had the agent's files, but no agent.
-pub const HAS_LOST_AGENT: &str = "has-lost-agent";
+/// Annotation of a stored revision: the list of its template that had lost the injected items before it was pruned.
+pub const EMPTIED_LIST: &str = "emptied-list";
 
 /// Annotation in which `kubectl apply` keeps a copy of the object.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -79,9 +79,9 @@ impl Watched for ReplicaSet {
             .spec
             .as_ref()
             .and_then(|it| it.template.as_ref()?.spec.as_ref());
-        if has_lost_agent(&json!(pod)) {
+        if let Some(list) = emptied_list(&json!(pod)) {
             self.annotations_mut()
-                .insert(HAS_LOST_AGENT.into(), String::new());
+                .insert(EMPTIED_LIST.into(), list.into());
         }
         if let Some(template) = self.spec.as_mut().and_then(|spec| spec.template.as_mut()) {
             if let Some(annotations) = template
@@ -106,8 +106,8 @@ impl Watched for ControllerRevision {
             return;
         };
         let template = &data["spec"]["template"];
-        if has_lost_agent(&template["spec"]) {
-            self.metadata.annotations = Some([(HAS_LOST_AGENT.into(), String::new())].into());
+        if let Some(list) = emptied_list(&template["spec"]) {
+            self.metadata.annotations = Some([(EMPTIED_LIST.into(), list.into())].into());
         }
         let containers: Vec<_> = template["spec"]["containers"]
             .as_array()

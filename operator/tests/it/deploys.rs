@@ -75,24 +75,44 @@ async fn a_warning_names_the_revision_that_an_undo_would_miss() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_empty_key_that_removes_the_agent_is_named_and_counted() {
+async fn empty_keys_that_remove_injected_fields_are_named_and_counted() {
     let stage = Stage::set("empty-key").await;
     stage.apply(&deployment("web")).await;
     stage.apply(&shop(&json!({}))).await;
-    // kubectl and Helm 3 send this for a manifest with an empty `initContainers:`.
-    let patch = r#"--patch={"spec":{"template":{"spec":{"initContainers":null}}}}"#;
-    for (status, reason) in [
-        ("True", "AgentRemoved"),
-        ("True", "AgentRemoved"),
-        ("False", "RepeatedlyRemoved"),
+    stage.await_agent("deployment", "web").await;
+    // kubectl and Helm 3 send these for a manifest that has the key without a value.
+    for (pod, status, reason, part) in [
+        (
+            json!({ "initContainers": null }),
+            "True",
+            "RemovedByDeploy",
+            "empty key initContainers",
+        ),
+        (
+            json!({ "containers": [{ "name": "app", "env": null }] }),
+            "True",
+            "RemovedByDeploy",
+            "empty key env",
+        ),
+        (
+            json!({ "containers": [{ "name": "app", "volumeMounts": null }] }),
+            "False",
+            "RepeatedlyRemoved",
+            "empty keys",
+        ),
     ] {
-        stage.await_agent("deployment", "web").await;
         stage.settle("shop").await;
-        stage.kubectl(&["patch", "deployment", "web", patch]).await;
-        let message = stage
-            .await_condition("shop", "WorkloadsApplied", status, reason)
+        let patch = json!({ "spec": { "template": { "spec": pod } } }).to_string();
+        stage
+            .kubectl(&["patch", "deployment", "web", "--patch", &patch])
             .await;
-        assert!(message.contains("empty key initContainers"), "{message}");
+        until(part, SOON, async || {
+            stage
+                .await_condition("shop", "WorkloadsApplied", status, reason)
+                .await
+                .contains(part)
+        })
+        .await;
     }
 }
 
@@ -153,6 +173,21 @@ async fn running_pods_stay_while_their_successors_would_be_refused() {
             .await_condition("shop", "WorkloadsApplied", "True", reason)
             .await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_running_pod_stays_if_its_successor_alone_exceeds_the_quota() {
+    let stage = recreated_app("small-quota", "550m").await;
+    stage
+        .apply(&shop(
+            &json!({ "agent": { "resources": { "limits": { "cpu": "100m" } } } }),
+        ))
+        .await;
+    let message = stage
+        .await_condition("shop", "WorkloadsApplied", "False", "WorkloadRefused")
+        .await;
+    assert!(message.contains("requested: limits.cpu=600m"), "{message}");
+    assert!(agent(&stage.get("deployment", "web").await).is_none());
 }
 
 #[tokio::test(flavor = "multi_thread")]

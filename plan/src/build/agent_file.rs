@@ -283,7 +283,7 @@ pub(super) fn follows_manifests(validated: &ValidatedCluster, found: &ObservedSt
     validated.spec.app.port.is_none() && !keeps_port
 }
 
-/// Returns the port of a workload's present revision, if its manifest decides that.
+/// Returns the port of a workload's present revision, if its manifest decides that. An unclear one changes nothing.
 fn port(
     validated: &ValidatedCluster,
     workload: &Workload,
@@ -292,8 +292,15 @@ fn port(
 ) -> Option<u16> {
     let app = &validated.spec.app;
     let container = containers::of_app(live, workload.container.as_deref(), app)?;
-    follows_manifests(validated, found)
-        .then(|| ports::of_container(app, container.manifest).unwrap_or(app.port()))
+    // An unclear container may be a proxy, which would answer in place of the app.
+    let evident = ports::of_container(app, container.manifest).filter(|_| container.is_evident);
+    let mut own = found
+        .revisions
+        .iter()
+        .rev()
+        .filter(|it| it.owner == live.uid());
+    let last = own.find_map(|it| found.agent_file.as_ref()?.revisions.get(&it.hash)?.port);
+    follows_manifests(validated, found).then(|| evident.or(last).unwrap_or(app.port()))
 }
 
 /// Returns the port for agents whose revision has none of its own, and for those of `f8ae3f4`.

@@ -45,6 +45,30 @@ pub(super) fn end_guarantee(agent: &Value, pod: &Value) -> bool {
     pod["resources"].is_null() && own.all(is_guaranteed) && !is_guaranteed(agent)
 }
 
+/// Returns whether the API server has refused a pod only because other pods use its share of a quota.
+///
+/// Such a message ends like this: `requested: limits.cpu=600m, used: limits.cpu=500m, limited: limits.cpu=1`.
+#[must_use]
+pub fn is_quota_used_up(message: &str) -> bool {
+    let amounts = |label: &str| -> BTreeMap<_, _> {
+        let list = message.split(", ").find_map(|it| it.strip_prefix(label));
+        let amounts = list
+            .unwrap_or_default()
+            .split(',')
+            .filter_map(|it| it.split_once('='));
+        amounts
+            .map(|(name, amount)| (name, Quantity(amount.to_owned())))
+            .collect()
+    };
+    let limited = amounts("limited: ");
+    let fits = |(name, amount)| {
+        limited
+            .get(name)
+            .is_none_or(|limit| !is_above(amount, limit))
+    };
+    message.contains("exceeded quota") && amounts("requested: ").iter().all(fits)
+}
+
 fn is_guaranteed(container: &Value) -> bool {
     ["cpu", "memory"].iter().all(|name| {
         let [limit, request] =

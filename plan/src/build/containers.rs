@@ -51,9 +51,11 @@ pub(super) fn with_agent_port(live: &LiveWorkload) -> Option<&str> {
     all.find(|it| declares(it, AGENT_PORT))?["name"].as_str()
 }
 
+/// Returns whether a container has injected fields. A deploy may have emptied one of these lists.
 fn is_configured(container: &Value) -> bool {
-    let mut mounts = container["volumeMounts"].as_array().into_iter().flatten();
-    mounts.any(|it| has_name(it, BOOT_VOLUME))
+    let items = |list: &str| container[list].as_array().into_iter().flatten();
+    items("volumeMounts").any(|it| has_name(it, BOOT_VOLUME))
+        || items("env").any(|it| has_name(it, "CABLOY_BOOT_DIR"))
 }
 
 fn declares(container: &Value, port: u16) -> bool {

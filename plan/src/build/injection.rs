@@ -186,10 +186,8 @@ fn hints(
     {
         notes.push(WorkloadNotice::OtherDatabase(db));
     }
+    notes.extend(emptied_list(live, found).map(WorkloadNotice::ListEmptied));
     if let Some(agent) = fields.agent() {
-        if has_lost_agent(live, found) {
-            notes.push(WorkloadNotice::AgentRemoved);
-        }
         if agent_resources::end_guarantee(agent, &live.0["spec"]["template"]["spec"]) {
             notes.push(WorkloadNotice::NotGuaranteed);
         }
@@ -219,11 +217,11 @@ fn hints(
     notes
 }
 
-/// Returns whether the last deploy has removed the agent alone, so that the operator had to add it again.
-fn has_lost_agent(live: &LiveWorkload, found: &ObservedState) -> bool {
+/// Returns the list that the last deploy has emptied, so that the operator had to add its items again.
+fn emptied_list(live: &LiveWorkload, found: &ObservedState) -> Option<String> {
     let revisions = found.revisions.iter();
     let own = revisions.filter(|it| it.owner == live.uid() && it.rollout.is_none());
-    own.rev().take(2).any(|it| it.has_lost_agent)
+    own.rev().take(2).find_map(|it| it.emptied_list.clone())
 }
 
 /// Returns the name of the container that gets the configuration.

@@ -42,7 +42,7 @@ pub enum Blocked {
     /// Something keeps removing the injected fields.
     #[error(
         "a tool removed the agent three times in ten minutes, so the operator stopped adding it: deploy without \
-         kubectl replace, helm --force, Replace=true of Argo CD and an empty key initContainers, and then edit this \
+         kubectl replace, helm --force, Replace=true of Argo CD and empty keys such as initContainers, and then edit this \
          resource"
     )]
     RepeatedlyRemoved,
@@ -128,8 +128,8 @@ pub enum WorkloadNotice {
     PortUnclear,
     /// The manifest names this Redis database, and the resource names none.
     OtherDatabase(u32),
-    /// The last deploy removed the agent, and kept the other fields.
-    AgentRemoved,
+    /// The last deploy removed the injected items of this list, and kept the other fields.
+    ListEmptied(String),
     /// The pods would be Guaranteed without the agent, and are Burstable with it.
     NotGuaranteed,
     /// A dry run could not show that the new pods are admitted. This is the answer of the API server.

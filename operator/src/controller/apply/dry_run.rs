@@ -2,7 +2,7 @@
 //!
 //! It admits a workload whose pods it then refuses. With the strategy Recreate, the old pods are gone by then.
 
-use cabloy_plan::{ClusterRef, LiveWorkload};
+use cabloy_plan::{ClusterRef, LiveWorkload, is_quota_used_up};
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
     Api, Client,
@@ -37,14 +37,13 @@ pub(super) async fn check(
         return Ok(Verdict::Admitted);
     };
     // Old pods free their share of a quota. The API server checks it last, so all other checks have passed.
-    let is_used_up = |message: &str| message.contains("exceeded quota");
-    if is_used_up(&message) {
+    if is_quota_used_up(&message) {
         return Ok(Verdict::Unknown(message));
     }
     // The operator may lack the right, or a policy may admit only pods of Kubernetes' own controllers.
     Ok(
         match refused(&api, live, &live.0["spec"]["template"]).await? {
-            Some(present) if !is_used_up(&present) => Verdict::Unknown(message),
+            Some(present) if !is_quota_used_up(&present) => Verdict::Unknown(message),
             _ => Verdict::Refused(message),
         },
     )

@@ -14,7 +14,7 @@ use kube::{
 };
 use serde_json::{Value, json};
 
-use crate::watches::{DEPLOYMENT_REVISION, HAS_LOST_AGENT, ROLLOUT_REVISION, Stores};
+use crate::watches::{DEPLOYMENT_REVISION, EMPTIED_LIST, ROLLOUT_REVISION, Stores};
 
 type Workloads = BTreeMap<WorkloadRef, Option<LiveWorkload>>;
 
@@ -169,7 +169,7 @@ pub fn replica_set(set: &ReplicaSet) -> Option<ObservedRevision> {
     Some(ObservedRevision {
         owner,
         rollout,
-        has_lost_agent: set.annotations().contains_key(HAS_LOST_AGENT),
+        emptied_list: set.annotations().get(EMPTIED_LIST).cloned(),
         hash: set.labels().get(hash)?.clone(),
         // A new ReplicaSet has no number for a moment. The next event contains it.
         number: set.annotations().get(number)?.parse().ok()?,
@@ -194,7 +194,7 @@ pub fn controller_revision(revision: &ControllerRevision) -> Option<ObservedRevi
     Some(ObservedRevision {
         owner,
         rollout: None,
-        has_lost_agent: revision.annotations().contains_key(HAS_LOST_AGENT),
+        emptied_list: revision.annotations().get(EMPTIED_LIST).cloned(),
         // Pods of a StatefulSet carry the name of the revision, and pods of a DaemonSet its hash.
         hash: match kind.as_str() {
             "StatefulSet" => revision.name_any(),

@@ -63,11 +63,11 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
                  Redis host, or db: 0 if you mean that"
             ),
         ),
-        WorkloadNotice::AgentRemoved => (
-            ProblemKind::AgentRemoved,
+        WorkloadNotice::ListEmptied(list) => (
+            ProblemKind::RemovedByDeploy,
             format!(
-                "{reference}: the last deploy removed the agent, so pods may have started without it: remove the empty \
-                 key initContainers from its manifest, or use server-side apply"
+                "{reference}: the last deploy removed injected fields, so pods may have started without them: remove the \
+                 empty key {list} from its manifest, or use server-side apply"
             ),
         ),
         WorkloadNotice::NotGuaranteed => (

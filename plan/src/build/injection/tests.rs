@@ -928,3 +928,22 @@ fn doubtful_manifests_get_a_notice_that_a_field_ends() {
         assert_eq!(world.reconcile(&sound(&cure)), []);
     }
 }
+
+#[test]
+fn an_unclear_container_does_not_change_the_port() {
+    let validated = sound(&json!({}));
+    let add_container = |world: &mut World| {
+        let all = &mut world.live.0["spec"]["template"]["spec"]["containers"];
+        all.as_array_mut().unwrap().push(json!({ "name": "other" }));
+    };
+    let mut world = World::with_app(&json!({}));
+    let mut behind_proxy = world.clone();
+    add_container(&mut behind_proxy);
+    assert_eq!(ports(&mut behind_proxy, &validated, 8080).0, 7002);
+    assert_eq!(ports(&mut world, &validated, 3000).0, 3000);
+    add_container(&mut world);
+    assert_eq!(
+        ports(&mut world, &validated, 3000),
+        (3000, vec![Some(3000); 2])
+    );
+}
