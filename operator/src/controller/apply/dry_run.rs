@@ -1,6 +1,7 @@
 //! Checks with a dry run whether the API server would admit the pods of a changed workload.
 //!
-//! It admits a workload whose pods it then refuses. With the strategy Recreate, the old pods are gone by then.
+//! The API server can admit a workload and later refuse its pods. With the strategy Recreate, the old pods are gone by
+//! then.
 
 use cabloy_plan::{ClusterRef, LiveWorkload, is_quota_used_up};
 use k8s_openapi::api::core::v1::Pod;

@@ -262,7 +262,7 @@ async fn try_remove_injection(
     Ok(true)
 }
 
-/// Changes a workload to `wanted`, whoever owns the fields. A single patch causes a single rollout.
+/// Changes a workload to `wanted`, also in fields of other managers. It uses one patch, so the pods roll once.
 async fn replace(
     api: &Api<DynamicObject>,
     name: &str,
