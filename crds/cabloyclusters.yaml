@@ -144,6 +144,10 @@ spec:
                     maxLength: 128
                     nullable: true
                     type: string
+                  watchRedis:
+                    description: Whether the leader watches the load of the Redis servers of all roles, and warns. Default `true`.
+                    nullable: true
+                    type: boolean
                 type: object
               app:
                 anyOf:

@@ -53,6 +53,7 @@ spec:
     resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}
     maxConcurrentCalls: 50
     election: {ttl: 10s}
+    watchRedis: true
     tracing: {endpoint: "http://otel-collector.observability:4318", sampleRatio: 0.1}
   calendars:
     - name: china

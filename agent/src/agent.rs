@@ -253,6 +253,10 @@ fn spawn_redis_work(tasks: &mut Supervisor, shared: &Arc<AgentState>, end: &Canc
         "queues",
         crate::queues::watch_queues(shared.clone(), end.clone()),
     );
+    tasks.spawn(
+        "redis load",
+        crate::redis_load::watch_load(shared.clone(), end.clone()),
+    );
     tasks.spawn("moves", moves::carry_out_moves(shared.clone(), end.clone()));
     tasks.spawn(
         "takeover",

@@ -11,6 +11,7 @@
 //! * [`app`] is the app beside the agent: its HTTP client, health checks and warm-up.
 //! * [`bullmq`] reads and writes queues and schedules of the app in Redis.
 //! * [`queues`] counts their jobs, for people and autoscalers.
+//! * [`redis_load`] watches the servers of all roles, and says which role to move.
 //! * [`native_schedules`] protects or replaces the schedules that the app itself declares.
 //! * [`moves`] moves jobs, sessions and broadcasts when a role gets another Redis server.
 //! * [`probe`] tests whether a pod can use its Redis servers.
@@ -36,6 +37,7 @@ pub mod notifications;
 pub mod probe;
 pub mod queues;
 pub mod redis;
+pub mod redis_load;
 mod secret_text;
 pub mod server;
 pub mod state;

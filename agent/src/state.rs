@@ -12,6 +12,7 @@ use cabloy_crds::agent_status::{
 };
 use cabloy_crds::history::{Row, STARTUP_PREFIX};
 use cabloy_crds::queue_report::QueueCounts;
+use cabloy_crds::redis_load::ServerLoad;
 use cabloy_crds::role_move::{RoleMove, RoleMoveProgress};
 use cabloy_engine::core::Core;
 use jiff::Timestamp;
@@ -114,6 +115,9 @@ struct StatusBoard {
     /// Queues of the app, while this agent leads and can count them.
     queues: Option<Vec<QueueCounts>>,
     queue_problems: Vec<Problem>,
+    /// Redis servers of all roles, while this agent leads.
+    redis_servers: Vec<ServerLoad>,
+    load_problems: Vec<Problem>,
     /// Receivers of messages, while this agent leads.
     receivers: Vec<ReceiverStatus>,
     /// Moves that this agent carries out, by role and ID.
@@ -321,6 +325,18 @@ impl AgentState {
         (board.queues, board.queue_problems) = (queues, problems);
     }
 
+    /// Returns the queues of the app, while this agent leads and can count them.
+    #[must_use]
+    pub fn shown_queues(&self) -> Option<Vec<QueueCounts>> {
+        self.board().queues.clone()
+    }
+
+    /// Shows the load of the Redis servers, and the advice.
+    pub fn show_load(&self, servers: Vec<ServerLoad>, problems: Vec<Problem>) {
+        let mut board = self.board();
+        (board.redis_servers, board.load_problems) = (servers, problems);
+    }
+
     /// Shows the last delivery to each receiver of messages.
     pub fn show_receivers(&self, receivers: Vec<ReceiverStatus>) {
         self.board().receivers = receivers;
@@ -391,9 +407,11 @@ impl AgentState {
         let (applied, rejected) = (self.config.borrow().applied, self.config.borrow().rejected);
         let schedules = self.judged_schedules().into_iter();
         let receivers = self.board().receivers.clone();
-        let queues = self.board().queues.clone().unwrap_or_default();
+        let queues = self.shown_queues().unwrap_or_default();
+        let redis_servers = self.board().redis_servers.clone();
         self.metrics.encode(&Snapshot {
             queues,
+            redis_servers,
             schedules: schedules
                 .map(|(it, is)| (it.name, is, it.last_success))
                 .collect(),

@@ -6,6 +6,7 @@
 pub mod metrics;
 pub mod otlp;
 mod queue_metrics;
+mod redis_metrics;
 pub mod traces;
 
 use tracing_subscriber::EnvFilter;

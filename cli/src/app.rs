@@ -57,6 +57,11 @@ pub struct App {
     /// Whether the agents count the queues of the app.
     #[serde(skip)]
     pub has_queues: bool,
+    /// Whether the leader watches the load of the Redis servers.
+    #[serde(skip)]
+    pub watches_redis: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub redis_servers: Vec<cabloy_crds::redis_load::ServerLoad>,
     /// Receivers of messages, as the leader reports them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub receivers: Vec<ReceiverStatus>,
@@ -244,6 +249,8 @@ features: None,
         read_at: now,
         summary_only: None,
         has_queues: validated.as_ref().is_some_and(|it| it.queues.is_some()),
+        watches_redis: validated.as_ref().is_some_and(|it| it.redis_load.is_some()),
+        redis_servers: leading.map_or_else(Vec::new, |(agent, _)| agent.redis_servers.clone()),
         schedules,
         startups: status.startups.clone(),
         removed_runs: leading.map_or_else(Vec::new, |(agent, _)| agent.removed_runs.clone()),
@@ -429,6 +436,7 @@ fn is_of_leader(kind: ProblemKind) -> bool {
         ProblemKind::QueuesUnknown,
     ]
     .contains(&kind)
+        || ProblemKind::OF_LOAD.contains(&kind)
 }
 
 /// Returns whether a condition is False only because a deployment is under way.

@@ -242,9 +242,14 @@ async fn apps(cluster: &Cluster) -> Result<Vec<Group>, Failure> {
 fn app_checks(app: &App, conditions: &[Condition]) -> Vec<Check> {
     let is_summary = |type_: &str| matches!(type_, "Ready" | "Reconciling" | "Stalled");
     let of_schedules = schedule_checks(app);
+    let of_load = load_checks(app);
     let mut checks: Vec<_> = conditions
         .iter()
         .filter(|it| !is_summary(&it.type_) && !cabloy_crds::former::is_condition(&it.type_))
+        .filter(|it| {
+            let is_repeated = it.status == "True" || is_of_load(&it.reason);
+            it.type_ != ConditionType::RedisHealthy.as_str() || of_load.is_empty() || !is_repeated
+        })
         // The states of the schedules are newer than their condition, and the operator may be down.
         .filter(|it| {
             it.type_ != ConditionType::SchedulesHealthy.as_str()
@@ -272,6 +277,7 @@ fn app_checks(app: &App, conditions: &[Condition]) -> Vec<Check> {
             "no operator has reported on it: does one watch this namespace?".into(),
         ));
     }
+    checks.extend(of_load);
     checks.extend(of_schedules);
     if let Some(why) = &app.summary_only {
         checks.push(Check::Warn(format!(
@@ -279,6 +285,25 @@ fn app_checks(app: &App, conditions: &[Condition]) -> Vec<Check> {
         )));
     }
     checks
+}
+
+fn is_of_load(reason: &str) -> bool {
+    ProblemKind::OF_LOAD.iter().any(|it| it.as_str() == reason)
+}
+
+/// Returns a check for each warning about the load of Redis. Their condition has room for only a few.
+fn load_checks(app: &App) -> Vec<Check> {
+    let advice = crate::redis::advice(app).into_iter();
+    let checks = advice.filter(|it| is_of_load(it.reason)).map(|it| {
+        let edit = it.edit.map(|edit| format!(". Write:\n{edit}"));
+        Check::Fail(format!(
+            "{}: {}{}",
+            it.reason,
+            it.message,
+            edit.unwrap_or_default()
+        ))
+    });
+    checks.collect()
 }
 
 /// Returns a check for each schedule that needs attention, and one for those that are suspended.
@@ -411,5 +436,22 @@ mod tests {
             Group::new("App shop", app_checks(&app, &conditions)),
         ];
         golden("doctor.txt", &report(&groups).0);
+    }
+
+    #[test]
+    fn each_advice_about_redis_is_listed_once_with_its_edit() {
+        let mut conditions = shop(&json!({})).status.unwrap().conditions;
+        conditions.retain(|it| it.type_ != "SchedulesHealthy");
+        for (status, reason) in [("False", "RedisFull"), ("True", "Healthy")] {
+            (conditions[2].status, conditions[2].reason) = (status.into(), reason.into());
+            let checks = app_checks(&crate::fixtures::loaded(), &conditions);
+            let text = report(&[Group::new("App", checks)]).0;
+            assert!(
+                text.contains("FAIL   RoleUnreachable: redis-io:6379"),
+                "{text}"
+            );
+            assert!(text.contains("Write:\n         redis: {roles"), "{text}");
+            assert!(!text.contains("RedisHealthy"), "{text}");
+        }
     }
 }

@@ -148,6 +148,33 @@ pub fn queues() -> cabloy_crds::queue_report::QueueReport {
     )
 }
 
+/// Returns the state with a full server, one for caches, and one that does not answer.
+pub fn loaded() -> App {
+    let mut leader = leader();
+    let refused = "role io cannot use it: unreachable: connection refused";
+    let servers = json!([
+        { "server": "redis-main:6379", "roles": ["auth", "broadcast", "queue", "redlock"], "up": true, "cpuPercent": 62,
+          "scriptPercent": 66, "memoryBytes": 1_825_000_000, "maxMemoryBytes": 2_147_483_648_u64, "policy": "noeviction",
+          "clients": 412, "maxClients": 10_000, "finishedJobs": 2_400,
+          "roleMemoryBytes": { "queue": 760, "auth": 190, "other": 45, "redlock": 5 } },
+        { "server": "redis-cache:6379", "roles": ["cache"], "up": true, "cpuPercent": 9, "scriptPercent": 0,
+          "memoryBytes": 5_000_000, "maxMemoryBytes": 0, "policy": "allkeys-lru", "evictedKeys": 1_200, "clients": 9 },
+        { "server": "redis-io:6379", "roles": ["io"], "errors": [refused] },
+    ]);
+    let problems = json!([
+        { "reason": "RedisFull", "path": "redis-main:6379", "message": "the memory is nearly full, and role queue uses the \
+            most: raise maxmemory, or give role queue its own server. Its jobs follow. Write redis: {roles: {queue: \
+            {host: NEW-SERVER}}}" },
+        { "reason": "RoleUnreachable", "path": "redis-io:6379", "message": refused },
+    ]);
+    leader.redis_servers = serde_json::from_value(servers).unwrap();
+    leader.more_problems = serde_json::from_value(problems).unwrap();
+    let mut shop = shop(&json!({}));
+    shop.status.as_mut().unwrap().conditions[2].reason = "RedisFull".into();
+    let agents = BTreeMap::from([(leader.pod.clone(), leader)]);
+    app(&shop, Some(&pods()), &agents, now())
+}
+
 /// Returns the state while a quarter of the jobs has moved to another server.
 pub fn moving() -> App {
     let moves = json!([{ "role": "queue", "data": "jobs", "from": "a", "to": "b", "moved": 50_000, "left": 150_000,

@@ -13,6 +13,7 @@ mod in_words;
 mod manifest;
 mod plan;
 mod queues;
+mod redis;
 mod rewind;
 mod run;
 mod schedule;
@@ -59,6 +60,8 @@ enum Command {
     Rewind(rewind::RewindArgs),
     /// Shows the jobs that wait in the queues of the app
     Queues(queues::QueuesArgs),
+    /// Shows the load of each Redis server, and which role to move
+    Redis(redis::RedisArgs),
     /// Checks the cluster, the operator and the apps of a namespace
     Doctor(doctor::DoctorArgs),
     /// Shows what an edit of a file changes, and which pods restart
@@ -110,6 +113,7 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Resume(args) => suspend::resume(args).await,
         Command::Rewind(args) => rewind::run(args).await,
         Command::Queues(args) => queues::run(args).await,
+        Command::Redis(args) => redis::run(args).await,
         Command::Doctor(args) => doctor::run(args).await,
         Command::Plan(args) => plan::run(*args).await,
         Command::Completion { shell } => {

@@ -72,6 +72,9 @@ pub struct AgentFile {
     /// Location of the app's queues. Without it, they are not watched.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queues: Option<Queues>,
+    /// Keys of each role. Without it, the load of the Redis servers is not watched.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub redis_load: Option<crate::redis_load::RedisLoad>,
     /// Location of the native schedules that schedules take over. Absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub takeover: Option<Takeover>,

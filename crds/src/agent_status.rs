@@ -65,6 +65,9 @@ pub struct AgentStatus {
     /// Number of queues that the leader has counted in its last round.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counted_queues: Option<usize>,
+    /// Load of the Redis servers of all roles. Only the leader reports it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub redis_servers: Vec<crate::redis_load::ServerLoad>,
     /// Guard of the native schedules. Only the leader reports it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<GuardStatus>,

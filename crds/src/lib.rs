@@ -24,6 +24,7 @@ pub mod one_line;
 pub mod problem;
 pub mod queue_report;
 pub mod redis_client;
+pub mod redis_load;
 pub mod request_path;
 #[cfg(feature = "crd")]
 pub mod resource;

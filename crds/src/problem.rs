@@ -63,6 +63,15 @@ macro_rules! problems {
 }
 
 impl ProblemKind {
+    /// Warnings about the load of Redis servers.
+    pub const OF_LOAD: [Self; 5] = [
+        Self::RoleUnreachable,
+        Self::RedisEvicts,
+        Self::RedisFull,
+        Self::RedisBusy,
+        Self::RedisCrowded,
+    ];
+
     /// Returns the kind with this name, if this version knows it.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
@@ -169,6 +178,16 @@ problems! {
         StateLost: Warning,
         /// Most masters have lost their data, and some are unreachable.
         MastersMissing: Warning,
+        /// The leader has not been able to use the server of a role for a minute.
+        RoleUnreachable: Warning,
+        /// A server may evict jobs, sessions or subscriptions.
+        RedisEvicts: Warning,
+        /// The memory of a server is nearly full.
+        RedisFull: Warning,
+        /// A server has used most of its CPU time for ten minutes.
+        RedisBusy: Warning,
+        /// A server has nearly as many clients as it accepts.
+        RedisCrowded: Warning,
     }
     LeaderElected {
         /// No agent leads.

@@ -309,6 +309,7 @@ where
 fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     let cut = |text: &mut String| text.truncate(text.floor_char_boundary(MAX_TEXT));
     status.config.roles.clear();
+    status.redis_servers.clear();
     status.schedules.truncate(MAX_ITEMS);
     for schedule in &mut status.schedules {
         schedule.runs.truncate(1);

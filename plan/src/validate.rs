@@ -10,6 +10,7 @@ mod guard;
 mod headers;
 mod incidents;
 mod queues;
+mod redis_load;
 mod role_data;
 mod roles;
 mod schedules;
@@ -124,6 +125,8 @@ pub struct ValidatedCluster {
     pub startups: Vec<agent_config::Startup>,
     /// Queues that the agents count.
     pub queues: Option<agent_config::Queues>,
+    /// Keys of each role, if the leader watches the Redis servers.
+    pub redis_load: Option<cabloy_crds::redis_load::RedisLoad>,
     /// Limits of the history.
     pub history: agent_config::RunHistory,
     /// Messages to people.
@@ -255,6 +258,7 @@ fn resolve(
     let needs_leader = !schedules.is_empty() || cluster_tasks || guards || notifications.is_some();
     check_leader(spec, guards, &roles, &mut refusals);
     let queues = queues::resolve(spec, app_name, &roles, &mut refusals);
+    let redis_load = redis_load::resolve(spec, app_name, &roles, queues.as_ref(), &mut refusals);
     let called = called_app(spec, app_name, agent, &mut refusals);
 
     let plan = agent.enabled().then(|| agent_plan(agent));
@@ -268,11 +272,7 @@ fn resolve(
         identity: identity.clone(),
         spec: spec.clone(),
         app: called,
-        config_from: app
-            .config_from
-            .iter()
-            .map(|source| source.secret_ref.name.clone())
-            .collect(),
+        config_from: config_secrets(app),
         config_merge: app.config_merge(),
         pause: pause(app),
         workloads,
@@ -282,6 +282,7 @@ fn resolve(
         schedules,
         startups,
         queues,
+        redis_load,
         history: incidents::history(history.as_ref()),
         notifications,
         tasks: tasks.collect(),
@@ -359,6 +360,11 @@ fn called_app(
         conflict_means_running: spec.former.conflict_means_running(),
         headers: headers::resolve(&app.headers, "app.headers", refusals),
     }
+}
+
+fn config_secrets(app: &App) -> Vec<String> {
+    let sources = app.config_from.iter();
+    sources.map(|it| it.secret_ref.name.clone()).collect()
 }
 
 fn agent_plan(agent: &Agent) -> AgentSettings {

@@ -306,6 +306,22 @@ story(
   [],
 );
 
+// CabloyRoleUnreachable
+
+story(
+  'the server of a role alerts through a change of the leader, and a master only once',
+  [
+    [operator(0, END), stored('Ok', 0, END), leader('a', 'Ok', 0, 20), leader('b', 'Ok', 20, END)],
+    [agent('redis_up', 'a', { server: 'io' }, 0, 10, 20), agent('redis_up', 'b', { server: 'io' }, 0, 21, 40)],
+    [agent('redis_up', 'b', { server: 'io' }, 1, 40, END), agent('redis_up', 'b', { server: 'lock' }, 0, 60, END)],
+    [master('b', 'lock', 0, 60, END)],
+  ],
+  [
+    fires('CabloyRoleUnreachable', { ...SHOP, server: 'io' }, 12, 42),
+    fires('CabloyRedisDown', { ...SHOP, master: 'lock' }, 62, END),
+  ],
+);
+
 // CabloyNotificationsFailing
 
 story(

@@ -38,6 +38,8 @@ pub struct LoadedConfig {
     pub servers: BTreeMap<String, Server>,
     /// Addresses of every role's servers, as `host:port/db`.
     pub roles: BTreeMap<String, Vec<String>>,
+    /// Clients of every role. Their secrets may be missing.
+    pub clients: RoleClients,
     /// Hash of these files. See [`cabloy_crds::agent_status::ConfigStatus::hash`].
     pub hash: String,
     /// Hash of these files and their secrets. Never shown.
@@ -85,6 +87,7 @@ impl LoadedConfig {
             masters: MasterSets::default(),
             servers: BTreeMap::new(),
             roles: BTreeMap::new(),
+            clients: BTreeMap::new(),
             hash: String::new(),
             fingerprint: 0,
             problems: Vec::new(),
@@ -229,16 +232,17 @@ fn load_texts(texts: &ConfigTexts) -> Result<(LoadedConfig, Vec<PathBuf>), Inval
     parts.extend(secrets_of_servers.iter().map(<[u8; 16]>::as_slice));
     let fingerprint = digest::number(&parts);
     let address = |client: &RedisClient| format!("{}/{}", client.endpoint, client.db);
-    let roles = roles
-        .into_iter()
-        .map(|(role, clients)| (role, clients.iter().map(address).collect()))
+    let addresses = roles
+        .iter()
+        .map(|(role, clients)| (role.clone(), clients.iter().map(address).collect()))
         .collect();
     Ok((
         LoadedConfig {
             file: Arc::new(file),
             masters,
             servers,
-            roles,
+            roles: addresses,
+            clients: roles,
             hash,
             fingerprint,
             problems,

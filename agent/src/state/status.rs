@@ -104,6 +104,7 @@ impl AgentState {
         let mut more_problems = self.history.problems();
         more_problems.extend(undelivered(&board.receivers));
         more_problems.extend(board.queue_problems.iter().cloned());
+        more_problems.extend(board.load_problems.iter().cloned());
         let moves = config.loaded.iter().flat_map(|it| &it.file.moves);
         AgentStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -129,6 +130,7 @@ impl AgentState {
             startups: board.startups.clone(),
             awaits,
             counted_queues: board.queues.as_ref().map(Vec::len),
+            redis_servers: board.redis_servers.clone(),
             guard: board.guard.clone(),
             // The board may still contain moves that are no longer in the configuration.
             moves: moves

@@ -6,6 +6,7 @@ use std::time::Duration;
 use cabloy_crds::agent_status::{ReceiverStatus, Verdict};
 use cabloy_crds::judge::Judgement;
 use cabloy_crds::queue_report::QueueCounts;
+use cabloy_crds::redis_load::ServerLoad;
 use jiff::Timestamp;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue};
 use prometheus_client::metrics::counter::Counter;
@@ -15,6 +16,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 
 use super::queue_metrics::QueueMetrics;
+use super::redis_metrics::RedisMetrics;
 
 /// Labels of metrics for each schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -153,6 +155,7 @@ pub struct Metrics {
     failing: Family<NamedLabels<1>, Gauge>,
     last_success: Family<NamedLabels<1>, Gauge>,
     queues: QueueMetrics,
+    redis: RedisMetrics,
     states: Family<StateLabels, Gauge>,
     leader: Gauge,
     token: Gauge,
@@ -178,6 +181,8 @@ pub struct Snapshot {
     pub schedules: Vec<(String, Judgement, Option<Timestamp>)>,
     /// Queues of the app, if this agent leads.
     pub queues: Vec<QueueCounts>,
+    /// Redis servers of all roles, if this agent leads.
+    pub redis_servers: Vec<ServerLoad>,
     /// Receivers of this agent's messages.
     pub receivers: Vec<ReceiverStatus>,
     /// Whether this agent leads.
@@ -222,6 +227,7 @@ impl Default for Metrics {
             failing: Family::default(),
             last_success: Family::default(),
             queues: QueueMetrics::default(),
+            redis: RedisMetrics::default(),
             states: Family::default(),
             leader: Gauge::default(),
             token: Gauge::default(),
@@ -249,6 +255,7 @@ impl Default for Metrics {
             failing,
             last_success,
             queues,
+            redis,
             states,
             leader,
             token,
@@ -337,6 +344,7 @@ impl Default for Metrics {
             failing_receivers.clone(),
         );
         queues.register(registry);
+        redis.register(registry);
         registry.register("leader", "Whether this agent leads", leader.clone());
         registry.register(
             "fencing_token",
@@ -377,6 +385,7 @@ impl Metrics {
         let Snapshot {
             schedules,
             queues,
+            redis_servers,
             receivers,
             leading,
             token,
@@ -394,6 +403,7 @@ impl Metrics {
         self.healthy.set((*healthy).into());
         self.ready.set((*ready).into());
         self.queues.set(queues);
+        self.redis.set(redis_servers);
         self.states.clear();
         for gauges in [&self.failing, &self.last_success, &self.failing_receivers] {
             gauges.clear();

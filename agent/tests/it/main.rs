@@ -34,6 +34,7 @@ mod probe;
 mod proxy;
 mod queues;
 mod recovery;
+mod redis_load;
 mod redis_operations;
 mod repeat;
 mod schedules;

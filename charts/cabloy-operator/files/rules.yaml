@@ -142,6 +142,23 @@ groups:
           description: Schedules run only while a majority of the Redis masters works.
           runbook_url: docs/guides/troubleshooting.md#cabloyredisdown
 
+      # A master has its own alert.
+      - alert: CabloyRoleUnreachable
+        expr: |
+          max by (namespace, cabloy_io_cluster, server) (cabloy_agent_redis_up{namespace!="", cabloy_io_cluster!=""}) == 0
+          unless on (namespace, cabloy_io_cluster, server)
+          label_replace(cabloy:master_reachable, "server", "$1", "master", "(.+)")
+        for: 2m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The leader of {{ $labels.namespace }}/{{ $labels.cabloy_io_cluster }} cannot use Redis {{ $labels.server }}
+          description: >-
+            This command shows the roles of the server, and the error:
+            cabloy redis --namespace {{ $labels.namespace }} --app {{ $labels.cabloy_io_cluster }}
+          runbook_url: docs/guides/troubleshooting.md#cabloyroleunreachable
+
       - alert: CabloyNotificationsFailing
         expr: cabloy:receiver_failing{namespace!=""} == 1
         for: 10m

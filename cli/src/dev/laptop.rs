@@ -134,6 +134,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         moves: Vec::new(),
         guard: None,
         queues: None,
+        redis_load: None,
         takeover: None,
         revisions: BTreeMap::from([(REVISION.to_owned(), revision)]),
         unusable_schedules: BTreeSet::new(),

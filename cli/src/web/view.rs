@@ -711,4 +711,31 @@ pub(super) mod tests {
         }
         assert!(!html(0).contains("do=cancel"));
     }
+
+    #[test]
+    fn the_page_of_redis_shows_the_load_and_the_edit_or_why_they_are_unknown() {
+        let html = |app| {
+            let page = PodsPage {
+                page: page(),
+                app,
+                is_rolling: false,
+                is_laptop: false,
+            };
+            page.render().unwrap()
+        };
+        let shown = html(crate::fixtures::loaded());
+        for part in [
+            "1.7 GB / 2.0 GB",
+            "queue 75%",
+            "scripts 65%",
+            "<code>redis: {roles",
+            "connection refused",
+        ] {
+            assert!(shown.contains(part), "{part}");
+        }
+        let unknown = html(crate::fixtures::state(&serde_json::json!({})));
+        assert!(
+            unknown.contains("has not reported it yet") && !unknown.contains("Eviction policy")
+        );
+    }
 }

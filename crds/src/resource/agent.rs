@@ -37,6 +37,9 @@ pub struct Agent {
     /// Export of traces. Default: no traces.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tracing: Option<Tracing>,
+    /// Whether the leader watches the load of the Redis servers of all roles, and warns. Default `true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watch_redis: Option<bool>,
 }
 
 impl Agent {

@@ -57,6 +57,7 @@ pub(super) fn agent_file(
         election: without_abandoned(election, &validated.abandoned_moves, found),
         tracing: agent.tracing.clone(),
         queues: validated.queues.clone(),
+        redis_load: validated.redis_load.clone(),
         history: validated.history,
         notifications: validated.notifications.clone(),
         floor: PersistedState {

@@ -28,7 +28,7 @@ const CABLOY4_ROLES: &[&str] = &[
 ];
 
 /// Roles of a Vona app that merges its configuration.
-const VONA_ROLES: &[&str] = &[
+pub(super) const VONA_ROLES: &[&str] = &[
     BROADCAST_ROLE,
     CACHE_ROLE,
     DEFAULT_CONNECTION,

@@ -23,6 +23,7 @@ pub(super) enum Part {
     History,
     Notifications,
     Queues,
+    RedisLoad,
     Schedule(String),
     Startup(String),
 }

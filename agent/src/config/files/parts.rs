@@ -72,6 +72,7 @@ fn leave_out(file: &mut AgentFile, part: Part, message: &str) {
         Part::Takeover => file.takeover = None,
         Part::History => file.history = RunHistory::default(),
         Part::Queues => file.queues = None,
+        Part::RedisLoad => file.redis_load = None,
         Part::Notifications => file.notifications = None,
         Part::Schedule(name) => {
             file.schedules.retain(|it| it.name != name);
@@ -93,7 +94,9 @@ fn agent_file(text: &str, errors: &mut Vec<(Part, String)>) -> serde_json::Resul
     let mut take = |field: &str| json.as_object_mut()?.remove(field);
     let [tracing, guard, takeover] = ["tracing", "guard", "takeover"].map(&mut take);
     let [history, notifications, queues] = ["history", "notifications", "queues"].map(&mut take);
+    let load = take("redisLoad");
     let mut file: AgentFile = serde_json::from_value(json)?;
+    file.redis_load = load.and_then(|it| part(&it, Part::RedisLoad, "redisLoad", errors)?);
     let history = history.and_then(|it| part(&it, Part::History, "history", errors));
     file.history = history.unwrap_or_default();
     file.queues = queues.and_then(|it| part(&it, Part::Queues, "queues", errors)?);

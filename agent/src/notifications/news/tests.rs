@@ -297,3 +297,24 @@ fn another_problem_is_reported_after_five_minutes_and_a_new_leader_does_not_end_
     assert!(world.news(1_299).is_empty());
     assert_eq!(world.news(1_300), ["Ok Unreachable redis:6379"]);
 }
+
+#[test]
+fn warnings_about_queues_and_redis_servers_are_reported_with_their_advice() {
+    use cabloy_crds::problem::ProblemKind::{self, QueueStuck, QueuesUnknown};
+    for kind in ProblemKind::OF_LOAD
+        .into_iter()
+        .chain([QueueStuck, QueuesUnknown])
+    {
+        let mut world = World::new(0);
+        let problems = json!([{"reason": kind, "path": "place", "message": "the advice"}]);
+        world.status.more_problems = serde_json::from_value(problems).unwrap();
+        assert!(world.news(0).is_empty());
+        assert!(world.news(150).is_empty());
+        assert_eq!(world.news(300), [format!("Warning {kind} place")]);
+        let subjects = world.problems.subjects(&world.file, &world.status, at(300));
+        assert_eq!(
+            subjects[0].trouble.as_ref().unwrap().0.message,
+            "the advice"
+        );
+    }
+}

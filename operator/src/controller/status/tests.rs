@@ -1059,3 +1059,14 @@ fn a_stuck_queue_is_a_warning_and_the_app_stays_ready() {
     assert_eq!(condition(&status, "AgentsHealthy"), "False:QueueStuck");
     assert!(condition(&status, "Ready").starts_with("True"));
 }
+
+#[test]
+fn advice_about_a_redis_server_is_a_warning_and_the_app_stays_ready() {
+    for kind in ProblemKind::OF_LOAD {
+        let mut agent = leader("a");
+        agent.more_problems.push(problem(kind, "redis:6379"));
+        let status = status_of(&json!({}), &found(vec![agent]), &rolled_out());
+        assert_eq!(condition(&status, "RedisHealthy"), format!("False:{kind}"));
+        assert!(condition(&status, "Ready").starts_with("True"));
+    }
+}

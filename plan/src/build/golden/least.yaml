@@ -200,6 +200,34 @@ data:
         "role": "queue",
         "prefix": "bull_shop:queue"
       },
+      "redisLoad": {
+        "prefixes": {
+          "auth": [
+            "auth_shop:"
+          ],
+          "broadcast": [
+            "broadcast_shop:"
+          ],
+          "cache": [
+            "cache_shop:"
+          ],
+          "io": [
+            "io_shop:"
+          ],
+          "limiter": [
+            "limiter_shop:",
+            "b_",
+            "rate-limit:"
+          ],
+          "queue": [
+            "bull_shop:"
+          ],
+          "redlock": [
+            "redlock_shop:",
+            "cabloy:"
+          ]
+        }
+      },
       "revisions": {
         "new": {
           "port": 7002,

@@ -72,6 +72,43 @@ data:
         "role": "default",
         "prefix": "bull_shop:queue"
       },
+      "redisLoad": {
+        "prefixes": {
+          "broadcast": [
+            "broadcast_shop:"
+          ],
+          "cache": [
+            "cache_shop:"
+          ],
+          "default": [
+            "default_shop:"
+          ],
+          "io": [
+            "io_shop:"
+          ],
+          "limiter": [
+            "limiter_shop:",
+            "b_",
+            "rate-limit:"
+          ],
+          "model": [
+            "model_shop:"
+          ],
+          "queue": [
+            "bull_shop:"
+          ],
+          "redlock": [
+            "redlock_shop:",
+            "cabloy:"
+          ],
+          "summer": [
+            "summer_shop:"
+          ],
+          "worker": [
+            "worker_shop:"
+          ]
+        }
+      },
       "revisions": {
         "new": {
           "port": 7102,

@@ -117,6 +117,7 @@ impl Workload {
             history: cabloy_crds::agent_config::RunHistory::default(),
             notifications: None,
             queues: None,
+            redis_load: None,
             unusable_schedules: BTreeSet::new(),
         };
         Self {

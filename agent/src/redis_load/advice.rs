@@ -1,0 +1,249 @@
+//! Decides which warnings a server gets, and which edit helps. This module does no I/O.
+//!
+//! A message has no changing number. Otherwise the operator would write the status again and again.
+
+use std::time::Duration;
+
+use cabloy_crds::agent_status::Problem;
+use cabloy_crds::enums::Framework;
+use cabloy_crds::names::{BROADCAST_ROLE, CACHE_ROLE, QUEUE_ROLE, REDLOCK_ROLE};
+use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::queue_report::QueueCounts;
+use cabloy_crds::redis_load::{BEFORE_EDIT, OTHER, ServerLoad, UNKNOWN, percent};
+
+use super::trend::{Counters, Rate, Trend, WINDOW};
+use crate::config::files::LoadedConfig;
+
+/// Time for which a server may fail before that is a warning. Also the time over which the shown rates are measured.
+const MINUTE: Duration = Duration::from_mins(1);
+
+/// Maximum share of `maxmemory` and of `maxclients` without a warning, in percent.
+const FULL: u64 = 80;
+
+/// Maximum share of one core without a warning, in percent.
+const BUSY: u64 = 70;
+
+/// Number of points below its threshold at which a warning ends.
+const HYSTERESIS: u64 = 10;
+
+/// Number of completed and of failed jobs that the advice keeps in each queue.
+const KEPT_JOBS: u32 = 1_000;
+
+/// Roles with caches.
+const CACHES: [&str; 3] = [CACHE_ROLE, "model", "summer"];
+
+/// What the advice must know about the app.
+#[derive(Debug, Default)]
+pub(super) struct App {
+    /// Role that has the queues.
+    queue_role: String,
+    /// Whether the agents move its jobs to a new server.
+    moves_jobs: bool,
+    /// Whether all roles share one connection, as in a Vona app that does not merge its configuration.
+    has_one_connection: bool,
+    /// Numbers of finished jobs, of those that the advice would remove, and of all. `None` if none is known.
+    jobs: Option<[u64; 3]>,
+}
+
+impl App {
+    pub(super) fn new(loaded: &LoadedConfig, queues: &[QueueCounts]) -> Self {
+        let file = &loaded.file;
+        let is_cabloy = file.app.framework != Framework::Generic;
+        let own = file.queues.as_ref().filter(|_| !is_cabloy);
+        let history = file.queues.as_ref().and_then(|it| it.history);
+        // Counts are sums over tenants. So they can exceed a limit that the advice would not lower.
+        let surplus = |jobs: u64, limit: Option<u32>| match limit {
+            Some(0..=KEPT_JOBS) => 0,
+            _ => jobs.saturating_sub(KEPT_JOBS.into()),
+        };
+        let sum = |count: &dyn Fn(&QueueCounts) -> u64| queues.iter().map(count).sum();
+        let jobs = [
+            sum(&|it| it.completed + it.failed),
+            sum(&|it| {
+                surplus(it.completed, history.and_then(|it| it.completed))
+                    + surplus(it.failed, history.and_then(|it| it.failed))
+            }),
+            sum(&|it| it.completed + it.failed + it.waiting + it.active + it.delayed),
+        ];
+        Self {
+            queue_role: own.map_or(QUEUE_ROLE, |it| &it.role).to_owned(),
+            moves_jobs: is_cabloy,
+            has_one_connection: file.app.framework == Framework::Vona
+                && !loaded.clients.contains_key(QUEUE_ROLE),
+            jobs: (!queues.is_empty()).then_some(jobs),
+        }
+    }
+
+    /// Returns the advice to give a role its own server, with the edit.
+    fn split(&self, role: &str) -> String {
+        let (effect, more) = match role {
+            QUEUE_ROLE if self.moves_jobs => (". Its jobs follow", ""),
+            "auth" if self.moves_jobs => (". Users stay signed in", ", move: Copy"),
+            _ => (". It starts empty there", ""),
+        };
+        let first = if self.has_one_connection {
+            ". First let the app merge its configuration, and set app.configMerge"
+        } else {
+            ""
+        };
+        format!(
+            "give role {role} its own server{effect}{first}{BEFORE_EDIT}redis: {{roles: {{{role}: {{host: NEW-SERVER{more}}}}}}}"
+        )
+    }
+}
+
+/// Past of one server.
+#[derive(Debug, Default)]
+pub(super) struct Advisor {
+    trend: Trend,
+    failing_since: Option<Duration>,
+    /// Warnings after the last answer.
+    warnings: Vec<Problem>,
+}
+
+impl Advisor {
+    /// Adds the rates to `load`, and returns the warnings. `failure` says why a role cannot use the server.
+    pub(super) fn advise(
+        &mut self,
+        load: &mut ServerLoad,
+        counters: Option<Counters>,
+        failure: Option<String>,
+        app: &App,
+        now: Duration,
+    ) -> Vec<Problem> {
+        let mut lasting = None;
+        if let Some(counters) = counters {
+            self.trend.add(now, counters);
+            let rate = self.trend.rate(MINUTE);
+            load.cpu_percent = rate.map(|it| it.cpu_percent);
+            load.script_percent = rate.and_then(|it| it.script_percent);
+            lasting = self.trend.rate(WINDOW).filter(|it| it.span >= WINDOW);
+        }
+        let jobs = app.jobs.filter(|_| has(load, &app.queue_role));
+        load.finished_jobs = jobs.map(|[finished, ..]| finished);
+        let problem = |reason, message| Problem {
+            reason,
+            message,
+            path: Some(load.server.clone()),
+        };
+        // Silence is no evidence that a warning has ended.
+        if load.up {
+            let exceeds = |kind, share: Option<u64>, limit: u64| {
+                let is_open = self.warnings.iter().any(|it| it.reason == kind);
+                share > Some(limit - if is_open { HYSTERESIS } else { 0 })
+            };
+            let share = |used: Option<u64>, limit: Option<u64>| percent(used?, limit?);
+            let memory = share(load.memory_bytes, load.max_memory_bytes);
+            let clients = share(load.clients, load.max_clients);
+            let cpu = lasting.map(|it| it.cpu_percent);
+            let found = [
+                (ProblemKind::RedisEvicts, None, evicts(load, app)),
+                (
+                    ProblemKind::RedisFull,
+                    Some((memory, FULL)),
+                    full(load, app),
+                ),
+                (
+                    ProblemKind::RedisBusy,
+                    Some((cpu, BUSY)),
+                    lasting.map(|it| busy(load, app, it)),
+                ),
+                (
+                    ProblemKind::RedisCrowded,
+                    Some((clients, FULL)),
+                    Some(crowded(load, app)),
+                ),
+            ];
+            let found = found.into_iter().filter_map(|(kind, threshold, message)| {
+                let is_due = threshold.is_none_or(|(share, limit)| exceeds(kind, share, limit));
+                Some(problem(kind, message.filter(|_| is_due)?))
+            });
+            self.warnings = found.collect();
+        }
+        self.failing_since = failure.as_ref().map(|_| self.failing_since.unwrap_or(now));
+        let is_lasting = self.failing_since.is_some_and(|it| it + MINUTE <= now);
+        let unreachable = failure.filter(|_| is_lasting);
+        let unreachable = unreachable.map(|it| problem(ProblemKind::RoleUnreachable, it));
+        unreachable
+            .into_iter()
+            .chain(self.warnings.clone())
+            .collect()
+    }
+}
+
+fn has(load: &ServerLoad, role: &str) -> bool {
+    load.roles.iter().any(|it| it == role)
+}
+
+/// Returns the first of these roles that shares the server with another role.
+fn movable<'a>(load: &ServerLoad, roles: &[&'a str]) -> Option<&'a str> {
+    let mut roles = roles.iter().copied();
+    roles.find(|it| has(load, it) && load.roles.len() > 1)
+}
+
+fn eviction_policy(load: &ServerLoad) -> Option<&str> {
+    load.policy.as_deref().filter(|it| *it != "noeviction")
+}
+
+fn evicts(load: &ServerLoad, app: &App) -> Option<String> {
+    let policy = eviction_policy(load)?;
+    let mut lasting = vec![app.queue_role.as_str(), "auth", "io"];
+    lasting.retain(|it| has(load, it));
+    let caches = movable(load, &CACHES).map(|it| format!(", and {}", app.split(it)));
+    let (roles, caches) = (lasting.join(", "), caches.unwrap_or_default());
+    (!lasting.is_empty()).then(|| {
+        format!("maxmemory-policy is {policy}, so Redis may evict the data of role {roles}: set it to noeviction{caches}")
+    })
+}
+
+fn full(load: &ServerLoad, app: &App) -> Option<String> {
+    let may_lose = |it: &str| CACHES.contains(&it) || ["limiter", BROADCAST_ROLE].contains(&it);
+    if eviction_policy(load).is_some() && load.roles.iter().all(|it| may_lose(it)) {
+        return None;
+    }
+    let largest = match &load.roles[..] {
+        [only] => Some((only.as_str(), 100)),
+        _ => load.memory_shares().first().copied(),
+    };
+    let holds_old_jobs = |share: u64| {
+        let jobs = app.jobs.unwrap_or_default();
+        matches!(jobs, [_, surplus, all] if surplus.saturating_mul(share) > all.saturating_mul(50))
+    };
+    let advice = match largest {
+        Some((role, share)) if role == app.queue_role && holds_old_jobs(share) => format!(
+            ", mostly with finished jobs: keep fewer{BEFORE_EDIT}queues: {{history: {{completed: {KEPT_JOBS}, failed: {KEPT_JOBS}}}}}"
+        ),
+        Some((OTHER, _)) => {
+            ", and keys of none of its roles use the most, such as those of other apps or of a role that has moved: raise maxmemory".to_owned()
+        }
+        Some((role, _)) if load.roles.len() > 1 && ![UNKNOWN, REDLOCK_ROLE].contains(&role) => {
+            format!(", and role {role} uses the most: raise maxmemory, or {}", app.split(role))
+        }
+        _ => ": raise maxmemory".to_owned(),
+    };
+    Some(format!("the memory is nearly full{advice}"))
+}
+
+fn busy(load: &ServerLoad, app: &App, rate: Rate) -> String {
+    let (cause, role) = match rate.script_percent {
+        Some(51..) => (", mostly with scripts", movable(load, &[&app.queue_role])),
+        Some(_) => (", mostly with plain commands", movable(load, &CACHES)),
+        None => ("", None),
+    };
+    let advice = match role {
+        Some(role) => app.split(role),
+        None if load.roles.len() > 1 => "use a faster server, or give a role its own".to_owned(),
+        None => "use a faster server".to_owned(),
+    };
+    format!("the CPU has been busy for 10 minutes{cause}: {advice}")
+}
+
+fn crowded(load: &ServerLoad, app: &App) -> String {
+    // Each process opens connections for each queue of each tenant.
+    let queue = movable(load, &[&app.queue_role]).map(|it| format!(", or {}", app.split(it)));
+    let queue = queue.unwrap_or_default();
+    format!("it accepts few more clients: raise maxclients{queue}")
+}
+
+#[cfg(test)]
+mod tests;

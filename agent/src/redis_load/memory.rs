@@ -1,0 +1,142 @@
+//! Estimates the memory of each role from random keys. No key leaves this module: it may be the ID of a session.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use cabloy_crds::redis_load::{OTHER, RedisLoad, UNKNOWN};
+use redis::RedisResult;
+
+use super::servers::Reading;
+use crate::redis::dial::Connection;
+use crate::redis::error::NodeError;
+
+/// Interval between two estimates, while the used memory stays about the same.
+const INTERVAL: Duration = Duration::from_mins(5);
+
+/// Number of keys in one pipeline.
+const BATCH: u64 = 100;
+
+/// Maximum number of pipelines for one database. With 2,000 keys, a share is exact to about 5 points.
+const MAX_BATCHES: u64 = 20;
+
+/// Result of one sample.
+#[derive(Debug)]
+pub(super) struct Estimate {
+    at: Duration,
+    /// Used memory of the server at that time.
+    used: u64,
+    /// Bytes by role, or the reason why they are unknown.
+    pub roles: Result<BTreeMap<String, u64>, String>,
+}
+
+impl Estimate {
+    /// Returns whether the estimate still holds. A server that fills within minutes must not get advice from before.
+    pub(super) fn is_fresh(&self, used: u64, now: Duration) -> bool {
+        now.saturating_sub(self.at) < INTERVAL && used.abs_diff(self.used) < self.used / 5
+    }
+}
+
+pub(super) async fn estimate(
+    reading: &mut Reading,
+    settings: &RedisLoad,
+    used: u64,
+    now: Duration,
+) -> Estimate {
+    let roles = sample(reading, settings, used).await.map_err(|error| {
+        let error = NodeError::from(error);
+        format!("memory by role needs +randomkey +memory|usage: {error}")
+    });
+    Estimate {
+        at: now,
+        used,
+        roles,
+    }
+}
+
+async fn sample(
+    reading: &mut Reading,
+    settings: &RedisLoad,
+    used: u64,
+) -> RedisResult<BTreeMap<String, u64>> {
+    let mut roles = BTreeMap::<String, u64>::new();
+    for (db, mut connection) in std::mem::take(&mut reading.databases) {
+        let keys = reading.keys(db);
+        let batches = keys.div_ceil(BATCH / 10).min(MAX_BATCHES);
+        for _ in 0..batches {
+            for (key, bytes) in random_keys(&mut connection).await? {
+                let prefixes = reading.roles.iter().flat_map(|role| {
+                    let prefixes = settings.prefixes.get(role).into_iter().flatten();
+                    prefixes.map(move |prefix| (role.as_str(), prefix))
+                });
+                let owner = prefixes
+                    .filter(|(_, prefix)| key.starts_with(prefix.as_bytes()))
+                    .max_by_key(|(_, prefix)| prefix.len());
+                let role = owner.map_or(OTHER, |(role, _)| role);
+                *roles.entry(role.to_owned()).or_default() +=
+                    scaled(bytes, keys, batches * BATCH, used);
+            }
+        }
+    }
+    let explained: u64 = roles.values().sum();
+    if explained < used / 2 {
+        roles.insert(UNKNOWN.to_owned(), used - explained);
+    }
+    Ok(roles)
+}
+
+/// Returns the memory for which one key of a sample stands. A huge key, such as the list of a queue, has few equals.
+fn scaled(bytes: u64, keys: u64, sampled: u64, used: u64) -> u64 {
+    (bytes.saturating_mul(keys) / sampled).min(bytes.max(used / 20))
+}
+
+/// Returns random keys with their sizes. It leaves out keys that have just expired, or that the user may not read.
+async fn random_keys(connection: &mut Connection) -> RedisResult<Vec<(Vec<u8>, u64)>> {
+    let mut random = redis::pipe();
+    for _ in 0..BATCH {
+        random.cmd("RANDOMKEY");
+    }
+    random.ignore_errors();
+    let keys: Vec<RedisResult<Option<Vec<u8>>>> = random.query_async(connection).await?;
+    let keys = keys.into_iter().filter_map(Result::transpose);
+    let keys = keys.collect::<RedisResult<Vec<_>>>()?;
+    if keys.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut usage = redis::pipe();
+    for key in &keys {
+        usage.cmd("MEMORY").arg("USAGE").arg(key);
+    }
+    usage.ignore_errors();
+    let sizes: Vec<RedisResult<Option<u64>>> = usage.query_async(connection).await?;
+    if let Some(Err(error)) = sizes.first().filter(|_| sizes.iter().all(Result::is_err)) {
+        return Err(error.clone());
+    }
+    let pairs = keys.into_iter().zip(sizes);
+    Ok(pairs
+        .filter_map(|(key, size)| Some((key, size.ok()??)))
+        .collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_huge_key_in_the_sample_stands_only_for_itself() {
+        let used = 1_000_000_000;
+        assert_eq!(scaled(1_000, 1_000_000, 2_000, used), 500_000);
+        assert_eq!(scaled(80_000_000, 1_000_000, 2_000, used), 80_000_000);
+    }
+
+    #[test]
+    fn an_estimate_is_repeated_after_five_minutes_or_when_the_memory_changes_much() {
+        let estimate = Estimate {
+            at: Duration::ZERO,
+            used: 1_000,
+            roles: Ok(BTreeMap::new()),
+        };
+        let is_fresh = |used, seconds| estimate.is_fresh(used, Duration::from_secs(seconds));
+        assert!(is_fresh(1_100, 299));
+        assert!(!is_fresh(1_000, 300) && !is_fresh(1_300, 15) && !is_fresh(700, 15));
+    }
+}

@@ -1,0 +1,215 @@
+//! Finds out which roles share a server, and reads its `INFO`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use cabloy_crds::agent_config::RedisClient;
+use cabloy_crds::names::{DEFAULT_CONNECTION, REDLOCK_ROLE};
+use cabloy_crds::redis_load::{RedisLoad, ServerLoad};
+use cabloy_redlock::ErrorKind;
+use futures::future::join_all;
+use redis::InfoDict;
+
+use super::trend::Counters;
+use crate::config::files::{LoadedConfig, read_server};
+use crate::redis::Server;
+use crate::redis::dial::Connection;
+use crate::redis::error::NodeError;
+use crate::redis::role_connections::RoleConnections;
+
+/// Answers of one server in one round.
+#[derive(Debug, Default)]
+pub(super) struct Reading {
+    pub name: String,
+    pub roles: BTreeSet<String>,
+    /// A connection to each database that a role uses. Empty if the server has not answered.
+    pub databases: BTreeMap<u32, Connection>,
+    info: Option<InfoDict>,
+    commands: Option<InfoDict>,
+    /// Roles that cannot use the server, with the error.
+    failures: Vec<(BTreeSet<String>, NodeError)>,
+    /// Other reasons why numbers are unknown.
+    errors: BTreeSet<String>,
+}
+
+/// Reads all servers at the same time.
+pub(super) async fn read(
+    loaded: &LoadedConfig,
+    settings: &RedisLoad,
+    connections: &RoleConnections,
+) -> Vec<Reading> {
+    let clients = distinct_clients(loaded, settings);
+    let with_secrets = move || {
+        let read = clients.into_iter().map(|(client, roles)| {
+            let field = roles.first().map_or("", String::as_str);
+            let server = read_server(&client, field).map_err(|it| it.message);
+            (client, roles, server)
+        });
+        read.collect::<Vec<_>>()
+    };
+    let clients = tokio::task::spawn_blocking(with_secrets).await;
+    let clients = clients.unwrap_or_default();
+    let servers = clients.iter().filter_map(|it| it.2.as_ref().ok());
+    let wanted: BTreeSet<_> = servers.map(slot).collect();
+    connections.retain(|it| wanted.contains(it));
+    let readings = clients.into_iter().map(async |(client, roles, server)| {
+        let mut reading = Reading {
+            name: client.endpoint.to_string(),
+            roles,
+            ..Reading::default()
+        };
+        match server {
+            Ok(server) => {
+                reading.name.clone_from(&server.name);
+                if let Err(error) = reading.query(&server, connections).await {
+                    reading.failures.push((reading.roles.clone(), error));
+                }
+            }
+            // This is no warning: during a rollout, only new pods have the Secret of a new server.
+            Err(error) => _ = reading.errors.insert(error),
+        }
+        reading
+    });
+    let mut servers = Vec::<Reading>::new();
+    for reading in join_all(readings).await {
+        match servers.iter_mut().find(|it| it.is_same_server(&reading)) {
+            Some(server) => server.merge(reading),
+            None => servers.push(reading),
+        }
+    }
+    servers
+}
+
+/// Returns the name of the connection to a server. Two roles may log in as different users.
+fn slot(server: &Server) -> String {
+    server.secrets().to_string()
+}
+
+/// Returns each client once, with the roles that use it.
+fn distinct_clients(
+    loaded: &LoadedConfig,
+    settings: &RedisLoad,
+) -> Vec<(RedisClient, BTreeSet<String>)> {
+    let mut distinct = Vec::<(RedisClient, BTreeSet<String>)>::new();
+    for role in settings.prefixes.keys().chain(loaded.clients.keys()) {
+        let own = loaded.clients.get(role);
+        let clients = own.or(loaded.clients.get(DEFAULT_CONNECTION));
+        for mut client in clients.cloned().unwrap_or_default() {
+            client.key_prefix = None;
+            match distinct.iter_mut().find(|it| it.0 == client) {
+                Some((_, roles)) => _ = roles.insert(role.clone()),
+                None => distinct.push((client, [role.clone()].into())),
+            }
+        }
+    }
+    // A server gets the name of its first client. The user of the election may read only its own keys.
+    distinct.sort_by_key(|(_, roles)| roles.iter().all(|it| it == REDLOCK_ROLE));
+    distinct
+}
+
+impl Reading {
+    async fn query(&mut self, server: &Server, all: &RoleConnections) -> Result<(), NodeError> {
+        let mut connection = all.connection(&slot(server), server).await?;
+        // Redis 6 takes only one section at a time.
+        for (section, answer) in [
+            ("default", &mut self.info),
+            ("commandstats", &mut self.commands),
+        ] {
+            let info = redis::cmd("INFO").arg(section).take();
+            match info
+                .query_async(&mut connection)
+                .await
+                .map_err(NodeError::from)
+            {
+                Ok(info) => *answer = Some(info),
+                Err(it) if matches!(it.kind, ErrorKind::NoPermission | ErrorKind::Protocol) => {
+                    self.errors.insert(format!("the load needs +info: {it}"));
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        self.databases.insert(server.db, connection);
+        Ok(())
+    }
+
+    fn is_same_server(&self, other: &Self) -> bool {
+        // Some managed services report the same made-up ID for all servers.
+        let is_real = |id: &String| id.len() == 40 && id.bytes().any(|it| it != b'0');
+        let id = self.get("run_id").filter(is_real);
+        self.name == other.name || id.is_some() && id == other.get("run_id")
+    }
+
+    fn merge(&mut self, other: Self) {
+        self.roles.extend(other.roles);
+        for (db, connection) in other.databases {
+            self.databases.entry(db).or_insert(connection);
+        }
+        self.info = self.info.take().or(other.info);
+        self.commands = self.commands.take().or(other.commands);
+        self.failures.extend(other.failures);
+        self.errors.extend(other.errors);
+    }
+
+    fn get<T: redis::FromRedisValue>(&self, field: &str) -> Option<T> {
+        self.info.as_ref()?.get(field)
+    }
+
+    /// Returns the number of keys in a database.
+    pub(super) fn keys(&self, db: u32) -> u64 {
+        let keys = part(self.info.as_ref(), &format!("db{db}"), "keys=");
+        keys.unwrap_or(0)
+    }
+
+    /// Returns the numbers that need no earlier reading.
+    pub(super) fn load(&self) -> ServerLoad {
+        let failures = self.failures.iter().map(describe);
+        ServerLoad {
+            server: self.name.clone(),
+            roles: self.roles.iter().cloned().collect(),
+            up: !self.databases.is_empty(),
+            memory_bytes: self.get("used_memory"),
+            max_memory_bytes: self.get("maxmemory"),
+            policy: self.get("maxmemory_policy"),
+            evicted_keys: self.get("evicted_keys"),
+            clients: self.get("connected_clients"),
+            max_clients: self.get("maxclients"),
+            errors: failures.chain(self.errors.iter().cloned()).collect(),
+            ..ServerLoad::default()
+        }
+    }
+
+    pub(super) fn counters(&self) -> Option<Counters> {
+        let cpu = |thread: &str| {
+            let seconds = |mode| self.get::<f64>(&format!("used_cpu_{mode}{thread}"));
+            Duration::try_from_secs_f64(seconds("sys")? + seconds("user")?).ok()
+        };
+        let commands = self.commands.as_ref().filter(|it| !it.is_empty());
+        let micros = |command| part(commands, command, "usec=").unwrap_or(0);
+        let scripts = micros("cmdstat_eval").saturating_add(micros("cmdstat_evalsha"));
+        Some(Counters {
+            run_id: self.get("run_id"),
+            cpu: cpu("_main_thread").or_else(|| cpu(""))?,
+            scripts: commands.map(|_| Duration::from_micros(scripts)),
+        })
+    }
+
+    /// Returns why a role cannot use the server. The election reports on its masters itself.
+    pub(super) fn failure(&self) -> Option<String> {
+        let mut failures = self.failures.iter();
+        let is_reported = failures.any(|(roles, _)| roles.contains(REDLOCK_ROLE));
+        let failures: Vec<_> = self.failures.iter().map(describe).collect();
+        (!failures.is_empty() && !is_reported).then(|| failures.join("; "))
+    }
+}
+
+fn describe((roles, error): &(BTreeSet<String>, NodeError)) -> String {
+    let roles = roles.iter().cloned().collect::<Vec<_>>().join(", ");
+    format!("role {roles} cannot use it: {error}")
+}
+
+/// Returns a number from a field such as `db0:keys=1,expires=0`.
+fn part(info: Option<&InfoDict>, field: &str, name: &str) -> Option<u64> {
+    let text: String = info?.get(field)?;
+    let mut parts = text.split(',');
+    parts.find_map(|it| it.strip_prefix(name))?.parse().ok()
+}

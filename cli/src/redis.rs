@@ -1,0 +1,193 @@
+//! `cabloy redis`: shows the load of each Redis server, and the edit that helps.
+
+use std::fmt::Write as _;
+
+use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
+use cabloy_crds::problem::{ConditionType, ProblemKind};
+use cabloy_crds::redis_load::{BEFORE_EDIT, ServerLoad};
+use clap::Args;
+use serde::Serialize;
+use serde_json::json;
+
+use crate::app::App;
+use crate::cluster::ClusterArgs;
+use crate::failure::Failure;
+use crate::queues::number;
+use crate::text::{self, Output};
+
+/// Roles that work with scripts. The others use plain commands.
+const SCRIPT_ROLES: [&str; 3] = ["limiter", QUEUE_ROLE, REDLOCK_ROLE];
+
+/// Options of `cabloy redis`.
+#[derive(Debug, Args)]
+pub struct RedisArgs {
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    /// Output format. Later versions only add fields
+    #[arg(short, long)]
+    output: Option<Output>,
+}
+
+/// Problem of a Redis server.
+#[derive(Debug, Serialize)]
+pub struct Advice<'a> {
+    pub reason: &'a str,
+    pub message: &'a str,
+    /// YAML for the `spec` of the resource.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub edit: Option<&'a str>,
+}
+
+/// Runs the command.
+pub async fn run(args: RedisArgs) -> Result<(), Failure> {
+    let cluster = args.cluster.connect().await?;
+    let app = cluster.read(&cluster.resource().await?, 1).await?;
+    if !app.watches_redis {
+        return Err(Failure::Usage(format!(
+            "the Redis servers of {} are not watched: that needs agents, role redlock, and no agent.watchRedis: false",
+            app.name
+        )));
+    }
+    if app.redis_servers.is_empty() {
+        let why = why_unknown(&app);
+        return Err(Failure::Cluster(format!("the load is unknown: {why}")));
+    }
+    if let Some(Output::Json) = args.output {
+        return text::print_json(&json!({"servers": app.redis_servers, "advice": advice(&app)}));
+    }
+    text::print(&table(&app));
+    Ok(())
+}
+
+/// Returns why there is no report.
+pub fn why_unknown(app: &App) -> String {
+    match (&app.leader, &app.summary_only) {
+        (Some(leader), _) if app.is_led() => format!(
+            "leader {} has not reported it yet; if its agent is of an earlier release, update it with kubectl rollout restart",
+            leader.pod
+        ),
+        (_, Some(why)) => why.clone(),
+        _ => format!("no pod leads: {}", app.message),
+    }
+}
+
+/// Returns the problems of all Redis servers.
+pub fn advice(app: &App) -> Vec<Advice<'_>> {
+    let advice = app.problems.iter().filter_map(|it| {
+        let kind = ProblemKind::named(&it.reason)?;
+        let parts = it.message.split_once(BEFORE_EDIT);
+        let parts = parts.filter(|_| ProblemKind::OF_LOAD.contains(&kind));
+        (kind.condition() == ConditionType::RedisHealthy).then(|| Advice {
+            reason: &it.reason,
+            message: parts.map_or(&it.message, |it| it.0),
+            edit: parts.map(|it| it.1),
+        })
+    });
+    advice.collect()
+}
+
+/// Returns CPU, memory, clients and policy. An unknown one is `?`.
+pub fn cells(load: &ServerLoad) -> [String; 4] {
+    let of = |used: Option<u64>, limit: Option<u64>, text: fn(u64) -> String| {
+        let limit = limit.map_or("?".to_owned(), |it| {
+            if it == 0 { "∞".to_owned() } else { text(it) }
+        });
+        used.map(|used| format!("{} / {limit}", text(used)))
+    };
+    let evicted = load.evicted_keys.filter(|it| *it > 0);
+    let evicted = evicted.map_or(String::new(), |it| format!(", {} evicted", number(it)));
+    let cells = [
+        load.cpu_percent.map(|it| format!("{it}%")),
+        of(load.memory_bytes, load.max_memory_bytes, size),
+        of(load.clients, load.max_clients, number),
+        load.policy.as_ref().map(|it| format!("{it}{evicted}")),
+    ];
+    cells.map(|it| it.unwrap_or_else(|| "?".to_owned()))
+}
+
+/// Returns a size in the units of `maxmemory`.
+fn size(bytes: u64) -> String {
+    let (unit, name) = if bytes < 1 << 30 {
+        (1 << 20, "MB")
+    } else {
+        (1 << 30, "GB")
+    };
+    let tenths = bytes.saturating_add(unit / 20) / (unit / 10);
+    format!("{}.{} {name}", tenths / 10, tenths % 10)
+}
+
+/// Returns the share of each role in the memory, if it is known.
+pub fn memory_by_role(load: &ServerLoad) -> Option<String> {
+    let shares = load.memory_shares().into_iter();
+    let shares: Vec<_> = shares
+        .map(|(role, share)| format!("{role} {share}%"))
+        .collect();
+    (!shares.is_empty()).then(|| shares.join(", "))
+}
+
+/// Returns the shares of scripts and of other commands in the CPU time, with these words for them.
+pub fn cpu_by_kind(load: &ServerLoad, scripts: &str, others: &str) -> Option<String> {
+    // An idle server spends its time on neither.
+    let is_telling = load.cpu_percent > Some(0) && load.roles.len() > 1;
+    let share = (load.script_percent.filter(|_| is_telling)?.min(100) + 2) / 5 * 5;
+    let group = |name: &str, share: u64, has_scripts: bool| {
+        let roles = load.roles.iter().map(String::as_str);
+        let roles: Vec<_> = roles
+            .filter(|it| SCRIPT_ROLES.contains(it) == has_scripts)
+            .collect();
+        format!("{name} {share}% ({})", roles.join(", ")).replace(" ()", "")
+    };
+    Some(format!(
+        "{}, {}",
+        group(scripts, share, true),
+        group(others, 100 - share, false)
+    ))
+}
+
+fn table(app: &App) -> String {
+    let titles = ["SERVER", "ROLES", "CPU", "MEMORY", "CLIENTS", "POLICY"];
+    let mut rows = vec![titles.map(str::to_owned).to_vec()];
+    let mut details = vec![Vec::new()];
+    for it in &app.redis_servers {
+        rows.push([&[it.server.clone(), it.roles.join(" ")], &cells(it)[..]].concat());
+        let lines = [
+            ("memory, about:", memory_by_role(it)),
+            ("CPU, about:", cpu_by_kind(it, "scripts", "other commands")),
+            ("finished jobs:", it.finished_jobs.map(number)),
+        ];
+        let errors = it.errors.iter().map(|it| ("UNKNOWN:", Some(it.clone())));
+        let lines = lines.into_iter().chain(errors);
+        let lines = lines.filter_map(|(title, text)| Some(format!("  {title:<16}{}\n", text?)));
+        details.push(lines.collect());
+    }
+    let mut text = String::new();
+    for (row, details) in text::table(&rows).lines().zip(details) {
+        let _ = write!(text, "{row}\n{}", details.concat());
+    }
+    for it in advice(app) {
+        let _ = match it.edit {
+            Some(edit) => writeln!(text, "\n{}   {}. Write:\n    {edit}", it.reason, it.message),
+            None => writeln!(text, "\n{}   {}", it.reason, it.message),
+        };
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixtures::{golden, loaded, state};
+
+    #[test]
+    fn the_table_shows_each_server_with_its_roles_and_the_edit_that_helps() {
+        golden("redis.txt", &table(&loaded()));
+    }
+
+    #[test]
+    fn a_missing_report_has_a_reason() {
+        let mut app = state(&json!({}));
+        assert!(why_unknown(&app).contains("has not reported it yet"));
+        app.leader = None;
+        assert!(why_unknown(&app).starts_with("no pod leads"));
+    }
+}

@@ -1,0 +1,105 @@
+//! Resolves which keys belong to which role, so that the leader can say which role fills a server.
+
+use cabloy_crds::{
+    agent_config::Queues,
+    names::{QUEUE_ROLE, REDLOCK_ROLE},
+    redis_load::RedisLoad,
+    resource::{CabloyClusterSpec, Framework},
+};
+
+use super::{
+    ResolvedRole, ValidationError,
+    roles::{VONA_ROLES, has_one_connection},
+};
+
+/// Returns the prefixes of all roles, if a leader is to watch their servers.
+pub(super) fn resolve(
+    spec: &CabloyClusterSpec,
+    app_name: &str,
+    roles: &[ResolvedRole],
+    queues: Option<&Queues>,
+    refusals: &mut Vec<ValidationError>,
+) -> Option<RedisLoad> {
+    let agent = spec.agent.clone().unwrap_or_default();
+    let has_leader = agent.enabled() && roles.iter().any(|it| it.name == REDLOCK_ROLE);
+    if agent.watch_redis == Some(true) && !has_leader {
+        refusals.push(ValidationError::invalid(
+            "agent.watchRedis",
+            "needs a leader: enable the agents and add role redlock, or remove it",
+        ));
+    }
+    if agent.watch_redis == Some(false) || !has_leader {
+        return None;
+    }
+    let is_cabloy = spec.app.framework != Framework::Generic;
+    let prefixes = |name: &str| {
+        let role = roles.iter().find(|it| it.name == name);
+        let own = role.and_then(|it| it.clients().first()?.key_prefix.clone());
+        let usual = is_cabloy.then(|| format!("{name}_{app_name}:"));
+        let mut prefixes = Vec::from_iter(own.or(usual).filter(|it| !it.is_empty()));
+        match name {
+            REDLOCK_ROLE => prefixes.push("cabloy:".to_owned()),
+            QUEUE_ROLE if is_cabloy => prefixes = vec![format!("bull_{app_name}:")],
+            // The limiters of `CabloyJS` 4 and of Vona.
+            "limiter" if is_cabloy => prefixes.extend(["b_", "rate-limit:"].map(str::to_owned)),
+            _ => {}
+        }
+        let queues = queues.filter(|it| !is_cabloy && it.role == name);
+        prefixes.extend(queues.map(|it| format!("{}:", it.prefix)));
+        (name.to_owned(), prefixes)
+    };
+    let shared = VONA_ROLES.iter().filter(|_| has_one_connection(&spec.app));
+    let names = roles.iter().map(|it| it.name.as_str());
+    Some(RedisLoad {
+        prefixes: names.chain(shared.copied()).map(prefixes).collect(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use crate::validate::tests::{refused, sound};
+
+    fn app(framework: &str, more: &Value) -> Value {
+        let mut spec = json!({ "app": { "name": "shop", "framework": framework }, "redis": { "host": "redis" } });
+        let fields = spec.as_object_mut().unwrap();
+        fields.extend(more.as_object().cloned().unwrap());
+        spec
+    }
+
+    #[test]
+    fn each_role_has_the_prefixes_that_its_framework_uses() {
+        let own =
+            json!({ "redis": { "host": "redis", "roles": { "io": { "keyPrefix": "ws:" } } } });
+        let bull = json!({ "queues": { "prefix": "bull" } });
+        for (framework, more, role, prefixes) in [
+            ("cabloy4", &own, "io", "ws:"),
+            ("cabloy4", &own, "auth", "auth_shop:"),
+            ("cabloy4", &own, "queue", "bull_shop:"),
+            ("cabloy4", &own, "redlock", "redlock_shop: cabloy:"),
+            ("vona", &json!({}), "model", "model_shop:"),
+            ("vona", &json!({}), "queue", "bull_shop:"),
+            ("generic", &json!({}), "default", ""),
+            ("generic", &bull, "default", "bull:"),
+        ] {
+            let load = sound(&app(framework, more)).redis_load.unwrap();
+            assert_eq!(
+                load.prefixes[role].join(" "),
+                prefixes,
+                "{framework} {role}"
+            );
+        }
+    }
+
+    #[test]
+    fn watching_can_be_switched_off_and_needs_a_leader() {
+        for agent in [json!({ "watchRedis": false }), json!({ "enabled": false })] {
+            let spec = app("generic", &json!({ "agent": agent }));
+            assert_eq!(sound(&spec).redis_load, None);
+        }
+        let agent = json!({ "agent": { "watchRedis": true, "enabled": false } });
+        let refusal = format!("{:?}", refused(&app("generic", &agent)));
+        assert!(refusal.contains("agent.watchRedis"), "{refusal}");
+    }
+}
