@@ -109,6 +109,7 @@ WHAT ?=
 MEASURED = $(if $(WHAT),$(measured-$(WHAT)),cabloy-agent cabloy-bench-elector cabloy-operator)
 measured-ticks = cabloy-agent
 measured-move = cabloy-agent
+measured-watching = cabloy-agent
 measured-election = cabloy-bench-elector
 measured-operator = cabloy-operator
 measured-fleet = cabloy-agent cabloy-operator

@@ -11,6 +11,7 @@ mod operator;
 mod program;
 mod report;
 mod ticks;
+mod watching;
 
 use std::fs;
 use std::path::PathBuf;
@@ -53,6 +54,8 @@ enum Part {
     Fleet,
     /// A move of 200,000 jobs to another server, beside a script with BullMQ
     Move,
+    /// Cost of watching queues and load, for a Redis with a million keys
+    Watching,
 }
 
 /// Settings that all parts share.
@@ -91,6 +94,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Operator => operator::run(&settings).await?,
             Part::Fleet => fleet::run(&settings).await?,
             Part::Move => moves::run(&settings).await?,
+            Part::Watching => watching::run(&settings).await?,
         };
         println!("\n{section}");
         sections.push(section);

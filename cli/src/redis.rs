@@ -90,7 +90,11 @@ pub fn advice(app: &App) -> Vec<Advice<'_>> {
 pub fn cells(load: &ServerLoad) -> [String; 4] {
     let of = |used: Option<u64>, limit: Option<u64>, text: fn(u64) -> String| {
         let limit = limit.map_or("?".to_owned(), |it| {
-            if it == 0 { "∞".to_owned() } else { text(it) }
+            if it == 0 {
+                "no limit".to_owned()
+            } else {
+                text(it)
+            }
         });
         used.map(|used| format!("{} / {limit}", text(used)))
     };

@@ -461,7 +461,10 @@ fn add_unknown_fields(key: &str, value: &mut Value) {
             for (key, value) in fields.iter_mut() {
                 add_unknown_fields(key, value);
             }
-            if !matches!(key, "revisions" | "startups" | "target" | "health") {
+            if !matches!(
+                key,
+                "revisions" | "startups" | "prefixes" | "target" | "health"
+            ) {
                 fields.insert("fromTheFuture".into(), json!({ "a": 1 }));
             }
         }

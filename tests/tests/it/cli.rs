@@ -29,7 +29,7 @@ pub struct User<'a> {
 
 impl User<'_> {
     /// Runs `cabloy`. Returns its exit code, and all that it prints.
-    async fn cabloy(&self, args: &[&str]) -> (i32, String) {
+    pub async fn cabloy(&self, args: &[&str]) -> (i32, String) {
         let output = tokio::process::Command::new(program("cabloy").unwrap())
             .args(args)
             .args(["--namespace", self.namespace])

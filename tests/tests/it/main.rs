@@ -23,6 +23,7 @@ mod resource;
 mod role_moves;
 mod roles;
 mod rolling_update;
+mod scale_out;
 mod startups;
 mod takeover;
 mod ticks;

@@ -48,7 +48,7 @@ impl Server {
         }
     }
 
-    /// Runs rounds with this share of a core, of which scripts take `scripts` percent. Returns the last warnings.
+    /// Runs rounds with this share of a core, and this share of scripts in it. Returns the last warnings.
     fn run(&mut self, rounds: u32, cpu: u32, scripts: u32) -> String {
         let mut problems = Vec::new();
         for _ in 0..rounds {
