@@ -19,11 +19,8 @@ const BATCH: u64 = 100;
 /// Maximum number of pipelines for one database. With 2,000 keys, a share is exact to about 5 points.
 const MAX_BATCHES: u64 = 20;
 
-/// End of the key of a queue's stream of events. In `BullMQ` 2, it repeats the data of the last thousands of jobs.
-const EVENTS: &[u8] = b":events";
-
-/// Maximum number of these streams that are measured in one database.
-const MAX_STREAMS: usize = 100;
+/// Maximum number of fields that Redis measures in one key. With its default of 5, it may miss the data of all jobs.
+const FIELDS: u32 = 32;
 
 /// Result of one sample.
 #[derive(Debug)]
@@ -68,7 +65,6 @@ async fn sample(
     for (db, mut connection) in std::mem::take(&mut reading.databases) {
         let keys = reading.keys(db);
         let batches = keys.div_ceil(BATCH / 10).min(MAX_BATCHES);
-        let mut streams = BTreeMap::new();
         for _ in 0..batches {
             for (key, bytes) in random_keys(&mut connection).await? {
                 let prefixes = reading.roles.iter().flat_map(|role| {
@@ -79,23 +75,9 @@ async fn sample(
                     .filter(|(_, prefix)| key.starts_with(prefix.as_bytes()))
                     .max_by_key(|(_, prefix)| prefix.len());
                 let role = owner.map_or(OTHER, |(role, _)| role);
-                let end = key.iter().rposition(|it| *it == b':');
-                let queue = end.filter(|_| role != OTHER && key.starts_with(b"bull"));
-                if let Some(end) = queue.filter(|_| streams.len() < MAX_STREAMS) {
-                    streams.insert([&key[..end], EVENTS].concat(), role);
-                }
-                if !streams.contains_key(&key) {
-                    *roles.entry(role.to_owned()).or_default() +=
-                        scaled(bytes, keys, batches * BATCH, used);
-                }
+                *roles.entry(role.to_owned()).or_default() +=
+                    scaled(bytes, keys, batches * BATCH, used);
             }
-        }
-        // Random keys would miss these few huge ones.
-        for (key, role) in streams {
-            let mut usage = redis::cmd("MEMORY");
-            usage.arg("USAGE").arg(key).arg("SAMPLES").arg(10_000);
-            let bytes: Option<u64> = usage.query_async(&mut connection).await?;
-            *roles.entry(role.to_owned()).or_default() += bytes.unwrap_or(0);
         }
     }
     let explained: u64 = roles.values().sum();
@@ -126,6 +108,7 @@ async fn random_keys(connection: &mut Connection) -> RedisResult<Vec<(Vec<u8>, u
     let mut usage = redis::pipe();
     for key in &keys {
         usage.cmd("MEMORY").arg("USAGE").arg(key);
+        usage.arg("SAMPLES").arg(FIELDS);
     }
     usage.ignore_errors();
     let sizes: Vec<RedisResult<Option<u64>>> = usage.query_async(connection).await?;

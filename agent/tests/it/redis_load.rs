@@ -217,3 +217,17 @@ async fn a_dead_server_of_any_role_is_a_warning_until_it_answers() {
         .await;
     assert_eq!(agent.metric(&up).await, "1");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_data_of_a_job_counts_whichever_of_its_fields_it_is_in() {
+    let server = Redis::start();
+    let stage = watching(&server);
+    let fill = "for n = 1, 200 do local job = 'bull_shop:queue:a:' .. n \
+        redis.call('HSET', job, 'data', string.rep('x', 100000)) \
+        for field = 1, 11 do redis.call('HSET', job, field, 1) end end";
+    let () = server.run(&["EVAL", fill, "0"]);
+    let agent = stage.agent("a").start();
+    let load = queue_server(&agent, |_| true).await;
+    let memory = load.role_memory_bytes["queue"];
+    assert!((18_000_000..26_000_000).contains(&memory), "{load:?}");
+}
