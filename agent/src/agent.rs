@@ -31,6 +31,7 @@ use crate::masters::memory::MemoryMaster;
 use crate::moves;
 use crate::native_schedules::{guard, takeover};
 use crate::notifications::notify;
+use crate::runner::serve_leader;
 use crate::server::{self, ListenError};
 use crate::state::{AgentState, Identity};
 use crate::telemetry::otlp;
@@ -155,10 +156,8 @@ impl Agent {
             "files",
             reload::watch_files(paths, environment, config, signing, end.clone()),
         );
-        tasks.spawn(
-            "health",
-            health::watch_app(app_seen, health, worker, end.clone()),
-        );
+        let checks = health::watch_app(app_seen, health, worker, end.clone());
+        tasks.spawn("health", checks);
         tasks.spawn(
             "warm-up",
             keep_warm::keep_warm(shared.clone(), worker_seen, end.clone()),
@@ -181,11 +180,14 @@ impl Agent {
         if let Some(port) = control_port {
             tasks.spawn("control", former::serve(port, drain.clone(), end.clone()));
         }
+        let memory = options.memory_master;
+        let runner = serve_leader(shared.clone(), memory.clone(), calls.clone(), end.clone());
+        tasks.spawn("runner", runner);
         tasks.spawn(
             "election",
             follow_files(
                 shared.clone(),
-                options.memory_master,
+                memory,
                 app,
                 electors.clone(),
                 end_election.clone(),

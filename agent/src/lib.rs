@@ -18,6 +18,7 @@
 //! * [`lifecycle`] has the readiness of the pod, the drain and the shutdown.
 //! * [`telemetry`] has metrics and traces. [`trace_context`] passes the IDs of a trace to the app.
 //! * [`clock`] reads the time.
+//! * [`runner`] calls the app for a leader in another pod.
 //! * [`former`] has the forms of earlier releases.
 
 pub mod agent;
@@ -38,6 +39,7 @@ pub mod probe;
 pub mod queues;
 pub mod redis;
 pub mod redis_load;
+pub mod runner;
 mod secret_text;
 pub mod server;
 pub mod state;

@@ -86,6 +86,9 @@ struct Run {
     /// Whether this agent may lead
     #[arg(long, env = "CABLOY_ELECT", default_value_t = true, action = clap::ArgAction::Set)]
     elect: bool,
+    /// Name of the pod's workload. Schedules with `workloads` choose pods by it
+    #[arg(long, env = "CABLOY_WORKLOAD", default_value = "")]
+    workload: String,
     /// Name of the agent outside Kubernetes. Default: host name and process ID
     #[arg(long, env = "CABLOY_AGENT_NAME", conflicts_with = "pod_name")]
     name: Option<String>,
@@ -136,6 +139,7 @@ impl Run {
             pod_hash,
             rollout_hash,
             elect,
+            workload,
             name,
             control_port,
         } = self;
@@ -169,6 +173,7 @@ impl Run {
             uid,
             environment,
             elect,
+            workload,
         };
         Options {
             identity,

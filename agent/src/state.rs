@@ -30,10 +30,12 @@ use crate::election::{Candidacy, Elector, Role};
 use crate::history::HistoryLog;
 use crate::queues::QueueCache;
 use crate::redis::role_connections::RoleConnections;
+use crate::runner::Mailbox;
 use crate::targets::dispatch::{CallLimit, Transports};
 use crate::telemetry::metrics::{Metrics, Snapshot};
 use crate::telemetry::traces::Traces;
 use cabloy_engine::runs::{OutcomeKind, Run};
+use cabloy_engine::spread::Member;
 use cabloy_engine::startup::{RuntimeEnvironment, is_outdated};
 
 /// Identity of the agent. It does not change while the process runs.
@@ -47,6 +49,8 @@ pub struct Identity {
     pub environment: RuntimeEnvironment,
     /// Whether this agent may lead.
     pub elect: bool,
+    /// Name of the pod's workload. Empty if it is unknown.
+    pub workload: String,
 }
 
 /// State that the parts of the agent share.
@@ -86,6 +90,8 @@ pub struct AgentState {
     redis_limit: CallLimit,
     /// Last counts of the app's queues.
     pub queues: QueueCache,
+    /// Messages between the engine and runners.
+    pub mailbox: Mailbox,
     /// History of runs.
     pub history: HistoryLog,
     /// Metrics of the agent.
@@ -163,12 +169,39 @@ impl AgentState {
             app_limit: CallLimit::default(),
             redis_limit: CallLimit::default(),
             queues: QueueCache::default(),
+            mailbox: Mailbox::default(),
             history,
             metrics,
             traces,
             board: Mutex::default(),
             calls: Mutex::default(),
         })
+    }
+
+    /// Returns this agent as leaders and runners know each other.
+    #[must_use]
+    pub fn member(&self) -> Member {
+        let Identity {
+            pod,
+            uid,
+            environment: _,
+            elect,
+            workload,
+        } = self.identity.clone();
+        let process = self.process.clone();
+        Member {
+            process,
+            pod,
+            uid,
+            workload,
+            elect,
+        }
+    }
+
+    /// Returns whether the last runs in the app have failed.
+    #[must_use]
+    pub fn is_failing(&self, now: Timestamp) -> bool {
+        self.board().failures.is_failing(now)
     }
 
     /// Returns the last valid configuration.
@@ -409,7 +442,15 @@ impl AgentState {
         let receivers = self.board().receivers.clone();
         let queues = self.shown_queues().unwrap_or_default();
         let redis_servers = self.board().redis_servers.clone();
+        let (term, now) = (self.board().term.clone(), self.time());
+        let runners = term.map(|it| {
+            it.engine
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .runners(now)
+        });
         self.metrics.encode(&Snapshot {
+            runners: runners.unwrap_or_default(),
             queues,
             redis_servers,
             schedules: schedules

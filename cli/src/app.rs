@@ -22,7 +22,7 @@ use serde::Serialize;
 use crate::command_name;
 use crate::failure::Failure;
 use crate::schedule::{Schedule, Sources};
-use crate::user_request::find;
+use crate::user_request::{find, select};
 
 /// State of an app.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -79,6 +79,14 @@ impl App {
             self.schedules.iter().map(|it| (it.name.as_str(), it)),
             name,
         )
+    }
+
+    /// Returns the schedule called `name`, or all its shards. The list is never empty.
+    ///
+    /// # Errors
+    /// The app has no such schedule.
+    pub fn shards(&self, name: &str) -> Result<Vec<&Schedule>, Failure> {
+        select(self.schedules.iter().map(|it| (it.name.as_str(), it)), name)
     }
 
     /// Returns whether the leader itself has answered.
@@ -462,14 +470,16 @@ fn schedules(
     now: Timestamp,
 ) -> Vec<Schedule> {
     let reports = leader.map(former::reports).unwrap_or_default();
-    let schedules = cluster.spec.schedules.iter().map(|spec| {
+    let specs = cluster.spec.schedules.iter();
+    let shards = specs.flat_map(|spec| spec.names().into_iter().map(move |name| (name, spec)));
+    let schedules = shards.map(|(name, spec)| {
         let sources = Sources {
-            plan: plans.iter().find(|it| it.name == spec.name),
-            report: reports.get(spec.name.as_str()),
-            stored: status.schedules.iter().find(|it| it.name == spec.name),
+            plan: plans.iter().find(|it| it.name == name),
+            report: reports.get(name.as_str()),
+            stored: status.schedules.iter().find(|it| it.name == name),
             has_pod,
         };
-        Schedule::new(spec, &sources, now)
+        Schedule::new(&name, spec, &sources, now)
     });
     schedules.collect()
 }

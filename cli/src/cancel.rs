@@ -43,7 +43,8 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
         text::print(&format!("No run of {name} is open. Nothing was changed.\n"));
         return Ok(());
     };
-    let before = app.schedule(&name)?;
+    let mut before = app.shards(&name)?;
+    before.retain(|it| it.is_open());
     let (schedule, by) = (name.clone(), cluster.user().await);
     cluster
         .request(&UserRequest::Cancel { schedule, at, by })
@@ -54,14 +55,21 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
         let Some(app) = read().await.ok().filter(App::is_led) else {
             continue;
         };
-        let Some(ended) = ended(before, app.schedule(&name)?, at) else {
+        let of_shard = |before: &&Schedule| Ok(ended(before, app.schedule(&before.name)?, at));
+        let ended: Result<Option<Vec<_>>, Failure> = before.iter().map(of_shard).collect();
+        let Some(ended) = ended? else {
             continue;
         };
-        if !ended.iter().any(|it| it.is_cancelled()) {
+        let ended: Vec<_> = before
+            .iter()
+            .zip(ended)
+            .flat_map(|(shard, runs)| runs.into_iter().map(|it| (&shard.name, it)))
+            .collect();
+        if !ended.iter().any(|(_, it)| it.is_cancelled()) {
             let history = place.command("history");
             return Err(anyhow!("the run finished before the request reached it: `{history} {name}` shows its result").into());
         }
-        for run in ended.iter().filter(|it| it.is_cancelled()) {
+        for (name, run) in ended.iter().filter(|(_, it)| it.is_cancelled()) {
             text::print(&format!("{name} of {}: {}\n", run.tick, run.message));
         }
         return Ok(());
@@ -81,7 +89,7 @@ pub fn open_until(app: &App, name: &str) -> Result<Option<Timestamp>, Failure> {
         let message = "a startup task cannot be cancelled: undo its rollout, or delete its pod";
         return Err(Failure::Usage(message.to_owned()));
     }
-    let schedule = app.schedule(name)?;
+    let shards = app.shards(name)?;
     if !app.is_led() {
         let why = app.summary_only.as_deref().unwrap_or("no pod leads");
         return Err(Failure::Cluster(format!(
@@ -91,8 +99,11 @@ pub fn open_until(app: &App, name: &str) -> Result<Option<Timestamp>, Failure> {
     if let Some(warning) = app.ignored("cancel") {
         return Err(anyhow!(warning).into());
     }
-    let started = schedule.runs.iter().filter_map(|it| it.start).max();
-    Ok(started.or(schedule.is_open().then_some(app.read_at)))
+    let started = |it: &Schedule| {
+        let last = it.runs.iter().filter_map(|it| it.start).max();
+        last.or(it.is_open().then_some(app.read_at))
+    };
+    Ok(shards.into_iter().filter_map(started).max())
 }
 
 /// Returns the new results, once all runs that began up to `at` have ended.

@@ -251,8 +251,8 @@ fn run_command(
         },
         ["r", name] => match session.request(&session.run(name)) {
             Ok(()) => {
-                let schedule = app.schedules.iter().find(|it| it.name == name);
-                let warning = schedule.and_then(Schedule::open_run_warning);
+                let shards = app.shards(name).unwrap_or_default();
+                let warning = shards.into_iter().find_map(Schedule::open_run_warning);
                 warning.inspect(|it| print(&Line::bad(name, it)));
                 print(&Line::good(name, "asked for"));
             }

@@ -232,3 +232,36 @@ pub fn client(respond: impl Fn(&str) -> (u16, Value) + Clone + Send + 'static) -
     });
     Client::new(service, "default")
 }
+
+/// Returns the app with one schedule of three shards. A manual run `m` has succeeded in the first shard, and has
+/// failed in the second. The third has `third` as its verdict, or still runs.
+pub fn sharded(third: Option<&str>) -> (CabloyCluster, crate::app::App) {
+    let mut resource = shop(&json!({}));
+    resource.spec.schedules.drain(..2);
+    resource.spec.schedules[0].shards = Some(3);
+    let shard = |(index, verdict): (usize, Option<&str>)| {
+        let result = verdict.map(|verdict| {
+            json!({ "tick": now(), "trigger": "m", "verdict": verdict, "attempts": 1, "at": now(),
+                "reason": if verdict == "Done" { "" } else { "ServerError" }, "pod": format!("pod-{index}") })
+        });
+        let run = json!({ "tick": now(), "trigger": "m", "attempt": 1, "deadline": now(), "pod": "pod-2" });
+        json!({ "name": format!("cleanup.{index}of3"), "created": now(), "results": Vec::from_iter(result),
+            "runs": Vec::from_iter(verdict.is_none().then_some(run)), "done": 0, "failed": 0, "skipped": 0, "missed": 0 })
+    };
+    let shards: Value = [Some("Done"), Some("Failed"), third]
+        .into_iter()
+        .enumerate()
+        .map(shard)
+        .collect();
+    let leader = AgentStatus {
+        schedules: serde_json::from_value(shards).unwrap(),
+        ..leader()
+    };
+    let app = crate::app::app(
+        &resource,
+        None,
+        &[(leader.pod.clone(), leader)].into(),
+        now(),
+    );
+    (resource, app)
+}

@@ -2,12 +2,14 @@
 
 use cabloy_crds::history::{Ending, History, Row, STARTUP_PREFIX};
 use cabloy_crds::one_line::one_line;
+use cabloy_crds::shards::schedule_of;
 use clap::Args;
 use jiff::{Span, Timestamp, tz::TimeZone};
 
 use crate::app::App;
-use crate::cluster::ClusterArgs;
+use crate::cluster::{Cluster, ClusterArgs};
 use crate::failure::Failure;
+use crate::schedule::Schedule;
 use crate::text::{self, Output};
 use crate::user_request::find;
 
@@ -47,7 +49,11 @@ pub async fn run(args: HistoryArgs) -> Result<(), Failure> {
     let app = cluster.read(&resource, 1).await?;
     let tasks = resource.spec.startups.iter().map(|it| &it.name);
     let tasks = tasks.chain(app.startups.iter().map(|it| &it.name));
-    let names = app.schedules.iter().map(|it| it.name.clone());
+    let names = app
+        .schedules
+        .iter()
+        .flat_map(|it| [&it.name, schedule_of(&it.name)]);
+    let names = names.map(str::to_owned);
     let names: std::collections::BTreeSet<_> = names
         .chain(tasks.map(|it| format!("{STARTUP_PREFIX}{it}")))
         .collect();
@@ -58,7 +64,10 @@ pub async fn run(args: HistoryArgs) -> Result<(), Failure> {
     } else {
         find("schedule", names.iter().map(|it| (it.as_str(), ())), &name)
     };
-    let read = cluster.history(&app, &name).await;
+    let read = match app.shards(&name) {
+        Ok(shards) if shards.len() > 1 => of_shards(&cluster, &app, &shards).await,
+        _ => cluster.history(&app, &name).await,
+    };
     // A schedule that was renamed or removed keeps its history.
     if !read.as_ref().is_ok_and(|it| !it.rows.is_empty()) {
         known?;
@@ -82,6 +91,25 @@ pub async fn run(args: HistoryArgs) -> Result<(), Failure> {
         eprintln!("warning: runs may be missing: {}", text::harmless(&problem));
     }
     Ok(())
+}
+
+/// Returns the rows of all shards in one history.
+async fn of_shards(cluster: &Cluster, app: &App, shards: &[&Schedule]) -> Result<History, String> {
+    let mut all = History::default();
+    for Schedule { name, .. } in shards {
+        let read = match cluster.history(app, name).await {
+            Err(why) if app.ignored("history").is_none() => return Err(why),
+            read => read,
+        };
+        let History { rows, problem } = complete(app, name, read);
+        all.rows.extend(rows.into_iter().map(|row| Row {
+            shard: Some(name.clone()),
+            ..row
+        }));
+        all.problem = all.problem.or(problem);
+    }
+    all.rows.sort_by_key(|row| std::cmp::Reverse(row.end));
+    Ok(all)
 }
 
 /// Adds what the leader knows to the history that an agent has given, or has not.
@@ -139,6 +167,12 @@ fn table(rows: &[Row], zone: &TimeZone) -> String {
     ];
     let mut lines = vec![titles.map(str::to_owned).to_vec()];
     lines.extend(rows.iter().map(|it| cells(it, zone)));
+    if rows[0].shard.is_some() {
+        let shards = rows.iter().filter_map(|it| it.shard.as_deref());
+        for (line, shard) in lines.iter_mut().zip(std::iter::once("SHARD").chain(shards)) {
+            line.insert(1, shard.to_owned());
+        }
+    }
     text::table(&lines)
 }
 

@@ -201,12 +201,21 @@ fn effects(
             rows.push(["Redis".into(), role.name.clone(), format!("{old}{new}")]);
         }
     }
-    let old_schedules = before.map_or(&[][..], |it| &it.schedules);
-    for schedule in &after.schedules {
-        let old = old_schedules.iter().find(|old| old.name == schedule.name);
+    let mut schedules: Vec<_> = after.written_schedules().collect();
+    schedules.dedup_by_key(|(written, _)| &written.name);
+    for (written, schedule) in schedules {
+        let mut old = before
+            .into_iter()
+            .flat_map(ValidatedCluster::written_schedules);
+        let old = old.find(|(old, _)| old.name == written.name);
         let ticks = coming(schedule, now);
-        if old.is_none_or(|old| coming(old, now) != ticks) {
-            rows.push(["Schedules".into(), schedule.name.clone(), ticks]);
+        if old.is_none_or(|(_, old)| coming(old, now) != ticks) {
+            rows.push(["Schedules".into(), written.name.clone(), ticks]);
+        }
+        if old.is_some_and(|(old, _)| old.shards != written.shards) {
+            let warning = "another number of shards gives new schedules: open runs continue beside them, and a tick at \
+                           that moment can run twice or not at all";
+            rows.push(["Warnings".into(), written.name.clone(), warning.into()]);
         }
     }
     let old_tasks = before.map(|it| &it.tasks);

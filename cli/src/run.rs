@@ -11,6 +11,7 @@ use crate::{
     app::App,
     cluster::ClusterArgs,
     failure::Failure,
+    schedule::Schedule,
     text::{self, Output},
     user_request::{self, UserRequest},
 };
@@ -62,8 +63,8 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
     if let UserRequest::Run { schedule, .. } | UserRequest::Tick { schedule, .. } = &request
         // A user who may only patch the resource can still ask for a run.
         && let Ok(app) = cluster.read(&cluster.resource().await?, 1).await
-        && let Some(schedule) = app.schedules.iter().find(|it| it.name == *schedule)
-        && let Some(warning) = schedule.open_run_warning()
+        && let Ok(shards) = app.shards(schedule)
+        && let Some(warning) = shards.into_iter().find_map(Schedule::open_run_warning)
     {
         eprintln!("{}", text::harmless(&warning));
     }
@@ -194,12 +195,28 @@ fn progress(app: &App, request: &UserRequest) -> Progress {
     }
 }
 
-fn run_progress(app: &App, schedule: &str, id: &str) -> Progress {
+/// Returns the progress of all shards. The run has ended only when each of them has.
+fn run_progress(app: &App, name: &str, id: &str) -> Progress {
+    let Ok(shards) = app.shards(name) else {
+        return Progress::Failed("the schedule was removed".into());
+    };
+    let (mut failures, mut open) = (Vec::new(), None);
+    for shard in shards {
+        match shard_progress(shard, id) {
+            Progress::Done => {}
+            Progress::Failed(why) if shard.name == name => failures.push(why),
+            Progress::Failed(why) => failures.push(format!("{} {why}", shard.name)),
+            Progress::Waiting => open = open.or(Some(Progress::Waiting)),
+            runs @ Progress::Runs { .. } => open = Some(runs),
+        }
+    }
+    let failed = (!failures.is_empty()).then(|| Progress::Failed(failures.join("; ")));
+    open.or(failed).unwrap_or(Progress::Done)
+}
+
+fn shard_progress(schedule: &Schedule, id: &str) -> Progress {
     let is_it = |trigger: &Option<String>, backfill: &Option<String>| {
         [trigger, backfill].into_iter().flatten().any(|it| it == id)
-    };
-    let Some(schedule) = app.schedules.iter().find(|it| it.name == schedule) else {
-        return Progress::Failed("the schedule was removed".into());
     };
     let mut results = schedule.results.iter();
     if let Some(result) = results.find(|it| is_it(&it.trigger, &it.backfill)) {
@@ -282,5 +299,16 @@ mod tests {
         };
         assert_eq!(progress(&app, &request("a")), Progress::Done);
         assert_eq!(progress(&app, &request("b")), Progress::Waiting);
+    }
+
+    #[test]
+    fn a_run_of_all_shards_ends_with_the_last_one_and_fails_with_any() {
+        let of = |third, name| run_progress(&crate::fixtures::sharded(third).1, name, "m");
+        assert!(matches!(of(None, "cleanup"), Progress::Runs { .. }));
+        assert_eq!(
+            of(Some("Done"), "cleanup"),
+            Progress::Failed("cleanup.1of3 ServerError: ".into())
+        );
+        assert_eq!(of(None, "cleanup.0of3"), Progress::Done);
     }
 }

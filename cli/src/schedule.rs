@@ -96,7 +96,13 @@ pub struct Sources<'a> {
 }
 
 impl Schedule {
-    pub fn new(spec: &resource::Schedule, sources: &Sources<'_>, now: Timestamp) -> Self {
+    /// Describes the schedule `spec`, or its shard called `name`.
+    pub fn new(
+        name: &str,
+        spec: &resource::Schedule,
+        sources: &Sources<'_>,
+        now: Timestamp,
+    ) -> Self {
         let Sources {
             plan,
             report,
@@ -104,7 +110,7 @@ impl Schedule {
             has_pod,
         } = *sources;
         let evidence = Evidence {
-            name: &spec.name,
+            name,
             is_suspended: plan.map_or(spec.suspend == Some(true), |plan| plan.suspend),
             has_pod,
             report,
@@ -133,7 +139,7 @@ impl Schedule {
             .contains(&judgement.health)
             || judgement.problem == Some(ProblemKind::ClockAhead);
         Self {
-            name: spec.name.clone(),
+            name: name.to_owned(),
             description: spec
                 .description
                 .as_deref()
@@ -196,6 +202,12 @@ impl Schedule {
         let mut marks: Vec<_> = each.take(MAX_RESULTS).collect();
         marks.reverse();
         marks
+    }
+
+    /// Returns the pod of the open run, or else of the last one, if the schedule runs on any pod.
+    pub fn pod(&self) -> Option<&str> {
+        let open = self.runs.first().map(|it| &it.pod);
+        open.or(self.results.first().map(|it| &it.pod))?.as_deref()
     }
 
     /// Returns whether a run is open. Between two attempts it is not among `runs`.

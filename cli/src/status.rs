@@ -2,6 +2,7 @@
 
 use cabloy_crds::history::STARTUP_PREFIX;
 use clap::Args;
+use serde_json::json;
 
 use crate::{
     app::App,
@@ -71,17 +72,25 @@ fn print_one(app: &App, name: &str, args: &StatusArgs) -> Result<(), Failure> {
         text::print(&text::table(&[row]));
         return Ok(());
     }
-    let mut schedule = app.schedule(name)?.clone();
-    for run in &mut schedule.runs {
+    let mut shards: Vec<_> = app.shards(name)?.into_iter().cloned().collect();
+    for run in shards.iter_mut().flat_map(|it| &mut it.runs) {
         run.pod = Some(app.pod_of(run).to_owned());
     }
-    if let Some(Output::Json) = args.output {
-        return text::print_json(&schedule);
-    }
     let command = |name: &str| args.cluster.command(name);
+    let schedule = match (&shards[..], args.output) {
+        ([one], Some(Output::Json)) => return text::print_json(one),
+        (_, Some(Output::Json)) => {
+            return text::print_json(&json!({ "name": name, "shards": shards }));
+        }
+        ([one], None) => one,
+        (_, None) => {
+            text::print(&text::shards(app, &shards, &text::local_zone(), &command));
+            return Ok(());
+        }
+    };
     text::print(&text::schedule(
         app,
-        &schedule,
+        schedule,
         &text::local_zone(),
         &command,
     ));

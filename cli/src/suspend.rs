@@ -1,7 +1,7 @@
 //! `cabloy suspend` and `cabloy resume`: stop schedules and start them again, without an edit of the manifest.
 
 use anyhow::anyhow;
-use cabloy_crds::CabloyCluster;
+use cabloy_crds::{CabloyCluster, shards};
 use clap::Args;
 
 use crate::{
@@ -90,7 +90,7 @@ pub async fn resume(args: SuspendArgs) -> Result<(), Failure> {
 fn includes(names: &Names, name: &str) -> bool {
     match names {
         Names::All => true,
-        Names::These(names) => names.iter().any(|it| it == name),
+        Names::These(names) => names.iter().any(|it| shards::selects(it, name)),
     }
 }
 
@@ -98,7 +98,9 @@ fn includes(names: &Names, name: &str) -> bool {
 fn held_by_manifest<'a>(resource: &'a CabloyCluster, names: &Names) -> Vec<&'a str> {
     let schedules = resource.spec.schedules.iter();
     schedules
-        .filter(|it| it.suspend == Some(true) && includes(names, &it.name))
+        .filter(|it| {
+            it.suspend == Some(true) && it.names().iter().any(|name| includes(names, name))
+        })
         .map(|it| it.name.as_str())
         .collect()
 }

@@ -7,6 +7,7 @@ use cabloy_crds::{
     judge::Health,
     problem::ProblemKind,
     resource::StartupStatus,
+    shards::schedule_of,
 };
 use clap::ValueEnum;
 use jiff::{Timestamp, tz::TimeZone};
@@ -314,8 +315,56 @@ fn schedules(schedules: &[Schedule], now: Timestamp) -> String {
     let last = format!("LAST {MAX_RESULTS}");
     let titles = ["SCHEDULE", "RUNS", "LAST", "RESULT", "NEXT", &last];
     let mut rows = vec![titles.map(str::to_owned).to_vec()];
-    rows.extend(schedules.iter().map(|it| row(it, now)));
+    let groups =
+        schedules.chunk_by(|one, other| schedule_of(&one.name) == schedule_of(&other.name));
+    rows.extend(groups.filter_map(|shards| row_of_shards(shards, now)));
     table(&rows)
+}
+
+/// Returns one row for all shards of a schedule. It counts those that are ok, and shows the worst one.
+fn row_of_shards(shards: &[Schedule], now: Timestamp) -> Option<Vec<String>> {
+    let states = || shards.iter().map(|it| it.judgement.health);
+    let health = states().reduce(Health::with)?;
+    let worst = shards.iter().find(|it| it.judgement.health == health)?;
+    let mut cells = row(worst, now);
+    if shards.len() > 1 {
+        schedule_of(&worst.name).clone_into(&mut cells[0]);
+        let ok = states().filter(|it| *it == Health::Ok).count();
+        let open = shards.iter().filter(|it| it.is_open()).count();
+        cells[3] = match (health, open) {
+            (Health::Ok, 0) => format!("{ok}/{ok} ok"),
+            (Health::Ok, _) => format!("{ok}/{ok} ok, {open} open"),
+            _ => format!("{ok}/{} ok, {}", shards.len(), cells[3]),
+        };
+    }
+    Some(cells)
+}
+
+/// Returns the output of `cabloy status NAME` for a schedule with shards.
+pub fn shards(
+    app: &App,
+    shards: &[Schedule],
+    zone: &TimeZone,
+    command: &dyn Fn(&str) -> String,
+) -> String {
+    let last = format!("LAST {MAX_RESULTS}");
+    let titles = ["SHARD", "RUNS", "LAST", "RESULT", "NEXT", &last, "POD"];
+    let mut rows = vec![titles.map(str::to_owned).to_vec()];
+    for shard in shards {
+        let pod = shard.pod().unwrap_or("-").to_owned();
+        rows.push([row(shard, app.read_at), vec![pod]].concat());
+    }
+    let details: Vec<_> = shards
+        .iter()
+        .flat_map(|it| details(it, zone, command))
+        .collect();
+    let gap = if details.is_empty() { "" } else { "\n" };
+    format!(
+        "{}\n{}{gap}{}",
+        headline(app),
+        table(&rows),
+        table(&details)
+    )
 }
 
 /// Returns the last delivery to a receiver. The problems of the app have its error.
@@ -443,7 +492,12 @@ fn details(
             };
             let tick = time(it.tick, zone).replace('T', " ");
             let message = it.message.replace('\n', " ");
-            format!("{tick}{attempts}: {}: {message}", it.reason)
+            let pod = it.pod.as_ref().map(|pod| format!(", pod {pod}"));
+            format!(
+                "{tick}{attempts}{}: {}: {message}",
+                pod.unwrap_or_default(),
+                it.reason
+            )
         },
     );
     let tick = judged.tick.map(|it| format!(" --tick {}", time(it, zone)));
@@ -612,5 +666,30 @@ queue   [#####---------------] 25%   50000/200000   12s
             assert_eq!(String::from_utf8_lossy(&output.stdout), format!("[{word}]"));
         }
         assert_eq!(quoted("a\x1b[201~\x03"), "'a[201~'");
+    }
+
+    #[test]
+    fn shards_share_one_row_that_shows_the_worst_and_each_has_its_own_on_request() {
+        let (_, app) = crate::fixtures::sharded(Some("Done"));
+        let text = status(&app, &TimeZone::UTC, &str::to_owned);
+        let rows: Vec<_> = text
+            .lines()
+            .filter(|it| it.starts_with("cleanup"))
+            .collect();
+        assert!(
+            rows[0].starts_with("cleanup ") && rows[0].contains("2/3 ok, FAILED ServerError"),
+            "{text}"
+        );
+        assert!(
+            rows[1].starts_with("cleanup.1of3") && rows[1].contains("pod pod-1"),
+            "{text}"
+        );
+        assert_eq!(rows.len(), 2, "{text}");
+        let text = shards(&app, &app.schedules, &TimeZone::UTC, &str::to_owned);
+        assert!(
+            text.lines()
+                .any(|it| it.starts_with("cleanup.2of3") && it.ends_with("pod-2")),
+            "{text}"
+        );
     }
 }

@@ -9,6 +9,8 @@ use cabloy_crds::{
     CabloyCluster,
     agent_config::Schedule as Plan,
     object_names::{BACKFILL, CANCEL, PAUSED, RERUN, REWIND, SUSPEND, TRIGGER},
+    resource::Schedule,
+    shards::{schedule_of, selects},
 };
 use cabloy_engine::schedule::Timetable;
 use jiff::{Timestamp, ToSpan as _, civil::DateTime, tz::TimeZone};
@@ -115,13 +117,8 @@ pub fn edit(
             errors.join("; ")
         ))
     })?;
-    let schedule = |name: &str| {
-        find(
-            "schedule",
-            plan.schedules.iter().map(|it| (it.name.as_str(), it)),
-            name,
-        )
-    };
+    let schedule =
+        |name: &str| select(plan.schedules.iter().map(|it| (it.name.as_str(), it)), name);
     let edit = match request {
         UserRequest::Run { schedule: name, id } => {
             schedule(name).map_err(|failure| {
@@ -138,7 +135,7 @@ pub fn edit(
             tick,
             id,
         } => {
-            check_tick(schedule(name)?, *tick, now)?;
+            check_tick(schedule(name)?[0], *tick, now)?;
             let end = *tick + 1.millisecond();
             append(cluster, BACKFILL, &format!("{name}/{id}/{tick}/{end}"), now)
         }
@@ -176,11 +173,10 @@ pub fn edit(
             value: None,
         },
         UserRequest::Suspend(Names::These(names)) => {
-            for name in names {
-                schedule(name)?;
-            }
             let mut suspended = suspended(cluster);
-            suspended.extend(names.iter().map(String::as_str));
+            for name in names {
+                suspended.extend(schedule(name)?.iter().map(|it| it.name.clone()));
+            }
             names_edit(cluster, &suspended)
         }
         UserRequest::Resume(Names::These(names)) => {
@@ -188,7 +184,7 @@ pub fn edit(
                 schedule(name)?;
             }
             let mut suspended = suspended(cluster);
-            suspended.retain(|it| !names.iter().any(|name| name == it));
+            suspended.retain(|it| !names.iter().any(|name| selects(name, it)));
             names_edit(cluster, &suspended)
         }
     };
@@ -235,6 +231,25 @@ pub fn find<'a, T>(
         let instead = cabloy_plan::instead(name, names);
         format!("there is no {kind} {name:?}: {instead}")
     }))
+}
+
+/// Returns the schedule called `name`, or all its shards. The list is never empty.
+pub fn select<'a, T>(
+    items: impl Iterator<Item = (&'a str, T)>,
+    name: &str,
+) -> Result<Vec<T>, Failure> {
+    let (found, others): (Vec<_>, Vec<_>) = items.partition(|(known, _)| selects(name, known));
+    if found.is_empty() {
+        // Shards are listed only for a person who has asked for one.
+        let is_meant = |known: &str| schedule_of(known) == schedule_of(name);
+        let mut names: Vec<_> = others
+            .iter()
+            .map(|(it, _)| if is_meant(it) { *it } else { schedule_of(it) })
+            .collect();
+        names.dedup();
+        find("schedule", names.into_iter().map(|it| (it, ())), name)?;
+    }
+    Ok(found.into_iter().map(|(_, item)| item).collect())
 }
 
 fn check_tick(schedule: &Plan, tick: Timestamp, now: Timestamp) -> Result<(), Failure> {
@@ -327,24 +342,40 @@ fn is_old(part: &str, now: Timestamp) -> bool {
     })
 }
 
-/// Returns the schedules that the annotation suspends.
-fn suspended(cluster: &CabloyCluster) -> BTreeSet<&str> {
-    let names = cluster.spec.schedules.iter().map(|it| it.name.as_str());
+/// Returns the schedules and shards that the annotation suspends.
+fn suspended(cluster: &CabloyCluster) -> BTreeSet<String> {
+    let names = cluster.spec.schedules.iter().flat_map(Schedule::names);
     let written: BTreeSet<_> = parts(cluster, SUSPEND).collect();
-    names
-        .filter(|name| written.contains(ALL) || written.contains(name))
-        .collect()
+    let is_written = |name: &String| {
+        [ALL, name, schedule_of(name)]
+            .iter()
+            .any(|it| written.contains(it))
+    };
+    names.filter(is_written).collect()
 }
 
-fn names_edit(cluster: &CabloyCluster, suspended: &BTreeSet<&str>) -> Edit {
-    let is_all = parts(cluster, SUSPEND).any(|it| it == ALL)
-        && suspended.len() == cluster.spec.schedules.len();
+fn names_edit(cluster: &CabloyCluster, suspended: &BTreeSet<String>) -> Edit {
+    let is_whole = |it: &&Schedule| it.names().iter().all(|name| suspended.contains(name));
+    // The name of a schedule stays valid when the number of its shards changes.
+    let whole: BTreeSet<_> = cluster
+        .spec
+        .schedules
+        .iter()
+        .filter(is_whole)
+        .map(|it| &*it.name)
+        .collect();
+    let is_all =
+        parts(cluster, SUSPEND).any(|it| it == ALL) && whole.len() == cluster.spec.schedules.len();
+    let shards = suspended
+        .iter()
+        .map(String::as_str)
+        .filter(|it| !whole.contains(schedule_of(it)));
     Edit {
         annotation: SUSPEND,
         value: if is_all {
             Some(ALL.to_owned())
         } else {
-            Some(join(suspended.iter().copied())).filter(|names| !names.is_empty())
+            Some(join(whole.iter().copied().chain(shards))).filter(|names| !names.is_empty())
         },
     }
 }
@@ -505,5 +536,32 @@ mod tests {
             let failure = edit(&shop(&json!({})), &request, now()).unwrap_err();
             assert!(failure.to_string().contains("had no tick"), "{failure}");
         }
+    }
+
+    #[test]
+    fn shards_are_suspended_and_resumed_together_or_alone() {
+        let (mut resource, _) = crate::fixtures::sharded(None);
+        for (request, expected) in [
+            (UserRequest::Suspend(these(&["cleanup"])), "cleanup"),
+            (
+                UserRequest::Resume(these(&["cleanup.1of3"])),
+                "cleanup.0of3,cleanup.2of3",
+            ),
+            (UserRequest::Resume(these(&["cleanup"])), ""),
+        ] {
+            let value = edit(&resource, &request, now())
+                .unwrap()
+                .value
+                .unwrap_or_default();
+            assert_eq!(value, expected);
+            resource.annotations_mut().insert(SUSPEND.to_owned(), value);
+        }
+        let refusal = edit(&resource, &run("cleanup.3of3"), now())
+            .unwrap_err()
+            .to_string();
+        assert!(
+            refusal.contains("there is no schedule") && refusal.contains("cleanup.0of3"),
+            "{refusal}"
+        );
     }
 }

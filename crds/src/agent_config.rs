@@ -20,6 +20,7 @@ pub use target::{
 };
 pub use tracing::Tracing;
 
+use crate::enums::RunOn;
 use crate::enums::{CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, StartupRun};
 use crate::format::Format;
 pub use crate::redis_client::{
@@ -387,8 +388,22 @@ pub struct Schedule {
     /// Native schedule that this schedule replaces, as `<module>.<schedule>`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub takes_over: Option<String>,
+    /// Pod that calls its app.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub run_on: RunOn,
+    /// Workloads whose pods may do that with `AnyPod`. Empty: all that may lead.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub workloads: Vec<String>,
     /// Target that each run calls.
     pub target: Target,
+}
+
+impl Schedule {
+    /// Returns whether other pods than the leader's may run the schedule.
+    #[must_use]
+    pub fn is_spread(&self) -> bool {
+        self.run_on == RunOn::AnyPod && self.target.role().is_none()
+    }
 }
 
 /// Returns whether a field has its default and can be omitted.

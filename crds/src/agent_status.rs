@@ -77,7 +77,14 @@ pub struct AgentStatus {
 }
 
 /// Fields of `agent.json` that agents of earlier releases ignore.
-pub const FEATURES: [&str; 5] = ["cancel", "headers", "history", "notifications", "queues"];
+pub const FEATURES: [&str; 6] = [
+    "cancel",
+    "headers",
+    "history",
+    "notifications",
+    "queues",
+    "runOn",
+];
 
 /// Last delivery to a receiver of messages.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -426,6 +433,9 @@ pub struct TickResult {
     pub attempts: u32,
     /// Time at which the run finished.
     pub at: Timestamp,
+    /// Pod of the last attempt, if the schedule has `runOn: AnyPod`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<String>,
 }
 
 impl TickResult {

@@ -61,6 +61,18 @@ pub enum OnTimeout {
     Retry,
 }
 
+/// Which pod runs a schedule. `Leader`: the pod that leads. `AnyPod`: the ready pod with the fewest open runs. Default
+/// `Leader`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+pub enum RunOn {
+    /// The pod that leads.
+    #[default]
+    Leader,
+    /// The ready pod with the fewest open runs.
+    AnyPod,
+}
+
 /// How often the task runs. `OncePerRevision`: in one pod of each new revision. `OncePerPod`: in each pod, whenever
 /// the pod starts. Default `OncePerRevision`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

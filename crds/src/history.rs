@@ -30,6 +30,9 @@ pub struct History {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
+    /// Name of the shard, in a list of the runs of several shards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shard: Option<String>,
     /// Tick of the run. For a manual run, the time at which the leader accepted it. A startup task has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tick: Option<Timestamp>,
@@ -111,6 +114,7 @@ impl Row {
     #[must_use]
     pub fn new(result: Ending, end: Timestamp) -> Self {
         Self {
+            shard: None,
             tick: None,
             ticks: None,
             trigger: None,
@@ -160,12 +164,14 @@ impl From<&TickResult> for Row {
             message,
             attempts,
             at,
+            pod,
         } = result.clone();
         Self {
             tick: Some(tick),
             trigger,
             backfill,
             attempts,
+            pod,
             reason,
             message,
             ..Self::new(Ending::of(verdict, result.is_cancelled()), at)

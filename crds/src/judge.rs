@@ -46,6 +46,13 @@ pub enum Health {
 }
 
 impl Health {
+    /// Returns the state of a schedule with two shards in these states. It is ok only if both are.
+    #[must_use]
+    pub fn with(self, other: Self) -> Self {
+        // The other states are listed with the worst first.
+        std::cmp::min_by_key(self, other, |it| (*it == Self::Ok, *it))
+    }
+
     /// All states, with their name in the status and in metrics, and their words for people.
     const NAMES: [(Self, &'static str, &'static str); 11] = [
         (Self::Ok, "Ok", "ok"),

@@ -30,6 +30,7 @@ pub mod request_path;
 pub mod resource;
 pub mod retry;
 pub mod role_move;
+pub mod shards;
 pub mod workdays;
 
 #[cfg(feature = "crd")]

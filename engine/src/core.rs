@@ -7,16 +7,19 @@
 //! * `claims`: writes to the ledger, and the calls that follow
 //! * `schedules` and `startups`: load schedules and startup tasks from the agent's file and the ledger
 //! * `room`: the limit of concurrent calls
+//! * `assignment` and `roster`: attempts on other pods, and the choice of a pod
 //! * `removed`: open runs of schedules that the file no longer contains
 //! * `polling`: runs of other agents, and records that nothing needs any more
 //!
 //! An attempt is called only when a majority has stored its claim. Calls outlive the term: the agent waits for the
 //! result until the deadline and records it by nonce, even if another agent leads by then ([`crate::result_write`]).
 
+mod assignment;
 mod claims;
 mod polling;
 mod removed;
 mod room;
+mod roster;
 mod schedules;
 mod startups;
 #[cfg(test)]
@@ -28,7 +31,7 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Target};
+use cabloy_crds::agent_config::{AgentFile, Schedule, Target};
 use cabloy_crds::agent_status::{AwaitedPod, RemovedRun, ScheduleStatus, TickResult};
 use cabloy_crds::history::Row;
 use cabloy_redlock::ledger::{FinishError, Put, PutError, ReadError};
@@ -37,11 +40,13 @@ use jiff::Timestamp;
 
 use self::claims::{Claims, PendingSaves};
 use self::removed::RemovedRuns;
-use self::room::Room;
+use self::room::{Lane, Room};
+use self::roster::Roster;
 use self::startups::Startup;
 use crate::runs::{Attempt, Outcome, Run, saturating_add};
 use crate::safeguards::{Rule, Rules};
 use crate::schedule::{ActiveSchedule, parse_id};
+use crate::spread::{Envelope, Member, Message};
 use crate::startup::{RuntimeEnvironment, StartupPlan};
 
 /// Id of a write to the ledger. The core chooses it.
@@ -50,10 +55,10 @@ pub type OpId = u64;
 /// Configuration of a [`Core`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// Name of the pod. Claims contain it.
-    pub pod: String,
-    /// UID of the pod. Claims contain it.
-    pub uid: String,
+    /// The agent itself. Claims contain its pod.
+    pub member: Member,
+    /// Fencing token of the term.
+    pub token: u64,
     /// Where the agent runs.
     pub environment: RuntimeEnvironment,
     /// Prefix of all nonces. No other core may ever use the same.
@@ -110,6 +115,8 @@ pub enum Event {
         /// Outcome of the call, or `None` if there was no response before the deadline.
         outcome: Option<Outcome>,
     },
+    /// A runner has sent a message.
+    Message(Box<Message>),
     /// The term has ended or is about to end. The core makes no more claims. Attempts whose claims are already stored
     /// are still called, because no other agent will do it.
     StopClaiming,
@@ -159,6 +166,8 @@ pub enum Action {
         /// The attempt that was not started.
         attempt: Attempt,
     },
+    /// Sends a message to runners. It may be lost.
+    Send(Envelope),
     /// Notifies the agent of a change.
     Notify(EngineUpdate),
 }
@@ -187,6 +196,30 @@ pub struct CallRequest {
     pub is_query: bool,
     /// Where the call goes.
     pub target: Target,
+}
+
+impl CallRequest {
+    /// Returns the call for an attempt at the run `id` of `schedule`.
+    pub(crate) fn of_schedule(
+        id: &str,
+        schedule: &Schedule,
+        attempt: Attempt,
+        claimed: Timestamp,
+    ) -> Option<Self> {
+        let run_key = parse_id(id)?.1?;
+        Some(Self {
+            id: id.to_owned(),
+            kind: Kind::Schedule,
+            name: schedule.name.as_str().into(),
+            run: run_key.name(),
+            time: run_key.time(claimed),
+            attempt,
+            claimed,
+            lateness: None,
+            is_query: false,
+            target: schedule.target.clone(),
+        })
+    }
 }
 
 /// What a run belongs to.
@@ -218,6 +251,13 @@ pub enum EngineUpdate {
         task: Arc<str>,
         /// Number of the attempt.
         attempt: u32,
+    },
+    /// A runner is asked to start an attempt.
+    Assigned {
+        /// Id of the run.
+        id: String,
+        /// Delay of the first attempt after its tick was due.
+        lateness: Option<Duration>,
     },
     /// A run of a schedule has finished.
     RunFinished {
@@ -256,6 +296,7 @@ enum WakeKey {
     Poll,
     Sweep,
     Room,
+    Roll,
 }
 
 /// State machine of one term: it runs all schedules and startup tasks.
@@ -276,6 +317,11 @@ pub struct Core {
     /// Present time of each timer. Other entries in `heap` are out of date.
     wakes: BTreeMap<WakeKey, Timestamp>,
     room: Room,
+    /// Whether a running schedule has `runOn: AnyPod`.
+    is_spreading: bool,
+    roster: Roster,
+    /// Such schedules that wait for a pod with room.
+    waiting_for_pods: Lane,
     claims: Claims,
     saves: PendingSaves,
     orphaned_records: BTreeSet<String>,
@@ -312,6 +358,9 @@ impl Core {
             heap: BinaryHeap::new(),
             wakes: BTreeMap::new(),
             room: Room::default(),
+            is_spreading: false,
+            roster: Roster::default(),
+            waiting_for_pods: Lane::default(),
             claims: Claims::default(),
             saves: PendingSaves::default(),
             orphaned_records: BTreeSet::new(),
@@ -356,6 +405,7 @@ impl Core {
                 // The room is free only now. Otherwise this schedule would overtake those that wait.
                 self.room.release(&nonce);
             }
+            Event::Message(message) => self.on_message(*message, context.now),
             Event::StopClaiming => self.stop_claiming(),
             Event::AbandonClaims => self.abandon_claims(),
         }
@@ -418,6 +468,7 @@ impl Core {
         while let Some(name) = self.room.next_turn(limit, context.now) {
             self.step_schedule(&name, context.now);
         }
+        self.step_runners(context.now);
         while self
             .heap
             .peek()
@@ -434,9 +485,11 @@ impl Core {
                 WakeKey::Schedule(_) | WakeKey::Startup(_) => self.step_key(&key, context.now),
                 WakeKey::Poll => self.poll(context.now),
                 WakeKey::Sweep => self.sweep(context),
-                WakeKey::Room => {}
+                WakeKey::Room | WakeKey::Roll => {}
             }
         }
+        // A deadline may have freed the room of a runner.
+        self.step_runners(context.now);
         self.wake_at(WakeKey::Room, self.room.wake(context.now));
         if context.may_claim {
             self.send_writes();
@@ -504,7 +557,7 @@ impl Core {
                 .get_mut(name)
                 .map(|it| &mut it.run)
                 .filter(|run| run.id == id),
-            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room => None,
+            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room | WakeKey::Roll => None,
         }
     }
 
@@ -515,7 +568,7 @@ impl Core {
         match key {
             WakeKey::Schedule(name) => self.step_schedule(name, now),
             WakeKey::Startup(name) => self.step_startup(name, now),
-            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room => {}
+            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room | WakeKey::Roll => {}
         }
     }
 

@@ -20,7 +20,7 @@ use jiff::Timestamp;
 use crate::core::{CallRequest, Kind};
 use crate::runs::{Attempt, ClaimData, Run};
 use crate::safeguards::{Rule, Rules};
-use crate::schedule::{RunKey, parse_id};
+use crate::schedule::parse_id;
 use crate::startup::{RuntimeEnvironment, StartupPlan, Task};
 
 /// A process of an agent.
@@ -95,45 +95,27 @@ fn start(
     tasks: &BTreeMap<String, &Task>,
 ) -> Option<CallRequest> {
     let ClaimData { at, deadline, .. } = *claimed;
-    let (kind, name, run, time, target) = if let Some((name, run_key)) = parse_id(&record.id) {
-        let run_key = run_key?;
-        let schedule = file.schedules.iter().find(|it| it.name == name)?;
-        let time = match run_key {
-            RunKey::Tick(tick) | RunKey::Backfill { tick, .. } => tick,
-            RunKey::Trigger(_) => at,
-        };
-        (
-            Kind::Schedule,
-            &schedule.name,
-            run_key.name(),
-            time,
-            &schedule.target,
-        )
-    } else {
-        let Task { startup, revision } = tasks.get(&record.id)?;
-        (
-            Kind::Startup,
-            &startup.name,
-            revision.clone(),
-            at,
-            &startup.target,
-        )
+    let attempt = Attempt {
+        number: record.attempt,
+        nonce: record.nonce.clone(),
+        deadline,
     };
+    if let Some((name, _)) = parse_id(&record.id) {
+        let schedule = file.schedules.iter().find(|it| it.name == name)?;
+        return CallRequest::of_schedule(&record.id, schedule, attempt, at);
+    }
+    let Task { startup, revision } = tasks.get(&record.id)?;
     Some(CallRequest {
         id: record.id.clone(),
-        kind,
-        name: Arc::from(name.as_str()),
-        run,
-        time,
-        attempt: Attempt {
-            number: record.attempt,
-            nonce: record.nonce.clone(),
-            deadline,
-        },
-        claimed: claimed.at,
+        kind: Kind::Startup,
+        name: Arc::from(startup.name.as_str()),
+        run: revision.clone(),
+        time: at,
+        attempt,
+        claimed: at,
         lateness: None,
         is_query: true,
-        target: target.clone(),
+        target: startup.target.clone(),
     })
 }
 
@@ -182,6 +164,7 @@ mod tests {
 
     fn record(id: &str, uid: &str, results: Vec<RunResult>) -> Record {
         let data = Data::new(&ClaimData {
+            unstarted: None,
             at: at(100),
             deadline: at(1_100),
             pod: "p".into(),

@@ -66,15 +66,14 @@ impl ResultWrite {
     /// have the claim. With this result, the next leader need not wait for the deadline.
     #[must_use]
     pub fn for_not_started(id: String, attempt: &Attempt, now: Timestamp) -> Self {
-        Self::new(
-            id,
-            attempt,
-            &Outcome::not_started(now),
-            attempt
-                .deadline
-                .min(saturating_add(now, NOT_STARTED_RETRY_WINDOW)),
-            true,
-        )
+        Self::for_refused(id, attempt, &Outcome::not_started(now))
+    }
+
+    /// Works like [`ResultWrite::for_not_started`], for an attempt that its runner will never start.
+    #[must_use]
+    pub fn for_refused(id: String, attempt: &Attempt, outcome: &Outcome) -> Self {
+        let until = saturating_add(outcome.at, NOT_STARTED_RETRY_WINDOW);
+        Self::new(id, attempt, outcome, attempt.deadline.min(until), true)
     }
 
     fn new(

@@ -5,6 +5,7 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::Retry;
@@ -41,6 +42,9 @@ pub struct ClaimData {
     /// UID of the pod. It is empty in claims of older agents.
     #[serde(default)]
     pub uid: String,
+    /// Number of earlier attempts that were not started. They use up no retry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unstarted: Option<NonZeroU32>,
 }
 
 /// Result of an attempt. The ledger stores it as data of the result.
@@ -120,6 +124,17 @@ impl Outcome {
         }
     }
 
+    /// Creates the result of an attempt that no pod has started. The next one follows after `pause`.
+    #[must_use]
+    pub fn refused(reason: &str, message: String, pause: Duration, at: Timestamp) -> Self {
+        Self {
+            reason: reason.to_owned(),
+            message,
+            retry_after_ms: pause.as_millis().try_into().ok(),
+            ..Self::not_started(at)
+        }
+    }
+
     /// Creates the result of an attempt that a later tick replaced.
     #[must_use]
     pub fn cancelled(at: Timestamp) -> Self {
@@ -146,7 +161,7 @@ pub struct Policy {
 }
 
 /// An attempt that has been claimed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attempt {
     /// Number of the attempt, from 1.
     pub number: u32,
@@ -168,6 +183,8 @@ pub struct Run {
     origin: Option<(Timestamp, String)>,
     /// Whether the ledger was read after the deadline and had no result.
     ledger_was_read: bool,
+    /// Number of attempts before the latest one that were not started.
+    unstarted: u32,
     rules: Rules,
 }
 
@@ -226,6 +243,7 @@ impl Run {
             claimed_by: None,
             origin: None,
             ledger_was_read: false,
+            unstarted: 0,
             rules: Rules::default(),
         }
     }
@@ -274,6 +292,8 @@ impl Run {
             _ => {
                 self.last = Some((attempt, stage));
                 self.ledger_was_read = false;
+                let unstarted = claimed.as_ref().and_then(|it| it.unstarted);
+                self.unstarted = unstarted.map_or(0, NonZeroU32::get);
                 self.origin = claimed.as_ref().map(|it| (it.at, it.pod.clone()));
                 let by = claimed.map(
                     |ClaimData {
@@ -294,7 +314,8 @@ impl Run {
         let Some((attempt, stage)) = &self.last else {
             return NextStep::Claim(1);
         };
-        let again = attempt.number <= policy.retry.limit;
+        let tries = attempt.number.saturating_sub(self.unstarted);
+        let again = tries <= policy.retry.limit;
         let over = |verdict, reason: &str, message: &str| RunSummary {
             verdict,
             reason: reason.to_owned(),
@@ -344,7 +365,7 @@ impl Run {
                 OutcomeKind::Failed if again => {
                     let pause = policy
                         .retry
-                        .delay_ms(attempt.number + 1)
+                        .delay_ms(tries + 1)
                         .max(outcome.retry_after_ms());
                     let at = saturating_add(outcome.at, Duration::from_millis(pause));
                     if now < at {
@@ -395,8 +416,17 @@ impl Run {
 
     /// Records that a claim is in flight.
     pub fn mark_claiming(&mut self, attempt: Attempt) {
+        if self.last.is_some() && self.is_not_started() {
+            self.unstarted = self.unstarted.saturating_add(1);
+        }
         self.last = Some((attempt, AttemptStage::Claiming));
-        self.ledger_was_read = false;
+        (self.ledger_was_read, self.origin) = (false, None);
+    }
+
+    /// Returns the number of attempts before the latest one that were not started.
+    #[must_use]
+    pub fn unstarted(&self) -> Option<NonZeroU32> {
+        NonZeroU32::new(self.unstarted)
     }
 
     /// Records when and in which pod the latest attempt was claimed.
@@ -418,6 +448,12 @@ impl Run {
             .filter(|(_, stage)| *stage == AttemptStage::Claiming)?;
         *stage = AttemptStage::Started { here: true };
         Some(attempt)
+    }
+
+    /// Records that the claim is stored and the agent of `pod` is asked to call its app.
+    pub fn start_elsewhere(&mut self, pod: AwaitedPod) {
+        self.mark_uncertain();
+        self.claimed_by = Some(pod);
     }
 
     /// Records that the call for the attempt `nonce` ended without a response. The ledger may still have a result.
@@ -815,6 +851,7 @@ mod tests {
     /// Returns the record of a run, as the next leader reads it.
     fn record(attempt: u32, deadline: i64, results: Vec<RunResult>) -> Record {
         let data = Data::new(&ClaimData {
+            unstarted: None,
             at: at(0),
             deadline: at(deadline),
             pod: "p".into(),
@@ -944,5 +981,39 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn an_attempt_that_was_not_started_uses_up_no_retry() {
+        let policy = Policy {
+            timeout: Duration::from_secs(1),
+            retry: Retry {
+                limit: 1,
+                ..Retry::SCHEDULE
+            },
+            on_timeout: OnTimeout::Fail,
+        };
+        let mut run = Run::new("s/a/t/b".to_owned());
+        let mut attempt = |number, kind| {
+            run.mark_claiming(Attempt {
+                number,
+                nonce: "n".to_owned(),
+                deadline: at(0),
+            });
+            run.finish_attempt(
+                "n",
+                Outcome {
+                    kind,
+                    ..Outcome::not_started(at(0))
+                },
+            );
+            run.next(&policy, Timestamp::MAX)
+        };
+        assert_eq!(attempt(1, OutcomeKind::NotStarted), NextStep::Claim(2));
+        assert_eq!(attempt(2, OutcomeKind::Failed), NextStep::Claim(3));
+        assert!(matches!(
+            attempt(3, OutcomeKind::Failed),
+            NextStep::Finished(_)
+        ));
     }
 }

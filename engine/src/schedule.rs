@@ -26,7 +26,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::{Cancel, Schedule, Target};
 use cabloy_crds::agent_status::{TickResult, Verdict};
 use cabloy_crds::digest;
-use cabloy_crds::enums::Overlap;
+use cabloy_crds::enums::{Overlap, RunOn};
 use cabloy_crds::history::Row;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
@@ -136,6 +136,8 @@ fn settings(schedule: &Schedule) -> Schedule {
         rewind: None,
         cancel: None,
         description: None,
+        run_on: RunOn::Leader,
+        workloads: Vec::new(),
         ..schedule.clone()
     };
     if let Target::Http(http) = &mut settings.target {
@@ -361,7 +363,7 @@ impl ActiveSchedule {
             if let Some(request) = request.filter(|_| summary.cancelled) {
                 summary.message = request.message();
             }
-            let result = self.record_result(run_key, summary, open.opened_at, now);
+            let result = self.record_result(run_key, summary, &open, now);
             self.rows
                 .push(history::with_attempt(Row::from(&result), &open.run));
             actions.push(Action::Finished(Box::new(result)));
@@ -375,11 +377,15 @@ impl ActiveSchedule {
         &mut self,
         run_key: &RunKey,
         summary: RunSummary,
-        opened_at: Timestamp,
+        open: &OpenRun,
         now: Timestamp,
     ) -> TickResult {
         let (verdict, disabled, cancelled) = (summary.verdict, summary.disabled, summary.cancelled);
-        let result = run_key.result(summary, opened_at, now);
+        let origin = open.run.origin().filter(|_| self.schedule.is_spread());
+        let result = TickResult {
+            pod: origin.map(|(_, pod)| pod.to_owned()),
+            ..run_key.result(summary, open.opened_at, now)
+        };
         self.state.add(result.clone());
         self.finish_manual_run(run_key);
         self.unsaved = true;
@@ -412,6 +418,7 @@ impl ActiveSchedule {
             message: format!("its saved state cannot be read, so it starts again: {error}"),
             attempts: 0,
             at: now,
+            pod: None,
         });
     }
 

@@ -36,8 +36,8 @@ pub(crate) fn check(text: &str) -> bool {
 /// Takes the first steps of a leader that finds these records.
 fn lead(records: &Records) {
     let config = Config {
-        pod: "pod".into(),
-        uid: "uid".into(),
+        member: cabloy_engine::spread::Member::default(),
+        token: 1,
         environment: RuntimeEnvironment::Pod("hash".into()),
         nonces: "nonce".into(),
         rules: Rules::default(),

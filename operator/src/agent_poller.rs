@@ -320,6 +320,7 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
         schedule.results.truncate(count.min(MAX_RESULTS));
         for result in &mut schedule.results {
             cut(&mut result.message);
+            result.pod = None;
         }
     }
     status.removed_runs.truncate(MAX_RESULTS);
@@ -364,6 +365,7 @@ mod tests {
     /// Returns an answer with `count` results of a schedule.
     fn answer(leading: bool, count: usize) -> Full<Bytes> {
         let tick = TickResult {
+            pod: None,
             tick: jiff::Timestamp::UNIX_EPOCH,
             trigger: None,
             backfill: None,

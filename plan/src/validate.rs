@@ -15,6 +15,7 @@ mod role_data;
 mod roles;
 mod schedules;
 pub(crate) mod size;
+mod spread;
 mod takeover;
 mod targets;
 mod warm_up;
@@ -119,7 +120,7 @@ pub struct ValidatedCluster {
     pub role_data: Vec<RoleData>,
     /// Settings of the agent. `None` if the agent is disabled.
     pub agent: Option<AgentSettings>,
-    /// Schedules that the leader runs.
+    /// Schedules that the leader runs. Each shard is one of them.
     pub schedules: Vec<agent_config::Schedule>,
     /// Tasks that run when a revision or a pod starts.
     pub startups: Vec<agent_config::Startup>,
@@ -156,6 +157,15 @@ pub struct ValidatedCluster {
 }
 
 impl ValidatedCluster {
+    /// Returns each of `schedules` with the schedule of the resource that it comes from.
+    pub fn written_schedules(
+        &self,
+    ) -> impl Iterator<Item = (&cabloy_crds::resource::Schedule, &agent_config::Schedule)> {
+        let written = self.spec.schedules.iter();
+        let each = written.flat_map(|it| std::iter::repeat_n(it, it.names().len()));
+        each.zip(&self.schedules)
+    }
+
     /// Returns the role called `name`.
     #[must_use]
     pub fn role(&self, name: &str) -> Option<&ResolvedRole> {
@@ -219,6 +229,7 @@ fn resolve(
     let mut warnings = Vec::new();
     check_name(identity, &mut refusals);
     check_port(app, &mut refusals);
+    spread::check(spec, &mut refusals);
     let app_name = app.name(&identity.name);
     let workloads = workloads.iter().map(resolve_workload).collect();
 

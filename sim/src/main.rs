@@ -33,6 +33,9 @@ struct Args {
     /// Include the schedule engine.
     #[arg(long)]
     engine: bool,
+    /// Let schedules run on any pod.
+    #[arg(long, requires = "engine")]
+    spread: bool,
     /// Continue after a violation, and count all violations.
     #[arg(long)]
     count: bool,
@@ -57,6 +60,7 @@ impl Args {
         Ok(RuleSets {
             election: Rules::without(&election),
             engine,
+            spreads: self.spread,
             ..RuleSets::default()
         })
     }
@@ -137,8 +141,9 @@ fn main() -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     };
     println!(
-        "seed {seed}: {violation}; its trace: --seed {seed}{}",
-        if args.engine { " --engine" } else { "" }
+        "seed {seed}: {violation}; its trace: --seed {seed}{}{}",
+        if args.engine { " --engine" } else { "" },
+        if args.spread { " --spread" } else { "" }
     );
     Ok(ExitCode::FAILURE)
 }

@@ -206,6 +206,10 @@ pub struct Stats {
     pub calls: u64,
     /// Queries to apps about the calls of a former process.
     pub questions: u64,
+    /// Calls that runners have made.
+    pub calls_of_runners: u64,
+    /// Starts that were lost after the last fault.
+    pub lost_starts: u64,
     /// Injected events, in the order of [`EVENTS`].
     pub events: [u64; EVENTS.len()],
     /// Longest time from the last fault until an agent led, in ttls.
@@ -225,6 +229,8 @@ impl Stats {
         self.claims += other.claims;
         self.results += other.results;
         self.questions += other.questions;
+        self.calls_of_runners += other.calls_of_runners;
+        self.lost_starts += other.lost_starts;
         self.losses += other.losses;
         self.engine_steps += other.engine_steps;
         self.calls += other.calls;
@@ -322,6 +328,8 @@ pub struct RuleSets {
     pub engine: Option<cabloy_engine::safeguards::Rules>,
     /// Number of nodes in a simulation whose first node hides its run id. By default, none does.
     pub hides_one_of: Option<usize>,
+    /// Whether schedules have `runOn: AnyPod`.
+    pub spreads: bool,
 }
 
 impl RuleSets {
@@ -373,6 +381,7 @@ impl Simulation {
             election: rules,
             engine,
             hides_one_of,
+            spreads,
         } = rules;
         let mut rng = Rng::new(seed);
         let plan = if engine.is_some() {
@@ -382,10 +391,7 @@ impl Simulation {
         } else {
             Plan::draw(seed, &mut rng)
         };
-        let mut workload = Workload::draw(plan.ttl, &mut rng);
-        if plan.script.is_some() {
-            workload.disable_faults();
-        }
+        let workload = Workload::draw(plan.ttl, &mut rng).adapted(plan.script.is_some(), spreads);
         let file = Arc::new(workload.file.clone());
         let timing = Timing { ttl: plan.ttl };
         let rules = if plan.no_quarantine {

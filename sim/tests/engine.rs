@@ -63,6 +63,20 @@ const CONTROLS: &[Control<Rule>] = &[
     (Rule::NotBeforeEffective, 200, ALL, &[Edited]),
 ];
 
+/// Rules of runners. Their simulations have schedules with `runOn: AnyPod`.
+const RUNNERS: &[Control<Rule>] = &[
+    (Rule::StartNeedsTicket, 500, ALL, ATTEMPTS),
+    (Rule::StartOnce, 100, ALL, ATTEMPTS),
+    (Rule::StartInTime, 2000, ALL, ATTEMPTS),
+    (Rule::TicketsEndWithApp, 5000, ALL, ATTEMPTS),
+    (Rule::ClaimerStarts, 500, ALL, &[OneCaller, OneAttempt]),
+    (Rule::RunnerRefuses, 100, ALL, ATTEMPTS),
+    (Rule::CheckAttempts, 100, ALL, &[NoneLost]),
+    (Rule::CheckNeedsTicket, 500, ALL, ATTEMPTS),
+    (Rule::RefusalIsFinal, 2000, ALL, ATTEMPTS),
+    (Rule::CancelByRunner, 2000, ALL, &[FinishedStaysFinished]),
+];
+
 /// Rules of the election, and the damage to runs without them.
 const ELECTION: &[Control<&[election::Rule]>] = &[
     (&[election::Rule::ReadRound], 500, ALL, ATTEMPTS),
@@ -106,6 +120,50 @@ fn all_invariants_hold() {
 #[ignore = "e2e"]
 fn all_invariants_hold_in_many_worlds() {
     run_worlds(2_000);
+}
+
+#[test]
+fn all_invariants_hold_with_runners() {
+    run_worlds_with_runners(200);
+}
+
+#[test]
+#[ignore = "e2e"]
+fn all_invariants_hold_in_many_worlds_with_runners() {
+    run_worlds_with_runners(1_500);
+}
+
+fn with_runners(rules: Rules) -> RuleSets {
+    RuleSets {
+        engine: Some(rules),
+        spreads: true,
+        ..RuleSets::default()
+    }
+}
+
+fn run_worlds_with_runners(worlds: u64) {
+    let (sum, found) = run_all(
+        0..worlds,
+        None,
+        with_runners(Rules::default()),
+        Check::All,
+        |_| true,
+        |_| {},
+    );
+    if let Some((seed, violation)) = found {
+        panic!(
+            "seed {seed}: {violation}; its trace: cargo run -p cabloy-sim -- --engine --spread --seed {seed}"
+        );
+    }
+    let Stats {
+        calls_of_runners,
+        lost_starts,
+        ..
+    } = sum.stats;
+    assert!(
+        calls_of_runners > 10 * worlds && lost_starts > worlds / 2,
+        "not much happened: {sum:?}"
+    );
 }
 
 fn run_worlds(worlds: u64) {
@@ -195,6 +253,12 @@ fn every_rule_is_missed() {
             unnoticed.push(format!("{rule:?}"));
         }
     }
+    for (rule, worlds, profile, invariants) in RUNNERS {
+        let rules = with_runners(Rules::without(&[*rule]));
+        if !missed(&format!("{rule:?}"), rules, *worlds, *profile, invariants) {
+            unnoticed.push(format!("{rule:?}"));
+        }
+    }
     for (rules, worlds, profile, invariants) in ELECTION {
         let rules = RuleSets {
             election: election::Rules::without(rules),
@@ -213,7 +277,7 @@ fn every_rule_is_missed() {
 #[test]
 fn every_rule_has_its_control() {
     for rule in Rule::ALL {
-        let known = CONTROLS.iter().any(|(of, ..)| of == rule);
+        let known = CONTROLS.iter().chain(RUNNERS).any(|(of, ..)| of == rule);
         assert!(known, "{rule:?} has no control");
     }
 }

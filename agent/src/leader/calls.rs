@@ -1,7 +1,8 @@
-//! Makes the calls of an engine, and records their results. Calls outlive the term.
+//! Makes the calls of an engine or a runner, and records their results. Calls outlive the term.
 
 use crate::app::MISSING_SECRET;
 use crate::app::{CONNECTION_BROKE, Call, CallResult, NOT_IN_THIS_VERSION};
+use crate::clock::{Clock as _, Instant, SystemClock};
 use crate::config::files::LoadedConfig;
 use crate::election::Term;
 use crate::election::ledger::Ledger;
@@ -13,7 +14,7 @@ use cabloy_crds::agent_status::Verdict;
 use cabloy_engine::core::{CallRequest, Kind};
 use cabloy_engine::history;
 use cabloy_engine::result_write::{ResultWrite, WriteDecision};
-use cabloy_engine::runs::{Attempt, NextStep, Outcome, OutcomeKind, Run, elapsed};
+use cabloy_engine::runs::{Attempt, NextStep, Outcome, OutcomeKind, Run, elapsed, saturating_add};
 use cabloy_engine::startup::Task;
 use jiff::Timestamp;
 use std::sync::Arc;
@@ -27,23 +28,35 @@ const NEWER_REVISION_INTERVAL_MS: u64 = 5_000;
 /// Kind of the call of a startup task.
 const STARTUP: &str = "startup";
 
-/// Finished call, whose result is recorded. `outcome` is `None` if there was no response before the deadline.
+/// Finished call. `outcome` is `None` if there was no response before the deadline.
 #[derive(Debug)]
-pub(super) struct FinishedCall {
+pub(crate) struct FinishedCall {
     pub id: String,
     pub nonce: String,
     pub outcome: Option<Outcome>,
+    /// Whether a majority has stored the outcome.
+    pub is_recorded: bool,
+    /// Higher token that the app has seen.
+    pub stale: Option<u64>,
+}
+
+/// Source of the time of day for calls.
+#[derive(Clone, Debug)]
+pub(crate) enum CallClock {
+    /// Time of a term. It continues after the term has ended.
+    Term(Term),
+    /// Time of another agent's term, as it was at this instant.
+    Since(Timestamp, Instant),
 }
 
 /// Makes calls and records their results. It outlives the engine.
 #[derive(Clone, Debug)]
-pub(super) struct CallRunner {
+pub(crate) struct CallRunner {
     /// Tracks each call until its result is recorded.
     pub tasks: TaskTracker,
     pub shared: Arc<AgentState>,
     pub ledger: Ledger,
-    /// Source of the time of day. It continues after the term has ended.
-    pub term: Term,
+    pub clock: CallClock,
     pub ended: mpsc::UnboundedSender<FinishedCall>,
 }
 
@@ -113,7 +126,7 @@ async fn cancel_request(shared: &AgentState, call: &Call, started: Timestamp) ->
 
 impl CallRunner {
     /// Makes the call with the configuration `loaded`, records the result, and then reports it to the engine.
-    pub(super) fn start(&self, loaded: Arc<LoadedConfig>, start: CallRequest) {
+    pub(crate) fn start(&self, loaded: Arc<LoadedConfig>, start: CallRequest, token: u64) {
         let this = self.clone();
         let shared = Arc::clone(&self.shared);
         shared.metrics.calls.inc();
@@ -121,7 +134,7 @@ impl CallRunner {
         let (id, attempt) = (start.id.clone(), start.attempt.clone());
         let is_startup = start.kind == Kind::Startup;
         let claimed = start.claimed;
-        let call = call(&shared, &loaded, start, Some(self.term.token()));
+        let call = call(&shared, &loaded, start, Some(token));
         self.tasks.spawn(async move {
             let started = this.now();
             let left = elapsed(started, attempt.deadline);
@@ -147,7 +160,7 @@ impl CallRunner {
                 shared.traces.record_call(&call, started..this.now(), None);
                 note(None, this.now());
                 finish_startup(&shared, &loaded, &call, attempt, None);
-                return this.send(FinishedCall { id, nonce, outcome: None });
+                return this.send(FinishedCall { id, nonce, outcome: None, is_recorded: false, stale: None });
             };
             if let Some(highest) = called.stale {
                 tracing::warn!(id, highest, "the app has seen a higher token");
@@ -180,7 +193,7 @@ impl CallRunner {
             if recorded {
                 finish_startup(&shared, &loaded, &call, attempt, Some(&outcome));
             }
-            this.send(FinishedCall { id, nonce, outcome: Some(outcome) });
+            this.send(FinishedCall { id, nonce, outcome: Some(outcome), is_recorded: recorded, stale: called.stale });
         });
     }
 
@@ -205,13 +218,31 @@ impl CallRunner {
         });
     }
 
+    /// Records the result of an attempt that this runner never starts, and then reports it.
+    pub(crate) fn record_refused(&self, id: String, attempt: Attempt, outcome: Outcome) {
+        let caller = self.clone();
+        self.tasks.spawn(async move {
+            let write = ResultWrite::for_refused(id.clone(), &attempt, &outcome);
+            caller.send(FinishedCall {
+                id,
+                nonce: attempt.nonce,
+                outcome: Some(outcome),
+                is_recorded: caller.record(&write).await,
+                stale: None,
+            });
+        });
+    }
+
     /// Records the result of an attempt. Returns whether that succeeded.
     async fn record(&self, write: &ResultWrite) -> bool {
         record(&self.ledger, write, || self.now()).await
     }
 
     fn now(&self) -> Timestamp {
-        self.term.time()
+        match &self.clock {
+            CallClock::Term(term) => term.time(),
+            CallClock::Since(time, at) => saturating_add(*time, SystemClock.now().since(*at)),
+        }
     }
 
     fn send(&self, ended: FinishedCall) {

@@ -11,17 +11,18 @@ use std::time::Duration;
 
 use cabloy_engine::core::{Action, Config, Core, Event, OpId, StepContext};
 use cabloy_engine::safeguards::Rules;
+use cabloy_engine::spread::Message;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::calls::{CallRunner, FinishedCall};
+use super::calls::{CallClock, CallRunner, FinishedCall};
 use super::report::Reporter;
 use crate::config::files::LoadedConfig;
 use crate::election::Term;
 use crate::election::ledger::{FinishError, Ledger, Put, PutError, ReadError, Record};
-use crate::state::{AgentState, Identity, ShownTerm};
+use crate::state::{AgentState, ShownTerm};
 use cabloy_engine::runs::elapsed;
 
 /// Maximum sleep. It limits the time until the engine notices a jump of the wall clock.
@@ -74,21 +75,16 @@ impl Engine {
             tasks,
             shared: Arc::clone(&shared),
             ledger: ledger.clone(),
-            term: term.clone(),
+            clock: CallClock::Term(term.clone()),
             ended,
         };
         shared.startup_runs.send_replace(BTreeMap::new());
         let known = done.borrow_and_update().clone();
-        let Identity {
-            pod,
-            uid,
-            environment,
-            ..
-        } = shared.identity.clone();
+        let mut messages = shared.mailbox.open_for_engine();
         let settings = Config {
-            pod,
-            uid,
-            environment,
+            member: shared.member(),
+            token: term.token(),
+            environment: shared.identity.environment.clone(),
             // A process leads at most once with the same token.
             nonces: format!("{}-{}", shared.process, term.token()),
             rules: Rules::default(),
@@ -133,7 +129,8 @@ impl Engine {
                     Reply::Confirmed(id, answer) => Event::Confirmed { id, answer },
                     Reply::Deleted => continue,
                 },
-                Some(FinishedCall { id, nonce, outcome }) = ends.recv() => Event::CallFinished { id, nonce, outcome },
+                Some(FinishedCall { id, nonce, outcome, .. }) = ends.recv() => Event::CallFinished { id, nonce, outcome },
+                Some(message) = messages.recv() => engine.received(message),
                 Ok(()) = gate.changed() => if *gate.borrow_and_update() && engine.shared.identity.elect { Event::GateOpen } else { continue },
                 Ok(()) = done.changed() => Event::StartupsDone(done.borrow_and_update().clone()),
                 Ok(()) = config.changed() => {
@@ -148,11 +145,26 @@ impl Engine {
             };
             engine.step(event);
             // Many calls often end together.
-            while let Ok(FinishedCall { id, nonce, outcome }) = ends.try_recv() {
+            while let Ok(FinishedCall {
+                id, nonce, outcome, ..
+            }) = ends.try_recv()
+            {
                 engine.step(Event::CallFinished { id, nonce, outcome });
             }
         }
         engine.stop().await;
+    }
+
+    /// Returns the event for a message of a runner. Only the leader can move above a token that an app has seen.
+    fn received(&self, message: Message) -> Event {
+        if let Message::Ended {
+            stale: Some(token), ..
+        } = message
+            && let Some(elector) = self.shared.elector()
+        {
+            elector.raise_token_floor(token);
+        }
+        Event::Message(Box::new(message))
     }
 
     /// Waits until all pending claims have succeeded or failed.
@@ -227,14 +239,12 @@ impl Engine {
                     });
                 }
                 Action::Call(start) => {
-                    if let Some(lateness) = start.lateness {
-                        self.shared.metrics.lateness.observe(lateness.as_secs_f64());
-                    }
-                    self.shared
-                        .traces
-                        .begin(&start.id, start.lateness, self.term.time());
-                    self.calls.start(Arc::clone(&self.loaded), *start);
+                    self.reporter
+                        .report_start(&start.id, start.lateness, self.term.time());
+                    self.calls
+                        .start(Arc::clone(&self.loaded), *start, self.term.token());
                 }
+                Action::Send(envelope) => self.shared.mailbox.send(envelope),
                 Action::Cancel { id, attempt } => {
                     tracing::info!(
                         id,

@@ -1,6 +1,7 @@
 //! Reports what the engine has done: in status, metrics, traces and the log.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use cabloy_crds::agent_status::{TickResult, Verdict};
 use cabloy_engine::core::EngineUpdate;
@@ -44,6 +45,9 @@ impl Reporter {
             EngineUpdate::StartupStarted { task, attempt } => {
                 tracing::info!(%task, attempt, "startup task started");
             }
+            EngineUpdate::Assigned { id, lateness } => {
+                self.report_start(&id, lateness, self.shared.time());
+            }
             EngineUpdate::RunFinished {
                 schedule,
                 id,
@@ -73,6 +77,14 @@ impl Reporter {
         }
     }
 
+    /// Reports that an attempt starts, here or on a runner.
+    pub(super) fn report_start(&self, id: &str, lateness: Option<Duration>, now: Timestamp) {
+        if let Some(lateness) = lateness {
+            self.shared.metrics.lateness.observe(lateness.as_secs_f64());
+        }
+        self.shared.traces.begin(id, lateness, now);
+    }
+
     fn report_run(&mut self, schedule: &str, id: &str, since: Timestamp, result: &TickResult) {
         let TickResult {
             tick,
@@ -83,6 +95,7 @@ impl Reporter {
             message,
             attempts,
             at,
+            pod,
         } = result;
         let end = RunEnd {
             verdict: *verdict,
@@ -97,10 +110,10 @@ impl Reporter {
         let now = SystemClock.now();
         if *verdict == Verdict::Done {
             if self.limit.allows(now, |it| it.done += 1) {
-                tracing::info!(schedule, %tick, trigger, backfill, ?verdict, attempts, "run done");
+                tracing::info!(schedule, %tick, trigger, backfill, pod, ?verdict, attempts, "run done");
             }
         } else if self.limit.allows(now, |it| it.failed += 1) {
-            tracing::info!(schedule, %tick, trigger, backfill, ?verdict, attempts, reason, "run finished");
+            tracing::info!(schedule, %tick, trigger, backfill, pod, ?verdict, attempts, reason, "run finished");
         }
     }
 

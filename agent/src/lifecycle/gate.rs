@@ -214,6 +214,7 @@ mod tests {
             uid: "u".into(),
             environment: RuntimeEnvironment::Pod("h".into()),
             elect: true,
+            workload: String::new(),
         };
         let (sender, config) = watch::channel(config);
         let shared = AgentState::new(

@@ -18,9 +18,13 @@ use super::node::{Command, Node};
 use crate::clock::{Clock as _, SystemClock};
 use crate::history::lists::MemoryLists;
 use crate::redis::Server;
+use crate::runner::links::Packet;
 
 /// Maximum number of messages that wait for an agent. It polls after it has missed some.
 const MAX_WAITING_MESSAGES: usize = 64;
+
+/// Maximum number of messages about runs that wait for an agent.
+const MAX_WAITING_PACKETS: usize = 1_024;
 
 /// Master that votes in memory. Its data ends with the process. Cloning it is cheap.
 #[derive(Clone, Debug)]
@@ -29,6 +33,8 @@ pub struct MemoryMaster {
     messages: broadcast::Sender<NodeMessage>,
     /// History of runs.
     pub(crate) history: MemoryLists,
+    /// Messages between the leader and runners.
+    pub(crate) runners: broadcast::Sender<Packet>,
 }
 
 impl Default for MemoryMaster {
@@ -37,6 +43,7 @@ impl Default for MemoryMaster {
             node: Arc::new(Mutex::new(ModelNode::new("memory", Rules::default()))),
             messages: broadcast::Sender::new(MAX_WAITING_MESSAGES),
             history: MemoryLists::default(),
+            runners: broadcast::Sender::new(MAX_WAITING_PACKETS),
         }
     }
 }

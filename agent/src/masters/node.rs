@@ -498,7 +498,8 @@ impl WakeSubscriber {
         let mut wait = RECONNECT;
         loop {
             let master = self.master.borrow_and_update().clone();
-            let subscribed = dial::subscribe(&master, &self.channel);
+            let channels = [self.channel.as_str()];
+            let subscribed = dial::subscribe(&master, &channels);
             match timeout(CONNECT_TIMEOUT, subscribed).await {
                 Ok(Ok(pubsub)) => {
                     wait = RECONNECT;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::agent_config::Receiver;
 use cabloy_crds::judge::Health;
+use cabloy_crds::shards;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -51,8 +52,10 @@ pub(super) fn news(
         ..subjects::of_problem(key)
     });
     let ended: Vec<_> = ended.collect();
-    let is_wanted =
-        |it: &&Subject| receiver.schedules.is_empty() || receiver.schedules.contains(&it.key);
+    let is_wanted = |it: &&Subject| {
+        let mut wanted = receiver.schedules.iter();
+        receiver.schedules.is_empty() || wanted.any(|name| shards::selects(name, &it.key))
+    };
     let (mut bad, mut good) = (Vec::new(), Vec::new());
     let mut next = Heard {
         until: Some(now),

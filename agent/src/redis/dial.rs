@@ -76,11 +76,13 @@ pub(crate) async fn connect(
     open(&address, tls, &login(server), response_timeout).await
 }
 
-/// Connects to a server and subscribes to a channel.
-pub(crate) async fn subscribe(server: &Server, channel: &str) -> Result<PubSub, NodeError> {
+/// Connects to a server and subscribes to channels.
+pub(crate) async fn subscribe(server: &Server, channels: &[&str]) -> Result<PubSub, NodeError> {
     let stream = stream(&find(server).await?, server.tls.as_ref()).await?;
     let mut pubsub = PubSub::new(&login(server), stream).await?;
-    pubsub.subscribe(channel).await?;
+    for channel in channels {
+        pubsub.subscribe(channel).await?;
+    }
     Ok(pubsub)
 }
 

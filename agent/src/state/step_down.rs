@@ -16,12 +16,17 @@ const STEP_DOWN_COOLDOWN: Duration = Duration::from_mins(10);
 /// Minimum time between two step-downs for a newer revision. They have no effect until a pod of that revision is ready.
 const ROLLOUT_COOLDOWN: Duration = Duration::from_secs(10);
 
+/// Time after a streak of failures in which other pods get the runs, if they have room.
+const FAILING_FOR: Duration = Duration::from_secs(30);
+
 /// Runs that have failed since the app's last success.
 #[derive(Debug, Default)]
 pub struct FailureStreak {
     runs: BTreeSet<String>,
     stepped_aside: Option<Timestamp>,
     left_to_newer: Option<Timestamp>,
+    /// End of the last streak, if no run has succeeded since.
+    last_streak: Option<Timestamp>,
 }
 
 impl FailureStreak {
@@ -29,7 +34,7 @@ impl FailureStreak {
     /// the agent must step down.
     pub fn record(&mut self, id: &str, ended: Option<OutcomeKind>, now: Timestamp) -> bool {
         match ended {
-            Some(OutcomeKind::Done) => self.runs.clear(),
+            Some(OutcomeKind::Done) => (self.runs, self.last_streak) = Default::default(),
             // Every app would reject this run, or the run was cancelled.
             Some(OutcomeKind::Rejected | OutcomeKind::Disabled | OutcomeKind::Cancelled) => {}
             Some(OutcomeKind::Failed | OutcomeKind::NotStarted) | None => {
@@ -43,10 +48,17 @@ impl FailureStreak {
             return false;
         }
         self.runs.clear();
+        self.last_streak = Some(now);
         if !lately {
             self.stepped_aside = Some(now);
         }
         !lately
+    }
+
+    /// Returns whether a streak has ended recently.
+    pub fn is_failing(&self, now: Timestamp) -> bool {
+        self.last_streak
+            .is_some_and(|at| elapsed(at, now) < FAILING_FOR)
     }
 
     /// Returns whether the agent must step down because its app lacks a route that a newer revision may have.

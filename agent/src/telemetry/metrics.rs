@@ -156,6 +156,7 @@ pub struct Metrics {
     last_success: Family<NamedLabels<1>, Gauge>,
     queues: QueueMetrics,
     redis: RedisMetrics,
+    runners: Family<NamedLabels<1>, Gauge>,
     states: Family<StateLabels, Gauge>,
     leader: Gauge,
     token: Gauge,
@@ -183,6 +184,8 @@ pub struct Snapshot {
     pub queues: Vec<QueueCounts>,
     /// Redis servers of all roles, if this agent leads.
     pub redis_servers: Vec<ServerLoad>,
+    /// Number of pods that take runs, by workload, if this agent leads.
+    pub runners: std::collections::BTreeMap<String, usize>,
     /// Receivers of this agent's messages.
     pub receivers: Vec<ReceiverStatus>,
     /// Whether this agent leads.
@@ -228,6 +231,7 @@ impl Default for Metrics {
             last_success: Family::default(),
             queues: QueueMetrics::default(),
             redis: RedisMetrics::default(),
+            runners: Family::default(),
             states: Family::default(),
             leader: Gauge::default(),
             token: Gauge::default(),
@@ -256,6 +260,7 @@ impl Default for Metrics {
             last_success,
             queues,
             redis,
+            runners,
             states,
             leader,
             token,
@@ -345,6 +350,11 @@ impl Default for Metrics {
         );
         queues.register(registry);
         redis.register(registry);
+        registry.register(
+            "runners",
+            "Ready pods that the leader can give runs to",
+            runners.clone(),
+        );
         registry.register("leader", "Whether this agent leads", leader.clone());
         registry.register(
             "fencing_token",
@@ -386,6 +396,7 @@ impl Metrics {
             schedules,
             queues,
             redis_servers,
+            runners,
             receivers,
             leading,
             token,
@@ -404,6 +415,14 @@ impl Metrics {
         self.ready.set((*ready).into());
         self.queues.set(queues);
         self.redis.set(redis_servers);
+        self.runners.clear();
+        for (workload, pods) in runners {
+            // The encoder does not escape labels.
+            let labels = [("workload", workload.escape_default().to_string())];
+            self.runners
+                .get_or_create(&labels)
+                .set(number(*pods as u64));
+        }
         self.states.clear();
         for gauges in [&self.failing, &self.last_success, &self.failing_receivers] {
             gauges.clear();

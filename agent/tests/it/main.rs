@@ -42,6 +42,7 @@ mod scripts;
 mod sentinel;
 mod shutdown;
 mod signing;
+mod spread;
 mod startup_tasks;
 mod takeover;
 mod targets;

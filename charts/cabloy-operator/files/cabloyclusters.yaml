@@ -1320,6 +1320,23 @@ spec:
                           - message: must be at most 24h
                             rule: duration(self.replace('d', 'h')) >= duration('0s') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
                       type: object
+                    runOn:
+                      description: |-
+                        Which pod runs a schedule. `Leader`: the pod that leads. `AnyPod`: the ready pod with the fewest open runs. Default
+                        `Leader`.
+                      enum:
+                      - Leader
+                      - AnyPod
+                      type: string
+                    shards:
+                      description: |-
+                        Number of runs for each tick, from 2 to 64. Each run gets its index and the total, and has its own retries.
+                        Default: one run.
+                      format: int32
+                      maximum: 64.0
+                      minimum: 2.0
+                      nullable: true
+                      type: integer
                     suspend:
                       description: Stops the schedule while it is true. Manual runs still work. Default `false`.
                       nullable: true
@@ -1606,6 +1623,17 @@ spec:
                         rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                       - message: must be between 1s and 24h
                         rule: duration(self.replace('d', 'h')) >= duration('1s') && duration(self.replace('d', 'h')) <= duration('24h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 86400)
+                    workloads:
+                      description: |-
+                        Names of the workloads whose pods run the schedule, also of those with `elect: false`. Only with
+                        `runOn: AnyPod`. Default: all workloads that may lead.
+                      items:
+                        maxLength: 253
+                        type: string
+                      maxItems: 16
+                      minItems: 1
+                      nullable: true
+                      type: array
                   required:
                   - name
                   - target
@@ -1617,6 +1645,12 @@ spec:
                     rule: '!has(self.timeZone) || has(self.cron)'
                   - message: 'calendar goes with cron: remove it, or write a cron expression'
                     rule: '!has(self.calendar) || has(self.cron)'
+                  - message: 'shards goes with neither takesOver nor target.broadcast, because each shard would do all the work: remove shards'
+                    rule: '!has(self.shards) || (!has(self.takesOver) && !has(self.target.broadcast))'
+                  - message: 'runOn: AnyPod goes with target.http or target.bean: remove it, because all pods share jobs and broadcasts anyway'
+                    rule: '!has(self.runOn) || self.runOn == ''Leader'' || has(self.target.http) || has(self.target.bean)'
+                  - message: 'workloads goes with runOn: AnyPod: add it, or remove workloads'
+                    rule: '!has(self.workloads) || (has(self.runOn) && self.runOn == ''AnyPod'')'
                   - message: 'onUnknown is the former name of onTimeout: remove onUnknown'
                     rule: '!has(self.onUnknown) || !has(self.onTimeout)'
                 maxItems: 500

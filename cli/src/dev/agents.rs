@@ -115,6 +115,7 @@ impl Agents {
                 uid: uuid::Uuid::new_v4().to_string(),
                 environment: RuntimeEnvironment::OutsideKubernetes(REVISION.to_owned()),
                 elect: true,
+                workload: String::new(),
             },
             config_dir: self.shared.config_dir.clone(),
             signing_key_file: self.shared.signing_key_file.clone(),

@@ -82,6 +82,8 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
     for schedule in &mut schedules {
         // The native schedule of a laptop's app stays what it is.
         schedule.takes_over = None;
+        // All agents call the same app.
+        schedule.workloads.clear();
         if is_vona {
             use_local_names(&mut schedule.target, &app.name);
         }

@@ -284,6 +284,8 @@ fn tick(name: &str, result: &TickResult, target: &str) -> Line {
     let TickResult {
         reason, message, ..
     } = result;
+    let agent = result.pod.as_ref().map(|agent| format!("   by {agent}"));
+    let target = format!("{target}{}", agent.unwrap_or_default());
     match result.verdict {
         Verdict::Done => {
             let late = result.at.duration_since(result.tick).as_millis();

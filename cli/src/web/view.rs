@@ -467,6 +467,7 @@ fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) 
     if !schedule.runs.is_empty() {
         details.push(w.now_running.to_owned());
     }
+    details.extend(schedule.pod().map(str::to_owned));
     if schedule.waiting > 0 {
         details.push(w.ticks_wait(schedule.waiting));
     }

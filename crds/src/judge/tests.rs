@@ -9,6 +9,7 @@ fn at(second: i64) -> Timestamp {
 
 fn result(second: i64, verdict: Verdict, reason: &str) -> TickResult {
     TickResult {
+        pod: None,
         tick: at(second),
         trigger: None,
         backfill: None,

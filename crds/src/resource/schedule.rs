@@ -7,8 +7,9 @@ use serde_json::Value;
 use super::schema::tenants_schema;
 use super::target::{StartupTarget, Target};
 use crate::duration::{Duration, between};
-use crate::enums::{CatchUpPolicy, Gate, OnTimeout, Overlap, StartupRun};
+use crate::enums::{CatchUpPolicy, Gate, OnTimeout, Overlap, RunOn, StartupRun};
 use crate::retry::RetrySpec;
+use crate::shards;
 
 /// A call to the app at fixed times. Write exactly one of `cron` and `every`.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -16,7 +17,10 @@ use crate::retry::RetrySpec;
 #[x_kube(
     validation = Rule::new("has(self.cron) != has(self.every)").message("exactly one of cron and every must be written"),
     validation = Rule::new("!has(self.timeZone) || has(self.cron)").message("timeZone goes with cron: remove it, because every counts from the Unix epoch"),
-    validation = Rule::new("!has(self.calendar) || has(self.cron)").message("calendar goes with cron: remove it, or write a cron expression")
+    validation = Rule::new("!has(self.calendar) || has(self.cron)").message("calendar goes with cron: remove it, or write a cron expression"),
+    validation = Rule::new("!has(self.shards) || (!has(self.takesOver) && !has(self.target.broadcast))").message("shards goes with neither takesOver nor target.broadcast, because each shard would do all the work: remove shards"),
+    validation = Rule::new("!has(self.runOn) || self.runOn == 'Leader' || has(self.target.http) || has(self.target.bean)").message("runOn: AnyPod goes with target.http or target.bean: remove it, because all pods share jobs and broadcasts anyway"),
+    validation = Rule::new("!has(self.workloads) || (has(self.runOn) && self.runOn == 'AnyPod')").message("workloads goes with runOn: AnyPod: add it, or remove workloads")
 )]
 pub struct Schedule {
     /// Name of the schedule, unique in this resource.
@@ -89,8 +93,34 @@ pub struct Schedule {
     #[schemars(length(max = 128))]
     #[x_kube(validation = Rule::new("self.matches('^[A-Za-z0-9_-]+[.][A-Za-z0-9_-]+$')").message("must be a schedule of the app's own as <module>.<schedule>, such as shop-report.nightly"))]
     pub takes_over: Option<String>,
+    /// Number of runs for each tick, from 2 to 64. Each run gets its index and the total, and has its own retries.
+    /// Default: one run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 2, max = 64))]
+    pub shards: Option<i32>,
+    /// Which pod runs an `http` or `bean` target. Default `Leader`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run_on: Option<RunOn>,
+    /// Names of the workloads whose pods run the schedule, also of those with `elect: false`. Only with
+    /// `runOn: AnyPod`. Default: all workloads that may lead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 16), inner(length(max = 253)))]
+    pub workloads: Option<Vec<String>>,
     /// Target of the schedule: exactly one of `http`, `bean`, `queue` and `broadcast`.
     pub target: Target,
+}
+
+impl Schedule {
+    /// Returns the names under which agents run the schedule: its own, or those of its shards.
+    #[must_use]
+    pub fn names(&self) -> Vec<String> {
+        match self.shards {
+            None => vec![self.name.clone()],
+            Some(total) => (0..total)
+                .map(|index| shards::name(&self.name, index, total))
+                .collect(),
+        }
+    }
 }
 
 /// Which missed ticks run later. A tick is missed if no agent could run it in time.

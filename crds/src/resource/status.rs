@@ -261,6 +261,7 @@ impl ScheduleStatus {
         let text = self.message.as_deref().unwrap_or_default();
         let (reason, message) = text.split_once(": ").unwrap_or((text, ""));
         Some(TickResult {
+            pod: None,
             tick,
             trigger: None,
             backfill: None,

@@ -9,14 +9,16 @@ use cabloy_redlock::ledger::{Put, PutError};
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 
+use super::roster::Offer;
 use super::startups::Startup;
 use super::{Action, CallRequest, Core, EngineUpdate, Kind, OpId, WakeKey};
 use crate::runs::{Attempt, ClaimData, Run, elapsed, saturating_add, truncate_to_ms};
 use crate::safeguards::Rule;
-use crate::schedule::{RunKey, parse_id, state_id};
+use crate::schedule::{parse_id, state_id};
+use crate::spread;
 
 /// Two agents' clocks drift apart by at most this part of a time span. Leases use the same limit.
-const CLOCK_DRIFT_DIVISOR: u32 = 100;
+pub(super) const CLOCK_DRIFT_DIVISOR: u32 = 100;
 
 /// Maximum number of claims in one round. Their calls start together, and need not wait for further claims.
 const MAX_CLAIMS: usize = 100;
@@ -29,6 +31,8 @@ struct Claim {
     attempt: Attempt,
     /// Latest time at which the attempt may be called. Later, its deadline may have passed by another agent's clock.
     call_until: Timestamp,
+    /// Runner that is to make the call. `None`: the leader makes it.
+    runner: Option<Box<Offer>>,
 }
 
 /// Claims that are not stored yet.
@@ -102,18 +106,20 @@ impl Core {
         id: String,
         number: u32,
         timeout: Duration,
+        runner: Option<Offer>,
         now: Timestamp,
     ) -> Option<String> {
         self.last_nonce += 1;
-        let nonce = format!("{}-{}", self.config.nonces, self.last_nonce);
-        let deadline = truncate_to_ms(saturating_add(now, timeout));
-        let (pod, uid) = (self.config.pod.clone(), self.config.uid.clone());
-        let claimed = ClaimData {
-            at: truncate_to_ms(now),
-            deadline,
-            pod,
-            uid,
+        let unique = format!("{}-{}", self.config.nonces, self.last_nonce);
+        let (member, nonce) = match runner.as_ref().map(|it| &it.answer) {
+            Some(it) => (
+                &it.member,
+                spread::nonce(&it.member.process, it.ticket, &unique),
+            ),
+            None => (&self.config.member, unique),
         };
+        let deadline = truncate_to_ms(saturating_add(now, timeout));
+        let (pod, uid) = (member.pod.clone(), member.uid.clone());
         let attempt = Attempt {
             number,
             nonce: nonce.clone(),
@@ -121,6 +127,13 @@ impl Core {
         };
         let run = self.run_mut(&key, &id)?;
         run.mark_claiming(attempt.clone());
+        let claimed = ClaimData {
+            at: truncate_to_ms(now),
+            deadline,
+            pod,
+            uid,
+            unstarted: run.unstarted(),
+        };
         run.set_origin(claimed.at, &claimed.pod);
         let put = Put {
             id: id.clone(),
@@ -134,6 +147,7 @@ impl Core {
             id,
             attempt,
             call_until,
+            runner: runner.map(Box::new),
         };
         self.claims.next.push((claim, put));
         Some(nonce)
@@ -213,6 +227,7 @@ impl Core {
             id,
             attempt,
             call_until,
+            runner,
         }: Claim,
         result: Result<(), PutError>,
         now: Timestamp,
@@ -233,7 +248,10 @@ impl Core {
                 run.mark_uncertain();
                 self.record_not_started(id, attempt);
             }
-            Ok(()) => self.call(&key, &id, now),
+            Ok(()) => match runner {
+                Some(runner) => self.assign(&key, id, *runner, call_until, now),
+                None => self.call(&key, &id, now),
+            },
             Err(PutError::AlreadyDone(result)) => run.mark_refused(&result),
             Err(_) if !rules.hold(Rule::ClaimFirst) => self.call(&key, &id, now),
             Err(_) => {
@@ -260,26 +278,12 @@ impl Core {
                 let Some(active) = self.schedules.get(name) else {
                     return;
                 };
-                let Some((_, Some(run_key))) = parse_id(id) else {
+                let lateness = self.lateness(id, &attempt, now);
+                let Some(call) = CallRequest::of_schedule(id, active.schedule(), attempt, claimed)
+                else {
                     return;
                 };
-                let time = match run_key {
-                    RunKey::Tick(tick) | RunKey::Backfill { tick, .. } => tick,
-                    RunKey::Trigger(_) => truncate_to_ms(now),
-                };
-                let first = run_key.tick().filter(|_| attempt.number == 1);
-                CallRequest {
-                    id: id.to_owned(),
-                    kind: Kind::Schedule,
-                    name: Arc::clone(name),
-                    run: run_key.name(),
-                    time,
-                    attempt,
-                    claimed,
-                    lateness: first.map(|tick| elapsed(active.due(tick), now)),
-                    is_query: false,
-                    target: active.schedule().target.clone(),
-                }
+                CallRequest { lateness, ..call }
             }
             WakeKey::Startup(name) => {
                 let Some(Startup { task, .. }) = self.startups.get(name) else {
@@ -298,9 +302,18 @@ impl Core {
                     target: task.startup.target.clone(),
                 }
             }
-            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room => return,
+            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room | WakeKey::Roll => return,
         };
         self.actions.push(Action::Call(Box::new(start)));
+    }
+
+    /// Returns the delay of an attempt after its tick was due, if it is the first.
+    pub(super) fn lateness(&self, id: &str, attempt: &Attempt, now: Timestamp) -> Option<Duration> {
+        let (name, run_key) = parse_id(id).filter(|_| attempt.number == 1)?;
+        Some(elapsed(
+            self.schedules.get(name)?.due(run_key?.tick()?),
+            now,
+        ))
     }
 
     /// Deletes finished records after the state of their schedule is saved. If a record stays, the next leader deletes

@@ -57,6 +57,11 @@ impl Room {
         own + self.new_of_other(kind, now).count() < limit as usize
     }
 
+    /// Returns the number of attempts that are claimed or running.
+    pub(super) fn calls(&self, kind: CallKind) -> usize {
+        self.lanes[kind as usize].attempts.len()
+    }
+
     /// Frees the room of an attempt that has ended or is never called.
     pub(super) fn release(&mut self, nonce: &str) {
         for lane in &mut self.lanes {
@@ -95,6 +100,19 @@ impl Room {
 impl Lane {
     pub(super) fn occupy(&mut self, nonce: String, now: Timestamp) {
         self.attempts.insert(nonce, now);
+    }
+
+    /// Returns the schedules that wait, in order.
+    pub(super) fn waiting(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.queue.iter()
+    }
+
+    /// Ends the wait of a schedule.
+    pub(super) fn remove(&mut self, schedule: &Arc<str>) {
+        self.queued.remove(schedule);
+        if let Some(index) = self.queue.iter().position(|it| it == schedule) {
+            self.queue.remove(index);
+        }
     }
 
     /// Lets a schedule wait for its turn.

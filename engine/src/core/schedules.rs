@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use cabloy_crds::agent_config::Schedule;
 use cabloy_crds::agent_status::TickResult;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
@@ -13,10 +14,12 @@ use super::{Action, Core, EngineUpdate, StepContext, WakeKey};
 use crate::runs::{ClaimData, Run};
 use crate::safeguards::Rule;
 use crate::schedule::{self, ActiveSchedule, RunKey, ScheduleState, parse_id, run_id};
+use crate::spread;
 
 impl Core {
     pub(super) fn step_schedule(&mut self, name: &Arc<str>, now: Timestamp) {
         let Some(active) = self.schedules.get_mut(name) else {
+            self.count_open_attempts(name, now);
             return self.step_removed(name, now);
         };
         active
@@ -25,19 +28,31 @@ impl Core {
         let actions = active.step(now);
         let rows = active.take_rows().into_iter();
         self.rows.extend(rows.map(|row| (Arc::clone(name), row)));
-        self.execute(name, actions, now);
+        if self.execute(name, actions, now) {
+            return self.step_schedule(name, now);
+        }
+        // The room on runners is free only now. Otherwise this schedule would overtake those that wait.
+        self.count_open_attempts(name, now);
         self.after_step(name, now);
     }
 
-    /// Executes the actions of a schedule.
-    fn execute(&mut self, name: &Arc<str>, actions: Vec<schedule::Action>, now: Timestamp) {
+    /// Executes the actions of a schedule. Returns whether an attempt has ended at once, so that another step is due.
+    fn execute(&mut self, name: &Arc<str>, actions: Vec<schedule::Action>, now: Timestamp) -> bool {
+        let is_spread = self
+            .schedules
+            .get(name)
+            .is_some_and(|it| it.schedule().is_spread());
+        let mut has_ended = false;
         let schedule = || Arc::clone(name);
         for action in actions {
             match action {
+                schedule::Action::Claim { run_key, attempt } if is_spread => {
+                    has_ended |= self.claim_on_any_pod(name, run_id(name, &run_key), attempt, now);
+                }
                 schedule::Action::Claim { run_key, attempt } => {
                     self.claim_if_room(name, &run_key, attempt, now);
                 }
-                schedule::Action::Cancel(id) => self.cancel(name, id),
+                schedule::Action::Cancel(id) => self.cancel(name, id, now),
                 schedule::Action::DeleteRecord(id)
                     if self.config.rules.hold(Rule::SaveStateFirst) =>
                 {
@@ -55,6 +70,7 @@ impl Core {
                 }),
             }
         }
+        has_ended
     }
 
     /// Claims an attempt if its call can start at once. Otherwise the schedule waits for its turn.
@@ -68,7 +84,7 @@ impl Core {
             return self.room.lane(kind).wait(name);
         }
         let (key, id) = (WakeKey::Schedule(Arc::clone(name)), run_id(name, run_key));
-        if let Some(nonce) = self.claim(key, id, attempt, timeout, now) {
+        if let Some(nonce) = self.claim(key, id, attempt, timeout, None, now) {
             self.room.lane(kind).occupy(nonce, now);
         }
     }
@@ -105,12 +121,20 @@ impl Core {
     }
 
     /// Cancels the present attempt of the run `id`.
-    fn cancel(&mut self, name: &Arc<str>, id: String) {
+    pub(super) fn cancel(&mut self, name: &Arc<str>, id: String, now: Timestamp) {
         let run = self
             .schedules
             .get_mut(name)
             .and_then(|active| active.run_mut(&id));
-        if let Some(attempt) = run.and_then(|run| run.running().cloned()) {
+        let Some((attempt, origin)) =
+            run.and_then(|run| Some((run.running()?.clone(), run.origin())))
+        else {
+            return;
+        };
+        let claimed = origin.map_or(Timestamp::MIN, |(at, _)| at);
+        if spread::ticket(&attempt.nonce).is_none()
+            || self.cancel_on_runner(&id, &attempt, claimed, now)
+        {
             self.actions.push(Action::Cancel { id, attempt });
         }
     }
@@ -156,6 +180,7 @@ impl Core {
     /// Applies the schedules in the agent's file, with their state in the ledger. Returns what no new schedule has used.
     pub(super) fn load_schedules(&mut self, context: StepContext<'_>) -> Remembered {
         let file = Arc::clone(&self.file);
+        self.is_spreading = file.schedules.iter().any(Schedule::is_spread);
         let (mut states, mut runs) = remembered(context);
         let wanted: BTreeSet<&str> = file.schedules.iter().map(|it| it.name.as_str()).collect();
         let gone: Vec<_> = self
@@ -170,7 +195,7 @@ impl Core {
                 self.removed.add(Arc::clone(&name), runs);
             }
             self.saves.remove_schedule(&name);
-            self.step_removed(&name, context.now);
+            self.step_schedule(&name, context.now);
         }
         let rules = self.config.rules;
         for schedule in &file.schedules {

@@ -92,7 +92,7 @@ impl Core {
         match run.next(&policy, now) {
             _ if self.done.contains(&id) => {}
             NextStep::Claim(attempt) if self.plan.may_start(task, &self.done) => {
-                self.claim(key.clone(), id, attempt, policy.timeout, now);
+                self.claim(key.clone(), id, attempt, policy.timeout, None, now);
                 self.notify(EngineUpdate::StartupStarted {
                     task: Arc::clone(name),
                     attempt,

@@ -49,8 +49,14 @@ impl Term {
     fn start(file: Arc<AgentFile>, records: Records, now: i64) -> Self {
         let (pod, uid) = ("p".to_owned(), "u".to_owned());
         let config = Config {
-            pod,
-            uid,
+            member: Member {
+                process: "leader".to_owned(),
+                pod,
+                uid,
+                workload: "web".to_owned(),
+                elect: true,
+            },
+            token: 7,
             environment: RuntimeEnvironment::Pod("h".into()),
             nonces: format!("{now}"),
             rules: Rules::default(),

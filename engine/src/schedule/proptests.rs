@@ -218,6 +218,7 @@ impl World {
         });
         run.start_local();
         let data = Data::new(&ClaimData {
+            unstarted: None,
             at: at(self.now),
             deadline: at(deadline),
             pod: "p".into(),

@@ -70,6 +70,7 @@ impl RunKey {
             message: summary.message,
             attempts: summary.attempts,
             at: truncate_to_ms(now),
+            pod: None,
         }
     }
 

@@ -246,6 +246,8 @@ mod stored_results {
         trigger: Option<String>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         backfill: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pod: Option<String>,
     }
 
     pub(super) fn serialize<S: Serializer>(
@@ -262,6 +264,7 @@ mod stored_results {
                 message,
                 attempts,
                 at,
+                pod,
             } = result;
             StoredResult {
                 tick: tick.as_millisecond(),
@@ -272,6 +275,7 @@ mod stored_results {
                 message,
                 trigger,
                 backfill,
+                pod,
             }
         }))
     }
@@ -290,6 +294,7 @@ mod stored_results {
                 message,
                 trigger,
                 backfill,
+                pod,
             } = stored;
             Ok(TickResult {
                 tick: time(tick)?,
@@ -300,6 +305,7 @@ mod stored_results {
                 message,
                 attempts: attempts.unwrap_or(1),
                 at: time(tick.saturating_add(took))?,
+                pod,
             })
         };
         let stored = Vec::deserialize(deserializer)?;
@@ -360,6 +366,7 @@ mod tests {
             message: text.to_owned(),
             attempts,
             at: at(6),
+            pod: (!text.is_empty()).then(|| text.to_owned()),
         };
         let mut state = state();
         state.add(result(Verdict::Failed, 3, "Refused"));

@@ -261,6 +261,7 @@ fn ticks_too_old_are_missed() {
 
 fn record(tick: i64, deadline: i64, results: Vec<RunResult>) -> Record {
     let data = Data::new(&ClaimData {
+        unstarted: None,
         at: at(tick),
         deadline: at(deadline),
         pod: "p".into(),

@@ -8,6 +8,8 @@
 //! - `cabloy.io/rewind: 2026-11-23` sets schedules back whose state is ahead of the clock.
 //! - `cabloy.io/abandon-move: queue/1767225600` abandons what is left on the old server of role `queue`.
 //!
+//! The name of a schedule means all its shards, and `settle.3of8` means one.
+//!
 //! Invalid requests are reported. They do not block valid ones. A request stays in its annotation after its run, so it
 //! is ignored if it was valid once: an edit has changed or removed what it names.
 
@@ -19,6 +21,7 @@ use cabloy_crds::{
     judge::is_ahead,
     object_names::{ABANDON_MOVE, BACKFILL, CANCEL, RERUN, REWIND, SUSPEND, TRIGGER},
     resource::StartupRun,
+    shards,
 };
 use jiff::Timestamp;
 
@@ -105,10 +108,12 @@ fn trigger(part: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result
     let (name, id) = part
         .split_once('/')
         .ok_or("write <schedule>/<id>, such as nightly-report/2026-11-23")?;
-    let schedule = find(name, &mut validated.schedules)?;
+    let schedules = find(name, &mut validated.schedules)?;
     check_id(id)?;
-    if !schedule.triggers.iter().any(|known| known.id == id) {
-        schedule.triggers.push(Trigger { id: id.to_owned() });
+    for schedule in schedules {
+        if !schedule.triggers.iter().any(|known| known.id == id) {
+            schedule.triggers.push(Trigger { id: id.to_owned() });
+        }
     }
     Ok(())
 }
@@ -120,7 +125,7 @@ fn backfill(part: &str, validated: &mut ValidatedCluster, now: Timestamp) -> Res
                     nightly-report/again/2026-11-01T00:00:00Z/2026-11-08T00:00:00Z"
             .to_owned());
     };
-    let schedule = find(name, &mut validated.schedules)?;
+    let schedules = find(name, &mut validated.schedules)?;
     check_id(id)?;
     let backfill = Backfill {
         id: id.to_owned(),
@@ -135,7 +140,7 @@ fn backfill(part: &str, validated: &mut ValidatedCluster, now: Timestamp) -> Res
     if backfill.to > now {
         return Err(format!("{to} is in the future: write a time in the past"));
     }
-    match ticks(schedule, &backfill)
+    match ticks(schedules[0], &backfill)
         .take(MAX_BACKFILL_TICKS + 1)
         .count()
     {
@@ -151,17 +156,15 @@ fn backfill(part: &str, validated: &mut ValidatedCluster, now: Timestamp) -> Res
         }
         _ => {}
     }
-    match schedule
-        .backfills
-        .iter()
-        .find(|known| known.id == backfill.id)
-    {
-        None => schedule.backfills.push(backfill),
-        Some(known) if *known == backfill => {}
-        Some(_) => {
-            return Err(format!(
-                "id {id} is used for another time already: write another id"
-            ));
+    let mut known = schedules.iter().flat_map(|it| &it.backfills);
+    if known.any(|it| it.id == backfill.id && *it != backfill) {
+        return Err(format!(
+            "id {id} is used for another time already: write another id"
+        ));
+    }
+    for schedule in schedules {
+        if !schedule.backfills.contains(&backfill) {
+            schedule.backfills.push(backfill.clone());
         }
     }
     Ok(())
@@ -207,7 +210,9 @@ fn suspend(name: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result
             schedule.suspend = true;
         }
     } else {
-        find(name, &mut validated.schedules)?.suspend = true;
+        for schedule in find(name, &mut validated.schedules)? {
+            schedule.suspend = true;
+        }
     }
     Ok(())
 }
@@ -216,7 +221,7 @@ fn cancel(part: &str, validated: &mut ValidatedCluster, now: Timestamp) -> Resul
     let (name, rest) = part.split_once('/').ok_or(
         "write <schedule>/<the present time>, such as nightly-report/2026-11-23T03:20:00Z",
     )?;
-    let schedule = find(name, &mut validated.schedules)?;
+    let schedules = find(name, &mut validated.schedules)?;
     let (at, by) = rest.split_once('/').unwrap_or((rest, ""));
     let at = time(at)?;
     if is_ahead(at, now) {
@@ -227,9 +232,11 @@ fn cancel(part: &str, validated: &mut ValidatedCluster, now: Timestamp) -> Resul
             "write the person in one line of at most {MAX_PERSON} bytes"
         ));
     }
-    if schedule.cancel.as_ref().is_none_or(|known| known.at <= at) {
-        let by = (!by.is_empty()).then(|| by.to_owned());
-        schedule.cancel = Some(Cancel { at, by });
+    for schedule in schedules {
+        if schedule.cancel.as_ref().is_none_or(|known| known.at <= at) {
+            let by = (!by.is_empty()).then(|| by.to_owned());
+            schedule.cancel = Some(Cancel { at, by });
+        }
     }
     Ok(())
 }
@@ -251,9 +258,11 @@ fn abandon_move(part: &str, validated: &mut ValidatedCluster, _: Timestamp) -> R
     Ok(())
 }
 
-fn find<'a>(name: &str, schedules: &'a mut [Schedule]) -> Result<&'a mut Schedule, String> {
-    if let Some(index) = schedules.iter().position(|it| it.name == name) {
-        return Ok(&mut schedules[index]);
+/// Returns the schedule called `name`, or all its shards. The list is never empty.
+fn find<'a>(name: &str, schedules: &'a mut [Schedule]) -> Result<Vec<&'a mut Schedule>, String> {
+    let is_meant = |it: &Schedule| shards::selects(name, &it.name);
+    if schedules.iter().any(is_meant) {
+        return Ok(schedules.iter_mut().filter(|it| is_meant(it)).collect());
     }
     let names: Vec<_> = schedules.iter().map(|it| it.name.as_str()).collect();
     Err(format!(

@@ -51,7 +51,7 @@ pub(super) fn resolve<'a>(
 pub(super) fn warn_of_missing_years(validated: &mut ValidatedCluster, now: Timestamp) {
     let soon = now.saturating_add(NOTICE).unwrap_or(now);
     let year = soon.to_zoned(TimeZone::UTC).year();
-    let schedules = validated.spec.schedules.iter().zip(&validated.schedules);
+    let schedules = validated.written_schedules();
     let used: BTreeMap<_, _> = schedules
         .filter_map(|(spec, schedule)| Some((spec.calendar.as_ref()?, schedule.workdays.as_ref()?)))
         .collect();
@@ -64,6 +64,7 @@ pub(super) fn warn_of_missing_years(validated: &mut ValidatedCluster, now: Times
             "calendars[{name}] lists no day of {year}: add its holidays, or schedules run on them"
         )
     });
+    let warnings: Vec<_> = warnings.collect();
     validated.warnings.extend(warnings);
 }
 

@@ -14,8 +14,12 @@ const HORIZON_DAYS: usize = 460;
 /// Returns the warnings for all schedules.
 pub(super) fn of_schedules(validated: &ValidatedCluster, now: Timestamp) -> Vec<String> {
     let today = now.to_zoned(TimeZone::UTC).date();
-    let mut warnings = Vec::new();
-    for (written, schedule) in validated.spec.schedules.iter().zip(&validated.schedules) {
+    let (mut warnings, mut seen) = (Vec::new(), std::collections::BTreeSet::new());
+    for (written, schedule) in validated.written_schedules() {
+        // All shards have the same timetable.
+        if !seen.insert(&written.name) {
+            continue;
+        }
         let text = written.cron.as_deref();
         let Some((text, cron)) = text.and_then(|text| Some((text, cron::parse(text).ok()?))) else {
             continue;
@@ -30,7 +34,7 @@ pub(super) fn of_schedules(validated: &ValidatedCluster, now: Timestamp) -> Vec<
             .chain(of_zone)
             .chain(of_calendar.map(|it| ("calendar", it)));
         warnings.extend(
-            doubts.map(|(field, doubt)| format!("schedules[{}].{field}: {doubt}", schedule.name)),
+            doubts.map(|(field, doubt)| format!("schedules[{}].{field}: {doubt}", written.name)),
         );
     }
     warnings

@@ -11,7 +11,7 @@ use cabloy_crds::{
 };
 
 use super::{
-    ValidationError,
+    ValidationError, spread,
     targets::{self, TargetContext},
 };
 
@@ -30,7 +30,13 @@ pub(super) fn resolve(
     check_order(startups, refusals);
     let schedules = schedules
         .iter()
-        .filter_map(|one| schedule(context, calendars, one, refusals))
+        .filter_map(|one| {
+            let whole = schedule(context, calendars, one, refusals)?;
+            spread::expand(one, &whole)
+                .map_err(|it| refusals.push(it))
+                .ok()
+        })
+        .flatten()
         .collect();
     let startups = startups
         .iter()
@@ -63,6 +69,10 @@ fn schedule(
         pause_on_failure,
         tenants,
         takes_over,
+        // `spread` expands them.
+        shards: _,
+        run_on,
+        workloads,
         target: called,
     } = schedule;
     let field = |part: &str| format!("schedules[{name}].{part}");
@@ -117,6 +127,8 @@ fn schedule(
             .map(one_line)
             .filter(|it| !it.is_empty()),
         takes_over: takes_over.clone(),
+        run_on: run_on.unwrap_or_default(),
+        workloads: workloads.clone().unwrap_or_default(),
         target: target?,
     })
 }

@@ -24,9 +24,8 @@ fn bytes(value: &impl Serialize) -> usize {
 /// Returns each `body` and `data` with its field.
 fn bodies(validated: &ValidatedCluster) -> impl Iterator<Item = (String, &JsonText)> {
     let schedules = validated
-        .schedules
-        .iter()
-        .map(|it| ("schedules", &it.name, &it.target));
+        .written_schedules()
+        .map(|(written, it)| ("schedules", &written.name, &it.target));
     let startups = validated
         .startups
         .iter()
@@ -47,13 +46,13 @@ fn bodies(validated: &ValidatedCluster) -> impl Iterator<Item = (String, &JsonTe
 
 /// Returns the largest part of the agents' files, and a message about it. `total` is their size.
 pub(crate) fn largest_part(validated: &ValidatedCluster, total: usize) -> (String, String) {
-    let of_body = |(field, body): (_, &JsonText)| {
-        (field, (body.as_str().len(), "keep large data in the app"))
-    };
-    let mut parts: BTreeMap<_, _> = bodies(validated).map(of_body).collect();
+    let mut parts = BTreeMap::new();
     let mut add =
         |field: String, size: usize, advice| parts.entry(field).or_insert((0, advice)).0 += size;
-    for (spec, schedule) in validated.spec.schedules.iter().zip(&validated.schedules) {
+    for (field, body) in bodies(validated) {
+        add(field, body.as_str().len(), "keep large data in the app");
+    }
+    for (spec, schedule) in validated.written_schedules() {
         if let Some(name) = &spec.calendar {
             let advice = "each schedule has a copy of it, so remove past days, and write periods such as 2026-10-01/2026-10-07";
             add(
@@ -89,7 +88,10 @@ pub(crate) fn largest_part(validated: &ValidatedCluster, total: usize) -> (Strin
 
 /// Returns warnings about parts that come near a limit.
 pub(super) fn warnings(validated: &ValidatedCluster) -> Vec<String> {
-    let large = bodies(validated).filter_map(|(field, body)| {
+    let mut bodies: Vec<_> = bodies(validated).collect();
+    // Each shard has a copy.
+    bodies.dedup_by(|one, other| one.0 == other.0);
+    let large = bodies.into_iter().filter_map(|(field, body)| {
         let (size, depth) = (body.as_str().len(), Extent::of(body.as_str()).depth);
         if size > USUAL_BODY {
             let [size, usual] = [size, USUAL_BODY].map(|it| it.div_ceil(1_024));

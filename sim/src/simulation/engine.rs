@@ -4,6 +4,7 @@
 //! * `workload`: schedules, startup tasks and the behaviour of apps, drawn from the seed;
 //! * `agent_host`: drives the engine and the gate, as the real agent does;
 //! * `app`: the simulated app; `call_recovery`: queries about calls after an agent's restart;
+//! * `runners`: runs on other pods, and their messages;
 //! * `events`: crashes, rolling updates and the operator; `edit`: edits of schedules;
 //! * `oracle`: records what really ran, and checks the invariants;
 //! * `recovery`: what must hold after the last fault.
@@ -15,6 +16,7 @@ mod edit;
 mod events;
 mod oracle;
 mod recovery;
+mod runners;
 mod workload;
 
 pub(crate) use self::agent_host::AgentHost;

@@ -492,6 +492,11 @@ impl Start<'_> {
         self
     }
 
+    pub fn workload(mut self, name: &str) -> Self {
+        self.args.extend(["--workload".into(), name.to_owned()]);
+        self
+    }
+
     pub fn elect(mut self, elect: bool) -> Self {
         self.args.extend(["--elect".into(), elect.to_string()]);
         self

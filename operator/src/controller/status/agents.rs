@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::{
     CabloyClusterStatus,
+    agent_config::Schedule,
     agent_status::{self, AgentStatus, Problem, StartupState},
     judge::is_judged,
     names::{AGENT_PORT, SECRETS_DIR},
@@ -115,6 +116,7 @@ pub(super) fn outdated_leader(
         validated.spec.history.is_some() && validated.history.runs > 0,
         validated.notifications.is_some(),
         validated.spec.queues.is_some() && validated.queues.is_some(),
+        validated.schedules.iter().any(Schedule::is_spread),
     ];
     let ignored = agent_status::FEATURES.into_iter().zip(is_used);
     let ignored = ignored.filter(|(name, is_used)| *is_used && !leader.features.contains(*name));

@@ -10,6 +10,7 @@ use cabloy_crds::{
     judge::{self, Evidence, Health, Judgement, judge},
     problem::ProblemKind,
     resource::ScheduleStatus,
+    shards::schedule_of,
 };
 use cabloy_plan::{ClusterRef, ObservedState};
 use jiff::Timestamp;
@@ -62,7 +63,11 @@ pub(super) fn update(
         status.schedules.push(facts.with(&judgement));
         judged.push((name.as_str(), judgement));
     }
-    status.schedule_summary = judge::summary(judged.iter().map(|(_, it)| it.health));
+    // A schedule counts once, with the worst state of its shards.
+    let schedules = judged.chunk_by(|one, other| schedule_of(one.0) == schedule_of(other.0));
+    let worst =
+        schedules.filter_map(|all| all.iter().map(|(_, it)| it.health).reduce(Health::with));
+    status.schedule_summary = judge::summary(worst);
     if let Some(leader) = &found.leader {
         let removed = leader.removed_runs.iter();
         let removed = removed.map(|it| last_run(&it.schedule, Some(&it.result)));

@@ -208,6 +208,7 @@ fn schedule(verdict: Verdict, tick: &str, failed: u64) -> agent_status::Schedule
         "done": 5, "failed": failed, "skipped": 0, "missed": 0,
     });
     let result = TickResult {
+        pod: None,
         tick,
         trigger: None,
         backfill: None,

@@ -674,6 +674,8 @@ spec:
               fieldPath: metadata.labels['pod-template-hash']
         - name: CABLOY_ELECT
           value: 'true'
+        - name: CABLOY_WORKLOAD
+          value: web
         - name: CABLOY_STATE_DIR
           value: /etc/cabloy/state
         - name: CABLOY_SIGNING_KEY_FILE

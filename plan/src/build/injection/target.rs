@@ -260,6 +260,7 @@ impl Target<'_> {
                 field("CABLOY_POD_IP", "status.podIP"),
                 field("CABLOY_POD_HASH", &format!("metadata.labels['{hash_label}']")),
                 value("CABLOY_ELECT", if self.workload.elect { "true" } else { "false" }),
+                value("CABLOY_WORKLOAD", &self.workload.reference.name),
                 value("CABLOY_STATE_DIR", STATE_DIR),
                 value("CABLOY_SIGNING_KEY_FILE", &format!("{SIGNING_DIR}/{SIGNING_KEY}")),
             ],

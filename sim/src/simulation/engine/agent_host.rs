@@ -12,6 +12,7 @@ use cabloy_engine::gate::StartupGate;
 use cabloy_engine::result_write::{ResultWrite, WriteDecision};
 use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind, deciding_result};
 use cabloy_engine::safeguards::{Rule, Rules};
+use cabloy_engine::spread::{self, Member, Runner};
 use cabloy_engine::startup::RuntimeEnvironment;
 use cabloy_redlock::Candidacy;
 use cabloy_redlock::clock::Instant;
@@ -42,6 +43,7 @@ const MAX_SLEEP: u64 = 5000 * MS;
 pub(crate) struct AgentHost {
     term: Option<Term>,
     pub(super) gate: StartupGate,
+    pub(super) runner: Runner,
     pub(super) file: Arc<AgentFile>,
     pub(super) version: u64,
     /// The agent is paused, and has not applied the file yet.
@@ -74,6 +76,16 @@ pub(super) fn nonces(pod: PodId, process: u32) -> String {
     format!("a{pod}.{process}.")
 }
 
+fn member(pod: PodId, process: u32, uid: &str) -> Member {
+    Member {
+        process: nonces(pod, process),
+        pod: format!("a{pod}"),
+        uid: uid.to_owned(),
+        workload: String::new(),
+        elect: true,
+    }
+}
+
 /// The engine of a term.
 #[derive(Debug)]
 struct Term {
@@ -87,6 +99,7 @@ impl AgentHost {
         let uid = format!("u{pod}.0");
         Self {
             term: None,
+            runner: Runner::new(member(pod, 0, &uid), rules),
             gate: StartupGate::with_rules(
                 uid.clone(),
                 RuntimeEnvironment::Pod(workload::hash(1)),
@@ -135,6 +148,13 @@ impl AgentHost {
         ) = (None, 0, false, false, false, false);
         self.calls.clear();
         self.questions.clear();
+    }
+
+    /// Takes the leader's time of day for the calls of a runner. An engine keeps that of its term.
+    pub(super) fn follow_time(&mut self, offset: i128) {
+        if self.term.is_none() {
+            self.offset = offset;
+        }
     }
 
     /// Returns whether no claim is in flight.
@@ -203,6 +223,11 @@ impl Simulation {
             ScheduledEvent::QueryAnswer {
                 pod, nonce, answer, ..
             } => self.query_answered(pod, &nonce, answer),
+            ScheduledEvent::Arrives { pod, message } => {
+                self.message_arrives(pod, message);
+                Ok(())
+            }
+            ScheduledEvent::Message { pod, message, .. } => self.handle_message(pod, message),
             ScheduledEvent::Worked { pod, life, nonce } => {
                 self.worked(pod, life, nonce);
                 Ok(())
@@ -211,6 +236,10 @@ impl Simulation {
             ScheduledEvent::AppUp { pod, life } => {
                 self.app_is_up(pod, life);
                 Ok(())
+            }
+            ScheduledEvent::AppCrash(_) if self.calm => Ok(()),
+            ScheduledEvent::AppCrash(pod) => {
+                self.inject_event(workload::Event::AppCrash, pod).map(drop)
             }
             ScheduledEvent::Fault => self.inject_random_event(),
             ScheduledEvent::PodTerminated { uid, until } => {
@@ -226,7 +255,9 @@ impl Simulation {
 
     /// Replaces the agent's process.
     pub(crate) fn restart_agent_process(&mut self, pod: PodId) {
-        self.hosts[pod].reset();
+        let host = &mut self.hosts[pod];
+        host.reset();
+        host.runner = Runner::new(member(pod, self.pods[pod].process, &host.uid), host.rules);
         self.run_oracle.process_ends(pod);
     }
 
@@ -317,8 +348,8 @@ impl Simulation {
         let (now, may_claim) = (self.time_of(pod), self.pods[pod].may_claim(self.now));
         let host = &mut self.hosts[pod];
         let config = Config {
-            pod: format!("a{pod}"),
-            uid: host.uid.clone(),
+            member: member(pod, process, &host.uid),
+            token,
             environment: host.environment(),
             nonces: nonces(pod, process) + &token.to_string(),
             rules: host.rules,
@@ -443,6 +474,7 @@ impl Simulation {
                     let recording = ResultWrite::for_not_started(id, &attempt, self.time_of(pod));
                     self.record(pod, recording, None)?;
                 }
+                Action::Send(envelope) => self.publish_message(pod, envelope),
                 Action::Notify(update) => self.handle_update(pod, update)?,
             }
         }
@@ -517,7 +549,9 @@ impl Simulation {
                 self.log_event(|| format!("a{pod} drops {id}"));
                 Ok(())
             }
-            EngineUpdate::ScheduleInvalid { .. } | EngineUpdate::StartupStarted { .. } => Ok(()),
+            EngineUpdate::Assigned { .. }
+            | EngineUpdate::ScheduleInvalid { .. }
+            | EngineUpdate::StartupStarted { .. } => Ok(()),
         }
     }
 
@@ -658,6 +692,10 @@ impl Simulation {
             WriteDecision::Recorded => {
                 self.log_event(|| format!("a{pod} has recorded how {id} ended, {nonce}"));
                 self.recorded(&recording.id, &recording.result);
+                if let Some(outcome) = outcome.clone().filter(|_| spread::ticket(&nonce).is_some())
+                {
+                    self.report_to_leader(pod, id.clone(), nonce.clone(), outcome);
+                }
                 let done = |outcome: &Outcome| outcome.kind == OutcomeKind::Done;
                 if id.starts_with("u/") && outcome.as_ref().is_some_and(done) {
                     self.run_oracle.reports_done(id.clone());
@@ -684,6 +722,10 @@ impl Simulation {
         nonce: String,
         outcome: Option<Outcome>,
     ) -> Result<(), Violation> {
+        // The calls of a runner are not those of this agent's engine.
+        if spread::ticket(&nonce).is_some() {
+            return Ok(());
+        }
         self.engine_step(pod, Event::CallFinished { id, nonce, outcome })
     }
 
@@ -706,7 +748,7 @@ impl Simulation {
 
     // --- calls
 
-    fn call(
+    pub(super) fn call(
         &mut self,
         pod: PodId,
         start: &CallRequest,
@@ -783,7 +825,12 @@ impl Simulation {
         self.engine_ended(pod, start.id, nonce.to_owned(), None)
     }
 
-    fn cancel(&mut self, pod: PodId, id: String, attempt: &Attempt) -> Result<(), Violation> {
+    pub(super) fn cancel(
+        &mut self,
+        pod: PodId,
+        id: String,
+        attempt: &Attempt,
+    ) -> Result<(), Violation> {
         self.log_event(|| format!("a{pod} cancels {id} #{}", attempt.number));
         let outcome = Outcome::cancelled(self.time_of(pod));
         if self.hosts[pod].questions.remove(&attempt.nonce).is_some() {
@@ -857,6 +904,7 @@ impl Simulation {
 
     /// Schedules a change of the agent's candidacy, if it is out of date.
     pub(super) fn candidacy_changes(&mut self, pod: PodId) {
+        self.readiness_changes(pod);
         if self.hosts[pod].started && self.wanted(pod) != self.pods[pod].candidacy {
             let (process, after) = (self.pods[pod].process, self.task_delay());
             self.engine_in(after, ScheduledEvent::Candidacy { pod, process });

@@ -6,6 +6,7 @@ use cabloy_crds::agent_config::{AgentFile, Trigger};
 use cabloy_engine::core;
 use cabloy_engine::result_write::ResultWrite;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
+use cabloy_engine::spread::Message;
 
 use super::app::QueryAnswer;
 use super::workload::{EVENTS, Event};
@@ -73,6 +74,14 @@ pub(crate) enum ScheduledEvent {
         nonce: String,
         answer: QueryAnswer,
     },
+    /// A message of a leader or a runner reaches a pod.
+    Arrives { pod: PodId, message: Box<Message> },
+    /// An agent reads such a message.
+    Message {
+        pod: PodId,
+        process: u32,
+        message: Box<Message>,
+    },
     /// An app finishes an attempt.
     Worked {
         pod: PodId,
@@ -87,6 +96,8 @@ pub(crate) enum ScheduledEvent {
     },
     /// The container of an app has restarted.
     AppUp { pod: PodId, life: u32 },
+    /// The app of a pod crashes.
+    AppCrash(PodId),
     /// The next random event is due.
     Fault,
     /// The operator reports that the app of a pod terminated, and when.
@@ -110,6 +121,7 @@ impl ScheduledEvent {
             | Self::LookBack { pod, process }
             | Self::AskApp { pod, process, .. }
             | Self::QueryAnswer { pod, process, .. }
+            | Self::Message { pod, process, .. }
             | Self::Gate { pod, process, .. } => Some((*pod, *process)),
             _ => None,
         }
@@ -139,7 +151,7 @@ impl Simulation {
     }
 
     /// Injects an event. Returns `false` if it is impossible now.
-    fn inject_event(&mut self, event: Event, pod: PodId) -> Result<bool, Violation> {
+    pub(super) fn inject_event(&mut self, event: Event, pod: PodId) -> Result<bool, Violation> {
         match event {
             Event::AppCrash => {
                 if self.hosts[pod].app.down || !self.pods[pod].alive {

@@ -8,6 +8,7 @@ use cabloy_crds::enums::{CatchUpPolicy, Gate, Overlap, StartupRun};
 use cabloy_engine::core::{CallRequest, Kind};
 use cabloy_engine::runs::{Outcome, OutcomeKind};
 use cabloy_engine::schedule::{RunKey, parse_id, run_id};
+use cabloy_engine::spread;
 use cabloy_engine::startup::record_id;
 use cabloy_redlock::ledger::Put;
 use cabloy_redlock::record::RunResult;
@@ -27,12 +28,14 @@ pub(crate) struct RunOracle {
     runs: BTreeMap<String, Run>,
     /// Latest time that the median of the nodes' clocks has shown.
     high: i128,
-    /// The process that has made calls with a token.
+    /// The process that has claimed the calls with a token.
     callers: BTreeMap<u64, (PodId, u32)>,
     /// Nonces of claims, and the number of losses when they were sent.
     sent: BTreeMap<String, u64>,
     /// Nonces of claims, with the agent that sent them and the time.
-    senders: BTreeMap<String, (PodId, Time)>,
+    senders: BTreeMap<String, (PodId, u32, Time)>,
+    /// Nonce of the last attempt that was claimed for a runner, by run.
+    assigned: BTreeMap<String, String>,
     losses: u64,
     /// True if a pod's gate is open.
     open: BTreeMap<PodId, bool>,
@@ -334,7 +337,12 @@ impl Simulation {
         self.run_oracle.sent.insert(put.nonce.clone(), losses);
         self.run_oracle
             .senders
-            .insert(put.nonce.clone(), (pod, self.now));
+            .insert(put.nonce.clone(), (pod, self.pods[pod].process, self.now));
+        if put.id.starts_with("s/") && spread::ticket(&put.nonce).is_some() {
+            self.run_oracle
+                .assigned
+                .insert(put.id.clone(), put.nonce.clone());
+        }
     }
 
     /// Checks a call under a token, and records its attempt.
@@ -345,7 +353,15 @@ impl Simulation {
         token: u64,
     ) -> Result<(), Violation> {
         let CallRequest { kind, name, .. } = start;
-        let caller = (pod, self.pods[pod].process);
+        let nonce = &start.attempt.nonce;
+        let claimer = self
+            .run_oracle
+            .senders
+            .get(nonce)
+            .filter(|_| spread::ticket(nonce).is_some());
+        let caller = claimer.map_or((pod, self.pods[pod].process), |(pod, process, _)| {
+            (*pod, *process)
+        });
         if *self.run_oracle.callers.entry(token).or_insert(caller) != caller {
             return broken(
                 Invariant::OneCaller,
@@ -371,7 +387,7 @@ impl Simulation {
         }
         // With clocks that stop and jump, a paused agent may call when the deadline has passed for everyone else.
         let sender = self.run_oracle.senders.get(&attempt.nonce);
-        let has_slept = sender.is_some_and(|(pod, sent)| self.pods[*pod].resumed > *sent);
+        let has_slept = sender.is_some_and(|(pod, _, sent)| self.pods[*pod].resumed > *sent);
         let timely = self.plan.clocks != Clocks::Jump && !has_slept;
         let run = self.run_oracle.runs.entry(id.clone()).or_default();
         if run.is_final && timely {
@@ -691,11 +707,17 @@ impl Simulation {
             },
             (None, None) => RunKey::Tick(result.tick),
         };
-        let run = self
-            .run_oracle
-            .runs
-            .entry(run_id(schedule, &run_key))
-            .or_default();
+        let id = run_id(schedule, &run_key);
+        // A leader may give runs to a process for two more seconds after it has died. And if a start is lost and its
+        // leader dies, the next leader may come too late to check it.
+        let has_dead_claimer = |nonce: &String| {
+            let sender = self.run_oracle.senders.get(nonce);
+            sender.is_some_and(|(pod, process, _)| self.pods[*pod].process != *process)
+        };
+        let assigned = self.run_oracle.assigned.get(&id);
+        let is_lost_with_runner =
+            assigned.is_some_and(|it| self.has_dead_runner(it) || has_dead_claimer(it));
+        let run = self.run_oracle.runs.entry(id).or_default();
         run.over = Some(result.verdict);
         let calm = !run.attempts.is_empty() && run.attempts.iter().all(|it| it.calm);
         let done = run
@@ -715,6 +737,7 @@ impl Simulation {
             .calm_since
             .is_some_and(|since| result.tick > since)
             && run.attempts.is_empty()
+            && !is_lost_with_runner
             && result.reason != "Cancelled"
         {
             let what = format!(

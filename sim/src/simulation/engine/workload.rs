@@ -8,7 +8,9 @@ use cabloy_crds::agent_config::{
     Retry, Revision, Schedule,
 };
 use cabloy_crds::agent_config::{Startup, Target};
-use cabloy_crds::enums::{CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, StartupRun};
+use cabloy_crds::enums::{
+    CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, RunOn, StartupRun,
+};
 
 use crate::rng::Rng;
 
@@ -134,11 +136,17 @@ impl Workload {
 }
 
 impl Workload {
-    /// Disables all faults, for a script.
-    pub(crate) fn disable_faults(&mut self) {
-        self.weights = [0; EVENTS.len()];
-        (self.unreached, self.fails, self.hangs, self.long) = (0, 0, 0, 0);
-        self.file.schedules.truncate(1);
+    /// Disables all faults for a script. If the simulation `spreads`, the first two schedules run on any pod.
+    pub(crate) fn adapted(mut self, has_script: bool, spreads: bool) -> Self {
+        if has_script {
+            self.weights = [0; EVENTS.len()];
+            (self.unreached, self.fails, self.hangs, self.long) = (0, 0, 0, 0);
+            self.file.schedules.truncate(1);
+        }
+        for schedule in self.file.schedules.iter_mut().take(2).filter(|_| spreads) {
+            schedule.run_on = RunOn::AnyPod;
+        }
+        self
     }
 }
 
@@ -216,6 +224,8 @@ pub(crate) fn schedule(number: u64, ttl_ms: u64, rng: &mut Rng) -> Schedule {
         cancel: None,
         description: None,
         takes_over: None,
+        run_on: RunOn::Leader,
+        workloads: Vec::new(),
         target: target(rng.chance(500)),
     }
 }

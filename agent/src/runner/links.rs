@@ -1,0 +1,218 @@
+//! Carries the messages of leader and runners by Pub/Sub. Each message goes over every master, so one is enough.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cabloy_crds::names::KEY_PREFIX;
+use cabloy_engine::spread::{Envelope, Message};
+use cabloy_redlock::ErrorKind;
+use futures::StreamExt as _;
+use tokio::sync::{broadcast, mpsc};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use crate::config::files::LoadedConfig;
+use crate::masters::memory::MemoryMaster;
+use crate::redis::Server;
+use crate::redis::dial::{self, CONNECT_TIMEOUT};
+use crate::redis::error::NodeError;
+
+/// Maximum number of messages that wait for one master. Further ones are lost.
+const MAX_WAITING: usize = 10_000;
+
+/// Maximum number of messages in one pipeline.
+const MAX_BATCH: usize = 500;
+
+/// Maximum time without a roll call. After it, the connection may lead to a former master.
+const MAX_SILENCE: Duration = Duration::from_secs(5);
+
+/// Delay before a broken link connects again.
+const RECONNECT_DELAY: Duration = Duration::from_millis(500);
+
+/// A message as JSON, with the process that receives it. `None`: all agents.
+pub(crate) type Packet = Arc<(Option<String>, String)>;
+
+/// Links to all masters in the files, also to those that the ledger moves to.
+#[derive(Debug)]
+pub(super) struct Links {
+    process: String,
+    memory: Option<MemoryMaster>,
+    received: mpsc::UnboundedSender<Message>,
+    /// Queues of the links, by the hash of address and credentials. A link ends when its queue is dropped.
+    queues: BTreeMap<u128, mpsc::Sender<Packet>>,
+    tasks: JoinSet<()>,
+}
+
+impl Links {
+    pub(super) fn new(
+        process: String,
+        memory: Option<MemoryMaster>,
+        received: mpsc::UnboundedSender<Message>,
+    ) -> Self {
+        Self {
+            process,
+            memory,
+            received,
+            queues: BTreeMap::new(),
+            tasks: JoinSet::new(),
+        }
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        !self.queues.is_empty()
+    }
+
+    /// Opens links to the masters of `loaded`, and closes all others.
+    pub(super) fn follow(&mut self, loaded: Option<&LoadedConfig>) {
+        while self.tasks.try_join_next().is_some() {}
+        let Some(loaded) = loaded else {
+            return self.queues.clear();
+        };
+        let wanted: BTreeMap<_, _> = match self.memory {
+            Some(_) => [(0, None)].into(),
+            None => loaded
+                .masters
+                .sets
+                .values()
+                .flatten()
+                .map(|it| (it.secrets(), Some(it)))
+                .collect(),
+        };
+        self.queues.retain(|key, _| wanted.contains_key(key));
+        for (key, master) in wanted {
+            if self.queues.contains_key(&key) {
+                continue;
+            }
+            let (queue, waiting) = mpsc::channel(MAX_WAITING);
+            self.queues.insert(key, queue);
+            let link = Link {
+                process: self.process.clone(),
+                received: self.received.clone(),
+                waiting,
+            };
+            if let Some(memory) = &self.memory {
+                self.tasks.spawn(link.over_memory(memory.runners.clone()));
+            } else if let Some(master) = master {
+                // Pub/Sub ignores databases, and two installations may differ only in theirs.
+                let channel = format!(
+                    "{KEY_PREFIX}{{{}}}:runners:{}",
+                    loaded.file.cluster, master.db
+                );
+                self.tasks.spawn(link.over_redis(master.clone(), channel));
+            }
+        }
+    }
+
+    pub(super) fn send(&self, Envelope { to, message }: &Envelope) {
+        let packet = Arc::new((
+            to.clone(),
+            serde_json::to_string(message).unwrap_or_default(),
+        ));
+        for queue in self.queues.values() {
+            // Any message may be lost.
+            _ = queue.try_send(Arc::clone(&packet));
+        }
+    }
+
+    pub(super) async fn close(mut self) {
+        self.tasks.shutdown().await;
+    }
+}
+
+/// Task of one link.
+struct Link {
+    process: String,
+    received: mpsc::UnboundedSender<Message>,
+    waiting: mpsc::Receiver<Packet>,
+}
+
+impl Link {
+    async fn over_redis(mut self, master: Server, channel: String) {
+        let mut reported = None;
+        while !self.waiting.is_closed() {
+            let Err(error) = self.exchange(&master, &channel).await else {
+                reported = None;
+                continue;
+            };
+            if reported.replace(error.kind) != Some(error.kind) {
+                tracing::warn!(node = master.name, %error, "cannot exchange messages about runs");
+            }
+            sleep(RECONNECT_DELAY).await;
+            while self.waiting.try_recv().is_ok() {}
+        }
+    }
+
+    /// Sends and receives messages until the link is closed, breaks, or is silent.
+    async fn exchange(&mut self, master: &Server, channel: &str) -> Result<(), NodeError> {
+        let of = |to: Option<&String>| {
+            to.map_or_else(|| channel.to_owned(), |it| format!("{channel}:{it}"))
+        };
+        let failure = |kind, message: &str| NodeError {
+            kind,
+            message: message.to_owned(),
+        };
+        let own = of(Some(&self.process));
+        let channels = [channel, &own];
+        let opened = async {
+            tokio::try_join!(
+                dial::subscribe(master, &channels),
+                dial::connect(master, Some(MAX_SILENCE))
+            )
+        };
+        let (subscription, mut connection) = timeout(CONNECT_TIMEOUT, opened)
+            .await
+            .map_err(|_| failure(ErrorKind::Timeout, "no connection"))??;
+        let mut messages = subscription.into_on_message();
+        let receive = async {
+            while let Ok(message) = timeout(MAX_SILENCE, messages.next()).await {
+                let message = message
+                    .ok_or_else(|| failure(ErrorKind::Unreachable, "the connection was closed"))?;
+                receive(&self.received, message.get_payload_bytes());
+            }
+            Ok(())
+        };
+        let send = async {
+            let mut batch = Vec::new();
+            while self.waiting.recv_many(&mut batch, MAX_BATCH).await > 0 {
+                let mut pipeline = redis::pipe();
+                for packet in batch.drain(..) {
+                    pipeline
+                        .cmd("PUBLISH")
+                        .arg(of(packet.0.as_ref()))
+                        .arg(&packet.1);
+                }
+                pipeline.exec_async(&mut connection).await?;
+            }
+            Ok(())
+        };
+        tokio::select! {
+            ended = receive => ended,
+            ended = send => ended,
+        }
+    }
+
+    async fn over_memory(mut self, all: broadcast::Sender<Packet>) {
+        let mut packets = all.subscribe();
+        loop {
+            tokio::select! {
+                packet = self.waiting.recv() => match packet {
+                    Some(packet) => _ = all.send(packet),
+                    None => return,
+                },
+                packet = packets.recv() => {
+                    if let Some(packet) = packet.ok().filter(|it| it.0.as_ref().is_none_or(|to| *to == self.process)) {
+                        receive(&self.received, packet.1.as_bytes());
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Passes a message on. Kinds of a later release are ignored.
+fn receive(received: &mpsc::UnboundedSender<Message>, json: &[u8]) {
+    if let Ok(message) = serde_json::from_slice(json) {
+        _ = received.send(message);
+    }
+}

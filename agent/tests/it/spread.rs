@@ -1,0 +1,242 @@
+//! Real agents share the runs of schedules with `runOn: AnyPod`.
+
+use std::collections::BTreeMap;
+
+use cabloy_testkit::release::Release;
+use cabloy_testkit::{require, wait};
+use serde_json::{Value, json};
+
+use crate::harness::{Agent, Answer, Call, RARELY_MS, SOON, Stage, leader, schedule, skipped};
+use crate::leadership::{PERIOD_MS, assert_none_lost_or_doubled};
+
+fn any_pod(name: &str, every_ms: i64) -> Value {
+    let mut schedule = schedule(name, every_ms);
+    schedule["runOn"] = json!("AnyPod");
+    schedule
+}
+
+/// Returns a stage with eight shards that run only on request, and whose calls hang.
+fn shards(workloads: &[&str]) -> Stage {
+    let stage = Stage::new(3);
+    stage
+        .files
+        .edit(|file| file["election"]["ttlMs"] = json!(3_000));
+    let shard = |index| {
+        let mut shard = any_pod(&format!("settle.{index}of8"), RARELY_MS);
+        shard["target"]["http"]["path"] = json!("/settle");
+        (shard["timeoutMs"], shard["onTimeout"]) = (json!(600_000), json!("Retry"));
+        (shard["retry"]["limit"], shard["workloads"]) = (json!(1), json!(workloads));
+        shard
+    };
+    stage
+        .files
+        .edit(|file| file["schedules"] = (0..8).map(shard).collect());
+    stage.answer("/settle", Answer::Hang);
+    stage
+}
+
+fn edit_shards(stage: &Stage, field: &str, value: &Value) {
+    stage.files.edit(|file| {
+        for shard in file["schedules"].as_array_mut().unwrap() {
+            shard[field] = value.clone();
+        }
+    });
+}
+
+/// Waits until the leader knows `count` pods of a workload.
+async fn until_runners(leader: &Agent, workload: &str, count: usize) {
+    let line = format!("cabloy_agent_runners{{workload=\"{workload}\"}} {count}\n");
+    wait::until(&line, SOON, async || {
+        leader.get("/metrics").await.1.contains(&line).then_some(())
+    })
+    .await;
+}
+
+/// Starts four agents, and a run of all shards. The first agent leads.
+async fn running(stage: &Stage) -> Vec<Agent> {
+    let start = |name| stage.agent(name).uid(name).workload("web").start();
+    let mut agents = vec![start("a")];
+    leader(&agents).await;
+    agents.extend(["b", "c", "d"].map(start));
+    until_runners(&agents[0], "web", 4).await;
+    edit_shards(stage, "triggers", &json!([{"id": "now"}]));
+    stage
+        .calls_until("all shards", |calls| calls.len() >= 8)
+        .await;
+    agents
+}
+
+fn by_agent(calls: &[Call]) -> Vec<(&str, usize)> {
+    let mut counts = BTreeMap::new();
+    for call in calls {
+        *counts.entry(call.agent.as_str()).or_default() += 1;
+    }
+    counts.into_iter().collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn four_pods_get_two_of_eight_shards_each_and_only_those_of_a_dead_pod_repeat() {
+    let stage = shards(&[]);
+    let mut agents = running(&stage).await;
+    let first = stage.calls();
+    assert_eq!(by_agent(&first), [("a", 2), ("b", 2), ("c", 2), ("d", 2)]);
+    assert!(
+        first
+            .iter()
+            .all(|it| it.token.is_some() && it.token == first[0].token)
+    );
+
+    // The leader dies. Its pod is gone, as the operator reports.
+    agents.remove(0).kill();
+    stage
+        .files
+        .edit(|file| file["ended"] = json!({"a": jiff::Timestamp::now()}));
+    stage
+        .calls_until("two retries", |calls| calls.len() >= 10)
+        .await;
+    stage.answer("/settle", Answer::Status(200));
+    let done = |it: &cabloy_crds::agent_status::AgentStatus| {
+        it.schedules.iter().filter(|it| it.done == 1).count()
+    };
+    let status = leader(&agents)
+        .await
+        .until("all results", |it| done(it) == 8)
+        .await;
+    let calls = stage.calls();
+    let keys = |calls: &[Call], of: fn(&Call) -> bool| {
+        let mut keys: Vec<_> = calls
+            .iter()
+            .filter(|it| of(it))
+            .map(|it| it.key.clone())
+            .collect();
+        keys.sort();
+        keys
+    };
+    assert_eq!(
+        keys(&calls[8..], |_| true),
+        keys(&first, |it| it.agent == "a")
+    );
+    let mut pods: Vec<_> = status
+        .schedules
+        .iter()
+        .filter_map(|it| it.results.first()?.pod.clone())
+        .collect();
+    let mut callers: Vec<_> = calls
+        .iter()
+        .map(|it| it.agent.clone())
+        .filter(|it| it != "a")
+        .collect();
+    pods.sort();
+    callers.sort();
+    assert_eq!(pods, callers);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_later_tick_closes_the_call_in_another_pod() {
+    let stage = Stage::new(1);
+    let mut tick = any_pod("a", 1_000);
+    (tick["overlap"], tick["workloads"], tick["timeoutMs"]) =
+        (json!("CancelOther"), json!(["worker"]), json!(600_000));
+    stage.files.edit(|file| file["schedules"] = json!([tick]));
+    stage.answer("/a", Answer::Hang);
+    let _worker = stage
+        .agent("worker")
+        .workload("worker")
+        .elect(false)
+        .start();
+    let _web = stage.agent("web").workload("web").start();
+    let calls = stage
+        .calls_until("two ticks", |calls| calls.len() >= 2)
+        .await;
+    assert!(calls.iter().all(|it| it.agent == "worker"), "{calls:#?}");
+    wait::until("the call to be closed", SOON, async || {
+        stage.hung_up(&calls[0].key)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn runs_wait_for_a_pod_of_their_workload_and_for_room_in_it() {
+    let stage = shards(&["worker"]);
+    stage
+        .files
+        .edit(|file| file["app"]["maxConcurrentCalls"] = json!(3));
+    edit_shards(&stage, "triggers", &json!([{"id": "now"}]));
+    let web = stage.agent("web").workload("web").start();
+    let says_why = |it: &cabloy_crds::agent_status::ScheduleStatus| {
+        it.retry
+            .as_ref()
+            .is_some_and(|it| it.contains("NoPod: no pod of worker is ready"))
+    };
+    web.until("the cause", |it| it.schedules.iter().any(says_why))
+        .await;
+
+    let _one = stage.agent("one").workload("worker").elect(false).start();
+    stage
+        .calls_until("a full pod", |calls| calls.len() >= 3)
+        .await;
+    let _two = stage.agent("two").workload("worker").elect(false).start();
+    let calls = stage
+        .calls_until("two full pods", |calls| calls.len() >= 6)
+        .await;
+    assert_eq!(by_agent(&calls), [("one", 3), ("two", 3)]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_tick_runs_once_while_all_pods_are_replaced() {
+    let stage = Stage::new(3);
+    stage
+        .files
+        .edit(|file| file["schedules"] = json!([any_pod("a", PERIOD_MS)]));
+    let mut agents = vec![stage.agent("a").start(), stage.agent("b").start()];
+    for name in ["c", "d"] {
+        agents.push(stage.agent(name).start());
+        let has_run = |calls: &[Call]| calls.iter().filter(|it| it.agent == name).count() >= 3;
+        stage
+            .calls_until(&format!("ticks of {name}"), has_run)
+            .await;
+        let mut old = agents.remove(0);
+        old.terminate();
+        assert!(old.exit().await.success());
+    }
+    let count = stage.calls().len();
+    let calls = stage
+        .calls_until("further ticks", |calls| calls.len() >= count + 10)
+        .await;
+    assert_none_lost_or_doubled(&calls, skipped(&agents).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn agents_of_the_last_release_get_no_runs_and_run_all_when_they_lead() {
+    let old = require!(Release::last()).agent();
+    let stage = Stage::new(3);
+    stage
+        .files
+        .edit(|file| file["schedules"] = json!([any_pod("a", PERIOD_MS)]));
+    let mut agents = vec![stage.agent("new").start()];
+    leader(&agents).await;
+    agents.push(stage.agent("old").program(&old).start());
+    agents.push(stage.agent("runner").workload("worker").start());
+    agents[1].until_standing().await;
+    let ran = |name: &'static str| {
+        move |calls: &[Call]| calls.iter().filter(|it| it.agent == name).count() >= 5
+    };
+    let calls = stage
+        .calls_until("ticks of the runner", ran("runner"))
+        .await;
+    assert!(calls.iter().all(|it| it.agent != "old"));
+
+    agents[2].drain();
+    agents[0].drain();
+    stage
+        .calls_until("ticks of the old leader", ran("old"))
+        .await;
+    agents.push(stage.agent("next").start());
+    agents[3].until_standing().await;
+    agents[1].drain();
+    let calls = stage
+        .calls_until("ticks of the next leader", ran("next"))
+        .await;
+    assert_none_lost_or_doubled(&calls, skipped(&agents).await);
+}

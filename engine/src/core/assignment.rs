@@ -1,0 +1,297 @@
+//! The leader's part of [`crate::spread`]: roll calls, and attempts that runners make.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cabloy_crds::agent_config::Schedule;
+use cabloy_crds::agent_status::AwaitedPod;
+use jiff::Timestamp;
+
+use super::claims::CLOCK_DRIFT_DIVISOR;
+use super::room::CallKind;
+use super::roster::{Demand, Offer, Place};
+use super::{Action, Core, EngineUpdate, WakeKey};
+use crate::runs::{Attempt, Outcome, Run, elapsed, saturating_add};
+use crate::safeguards::Rule;
+use crate::schedule::parse_id;
+use crate::spread::{self, Envelope, Message, ROLL_INTERVAL, Start, TICKET_LIFETIME};
+
+/// Maximum time from a claim to its start on a runner.
+const START_WITHIN: Duration = Duration::from_secs(5);
+
+/// Delay before the next attempt if no pod may run a schedule.
+const NO_POD_PAUSE: Duration = Duration::from_secs(5);
+
+impl Core {
+    /// Returns the number of ready pods by workload, while a schedule has `runOn: AnyPod`.
+    #[must_use]
+    pub fn runners(&self, now: Timestamp) -> BTreeMap<String, usize> {
+        let others = self.roster.offers(now).map(|it| &it.answer.member);
+        let mut counts = BTreeMap::new();
+        for member in others
+            .chain([&self.config.member])
+            .filter(|_| self.is_spreading)
+        {
+            *counts.entry(member.workload.clone()).or_default() += 1;
+        }
+        counts
+    }
+
+    pub(super) fn on_message(&mut self, message: Message, now: Timestamp) {
+        match message {
+            Message::Here(answer) => self.roster.add(answer, now),
+            Message::Away { uid } => self.roster.withdraw(&uid),
+            Message::Ended {
+                id,
+                nonce,
+                outcome,
+                output,
+                stale: _,
+            } => {
+                let run = self.key_of(&id).and_then(|key| self.run_mut(&key, &id));
+                if run.is_some_and(|it| it.runs_elsewhere()) {
+                    self.on_call_finished(&id, &nonce, Some(Outcome { output, ..outcome }), now);
+                }
+            }
+            Message::Roll { .. }
+            | Message::Start(_)
+            | Message::Check { .. }
+            | Message::Cancel { .. } => {}
+        }
+    }
+
+    /// Makes a roll call if it is due, and then gives free room to the schedules that wait for it.
+    pub(super) fn step_runners(&mut self, now: Timestamp) {
+        if !self.is_spreading
+            && !self.roster.has_open()
+            && self.waiting_for_pods.waiting().next().is_none()
+        {
+            return;
+        }
+        let before = self.roster.last_roll();
+        if self.roster.take_roll(now) {
+            let leader = self.config.member.process.clone();
+            let message = Message::Roll { leader, at: now };
+            self.actions
+                .push(Action::Send(Envelope { to: None, message }));
+            self.check_open_attempts(before, now);
+        }
+        self.wake_at(WakeKey::Roll, self.roster.wake(now));
+        while let Some(name) = self.next_spread_turn(now) {
+            self.waiting_for_pods.remove(&name);
+            self.step_schedule(&name, now);
+        }
+    }
+
+    /// Returns the schedule that has waited longest among those that need not wait any more.
+    fn next_spread_turn(&self, now: Timestamp) -> Option<Arc<str>> {
+        // Most schedules have the same pods.
+        let mut full: Vec<&[String]> = Vec::new();
+        let found = self.waiting_for_pods.waiting().find(|name| {
+            let Some(schedule) = self.schedules.get(*name).map(|it| it.schedule()) else {
+                return true;
+            };
+            if schedule.is_spread() && full.contains(&&schedule.workloads[..]) {
+                return false;
+            }
+            full.push(&schedule.workloads);
+            !schedule.is_spread() || !matches!(self.place(schedule, None, now), Place::Later)
+        });
+        found.cloned()
+    }
+
+    fn place(&self, schedule: &Schedule, avoid: Option<&str>, now: Timestamp) -> Place<'_> {
+        let limit = self.file.app.max_concurrent_calls;
+        let has_room = self.room.has_room(CallKind::App, limit, now);
+        let demand = Demand {
+            workloads: &schedule.workloads,
+            avoid,
+            limit: limit as usize,
+            leader: &self.config.member,
+            leader_calls: has_room.then(|| self.room.calls(CallKind::App)),
+        };
+        self.roster.place(demand, now)
+    }
+
+    /// Claims an attempt for the best pod, or lets its schedule wait. Returns whether the attempt has ended at once.
+    pub(super) fn claim_on_any_pod(
+        &mut self,
+        name: &Arc<str>,
+        id: String,
+        number: u32,
+        now: Timestamp,
+    ) -> bool {
+        let Some(active) = self.schedules.get(name) else {
+            return false;
+        };
+        let (key, timeout) = (WakeKey::Schedule(Arc::clone(name)), active.timeout());
+        let run = active.runs().map(|(_, run)| run).find(|run| run.id == id);
+        let avoid = run.and_then(Run::origin).map(|(_, pod)| pod);
+        let offer = match self.place(active.schedule(), avoid, now) {
+            Place::Runner(offer) => Some(offer.clone()),
+            Place::Leader => None,
+            Place::Later => {
+                self.waiting_for_pods.wait(name);
+                return false;
+            }
+            Place::Nowhere => {
+                let message = format!(
+                    "no pod of {} is ready: scale it above 0, or restart it to update its agents",
+                    active.schedule().workloads.join(", ")
+                );
+                // Nothing can start, so the ledger need not know.
+                if let Some(run) = self.run_mut(&key, &id) {
+                    let (nonce, deadline) = (String::new(), now);
+                    run.mark_claiming(Attempt {
+                        number,
+                        nonce,
+                        deadline,
+                    });
+                    run.finish_attempt("", Outcome::refused("NoPod", message, NO_POD_PAUSE, now));
+                }
+                return true;
+            }
+        };
+        let process = offer.as_ref().map(|it| &*it.answer.member.process);
+        self.roster.choose(name, process);
+        let is_local = offer.is_none();
+        if let Some(nonce) = self
+            .claim(key, id, number, timeout, offer, now)
+            .filter(|_| is_local)
+        {
+            self.room.lane(CallKind::App).occupy(nonce, now);
+        }
+        false
+    }
+
+    /// Counts the open attempts of a schedule on runners again.
+    pub(super) fn count_open_attempts(&mut self, name: &Arc<str>, now: Timestamp) {
+        let runs = self
+            .schedules
+            .get(name)
+            .into_iter()
+            .flat_map(|it| it.runs());
+        let runs = runs.map(|(_, run)| run);
+        let open = runs.filter(|run| run.runs_elsewhere() || run.claim_in_flight().is_some());
+        let attempts = open.filter_map(Run::attempt).filter(|it| now < it.deadline);
+        let tickets = attempts.filter_map(|it| spread::ticket(&it.nonce));
+        self.roster
+            .set_open(name, tickets.map(|(process, _)| process));
+    }
+
+    /// Asks a runner to start the attempt of the run `id`, whose claim is stored (R1).
+    pub(super) fn assign(
+        &mut self,
+        key: &WakeKey,
+        id: String,
+        offer: Offer,
+        call_until: Timestamp,
+        now: Timestamp,
+    ) {
+        let Some(run) = self.run_mut(key, &id) else {
+            return;
+        };
+        let (Some(attempt), Some((claimed, _))) = (run.attempt().cloned(), run.origin()) else {
+            return;
+        };
+        let spread::Member { pod, uid, .. } = offer.answer.member;
+        run.start_elsewhere(AwaitedPod {
+            pod,
+            uid,
+            since: claimed,
+        });
+        let until = call_until.min(saturating_add(claimed, START_WITHIN));
+        let within = elapsed(offer.received, until);
+        let within = within.saturating_sub(within / CLOCK_DRIFT_DIVISOR);
+        let lateness = self.lateness(&id, &attempt, now);
+        self.notify(EngineUpdate::Assigned {
+            id: id.clone(),
+            lateness,
+        });
+        let nonce = attempt.nonce.clone();
+        let start = Start {
+            id,
+            attempt,
+            claimed,
+            token: self.config.token,
+            within_ms: within.as_millis().try_into().unwrap_or_default(),
+        };
+        self.send_to_runner(&nonce, Message::Start(start));
+    }
+
+    /// Cancels the attempt of a runner. Returns whether the leader may record that itself: no start is possible any
+    /// more (R4). Until then, only the runner records it.
+    pub(super) fn cancel_on_runner(
+        &mut self,
+        id: &str,
+        attempt: &Attempt,
+        claimed: Timestamp,
+        now: Timestamp,
+    ) -> bool {
+        let message = Message::Cancel {
+            id: id.to_owned(),
+            attempt: attempt.clone(),
+        };
+        self.send_to_runner(&attempt.nonce, message);
+        elapsed(claimed, now) >= START_WITHIN + ROLL_INTERVAL
+            || !self.config.rules.hold(Rule::CancelByRunner)
+    }
+
+    /// Repeats cancellations, and asks for attempts that are 1, 2, 4 … seconds old whether they have started.
+    fn check_open_attempts(&mut self, before: Option<Timestamp>, now: Timestamp) {
+        let rules = self.config.rules;
+        let open = self.schedule_runs().filter(|run| run.runs_elsewhere());
+        let open =
+            open.filter_map(|run| Some((run.id.clone(), run.attempt()?.clone(), run.origin()?.0)));
+        let open: Vec<_> = open
+            .filter(|(_, it, _)| spread::ticket(&it.nonce).is_some())
+            .collect();
+        for (id, attempt, claimed) in open {
+            let Some((name, _)) = parse_id(&id) else {
+                continue;
+            };
+            let name: Arc<str> = name.into();
+            let step = |at| elapsed(claimed, at).as_secs().checked_ilog2();
+            if self
+                .schedules
+                .get(&name)
+                .is_some_and(|it| it.is_cancelled(&id))
+            {
+                self.cancel(&name, id, now);
+                continue;
+            }
+            let is_due =
+                step(now) != before.and_then(step) && elapsed(claimed, now) < TICKET_LIFETIME;
+            if !is_due || !rules.hold(Rule::CheckAttempts) {
+                continue;
+            }
+            if !rules.hold(Rule::RunnerRefuses) {
+                self.actions.push(Action::RecordNotStarted { id, attempt });
+            } else if !rules.hold(Rule::ClaimerStarts) {
+                let (nonce, token, within_ms) =
+                    (attempt.nonce.clone(), self.config.token, u64::MAX);
+                self.send_to_runner(
+                    &nonce,
+                    Message::Start(Start {
+                        id,
+                        attempt,
+                        claimed,
+                        token,
+                        within_ms,
+                    }),
+                );
+            } else {
+                let nonce = attempt.nonce.clone();
+                self.send_to_runner(&nonce, Message::Check { id, attempt });
+            }
+        }
+    }
+
+    fn send_to_runner(&mut self, nonce: &str, message: Message) {
+        if let Some((process, _)) = spread::ticket(nonce) {
+            let to = Some(process.to_owned());
+            self.actions.push(Action::Send(Envelope { to, message }));
+        }
+    }
+}

@@ -1,0 +1,62 @@
+//! Runs of schedules with `runOn: AnyPod`. The leader decides, and another agent calls its own app.
+//!
+//! Such an agent is a *runner*. Leader and runners exchange [`Message`]s, which may be lost, late or repeated. Only the
+//! ledger says what has happened. `docs/protocol.md` has the rules, R1 to R4.
+//!
+//! * `message`: the messages
+//! * `runner`: the decisions of a runner. Those of the leader are in [`crate::core`]
+
+mod message;
+mod runner;
+
+use std::time::Duration;
+
+pub use message::{Answer, Envelope, Message, Start};
+pub use runner::{Runner, RunnerAction, RunnerContext};
+
+/// Interval between two roll calls.
+pub(crate) const ROLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Time after a roll call in which the leader uses its answers.
+pub const ANSWER_LIFETIME: Duration = Duration::from_secs(2);
+
+/// Time for which a runner remembers a ticket.
+pub const TICKET_LIFETIME: Duration = Duration::from_mins(1);
+
+/// Separates the ticket from the rest of a nonce.
+const TICKET_END: char = '+';
+
+/// An agent, as far as the choice of a pod depends on it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Member {
+    /// Unique id of the agent's process.
+    pub process: String,
+    /// Name of the pod.
+    pub pod: String,
+    /// UID of the pod.
+    pub uid: String,
+    /// Name of the pod's workload. It may be empty outside Kubernetes.
+    pub workload: String,
+    /// Whether the agent may lead.
+    pub elect: bool,
+}
+
+impl Member {
+    /// Returns whether the agent may run a schedule with these `workloads`.
+    pub(crate) fn serves(&self, workloads: &[String]) -> bool {
+        workloads.contains(&self.workload) || (workloads.is_empty() && self.elect)
+    }
+}
+
+/// Returns the nonce of an attempt for a runner. It begins with the process, as the nonces of a leader do. So the
+/// next process of that pod recovers the call.
+pub(crate) fn nonce(process: &str, ticket: u64, unique: &str) -> String {
+    format!("{process}-{ticket}{TICKET_END}{unique}")
+}
+
+/// Returns the process and the number of the ticket in a nonce. An attempt of a leader has none.
+#[must_use]
+pub fn ticket(nonce: &str) -> Option<(&str, u64)> {
+    let (process, number) = nonce.split_once(TICKET_END)?.0.rsplit_once('-')?;
+    Some((process, number.parse().ok()?))
+}

@@ -1,0 +1,103 @@
+//! Messages between the leader and the runners. A release only adds optional fields and new kinds.
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::Member;
+use crate::runs::{Attempt, Outcome};
+
+/// A message with its receiver.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Envelope {
+    /// Process that receives the message. `None`: all agents.
+    pub to: Option<String>,
+    /// The message.
+    pub message: Message,
+}
+
+/// A message. The leader sends the first four kinds, and runners send the others.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Message {
+    /// Asks all agents whether they take runs.
+    Roll {
+        /// Process of the leader. Runners send their messages there.
+        leader: String,
+        /// Time of the roll call.
+        at: Timestamp,
+    },
+    /// Asks a runner to call its app. A majority has stored the claim.
+    Start(Start),
+    /// Asks a runner to refuse an attempt if it has not received its start.
+    Check {
+        /// Id of the run.
+        id: String,
+        /// The attempt.
+        attempt: Attempt,
+    },
+    /// Asks a runner to close the call of an attempt, or never to start it.
+    Cancel {
+        /// Id of the run.
+        id: String,
+        /// The attempt.
+        attempt: Attempt,
+    },
+    /// Answers a roll call.
+    Here(Answer),
+    /// Withdraws the last answer of a pod.
+    Away {
+        /// UID of the pod.
+        uid: String,
+    },
+    /// Reports a result that a majority has stored, so that the leader need not wait for its next read.
+    Ended {
+        /// Id of the run.
+        id: String,
+        /// Nonce of the attempt.
+        nonce: String,
+        /// The result.
+        outcome: Outcome,
+        /// Start of the app's answer, for the history.
+        output: Option<Box<str>>,
+        /// Higher fencing token that the app has seen.
+        stale: Option<u64>,
+    },
+}
+
+impl Message {
+    /// Returns whether a runner has sent the message.
+    #[must_use]
+    pub fn is_for_leader(&self) -> bool {
+        matches!(self, Self::Here(_) | Self::Away { .. } | Self::Ended { .. })
+    }
+}
+
+/// Answer of a runner to a roll call.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Answer {
+    /// The runner.
+    pub member: Member,
+    /// Time of the roll call.
+    pub roll: Timestamp,
+    /// Number of a new ticket.
+    pub ticket: u64,
+    /// Whether the last runs in its app have failed.
+    pub is_failing: bool,
+}
+
+/// Request to call the app. The runner takes the target from its own file.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Start {
+    /// Id of the run.
+    pub id: String,
+    /// The attempt. Its nonce contains a ticket of the runner.
+    pub attempt: Attempt,
+    /// Time of the claim.
+    pub claimed: Timestamp,
+    /// Fencing token of the leader that claimed.
+    pub token: u64,
+    /// Maximum age of the ticket at the start, in milliseconds. So it does not depend on the runner's time of day.
+    pub within_ms: u64,
+}

@@ -1,0 +1,270 @@
+//! Decisions of an agent that calls its app for the leader.
+//!
+//! A runner acts only on a ticket that it remembers, and it remembers the attempts of each ticket as long as the ticket
+//! itself. So no clock can make it start an attempt twice.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use cabloy_crds::agent_config::AgentFile;
+use cabloy_redlock::clock::Instant;
+use jiff::Timestamp;
+
+use super::{Answer, Envelope, Member, Message, Start, TICKET_LIFETIME, ticket};
+use crate::core::CallRequest;
+use crate::runs::{Attempt, Outcome, saturating_add};
+use crate::safeguards::{Rule, Rules};
+use crate::schedule::parse_id;
+
+/// Delay after the first refused attempt of a run. It doubles, because all pods may refuse for a while.
+const FIRST_PAUSE: Duration = Duration::from_millis(20);
+
+/// Maximum delay after a refused attempt.
+const MAX_PAUSE: Duration = Duration::from_secs(5);
+
+/// State of the agent at one step.
+#[derive(Clone, Copy, Debug)]
+pub struct RunnerContext<'a> {
+    /// Time since boot.
+    pub clock: Instant,
+    /// Time of day, for attempts without a known ticket.
+    pub now: Timestamp,
+    /// The agent's file.
+    pub file: &'a AgentFile,
+    /// Whether the gate is open, the app is healthy, and the pod does not drain.
+    pub is_ready: bool,
+    /// Whether the last runs in the app have failed.
+    pub is_failing: bool,
+}
+
+/// Action that the driver must execute.
+#[derive(Clone, Debug, PartialEq)]
+pub enum RunnerAction {
+    /// Sends a message.
+    Send(Envelope),
+    /// Calls the app, and records the result.
+    Call {
+        /// The call.
+        request: Box<CallRequest>,
+        /// Fencing token of the leader that claimed.
+        token: u64,
+        /// Time of day by that leader's clock.
+        now: Timestamp,
+    },
+    /// Closes the call with this nonce, if it is still open.
+    Cancel(String),
+    /// Records the result of an attempt that never starts.
+    Refuse {
+        /// Id of the run.
+        id: String,
+        /// The attempt.
+        attempt: Attempt,
+        /// Its result. Its time is that of the leader's clock.
+        outcome: Outcome,
+    },
+}
+
+#[derive(Debug)]
+struct Ticket {
+    issued: Instant,
+    /// Time of its roll call.
+    roll: Timestamp,
+    /// Whether the pod has stopped being ready since.
+    is_void: bool,
+    /// Attempts that are started or refused.
+    decided: BTreeSet<String>,
+}
+
+/// State machine of a runner. It lives as long as the agent's process.
+#[derive(Debug)]
+pub struct Runner {
+    member: Member,
+    rules: Rules,
+    tickets: BTreeMap<u64, Ticket>,
+    last_ticket: u64,
+    /// Leader and time of the last roll call.
+    last_roll: Option<(String, Timestamp)>,
+}
+
+impl Runner {
+    /// Creates a runner without tickets.
+    #[must_use]
+    pub fn new(member: Member, rules: Rules) -> Self {
+        Self {
+            member,
+            rules,
+            tickets: BTreeMap::new(),
+            last_ticket: 0,
+            last_roll: None,
+        }
+    }
+
+    /// Handles a message of a leader.
+    pub fn handle(&mut self, context: RunnerContext<'_>, message: Message) -> Option<RunnerAction> {
+        let age = |it: &Ticket| context.clock.since(it.issued);
+        while let Some(oldest) = self
+            .tickets
+            .first_entry()
+            .filter(|it| age(it.get()) >= TICKET_LIFETIME)
+        {
+            oldest.remove();
+        }
+        match message {
+            Message::Roll { leader, at } => {
+                self.answer(context, leader, at).map(RunnerAction::Send)
+            }
+            Message::Start(start) => self.start(context, start),
+            Message::Check { id, attempt } => {
+                let is_new = match self.ticket(&attempt.nonce) {
+                    None => !self.rules.hold(Rule::CheckNeedsTicket),
+                    Some(_) if self.rules.hold(Rule::RefusalIsFinal) => self.decide(&attempt.nonce),
+                    Some(ticket) => !ticket.decided.contains(&attempt.nonce),
+                };
+                is_new.then(|| self.refuse(context, id, attempt, "did not receive the run"))
+            }
+            Message::Cancel { id, attempt } if self.decide(&attempt.nonce) => {
+                let outcome = Outcome::cancelled(self.time(context, &attempt));
+                Some(RunnerAction::Refuse {
+                    id,
+                    attempt,
+                    outcome,
+                })
+            }
+            Message::Cancel { id: _, attempt } => Some(RunnerAction::Cancel(attempt.nonce)),
+            Message::Here(_) | Message::Away { .. } | Message::Ended { .. } => None,
+        }
+    }
+
+    /// Voids all tickets, because the pod is no longer ready. Returns the message that tells the leader.
+    pub fn withdraw(&mut self) -> Option<Envelope> {
+        let was_ready = self.tickets.values().any(|it| !it.is_void);
+        self.tickets.values_mut().for_each(|it| it.is_void = true);
+        let uid = self.member.uid.clone();
+        self.to_leader(Message::Away { uid }).filter(|_| was_ready)
+    }
+
+    /// Addresses a message to the last known leader.
+    #[must_use]
+    pub fn to_leader(&self, message: Message) -> Option<Envelope> {
+        let (leader, _) = self.last_roll.as_ref()?;
+        let to = Some(leader.clone());
+        Some(Envelope { to, message })
+    }
+
+    /// Returns the time of the last answer to a roll call.
+    #[must_use]
+    pub fn last_answer(&self) -> Option<Instant> {
+        self.tickets.values().next_back().map(|it| it.issued)
+    }
+
+    fn answer(
+        &mut self,
+        context: RunnerContext<'_>,
+        leader: String,
+        at: Timestamp,
+    ) -> Option<Envelope> {
+        let is_own = leader == self.member.process;
+        let roll = Some((leader, at));
+        // Each master delivers a copy.
+        let is_copy = std::mem::replace(&mut self.last_roll, roll) == self.last_roll;
+        if is_own || is_copy || !context.is_ready {
+            return None;
+        }
+        self.last_ticket += 1;
+        let ticket = Ticket {
+            issued: context.clock,
+            roll: at,
+            is_void: false,
+            decided: BTreeSet::new(),
+        };
+        self.tickets.insert(self.last_ticket, ticket);
+        self.to_leader(Message::Here(Answer {
+            member: self.member.clone(),
+            roll: at,
+            ticket: self.last_ticket,
+            is_failing: context.is_failing,
+        }))
+    }
+
+    fn start(&mut self, context: RunnerContext<'_>, start: Start) -> Option<RunnerAction> {
+        let Start {
+            id,
+            attempt,
+            claimed,
+            token,
+            within_ms,
+        } = start;
+        let (age, is_void) = match self.ticket(&attempt.nonce) {
+            Some(ticket) => (context.clock.since(ticket.issued), ticket.is_void),
+            None if self.rules.hold(Rule::StartNeedsTicket) => return None,
+            None => (Duration::ZERO, false),
+        };
+        let is_known = self.ticket(&attempt.nonce).is_some() && !self.decide(&attempt.nonce);
+        if is_known && self.rules.hold(Rule::StartOnce) {
+            return None;
+        }
+        let name = parse_id(&id).map(|(name, _)| name);
+        let mut schedules = context.file.schedules.iter();
+        let schedule = schedules.find(|it| Some(&*it.name) == name && it.is_spread());
+        let call =
+            schedule.and_then(|it| CallRequest::of_schedule(&id, it, attempt.clone(), claimed));
+        let why = match call {
+            _ if !context.is_ready || (is_void && self.rules.hold(Rule::TicketsEndWithApp)) => {
+                "is not ready"
+            }
+            _ if age >= Duration::from_millis(within_ms) && self.rules.hold(Rule::StartInTime) => {
+                "received the run too late"
+            }
+            None => "does not know the schedule yet",
+            Some(call) => {
+                let (request, now) = (Box::new(call), self.time(context, &attempt));
+                return Some(RunnerAction::Call {
+                    request,
+                    token,
+                    now,
+                });
+            }
+        };
+        Some(self.refuse(context, id, attempt, why))
+    }
+
+    /// Returns the ticket in a nonce, if this process has issued it and still remembers it.
+    fn ticket(&self, nonce: &str) -> Option<&Ticket> {
+        let (process, number) = ticket(nonce)?;
+        self.tickets
+            .get(&number)
+            .filter(|_| process == self.member.process)
+    }
+
+    /// Remembers that an attempt is started or refused. Returns whether it has a known ticket, and was neither before.
+    fn decide(&mut self, nonce: &str) -> bool {
+        let own = ticket(nonce).filter(|(process, _)| *process == self.member.process);
+        let known = own.and_then(|(_, number)| self.tickets.get_mut(&number));
+        known.is_some_and(|it| it.decided.insert(nonce.to_owned()))
+    }
+
+    /// Returns the leader's time of day. An idle follower asks no master, so its own may be out of date.
+    fn time(&self, context: RunnerContext<'_>, attempt: &Attempt) -> Timestamp {
+        let by_ticket = |it: &Ticket| saturating_add(it.roll, context.clock.since(it.issued));
+        self.ticket(&attempt.nonce).map_or(context.now, by_ticket)
+    }
+
+    fn refuse(
+        &self,
+        context: RunnerContext<'_>,
+        id: String,
+        attempt: Attempt,
+        why: &str,
+    ) -> RunnerAction {
+        let now = self.time(context, &attempt);
+        let factor = 2_u32.saturating_pow(attempt.number.saturating_sub(1));
+        let pause = FIRST_PAUSE.saturating_mul(factor).min(MAX_PAUSE);
+        let message = format!("pod {} {why}", self.member.pod);
+        let outcome = Outcome::refused("NotStarted", message, pause, now);
+        RunnerAction::Refuse {
+            id,
+            attempt,
+            outcome,
+        }
+    }
+}
