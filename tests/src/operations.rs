@@ -311,6 +311,7 @@ impl World {
         checks::status(&shop, &self.stage.agents().await)?;
         let calls = self.stage.calls().await;
         checks::ticks(&calls, until, &self.steps)?;
+        checks::shards(&calls, until, &self.steps)?;
         checks::jobs(&calls, until, &self.steps)?;
         checks::later_jobs(&calls, until, &self.steps)?;
         let app = &now["template"]["spec"]["containers"][0];

@@ -6,6 +6,7 @@ use cabloy_crds::{agent_status::AgentStatus, resource::CabloyCluster};
 use k8s_openapi::{api::apps::v1::Deployment, jiff::Timestamp};
 use serde_json::Value;
 
+use super::setup::SHARDS;
 use super::{Operation, Step};
 use crate::{
     load::{Failure, Seen},
@@ -78,12 +79,20 @@ pub fn status(shop: &CabloyCluster, agents: &[AgentStatus]) -> Result<(), String
 
 /// Checks that each tick called the app exactly once, from the first tick until second `until` of the Unix epoch.
 pub fn ticks(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
-    let rule = Rule {
-        delay: 0,
-        may_be_lost: |it| it.kind.stops_schedules(),
-        may_be_repeated: |it| it.kind.cuts_calls() || it.kind.cuts_locks(),
-    };
-    each_once(calls, "/tick", until, steps, &rule)
+    each_once(calls, "/tick", until, steps, &TICKS)
+}
+
+/// Checks the same for each shard of schedule `part`.
+pub fn shards(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
+    (0..SHARDS).try_for_each(|index| {
+        let name = cabloy_crds::shards::name("part", index, SHARDS);
+        let own: Vec<_> = calls
+            .iter()
+            .filter(|it| it.key.as_ref().is_some_and(|key| key.contains(&name)))
+            .cloned()
+            .collect();
+        each_once(&own, "/part", until, steps, &TICKS).map_err(|error| format!("{name}: {error}"))
+    })
 }
 
 /// Checks that each tick added a job to the queue, and that a worker did it exactly once.
@@ -126,6 +135,13 @@ struct Rule {
     may_be_lost: fn(&Operation) -> bool,
     may_be_repeated: fn(&Operation) -> bool,
 }
+
+/// Rule for schedules that call the app.
+const TICKS: Rule = Rule {
+    delay: 0,
+    may_be_lost: |it| it.kind.stops_schedules(),
+    may_be_repeated: |it| it.kind.cuts_calls() || it.kind.cuts_locks(),
+};
 
 impl Rule {
     /// Returns what is wrong with the run of a second.

@@ -21,6 +21,9 @@ pub const SERVERS: [&str; 6] = [
 /// File in the pod of a Redis server that shifts its clock.
 pub const CLOCK: &str = "/dev/shm/clock";
 
+/// Number of shards of schedule `part`.
+pub const SHARDS: i32 = 2;
+
 /// Interval of schedule `report`, in seconds.
 pub const REPORT_EVERY: i64 = 5;
 
@@ -123,8 +126,8 @@ fn app() -> Value {
     })
 }
 
-/// Returns the resource. It has a startup task and two schedules that tick each second: one calls the app, and one adds
-/// a job to its queue. Schedule `report` is not retried, so that each harm shows in its state.
+/// Returns the resource. It has a startup task and three schedules that tick each second: one calls the app, one has
+/// shards on all pods, and one adds a job to its queue. Schedule `report` is not retried, so that each harm shows in its state.
 fn shop() -> String {
     let schedule = |name: &str, target: Value| {
         json!({
@@ -132,11 +135,14 @@ fn shop() -> String {
             "retry": {"limit": 20}, "target": target
         })
     };
+    let mut part = schedule("part", json!({"http": {"path": "/part"}}));
+    (part["shards"], part["runOn"]) = (json!(SHARDS), json!("AnyPod"));
     let connection = |host: &str| json!({"host": host, "username": "shop", "passwordSecretRef": {"name": "redis", "key": "password"}});
     shop_manifest(&json!({
         "app": {"name": "shop", "framework": "vona", "configMerge": true, "healthPath": "/healthz"},
         "schedules": [
             schedule("tick", json!({"http": {"path": "/tick"}})),
+            part,
             schedule("job", json!({"queue": {
                 "module": "shop-report", "queueName": "render", "jobOptions": {"removeOnComplete": true}
             }})),
