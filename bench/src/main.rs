@@ -10,6 +10,7 @@ mod moves;
 mod operator;
 mod program;
 mod report;
+mod spread;
 mod ticks;
 mod watching;
 
@@ -54,8 +55,8 @@ enum Part {
     Fleet,
     /// A move of 200,000 jobs to another server, beside a script with BullMQ
     Move,
-    /// Cost of watching queues and load, for a Redis with a million keys
-    Watching,
+    /// Runs on eight pods, and the cost of watching queues and load
+    Spread,
 }
 
 /// Settings that all parts share.
@@ -88,16 +89,21 @@ async fn main() -> anyhow::Result<()> {
     let load = machine::load()?;
     let mut sections = Vec::new();
     for part in &parts {
-        let section = match part {
-            Part::Ticks => ticks::run(&settings).await?,
-            Part::Election => election::run(&settings)?,
-            Part::Operator => operator::run(&settings).await?,
-            Part::Fleet => fleet::run(&settings).await?,
-            Part::Move => moves::run(&settings).await?,
-            Part::Watching => watching::run(&settings).await?,
+        let new = match part {
+            Part::Ticks => vec![ticks::run(&settings).await?],
+            Part::Election => vec![election::run(&settings)?],
+            Part::Operator => vec![operator::run(&settings).await?],
+            Part::Fleet => vec![fleet::run(&settings).await?],
+            Part::Move => vec![moves::run(&settings).await?],
+            Part::Spread => vec![
+                spread::run(&settings).await?,
+                watching::run(&settings).await?,
+            ],
         };
-        println!("\n{section}");
-        sections.push(section);
+        for section in new {
+            println!("\n{section}");
+            sections.push(section);
+        }
     }
     // Figures of one part would stand beside older ones of another machine.
     if parts == Part::value_variants()

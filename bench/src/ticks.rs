@@ -177,7 +177,8 @@ async fn throughput(
     Ok((best, resident))
 }
 
-fn schedules(count: u32, rule: &str, value: &Value, target: &Value) -> Value {
+/// Returns `count` schedules whose field `rule` has this value.
+pub fn schedules(count: u32, rule: &str, value: &Value, target: &Value) -> Value {
     let schedule = |index| {
         json!({
             "name": format!("schedule-{index}"), rule: value, "timeZone": "UTC", "overlap": "Skip", "jitterMs": 0,
