@@ -4,9 +4,9 @@
 //!
 //! * `links`: Pub/Sub on the masters
 
-pub(crate) mod links;
+mod links;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::Schedule;
@@ -29,38 +29,6 @@ use crate::state::AgentState;
 /// Interval at which a connected runner checks whether it is still needed.
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Messages between the engine of a term and the task of this module.
-#[derive(Debug, Default)]
-pub struct Mailbox {
-    outbox: Mutex<Option<mpsc::UnboundedSender<Envelope>>>,
-    engine: Mutex<Option<mpsc::UnboundedSender<Message>>>,
-}
-
-impl Mailbox {
-    /// Sends a message of the engine.
-    pub(crate) fn send(&self, envelope: Envelope) {
-        deliver(&self.outbox, envelope);
-    }
-
-    /// Returns the messages for the leader from now on.
-    pub(crate) fn open_for_engine(&self) -> mpsc::UnboundedReceiver<Message> {
-        open(&self.engine)
-    }
-}
-
-fn open<T>(slot: &Mutex<Option<mpsc::UnboundedSender<T>>>) -> mpsc::UnboundedReceiver<T> {
-    let (sender, receiver) = mpsc::unbounded_channel();
-    *slot.lock().unwrap_or_else(PoisonError::into_inner) = Some(sender);
-    receiver
-}
-
-fn deliver<T>(slot: &Mutex<Option<mpsc::UnboundedSender<T>>>, item: T) {
-    if let Some(sender) = &*slot.lock().unwrap_or_else(PoisonError::into_inner) {
-        // Any message may be lost.
-        _ = sender.send(item);
-    }
-}
-
 /// Answers roll calls and runs what the leader assigns, until `end`. Without such schedules, it connects to nothing.
 pub async fn serve_leader(
     shared: Arc<AgentState>,
@@ -68,7 +36,7 @@ pub async fn serve_leader(
     calls: TaskTracker,
     end: CancellationToken,
 ) {
-    let mut outbox = open(&shared.mailbox.outbox);
+    let mut outbox = shared.to_runners.open();
     let (received, mut inbox) = mpsc::unbounded_channel();
     let (ended, mut ends) = mpsc::unbounded_channel();
     let mut driver = Driver {
@@ -151,7 +119,7 @@ impl Driver {
     fn handle(&mut self, message: Message) {
         let shared = Arc::clone(&self.shared);
         if message.is_for_leader() {
-            return deliver(&shared.mailbox.engine, message);
+            return shared.to_engine.send(message);
         }
         let (Some(loaded), Some(ledger)) = (shared.loaded(), shared.ledger()) else {
             return;

@@ -1,6 +1,7 @@
 //! State that the parts of the agent share. Each part writes only its own fields. `status` shows it to people and to the
 //! operator.
 
+mod mailbox;
 mod status;
 mod step_down;
 
@@ -19,6 +20,7 @@ use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use self::mailbox::Mailbox;
 use self::step_down::FailureStreak;
 use crate::app::connection_pool::ConnectionPool;
 use crate::app::signing::SigningKeys;
@@ -30,12 +32,11 @@ use crate::election::{Candidacy, Elector, Role};
 use crate::history::HistoryLog;
 use crate::queues::QueueCache;
 use crate::redis::role_connections::RoleConnections;
-use crate::runner::Mailbox;
 use crate::targets::dispatch::{CallLimit, Transports};
 use crate::telemetry::metrics::{Metrics, Snapshot};
 use crate::telemetry::traces::Traces;
 use cabloy_engine::runs::{OutcomeKind, Run};
-use cabloy_engine::spread::Member;
+use cabloy_engine::spread::{Envelope, Member, Message};
 use cabloy_engine::startup::{RuntimeEnvironment, is_outdated};
 
 /// Identity of the agent. It does not change while the process runs.
@@ -90,8 +91,10 @@ pub struct AgentState {
     redis_limit: CallLimit,
     /// Last counts of the app's queues.
     pub queues: QueueCache,
-    /// Messages between the engine and runners.
-    pub mailbox: Mailbox,
+    /// Messages of the engine for runners.
+    pub to_runners: Mailbox<Envelope>,
+    /// Messages of runners for the engine.
+    pub to_engine: Mailbox<Message>,
     /// History of runs.
     pub history: HistoryLog,
     /// Metrics of the agent.
@@ -169,7 +172,8 @@ impl AgentState {
             app_limit: CallLimit::default(),
             redis_limit: CallLimit::default(),
             queues: QueueCache::default(),
-            mailbox: Mailbox::default(),
+            to_runners: Mailbox::new(),
+            to_engine: Mailbox::new(),
             history,
             metrics,
             traces,

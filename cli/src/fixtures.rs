@@ -246,6 +246,7 @@ pub fn sharded(third: Option<&str>) -> (CabloyCluster, crate::app::App) {
         });
         let run = json!({ "tick": now(), "trigger": "m", "attempt": 1, "deadline": now(), "pod": "pod-2" });
         json!({ "name": format!("cleanup.{index}of3"), "created": now(), "results": Vec::from_iter(result),
+            "next": "2026-12-17T03:00:00Z",
             "runs": Vec::from_iter(verdict.is_none().then_some(run)), "done": 0, "failed": 0, "skipped": 0, "missed": 0 })
     };
     let shards: Value = [Some("Done"), Some("Failed"), third]

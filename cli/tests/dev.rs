@@ -350,6 +350,18 @@ fn the_dashboard_works_in_a_browser() {
 }
 
 #[test]
+fn three_agents_share_the_shards_and_the_log_says_which_ran_what() {
+    let more = "    - {name: settle, every: 1s, shards: 3, runOn: AnyPod, target: {http: {path: /settle}}}\n";
+    let file = SHOP.replace("  startups:\n", &format!("{more}  startups:\n"));
+    let dev = Dev::with(&file, &["dev", "shop.yaml", "--agents", "3"]);
+    let _app = dev.start_app();
+    dev.wait_for(&["settle.2of3", "ok", "POST /settle?shard=2&shards=3"], 0);
+    for agent in ["by agent-1", "by agent-2", "by agent-3"] {
+        dev.wait_for(&["settle.", "ok", agent], 0);
+    }
+}
+
+#[test]
 fn a_refused_file_is_explained_with_exit_code_1() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(

@@ -46,7 +46,7 @@ use self::startups::Startup;
 use crate::runs::{Attempt, Outcome, Run, saturating_add};
 use crate::safeguards::{Rule, Rules};
 use crate::schedule::{ActiveSchedule, parse_id};
-use crate::spread::{Envelope, Member, Message};
+use crate::spread::{self, Envelope, Member, Message};
 use crate::startup::{RuntimeEnvironment, StartupPlan};
 
 /// Id of a write to the ledger. The core chooses it.
@@ -438,7 +438,14 @@ impl Core {
 
     /// Returns the pods for whose attempts schedules wait.
     pub fn awaited_pods(&self) -> impl Iterator<Item = &AwaitedPod> {
-        self.schedule_runs().filter_map(Run::awaited_pod)
+        // A runner that answers roll calls records its result itself, so the operator need not watch its pod.
+        let is_present = |run: &&Run| {
+            let ticket = run.attempt().and_then(|it| spread::ticket(&it.nonce));
+            ticket.is_some_and(|(process, _)| self.roster.is_present(process))
+        };
+        self.schedule_runs()
+            .filter(move |run| !is_present(run))
+            .filter_map(Run::awaited_pod)
     }
 
     /// Returns the open runs of all schedules, including removed ones.

@@ -80,7 +80,7 @@ impl Engine {
         };
         shared.startup_runs.send_replace(BTreeMap::new());
         let known = done.borrow_and_update().clone();
-        let mut messages = shared.mailbox.open_for_engine();
+        let mut messages = shared.to_engine.open();
         let settings = Config {
             member: shared.member(),
             token: term.token(),
@@ -244,7 +244,7 @@ impl Engine {
                     self.calls
                         .start(Arc::clone(&self.loaded), *start, self.term.token());
                 }
-                Action::Send(envelope) => self.shared.mailbox.send(envelope),
+                Action::Send(envelope) => self.shared.to_runners.send(envelope),
                 Action::Cancel { id, attempt } => {
                     tracing::info!(
                         id,

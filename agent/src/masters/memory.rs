@@ -18,13 +18,15 @@ use super::node::{Command, Node};
 use crate::clock::{Clock as _, SystemClock};
 use crate::history::lists::MemoryLists;
 use crate::redis::Server;
-use crate::runner::links::Packet;
 
 /// Maximum number of messages that wait for an agent. It polls after it has missed some.
 const MAX_WAITING_MESSAGES: usize = 64;
 
 /// Maximum number of messages about runs that wait for an agent.
 const MAX_WAITING_PACKETS: usize = 1_024;
+
+/// A message about runs as JSON, with the process that receives it. `None`: all agents.
+pub(crate) type Packet = Arc<(Option<String>, String)>;
 
 /// Master that votes in memory. Its data ends with the process. Cloning it is cheap.
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::config::files::LoadedConfig;
-use crate::masters::memory::MemoryMaster;
+use crate::masters::memory::{MemoryMaster, Packet};
 use crate::redis::Server;
 use crate::redis::dial::{self, CONNECT_TIMEOUT};
 use crate::redis::error::NodeError;
@@ -29,9 +29,6 @@ const MAX_SILENCE: Duration = Duration::from_secs(5);
 
 /// Delay before a broken link connects again.
 const RECONNECT_DELAY: Duration = Duration::from_millis(500);
-
-/// A message as JSON, with the process that receives it. `None`: all agents.
-pub(crate) type Packet = Arc<(Option<String>, String)>;
 
 /// Links to all masters in the files, also to those that the ledger moves to.
 #[derive(Debug)]

@@ -132,6 +132,31 @@ async fn four_pods_get_two_of_eight_shards_each_and_only_those_of_a_dead_pod_rep
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_operator_hears_only_of_a_runner_that_is_silent_and_its_shards_repeat_elsewhere() {
+    let stage = shards(&[]);
+    let mut agents = running(&stage).await;
+    assert_eq!(agents[0].status().await.awaits.len(), 0);
+    agents.remove(3).kill();
+    let status = agents[0]
+        .until("an awaited pod", |it| !it.awaits.is_empty())
+        .await;
+    assert!(status.awaits.iter().all(|it| it.uid == "d"), "{status:?}");
+    stage
+        .files
+        .edit(|file| file["ended"] = json!({"d": jiff::Timestamp::now()}));
+    let calls = stage
+        .calls_until("two retries", |calls| calls.len() >= 10)
+        .await;
+    let was_of_d = |key: &String| calls.iter().any(|it| it.agent == "d" && it.key == *key);
+    assert!(
+        calls[8..]
+            .iter()
+            .all(|it| it.attempt == 2 && was_of_d(&it.key)),
+        "{calls:#?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_later_tick_closes_the_call_in_another_pod() {
     let stage = Stage::new(1);
     let mut tick = any_pod("a", 1_000);

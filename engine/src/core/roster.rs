@@ -76,15 +76,18 @@ impl Roster {
         self.rolls = Some((first, now));
         self.offers
             .retain(|_, it| between(it.answer.roll, now) < ANSWER_LIFETIME);
-        let is_present = |process: &String| {
-            self.offers
-                .values()
-                .any(|it| it.answer.member.process == *process)
-        };
+        let mut chosen = std::mem::take(&mut self.chosen);
         // The leader has no offer, and keeps its turn.
-        self.chosen
-            .retain(|process, _| process.is_empty() || is_present(process));
+        chosen.retain(|process, _| process.is_empty() || self.is_present(process));
+        self.chosen = chosen;
         true
+    }
+
+    /// Returns whether a process has answered one of the last roll calls.
+    pub(super) fn is_present(&self, process: &str) -> bool {
+        self.offers
+            .values()
+            .any(|it| it.answer.member.process == process)
     }
 
     pub(super) fn last_roll(&self) -> Option<Timestamp> {

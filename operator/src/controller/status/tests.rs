@@ -1052,6 +1052,29 @@ fn a_leader_of_an_earlier_release_gets_a_warning_only_for_what_the_resource_uses
 }
 
 #[test]
+fn a_schedule_with_shards_counts_once_and_an_old_leader_cannot_spread_it() {
+    let mut spec = scheduled(&["tick"]);
+    (
+        spec["schedules"][0]["shards"],
+        spec["schedules"][0]["runOn"],
+    ) = (json!(2), json!("AnyPod"));
+    let shard = |(name, verdict): (&str, _)| agent_status::ScheduleStatus {
+        name: name.into(),
+        ..schedule(verdict, "2026-01-01T00:00:00Z", 0)
+    };
+    let agent = AgentStatus {
+        schedules: [("tick.0of2", Verdict::Done), ("tick.1of2", Verdict::Failed)]
+            .map(shard)
+            .into(),
+        ..leader("web-0")
+    };
+    let status = status_of(&spec, &found(vec![agent]), &rolled_out());
+    assert_eq!(status.schedule_summary.as_deref(), Some("0/1 ok, 1 failed"));
+    assert_eq!(status.schedules.len(), 2);
+    assert!(message(&status, "AgentsHealthy").contains("ignores runOn"));
+}
+
+#[test]
 fn a_stuck_queue_is_a_warning_and_the_app_stays_ready() {
     let mut agent = leader("a");
     let stuck = problem(ProblemKind::QueueStuck, "queues.a");

@@ -1,0 +1,28 @@
+//! Passes messages from one task of the agent to another that may not exist yet, or any more.
+
+use std::sync::{Mutex, PoisonError};
+
+use tokio::sync::mpsc;
+
+/// Mailbox with at most one reader. Without a reader, messages are lost.
+#[derive(Debug)]
+pub struct Mailbox<T>(Mutex<Option<mpsc::UnboundedSender<T>>>);
+
+impl<T> Mailbox<T> {
+    pub(super) fn new() -> Self {
+        Self(Mutex::new(None))
+    }
+
+    /// Returns the messages from now on. An earlier reader gets no more.
+    pub(crate) fn open(&self) -> mpsc::UnboundedReceiver<T> {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(sender);
+        receiver
+    }
+
+    pub(crate) fn send(&self, message: T) {
+        if let Some(sender) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner) {
+            _ = sender.send(message);
+        }
+    }
+}
