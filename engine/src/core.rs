@@ -439,9 +439,10 @@ impl Core {
     /// Returns the pods for whose attempts schedules wait.
     pub fn awaited_pods(&self) -> impl Iterator<Item = &AwaitedPod> {
         // A runner that answers roll calls records its result itself, so the operator need not watch its pod.
-        let is_present = |run: &&Run| {
+        let present = self.roster.processes();
+        let is_present = move |run: &&Run| {
             let ticket = run.attempt().and_then(|it| spread::ticket(&it.nonce));
-            ticket.is_some_and(|(process, _)| self.roster.is_present(process))
+            ticket.is_some_and(|(process, _)| present.contains(process))
         };
         self.schedule_runs()
             .filter(move |run| !is_present(run))

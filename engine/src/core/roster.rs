@@ -1,6 +1,6 @@
 //! The runners that answer the leader's roll calls, and the choice of one for an attempt.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -76,18 +76,23 @@ impl Roster {
         self.rolls = Some((first, now));
         self.offers
             .retain(|_, it| between(it.answer.roll, now) < ANSWER_LIFETIME);
-        let mut chosen = std::mem::take(&mut self.chosen);
+        let present = self.processes();
+        let is_present =
+            |(process, _): &(&String, &u64)| process.is_empty() || present.contains(&***process);
         // The leader has no offer, and keeps its turn.
-        chosen.retain(|process, _| process.is_empty() || self.is_present(process));
-        self.chosen = chosen;
+        let kept = self.chosen.iter().filter(is_present);
+        self.chosen = kept
+            .map(|(process, choice)| (process.clone(), *choice))
+            .collect();
         true
     }
 
-    /// Returns whether a process has answered one of the last roll calls.
-    pub(super) fn is_present(&self, process: &str) -> bool {
+    /// Returns the processes that have answered one of the last roll calls.
+    pub(super) fn processes(&self) -> HashSet<&str> {
         self.offers
             .values()
-            .any(|it| it.answer.member.process == process)
+            .map(|it| &*it.answer.member.process)
+            .collect()
     }
 
     pub(super) fn last_roll(&self) -> Option<Timestamp> {
