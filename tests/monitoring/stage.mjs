@@ -45,6 +45,7 @@ export async function startAgent({ namespace, cluster, pod, app, redis, schedule
     cluster: `${namespace}/${cluster}`,
     app: { name: cluster, framework: 'generic', port: appPort, health: { tcp: {} } },
     election: { ttlMs: 5000 },
+    redisLoad: { prefixes: { redlock: [] } },
     schedules,
     notifications: { language: 'en', receivers: receivers.map(name => ({ name, type: 'Webhook' })) },
   });
