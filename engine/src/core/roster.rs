@@ -12,6 +12,9 @@ use crate::spread::{ANSWER_LIFETIME, Answer, Member, ROLL_INTERVAL};
 /// Time for which the first roll call delays claims. Otherwise a new leader would take all due runs itself.
 const FIRST_ANSWERS: Duration = Duration::from_millis(100);
 
+/// Stands for the leader among the processes. It has no offer, but takes its turn like a runner.
+const LEADER: &str = "";
+
 /// A runner's last answer.
 #[derive(Clone, Debug)]
 pub(super) struct Offer {
@@ -76,14 +79,10 @@ impl Roster {
         self.rolls = Some((first, now));
         self.offers
             .retain(|_, it| between(it.answer.roll, now) < ANSWER_LIFETIME);
+        let mut chosen = std::mem::take(&mut self.chosen);
         let present = self.processes();
-        let is_present =
-            |(process, _): &(&String, &u64)| process.is_empty() || present.contains(&***process);
-        // The leader has no offer, and keeps its turn.
-        let kept = self.chosen.iter().filter(is_present);
-        self.chosen = kept
-            .map(|(process, choice)| (process.clone(), *choice))
-            .collect();
+        chosen.retain(|process, _| process == LEADER || present.contains(process.as_str()));
+        self.chosen = chosen;
         true
     }
 
@@ -167,8 +166,12 @@ impl Roster {
         });
         let leader_serves = demand.leader.serves(demand.workloads);
         let leader = demand.leader_calls.filter(|_| leader_serves);
-        let leader =
-            leader.map(|calls| (rank(false, &demand.leader.pod, calls, ""), Place::Leader));
+        let leader = leader.map(|calls| {
+            (
+                rank(false, &demand.leader.pod, calls, LEADER),
+                Place::Leader,
+            )
+        });
         match runners.chain(leader).min_by_key(|(rank, _)| *rank) {
             Some((_, place)) => place,
             None if leader_serves || offers().next().is_some() || polled < ANSWER_LIFETIME => {
@@ -182,7 +185,7 @@ impl Roster {
     pub(super) fn choose(&mut self, schedule: &Arc<str>, process: Option<&str>) {
         self.choices += 1;
         self.chosen
-            .insert(process.unwrap_or_default().to_owned(), self.choices);
+            .insert(process.unwrap_or(LEADER).to_owned(), self.choices);
         if let Some(process) = process {
             self.occupy(schedule, process);
         }

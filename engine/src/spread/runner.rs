@@ -199,8 +199,8 @@ impl Runner {
             None if self.rules.hold(Rule::StartNeedsTicket) => return None,
             None => (Duration::ZERO, false),
         };
-        let is_known = self.ticket(&attempt.nonce).is_some() && !self.decide(&attempt.nonce);
-        if is_known && self.rules.hold(Rule::StartOnce) {
+        let was_decided = self.ticket(&attempt.nonce).is_some() && !self.decide(&attempt.nonce);
+        if was_decided && self.rules.hold(Rule::StartOnce) {
             return None;
         }
         let name = parse_id(&id).map(|(name, _)| name);

@@ -715,7 +715,7 @@ impl Simulation {
             sender.is_some_and(|(pod, process, _)| self.pods[*pod].process != *process)
         };
         let assigned = self.run_oracle.assigned.get(&id);
-        let is_lost_with_runner =
+        let may_be_lost =
             assigned.is_some_and(|it| self.has_dead_runner(it) || has_dead_claimer(it));
         let run = self.run_oracle.runs.entry(id).or_default();
         run.over = Some(result.verdict);
@@ -737,7 +737,7 @@ impl Simulation {
             .calm_since
             .is_some_and(|since| result.tick > since)
             && run.attempts.is_empty()
-            && !is_lost_with_runner
+            && !may_be_lost
             && result.reason != "Cancelled"
         {
             let what = format!(

@@ -30,7 +30,7 @@ const LOST_STARTS: u64 = 100;
 
 /// Minimum timeout in seconds of a run that survives a lost start. A check follows within 2 s, and a new leader needs
 /// longer.
-const SURVIVES_WITH: i64 = 5;
+const MIN_TIMEOUT_SECS: i64 = 5;
 
 impl Simulation {
     /// Sends a message over each node. Each copy may be lost, late or repeated.
@@ -42,7 +42,7 @@ impl Simulation {
                 .deadline
                 .duration_since(start.claimed)
                 .as_secs()
-                >= SURVIVES_WITH
+                >= MIN_TIMEOUT_SECS
             && self.rng.chance(LOST_STARTS)
         {
             self.outcome.stats.lost_starts += 1;
