@@ -162,14 +162,14 @@ impl Driver {
 
     /// Notifies the leader of a result that a majority has stored.
     fn report(&mut self, call: FinishedCall) {
-        let FinishedCall {
+        if let FinishedCall::Ended {
             id,
             nonce,
-            outcome,
-            is_recorded,
+            outcome: Some(mut outcome),
+            is_recorded: true,
             stale,
-        } = call;
-        if let Some(mut outcome) = outcome.filter(|_| is_recorded) {
+        } = call
+        {
             let output = outcome.output.take();
             let message = Message::Ended {
                 id,

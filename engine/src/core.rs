@@ -3,8 +3,10 @@
 //! The driver reports events and executes the returned actions. A simulator does the same with a simulated ledger and
 //! app. So every decision about what runs must be in this crate.
 //!
-//! * this file: events, actions and timers
-//! * `claims`: writes to the ledger, and the calls that follow
+//! * this file and `events`: what the driver reports and executes
+//! * `timers`: what is due when
+//! * `claims`: claims of attempts, and the calls that follow
+//! * `saves`: states of schedules, which also record successes
 //! * `schedules` and `startups`: load schedules and startup tasks from the agent's file and the ledger
 //! * `room`: the limit of concurrent calls
 //! * `assignment` and `roster`: attempts on other pods, and the choice of a pod
@@ -16,37 +18,41 @@
 
 mod assignment;
 mod claims;
+mod events;
 mod polling;
 mod removed;
 mod room;
 mod roster;
+mod saves;
 mod schedules;
 mod startups;
 #[cfg(test)]
 mod tests;
+mod timers;
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::sync::Arc;
-use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Schedule, Target};
-use cabloy_crds::agent_status::{AwaitedPod, RemovedRun, ScheduleStatus, TickResult};
+use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::agent_status::{AwaitedPod, RemovedRun, ScheduleStatus};
 use cabloy_crds::history::Row;
-use cabloy_redlock::ledger::{FinishError, Put, PutError, ReadError};
-use cabloy_redlock::record::{Record, Records, RunResult};
+use cabloy_redlock::record::{Record, Records};
 use jiff::Timestamp;
+use rustc_hash::FxHashMap;
 
-use self::claims::{Claims, PendingSaves};
+use self::claims::Claims;
+pub use self::events::{Action, CallRequest, EngineUpdate, Event, Kind, Success};
 use self::removed::RemovedRuns;
 use self::room::{Lane, Room};
 use self::roster::Roster;
+use self::saves::PendingSaves;
 use self::startups::Startup;
-use crate::runs::{Attempt, Outcome, Run, saturating_add};
+use self::timers::{Timers, WakeKey};
+use crate::runs::{Outcome, Run, saturating_add};
 use crate::safeguards::{Rule, Rules};
-use crate::schedule::{ActiveSchedule, parse_id};
-use crate::spread::{self, Envelope, Member, Message};
+use crate::schedule::{ActiveSchedule, schedule_of};
+use crate::spread::{self, Member};
 use crate::startup::{RuntimeEnvironment, StartupPlan};
 
 /// Id of a write to the ledger. The core chooses it.
@@ -79,243 +85,21 @@ pub struct StepContext<'a> {
     pub records: &'a Records,
 }
 
-/// Event that the driver reports.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Event {
-    /// The time of [`Core::wake`] may have come.
-    Wake,
-    /// The agent's files have changed.
-    Files(Arc<AgentFile>),
-    /// The pod's gate has opened. Schedules run from now on.
-    GateOpen,
-    /// These startup tasks are done. The set never shrinks.
-    StartupsDone(BTreeSet<String>),
-    /// The ledger has decided a write. The results are in the order of its records.
-    Put {
-        /// Id of the write.
-        op: OpId,
-        /// One result for each record.
-        results: Vec<Result<(), PutError>>,
-    },
-    /// The ledger returned the records that [`Action::Read`] requested.
-    Read(Result<Vec<Record>, ReadError>),
-    /// The ledger has stored a result again, as [`Action::Confirm`] requested, or has failed to.
-    Confirmed {
-        /// Id of the run.
-        id: String,
-        /// Whether a majority has the result.
-        answer: Result<(), FinishError>,
-    },
-    /// A call has ended, and its result is recorded.
-    CallFinished {
-        /// Id of the run.
-        id: String,
-        /// Nonce of the attempt.
-        nonce: String,
-        /// Outcome of the call, or `None` if there was no response before the deadline.
-        outcome: Option<Outcome>,
-    },
-    /// A runner has sent a message.
-    Message(Box<Message>),
-    /// The term has ended or is about to end. The core makes no more claims. Attempts whose claims are already stored
-    /// are still called, because no other agent will do it.
-    StopClaiming,
-    /// The core must stop waiting for its claims in flight.
-    AbandonClaims,
-}
-
-/// Action that the driver must execute.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Action {
-    /// Writes records in one round. [`Event::Put`] returns the outcome.
-    Put {
-        /// Id of the write.
-        op: OpId,
-        /// Records to write.
-        puts: Vec<Put>,
-    },
-    /// Deletes records that nothing needs any more. A failure has no effect, because the state already says that their
-    /// runs are finished.
-    DeleteRecords(Vec<String>),
-    /// Reads the records of these runs from a majority. [`Event::Read`] returns them. At most one such read is in
-    /// flight.
-    Read(Vec<String>),
-    /// Records a result again. The core has read it, but perhaps only a minority has it. [`Event::Confirmed`] returns
-    /// the outcome.
-    Confirm {
-        /// Id of the run.
-        id: String,
-        /// Result to record.
-        result: RunResult,
-    },
-    /// Calls the app, records the result, and then reports [`Event::CallFinished`]. The driver does this even if the
-    /// term has ended.
-    Call(Box<CallRequest>),
-    /// Cancels an attempt. If this agent has made the call, it closes the connection. Otherwise it records that the
-    /// attempt was cancelled. The attempt may already have ended in another way, so the result in the ledger decides.
-    Cancel {
-        /// Id of the run.
-        id: String,
-        /// The attempt to cancel.
-        attempt: Attempt,
-    },
-    /// Records that an attempt was not started, because its claim may be stored on some masters.
-    RecordNotStarted {
-        /// Id of the run.
-        id: String,
-        /// The attempt that was not started.
-        attempt: Attempt,
-    },
-    /// Sends a message to runners. It may be lost.
-    Send(Envelope),
-    /// Notifies the agent of a change.
-    Notify(EngineUpdate),
-}
-
-/// A call of the app. Its claim is stored.
-#[derive(Clone, Debug, PartialEq)]
-pub struct CallRequest {
-    /// Id of the run.
-    pub id: String,
-    /// Whether the run belongs to a schedule or a startup task.
-    pub kind: Kind,
-    /// Name of the schedule or task.
-    pub name: Arc<str>,
-    /// Distinguishes runs of the same name: the tick in RFC 3339, the id of a manual run, or the revision.
-    pub run: String,
-    /// The tick, or the start of the attempt if there is no tick.
-    pub time: Timestamp,
-    /// The attempt, with its deadline.
-    pub attempt: Attempt,
-    /// Time of the attempt's claim.
-    pub claimed: Timestamp,
-    /// Delay of the first attempt after its tick was due.
-    pub lateness: Option<Duration>,
-    /// Whether a former process of the agent has already made this call. Then the app returns what it knows about the
-    /// run, but starts nothing.
-    pub is_query: bool,
-    /// Where the call goes.
-    pub target: Target,
-}
-
-impl CallRequest {
-    /// Returns the call for an attempt at the run `id` of `schedule`.
-    pub(crate) fn of_schedule(
-        id: &str,
-        schedule: &Schedule,
-        attempt: Attempt,
-        claimed: Timestamp,
-    ) -> Option<Self> {
-        let run_key = parse_id(id)?.1?;
-        Some(Self {
-            id: id.to_owned(),
-            kind: Kind::Schedule,
-            name: schedule.name.as_str().into(),
-            run: run_key.name(),
-            time: run_key.time(claimed),
-            attempt,
-            claimed,
-            lateness: None,
-            is_query: false,
-            target: schedule.target.clone(),
-        })
-    }
-}
-
-/// What a run belongs to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// A schedule.
-    Schedule,
-    /// A startup task.
-    Startup,
-}
-
-/// Notification for the agent, for its status, metrics and logs.
-#[derive(Clone, Debug, PartialEq)]
-pub enum EngineUpdate {
-    /// A schedule is invalid, or its state cannot be read.
-    ScheduleInvalid {
-        /// Name of the schedule.
-        schedule: Arc<str>,
-        /// Reason.
-        error: String,
-    },
-    /// The run of a startup task has changed.
-    StartupChanged(Box<Run>),
-    /// The startup task with this id is done.
-    StartupDone(String),
-    /// An attempt of a startup task is being claimed.
-    StartupStarted {
-        /// Name of the task.
-        task: Arc<str>,
-        /// Number of the attempt.
-        attempt: u32,
-    },
-    /// A runner is asked to start an attempt.
-    Assigned {
-        /// Id of the run.
-        id: String,
-        /// Delay of the first attempt after its tick was due.
-        lateness: Option<Duration>,
-    },
-    /// A run of a schedule has finished.
-    RunFinished {
-        /// Name of the schedule.
-        schedule: Arc<str>,
-        /// Id of the run.
-        id: String,
-        /// Time at which the run was due. For a triggered run it is the start, and for a run of a backfill the end.
-        since: Timestamp,
-        /// Result of the run.
-        result: Box<TickResult>,
-    },
-    /// Ticks were skipped because an earlier run was still open.
-    Skipped {
-        /// Name of the schedule.
-        schedule: Arc<str>,
-        /// Number of ticks.
-        ticks: u64,
-    },
-    /// Ticks were missed because no agent could run them in time.
-    Missed {
-        /// Name of the schedule.
-        schedule: Arc<str>,
-        /// Number of ticks.
-        ticks: u64,
-    },
-    /// The files no longer contain the schedule or task of this run. It was claimed, but is not called.
-    ClaimDropped(String),
-}
-
-/// What a timer belongs to.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum WakeKey {
-    Schedule(Arc<str>),
-    Startup(Arc<str>),
-    Poll,
-    Sweep,
-    Room,
-    Roll,
-}
-
 /// State machine of one term: it runs all schedules and startup tasks.
 #[derive(Debug)]
 pub struct Core {
     config: Config,
     file: Arc<AgentFile>,
     plan: StartupPlan,
-    /// Schedules by name. They are boxed, because the nodes of the map are only half full.
-    schedules: BTreeMap<Arc<str>, Box<ActiveSchedule>>,
+    /// Schedules by name. They are boxed, because the map has many empty places.
+    schedules: FxHashMap<Arc<str>, Box<ActiveSchedule>>,
     removed: RemovedRuns,
     startups: BTreeMap<Arc<str>, Startup>,
     done: BTreeSet<String>,
     /// Whether schedules run. This starts when the gate opens.
     running: bool,
     claims_stopped: bool,
-    heap: BinaryHeap<Reverse<(Timestamp, WakeKey)>>,
-    /// Present time of each timer. Other entries in `heap` are out of date.
-    wakes: BTreeMap<WakeKey, Timestamp>,
+    timers: Timers,
     room: Room,
     /// Whether a running schedule has `runOn: AnyPod`.
     is_spreading: bool,
@@ -349,14 +133,13 @@ impl Core {
             config,
             file,
             plan: StartupPlan::default(),
-            schedules: BTreeMap::new(),
+            schedules: FxHashMap::default(),
             removed: RemovedRuns::default(),
             startups: BTreeMap::new(),
             done,
             running: false,
             claims_stopped: false,
-            heap: BinaryHeap::new(),
-            wakes: BTreeMap::new(),
+            timers: Timers::default(),
             room: Room::default(),
             is_spreading: false,
             roster: Roster::default(),
@@ -375,18 +158,39 @@ impl Core {
         if !core.config.rules.hold(Rule::GateFirst) {
             core.start_schedules(context);
         }
-        core.wake_at(
+        core.timers.set(
             WakeKey::Sweep,
             Some(saturating_add(context.now, polling::SWEEP_INTERVAL)),
         );
         core.handle_due(context);
+        core.send_writes(context);
         let actions = mem::take(&mut core.actions);
         (core, actions)
     }
 
-    /// Handles an event and everything that is due. Returns the actions that follow.
+    /// Handles events and everything that is due. Returns the actions that follow. The events share their writes.
     #[must_use]
-    pub fn step(&mut self, context: StepContext<'_>, event: Event) -> Vec<Action> {
+    pub fn step(
+        &mut self,
+        context: StepContext<'_>,
+        events: impl IntoIterator<Item = Event>,
+    ) -> Vec<Action> {
+        for event in events {
+            self.handle(context, event);
+            self.handle_due(context);
+        }
+        self.send_writes(context);
+        mem::take(&mut self.actions)
+    }
+
+    fn send_writes(&mut self, context: StepContext<'_>) {
+        if context.may_claim && !self.claims_stopped {
+            self.send_claims(context.now);
+            self.send_saves(context.now);
+        }
+    }
+
+    fn handle(&mut self, context: StepContext<'_>, event: Event) {
         match event {
             Event::Files(file) => self.on_files(file, context),
             Event::GateOpen if !self.running && !self.claims_stopped => {
@@ -405,18 +209,17 @@ impl Core {
                 // The room is free only now. Otherwise this schedule would overtake those that wait.
                 self.room.release(&nonce);
             }
+            Event::CallSucceeded(success) => self.on_success(success, context),
             Event::Message(message) => self.on_message(*message, context.now),
             Event::StopClaiming => self.stop_claiming(),
             Event::AbandonClaims => self.abandon_claims(),
         }
-        self.handle_due(context);
-        mem::take(&mut self.actions)
     }
 
     /// Returns the next time at which something is due.
     #[must_use]
     pub fn wake(&self) -> Option<Timestamp> {
-        self.heap.peek().map(|Reverse((at, _))| *at)
+        self.timers.next()
     }
 
     /// Returns the rows for the history since the last call, each with the name of its history.
@@ -424,11 +227,11 @@ impl Core {
         mem::take(&mut self.rows)
     }
 
-    /// Returns the status of each schedule, and whether it is suspended.
+    /// Returns the status of each schedule in the order of their names, and whether it is suspended.
     pub fn schedules(&self) -> impl Iterator<Item = (ScheduleStatus, bool)> {
-        self.schedules
-            .values()
-            .map(|active| (active.status(), active.schedule().suspend))
+        let sorted: BTreeMap<_, _> = self.schedules.iter().collect();
+        let all = sorted.into_values();
+        all.map(|active| (active.status(), active.schedule().suspend))
     }
 
     /// Returns the runs that finished after their schedule was renamed or removed, the newest first.
@@ -477,42 +280,17 @@ impl Core {
             self.step_schedule(&name, context.now);
         }
         self.step_runners(context.now);
-        while self
-            .heap
-            .peek()
-            .is_some_and(|Reverse((at, _))| *at <= context.now)
-        {
-            let Some(Reverse((at, key))) = self.heap.pop() else {
-                break;
-            };
-            if self.wakes.get(&key) != Some(&at) {
-                continue;
-            }
-            self.wakes.remove(&key);
+        while let Some(key) = self.timers.take_due(context.now) {
             match key {
                 WakeKey::Schedule(_) | WakeKey::Startup(_) => self.step_key(&key, context.now),
                 WakeKey::Poll => self.poll(context.now),
                 WakeKey::Sweep => self.sweep(context),
-                WakeKey::Room | WakeKey::Roll => {}
+                WakeKey::Room | WakeKey::Roll | WakeKey::Claims | WakeKey::Saves => {}
             }
         }
         // A deadline may have freed the room of a runner.
         self.step_runners(context.now);
-        self.wake_at(WakeKey::Room, self.room.wake(context.now));
-        if context.may_claim {
-            self.send_writes();
-        }
-    }
-
-    fn wake_at(&mut self, key: WakeKey, at: Option<Timestamp>) {
-        match at {
-            Some(at) if self.wakes.get(&key) == Some(&at) => {}
-            Some(at) => {
-                self.wakes.insert(key.clone(), at);
-                self.heap.push(Reverse((at, key)));
-            }
-            None => _ = self.wakes.remove(&key),
-        }
+        self.timers.set(WakeKey::Room, self.room.wake(context.now));
     }
 
     fn on_files(&mut self, file: Arc<AgentFile>, context: StepContext<'_>) {
@@ -547,7 +325,7 @@ impl Core {
 
     /// Returns the schedule or task of the run `id`, if the files contain it.
     fn key_of(&self, id: &str) -> Option<WakeKey> {
-        if let Some((name, Some(_))) = parse_id(id) {
+        if let Some(name) = schedule_of(id) {
             return Some(WakeKey::Schedule(name.into()));
         }
         let (name, _) = self.startups.iter().find(|(_, it)| it.run.id == id)?;
@@ -565,7 +343,7 @@ impl Core {
                 .get_mut(name)
                 .map(|it| &mut it.run)
                 .filter(|run| run.id == id),
-            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room | WakeKey::Roll => None,
+            _ => None,
         }
     }
 
@@ -576,7 +354,7 @@ impl Core {
         match key {
             WakeKey::Schedule(name) => self.step_schedule(name, now),
             WakeKey::Startup(name) => self.step_startup(name, now),
-            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room | WakeKey::Roll => {}
+            _ => {}
         }
     }
 

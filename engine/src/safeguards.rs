@@ -25,6 +25,8 @@ cabloy_redlock::rules! {
         /// The agent that made a call records its result, even if another agent leads by then. The driver follows this
         /// rule.
         RecordAlways,
+        /// If no saved state will record a success, it is recorded by nonce.
+        RecordUnsaved,
         /// A result that was read counts only when a majority has it. The driver follows this rule for gates.
         ConfirmReads,
         /// An old read does not replace newer information.

@@ -16,6 +16,7 @@ mod manual;
 mod overlap;
 mod rewind;
 mod run_key;
+mod settings;
 mod state;
 mod status;
 mod timetable;
@@ -30,14 +31,21 @@ use cabloy_crds::enums::{Overlap, RunOn};
 use cabloy_crds::history::Row;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
+use litemap::LiteMap;
 
-use crate::runs::{ClaimData, NextStep, Policy, Run, RunSummary, truncate_to_ms};
+use crate::runs::{ClaimData, NextStep, Policy, Run, RunSummary, saturating_add, truncate_to_ms};
 use crate::safeguards::{Rule, Rules};
 use crate::{former, history};
 
+pub(crate) use run_key::schedule_of;
 pub use run_key::{RunKey, parse_id, run_id, state_id};
+pub(crate) use settings::Settings;
 pub use state::ScheduleState;
+pub(crate) use timetable::Timetables;
 pub use timetable::{InvalidTimetable, Timetable};
+
+/// Maximum time for which a schedule that waits for room does not save its skipped and waiting ticks.
+const HELD_UP_SAVE_DELAY: Duration = Duration::from_secs(1);
 
 /// Action that the engine must execute for a schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,15 +73,16 @@ pub enum Action {
 /// A schedule on the leader.
 #[derive(Debug)]
 pub struct ActiveSchedule {
-    schedule: Schedule,
+    schedule: Settings,
     timetable: Timetable,
     policy: Policy,
-    digest: String,
     state: ScheduleState,
     /// Whether the state has changed since it was last saved.
     unsaved: bool,
-    /// Open runs. They are boxed, because the map reserves room for eleven.
-    open: BTreeMap<RunKey, Box<OpenRun>>,
+    /// Time by which changes that can wait must be saved.
+    save_by: Option<Timestamp>,
+    /// Open runs, in the order of their keys. Most schedules have at most one.
+    open: LiteMap<RunKey, Box<OpenRun>>,
     next: Option<Timestamp>,
     /// Start of this leader's work. Ticks that were due earlier are never skipped because of an open run.
     leading_since: Timestamp,
@@ -163,27 +172,28 @@ impl ActiveSchedule {
         records: BTreeMap<RunKey, Record>,
         now: Timestamp,
     ) -> Result<(Self, Vec<Action>), InvalidTimetable> {
-        Self::with_rules(Rules::default(), schedule, state, records, now)
+        let (rules, timetable) = (Rules::default(), Timetable::new(&schedule)?);
+        let schedule = Settings::Own(Box::new(schedule));
+        Ok(Self::with_rules(
+            rules, schedule, timetable, state, records, now,
+        ))
     }
 
     /// Works like [`ActiveSchedule::new`], but follows `rules`.
-    ///
-    /// # Errors
-    /// Fails if the timetable is invalid.
-    pub fn with_rules(
+    pub(crate) fn with_rules(
         rules: Rules,
-        schedule: Schedule,
+        schedule: Settings,
+        timetable: Timetable,
         state: Option<ScheduleState>,
         records: BTreeMap<RunKey, Record>,
         now: Timestamp,
-    ) -> Result<(Self, Vec<Action>), InvalidTimetable> {
-        let timetable = Timetable::new(&schedule)?;
+    ) -> (Self, Vec<Action>) {
         let unsaved = state.is_none();
         let mut state = state.unwrap_or_else(|| {
             ScheduleState::new(truncate_to_ms(now), now, rule(&schedule), schedule.suspend)
         });
         let mut actions = Vec::new();
-        let mut open = BTreeMap::new();
+        let mut open = LiteMap::with_capacity(1);
         for (run_key, record) in records {
             if state.is_finished(&run_key) && rules.hold(Rule::FinishedStaysFinished) {
                 actions.push(Action::DeleteRecord(record.id));
@@ -229,7 +239,6 @@ impl ActiveSchedule {
         }
         let mut active = Self {
             policy: policy(&schedule),
-            digest: digest(&schedule),
             next: None,
             leading_since: now,
             spared: None,
@@ -238,11 +247,12 @@ impl ActiveSchedule {
             timetable,
             state,
             unsaved,
+            save_by: None,
             open,
             rules,
         };
         active.apply_schedule_change(now);
-        Ok((active, actions))
+        (active, actions)
     }
 
     /// Applies an edit of the schedule. Open runs continue, and ticks that are already due are kept.
@@ -250,13 +260,21 @@ impl ActiveSchedule {
     /// # Errors
     /// Fails if the timetable is invalid. Then nothing changes.
     pub fn update(&mut self, schedule: Schedule, now: Timestamp) -> Result<(), InvalidTimetable> {
-        let timetable = Timetable::new(&schedule)?;
+        let schedule = Settings::Own(Box::new(schedule));
+        Timetable::new(&schedule).map(|timetable| self.update_with(schedule, timetable, now))
+    }
+
+    /// Works like [`ActiveSchedule::update`], with the timetable of the schedule.
+    pub(crate) fn update_with(&mut self, schedule: Settings, timetable: Timetable, now: Timestamp) {
         self.timetable = timetable;
         self.policy = policy(&schedule);
-        self.digest = digest(&schedule);
         self.schedule = schedule;
         self.apply_schedule_change(now);
-        Ok(())
+    }
+
+    /// Takes equal settings from a newer file, so that the older one can be freed.
+    pub(crate) fn keep(&mut self, schedule: Settings) {
+        self.schedule = schedule;
     }
 
     /// Applies a new timetable, and the start or end of a suspension. After an edit, a schedule that the app has
@@ -267,8 +285,9 @@ impl ActiveSchedule {
         let mut starts_again = self.state.rule != rule || self.state.suspended != suspended;
         (self.state.rule, self.state.suspended) = (rule, suspended);
         for stopped in [&mut self.state.disabled, &mut self.state.paused] {
-            let is_edited = |digest: &mut String| {
-                *digest != self.digest && *digest != former::digest(&settings(&self.schedule))
+            let is_edited = |known: &mut String| {
+                *known != digest(&self.schedule)
+                    && *known != former::digest(&settings(&self.schedule))
             };
             starts_again |= stopped.take_if(is_edited).is_some();
         }
@@ -298,7 +317,9 @@ impl ActiveSchedule {
     /// Handles everything that is due at `now`.
     pub fn step(&mut self, now: Timestamp) -> Vec<Action> {
         let mut actions = Vec::new();
-        let waited = self.state.waiting.len();
+        let (waited, skipped) = (self.state.waiting.len(), self.state.skipped);
+        let mut open = self.open.values();
+        let was_held_up = !self.open.is_empty() && open.all(|it| it.waits_for_room());
         self.cancel_on_request();
         // Finished runs are closed first, so that no tick is skipped because of them.
         self.close_finished_runs(now, &mut actions);
@@ -319,8 +340,22 @@ impl ActiveSchedule {
         self.stop_attempts(&mut actions);
         self.claim(now, &mut actions);
         // If ticks are waiting, the state must be saved. Otherwise the next leader could lose them.
-        self.unsaved |= self.state.waiting.len() > waited;
+        if self.state.waiting.len() > waited || self.state.skipped > skipped {
+            self.save_soon(now, was_held_up);
+        }
+        self.unsaved |= self.save_by.take_if(|it| *it <= now).is_some();
         actions
+    }
+
+    /// Asks for a save. While no run has found room, it can wait: the next leader would handle all these ticks as late
+    /// ones. So a leader that has more ticks than it can serve does not spend its time on those that it skips.
+    fn save_soon(&mut self, now: Timestamp, is_held_up: bool) {
+        if is_held_up {
+            let latest = saturating_add(now, HELD_UP_SAVE_DELAY);
+            self.save_by = Some(self.save_by.map_or(latest, |it| it.min(latest)));
+        } else {
+            self.unsaved = true;
+        }
     }
 
     fn open_run(&mut self, run_key: RunKey, now: Timestamp) {
@@ -390,10 +425,10 @@ impl ActiveSchedule {
         self.finish_manual_run(run_key);
         self.unsaved = true;
         if disabled {
-            self.state.disabled = Some(self.digest.clone());
+            self.state.disabled = Some(digest(&self.schedule));
         }
         if self.schedule.pause_on_failure && verdict != Verdict::Done && !cancelled {
-            self.state.paused = Some(self.digest.clone());
+            self.state.paused = Some(digest(&self.schedule));
         }
         if self.state.disabled.is_some() || self.state.paused.is_some() {
             self.update_next_tick();
@@ -424,7 +459,7 @@ impl ActiveSchedule {
 
     /// Returns the runs whose attempts may have reached the app, each with the time at which it was opened.
     pub fn into_started_runs(self) -> impl Iterator<Item = (Run, Timestamp)> {
-        let open = self.open.into_values();
+        let open = self.open.into_iter().map(|(_, open)| open);
         open.filter(|it| !it.run.is_not_started() && it.run.claim_in_flight().is_none())
             .map(|it| (it.run, it.opened_at))
     }
@@ -445,7 +480,7 @@ impl ActiveSchedule {
                     _ => None,
                 },
             );
-        tick.into_iter().chain(runs).min()
+        tick.into_iter().chain(self.save_by).chain(runs).min()
     }
 
     /// Returns whether the state must be saved.
@@ -457,6 +492,7 @@ impl ActiveSchedule {
     /// Returns the state if it must be saved, and marks it as saved.
     pub fn take_unsaved(&mut self) -> Option<&ScheduleState> {
         self.state.open = self.ticks().map(|(tick, _)| tick).collect();
+        self.save_by.take_if(|_| self.unsaved);
         std::mem::take(&mut self.unsaved).then_some(&self.state)
     }
 
@@ -479,25 +515,19 @@ impl ActiveSchedule {
 
     /// Returns all open runs for changes.
     pub fn runs_mut(&mut self) -> impl Iterator<Item = &mut Run> {
-        self.open.values_mut().map(|open| &mut open.run)
+        self.open.iter_mut().map(|(_, open)| &mut open.run)
     }
 
     /// Returns the open run with this id.
     pub fn run_mut(&mut self, id: &str) -> Option<&mut Run> {
-        let (_, run_key) = parse_id(id)?;
-        self.open
-            .get_mut(&run_key?)
-            .map(|open| &mut open.run)
-            .filter(|run| run.id == id)
+        self.runs_mut().find(|run| run.id == id)
     }
 
     /// Returns whether the run with this id is cancelled, so that the app must not be called.
     #[must_use]
     pub fn is_cancelled(&self, id: &str) -> bool {
-        let run_key = parse_id(id).and_then(|(_, run_key)| run_key);
-        run_key
-            .and_then(|run_key| self.open.get(&run_key))
-            .is_some_and(|open| open.is_cancelled)
+        let mut open = self.open.values();
+        open.any(|open| open.is_cancelled && open.run.id == id)
     }
 
     /// Returns the settings in the agent's file.

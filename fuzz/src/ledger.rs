@@ -48,16 +48,16 @@ fn lead(records: &Records) {
         records,
     };
     let (mut core, mut actions) = Core::start(config, Arc::clone(&FILE), BTreeSet::new(), context);
-    actions.extend(core.step(context, Event::GateOpen));
+    actions.extend(core.step(context, [Event::GateOpen]));
     for _ in 0..4 {
         for action in std::mem::take(&mut actions) {
             if let Action::Put { op, puts } = action {
                 let results = vec![Ok(()); puts.len()];
-                actions.extend(core.step(context, Event::Put { op, results }));
+                actions.extend(core.step(context, [Event::Put { op, results }]));
             }
         }
         context.now = core.wake().unwrap_or(NOW).max(context.now);
-        actions.extend(core.step(context, Event::Wake));
+        actions.extend(core.step(context, [Event::Wake]));
         assert_eq!(core.schedules().count(), FILE.schedules.len());
     }
 }

@@ -11,6 +11,9 @@ use serde_json::Value;
 use crate::former;
 use crate::rule::{Rule, Rules};
 
+/// Number of bytes that are enough for most records. A buffer that grows costs more than the JSON in it.
+const USUAL_SIZE: usize = 768;
+
 /// Data of the engine as JSON text. This crate does not read it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Data(Box<str>);
@@ -19,9 +22,11 @@ impl Data {
     /// Converts a value to JSON.
     #[must_use]
     pub fn new(value: &impl Serialize) -> Self {
+        let mut json = Vec::with_capacity(USUAL_SIZE);
         // Only maps with keys that are no text fail, and records contain none.
-        let text = serde_json::to_string(value).unwrap_or_else(|_| "null".to_owned());
-        Self(text.into())
+        let written = serde_json::to_writer(&mut json, value).ok();
+        let text = written.and_then(|()| str::from_utf8(&json).ok());
+        Self(text.unwrap_or("null").into())
     }
 
     /// Parses the JSON.
@@ -208,7 +213,11 @@ impl Record {
             data: Cow::from(&**data),
             results: encoded.collect(),
         });
-        format!("{token} {seq} {} {json}", u8::from(!results.is_empty()))
+        [
+            &format!("{token} {seq} {} ", u8::from(!results.is_empty())),
+            &*json,
+        ]
+        .concat()
     }
 
     /// Decodes a stored record.

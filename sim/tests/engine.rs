@@ -36,6 +36,7 @@ const CONTROLS: &[Control<Rule>] = &[
     (Rule::ReadBeforeGivingUp, 200, ALL, &[TrueVerdict]),
     (Rule::MatchNonce, 10_000, ALL, ATTEMPTS),
     (Rule::RecordAlways, 100, ALL, &[TrueVerdict]),
+    (Rule::RecordUnsaved, 500, ALL, &[TrueVerdict]),
     (Rule::ConfirmReads, 20, SCRIPT, &[FinishedStaysFinished]),
     (Rule::IgnoreStaleReads, 20, SCRIPT, ATTEMPTS),
     (Rule::MatchClaimTime, 200, ALL, ATTEMPTS),

@@ -11,7 +11,7 @@ use crate::targets::dispatch;
 use crate::telemetry::traces::RunEnd;
 use cabloy_crds::agent_config::Cancel;
 use cabloy_crds::agent_status::Verdict;
-use cabloy_engine::core::{CallRequest, Kind};
+use cabloy_engine::core::{CallRequest, Event, Kind, Success};
 use cabloy_engine::history;
 use cabloy_engine::result_write::{ResultWrite, WriteDecision};
 use cabloy_engine::runs::{Attempt, NextStep, Outcome, OutcomeKind, Run, elapsed, saturating_add};
@@ -19,7 +19,7 @@ use cabloy_engine::startup::Task;
 use jiff::Timestamp;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::sync::mpsc::{self, error::SendError};
 use tokio_util::task::TaskTracker;
 
 /// Delay before the next attempt at a run whose route only a newer revision may have. Attempts end after 5 minutes.
@@ -28,16 +28,32 @@ const NEWER_REVISION_INTERVAL_MS: u64 = 5_000;
 /// Kind of the call of a startup task.
 const STARTUP: &str = "startup";
 
-/// Finished call. `outcome` is `None` if there was no response before the deadline.
+/// A call that has ended.
 #[derive(Debug)]
-pub(crate) struct FinishedCall {
-    pub id: String,
-    pub nonce: String,
-    pub outcome: Option<Outcome>,
-    /// Whether a majority has stored the outcome.
-    pub is_recorded: bool,
-    /// Higher token that the app has seen.
-    pub stale: Option<u64>,
+pub(crate) enum FinishedCall {
+    /// The call has succeeded, and the engine records that.
+    Unrecorded(Box<Success>),
+    /// Nothing more is recorded. `outcome` is `None` if there was no response before the deadline.
+    Ended {
+        id: String,
+        nonce: String,
+        outcome: Option<Outcome>,
+        /// Whether a majority has stored the outcome.
+        is_recorded: bool,
+        /// Higher token that the app has seen.
+        stale: Option<u64>,
+    },
+}
+
+impl From<FinishedCall> for Event {
+    fn from(call: FinishedCall) -> Self {
+        match call {
+            FinishedCall::Unrecorded(success) => Self::CallSucceeded(success),
+            FinishedCall::Ended {
+                id, nonce, outcome, ..
+            } => Self::CallFinished { id, nonce, outcome },
+        }
+    }
 }
 
 /// Source of the time of day for calls.
@@ -134,6 +150,7 @@ impl CallRunner {
         let (id, attempt) = (start.id.clone(), start.attempt.clone());
         let is_startup = start.kind == Kind::Startup;
         let claimed = start.claimed;
+        let saves_success = start.is_saved_with_state(OutcomeKind::Done);
         let call = call(&shared, &loaded, start, Some(token));
         self.tasks.spawn(async move {
             let started = this.now();
@@ -160,7 +177,7 @@ impl CallRunner {
                 shared.traces.record_call(&call, started..this.now(), None);
                 note(None, this.now());
                 finish_startup(&shared, &loaded, &call, attempt, None);
-                return this.send(FinishedCall { id, nonce, outcome: None, is_recorded: false, stale: None });
+                return this.send(FinishedCall::Ended { id, nonce, outcome: None, is_recorded: false, stale: None });
             };
             if let Some(highest) = called.stale {
                 tracing::warn!(id, highest, "the app has seen a higher token");
@@ -184,8 +201,15 @@ impl CallRunner {
             if called.stale.is_none() && !waits_for_newer {
                 note(Some(outcome.kind), outcome.at);
             }
-            let recorded = this.record(&ResultWrite::for_call(id.clone(), &attempt, &outcome)).await;
-            shared.traces.record_result(&call, &nonce, outcome.at..this.now(), recorded);
+            if saves_success && outcome.kind == OutcomeKind::Done {
+                shared.unregister_call(&nonce);
+                let success = Box::new(Success { id, attempt, outcome });
+                if let Err(SendError(FinishedCall::Unrecorded(success))) = this.ended.send(FinishedCall::Unrecorded(success)) {
+                    this.record_success(*success);
+                }
+                return;
+            }
+            let recorded = this.record_outcome(&id, &attempt, &outcome).await;
             shared.unregister_call(&nonce);
             if waits_for_newer {
                 shared.leave_to_newer_revision(outcome.at);
@@ -193,8 +217,32 @@ impl CallRunner {
             if recorded {
                 finish_startup(&shared, &loaded, &call, attempt, Some(&outcome));
             }
-            this.send(FinishedCall { id, nonce, outcome: Some(outcome), is_recorded: recorded, stale: called.stale });
+            this.send(FinishedCall::Ended { id, nonce, outcome: Some(outcome), is_recorded: recorded, stale: called.stale });
         });
+    }
+
+    /// Records a success that no saved state covers.
+    pub(super) fn record_success(
+        &self,
+        Success {
+            id,
+            attempt,
+            outcome,
+        }: Success,
+    ) {
+        let caller = self.clone();
+        self.tasks
+            .spawn(async move { caller.record_outcome(&id, &attempt, &outcome).await });
+    }
+
+    /// Records the result of a call, and adds that to its trace. Returns whether that succeeded.
+    async fn record_outcome(&self, id: &str, attempt: &Attempt, outcome: &Outcome) -> bool {
+        let write = ResultWrite::for_call(id.to_owned(), attempt, outcome);
+        let recorded = Box::pin(self.record(&write)).await;
+        self.shared
+            .traces
+            .record_result(id, attempt, outcome.at..self.now(), recorded);
+        recorded
     }
 
     /// Records an attempt as cancelled whose call this agent does not run.
@@ -223,7 +271,7 @@ impl CallRunner {
         let caller = self.clone();
         self.tasks.spawn(async move {
             let write = ResultWrite::for_refused(id.clone(), &attempt, &outcome);
-            caller.send(FinishedCall {
+            caller.send(FinishedCall::Ended {
                 id,
                 nonce: attempt.nonce,
                 outcome: Some(outcome),

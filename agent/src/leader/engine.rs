@@ -129,7 +129,7 @@ impl Engine {
                     Reply::Confirmed(id, answer) => Event::Confirmed { id, answer },
                     Reply::Deleted => continue,
                 },
-                Some(FinishedCall { id, nonce, outcome, .. }) = ends.recv() => Event::CallFinished { id, nonce, outcome },
+                Some(ended) = ends.recv() => ended.into(),
                 Some(message) = messages.recv() => engine.received(message),
                 Ok(()) = gate.changed() => if *gate.borrow_and_update() && engine.shared.identity.elect { Event::GateOpen } else { continue },
                 Ok(()) = done.changed() => Event::StartupsDone(done.borrow_and_update().clone()),
@@ -143,15 +143,12 @@ impl Engine {
                 }
                 () = tokio::time::sleep(pause) => Event::Wake,
             };
-            engine.step(event);
             // Many calls often end together.
-            while let Ok(FinishedCall {
-                id, nonce, outcome, ..
-            }) = ends.try_recv()
-            {
-                engine.step(Event::CallFinished { id, nonce, outcome });
-            }
+            engine.step([event].into_iter().chain(waiting(&mut ends)));
         }
+        // From now on, each call records its result itself.
+        ends.close();
+        engine.step([Event::StopClaiming].into_iter().chain(waiting(&mut ends)));
         engine.stop().await;
     }
 
@@ -169,11 +166,10 @@ impl Engine {
 
     /// Waits until all pending claims have succeeded or failed.
     async fn stop(mut self) {
-        self.step(Event::StopClaiming);
         let pending_claims = async {
             while !self.core().is_settled() {
                 match self.io.join_next().await {
-                    Some(Ok(Reply::Put(op, results))) => self.step(Event::Put { op, results }),
+                    Some(Ok(Reply::Put(op, results))) => self.step([Event::Put { op, results }]),
                     Some(_) => {}
                     None => break,
                 }
@@ -185,7 +181,7 @@ impl Engine {
         {
             tracing::warn!("some claims have no answer; the next leader decides about them");
         }
-        self.step(Event::AbandonClaims);
+        self.step([Event::AbandonClaims]);
         self.shared.show_term(None);
     }
 
@@ -193,14 +189,14 @@ impl Engine {
         self.core.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn step(&mut self, event: Event) {
+    fn step(&mut self, events: impl IntoIterator<Item = Event>) {
         let actions = self.term.with_records(|records, now, may_claim| {
             let context = StepContext {
                 now,
                 may_claim,
                 records,
             };
-            self.core().step(context, event)
+            self.core().step(context, events)
         });
         self.execute(actions);
     }
@@ -214,25 +210,28 @@ impl Engine {
                 .add(self.loaded.file.history, name, &row);
         }
         for action in actions {
-            let (ledger, term) = (self.ledger.clone(), self.term.clone());
+            let handles = || (self.ledger.clone(), self.term.clone());
             match action {
                 Action::Put { op, puts } => {
-                    let shared = Arc::clone(&self.shared);
+                    let (shared, (ledger, term)) = (Arc::clone(&self.shared), handles());
                     self.io.spawn(async move {
                         Reply::Put(op, put(&shared, &ledger, &term, puts).await)
                     });
                 }
                 Action::Read(ids) => {
+                    let (ledger, _) = handles();
                     self.io
                         .spawn(async move { Reply::Read(ledger.read(ids).await) });
                 }
                 Action::Confirm { id, result } => {
+                    let (ledger, _) = handles();
                     self.io.spawn(async move {
                         let answer = ledger.finish(&id, result).await;
                         Reply::Confirmed(id, answer)
                     });
                 }
                 Action::DeleteRecords(ids) => {
+                    let (ledger, term) = handles();
                     self.io.spawn(async move {
                         let _ = ledger.delete(&term, ids).await;
                         Reply::Deleted
@@ -244,6 +243,7 @@ impl Engine {
                     self.calls
                         .start(Arc::clone(&self.loaded), *start, self.term.token());
                 }
+                Action::RecordSuccess(success) => self.calls.record_success(*success),
                 Action::Send(envelope) => self.shared.to_runners.send(envelope),
                 Action::Cancel { id, attempt } => {
                     tracing::info!(
@@ -263,6 +263,11 @@ impl Engine {
             }
         }
     }
+}
+
+/// Returns the events of the calls that have ended by now.
+fn waiting(ends: &mut mpsc::UnboundedReceiver<FinishedCall>) -> impl Iterator<Item = Event> {
+    std::iter::from_fn(|| ends.try_recv().ok().map(Event::from))
 }
 
 /// Writes records, and adds claims to the traces.

@@ -110,7 +110,7 @@ async fn recover_call(
         let recorded = calls::record(&ledger, &write, || elector.time()).await;
         shared
             .traces
-            .record_result(&call, &attempt.nonce, outcome.at..elector.time(), recorded);
+            .record_result(&id, &attempt, outcome.at..elector.time(), recorded);
         if recorded {
             calls::finish_startup(&shared, &loaded, &call, attempt.clone(), Some(&outcome));
         }

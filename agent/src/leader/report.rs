@@ -54,6 +54,10 @@ impl Reporter {
                 since,
                 result,
             } => self.report_run(&schedule, &id, since, &result),
+            EngineUpdate::SuccessSaved(it) => {
+                let (traces, took) = (&self.shared.traces, it.outcome.at..self.shared.time());
+                traces.record_result(&it.id, &it.attempt, took, true);
+            }
             EngineUpdate::Skipped { schedule, ticks } => {
                 if self.limit.allows(now, |it| it.skipped += ticks) {
                     tracing::info!(%schedule, ticks, "ticks skipped, because an earlier run is open");

@@ -33,7 +33,7 @@ use crate::config::reload::ConfigState;
 use crate::telemetry::metrics::ResultLabel;
 use crate::trace_context::Context;
 use cabloy_crds::digest;
-use cabloy_engine::runs::{Outcome, OutcomeKind, RunSummary};
+use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind, RunSummary};
 use cabloy_engine::schedule::parse_id;
 
 /// Maximum number of waiting spans, which take some megabytes. Further ones are dropped.
@@ -283,16 +283,16 @@ impl Traces {
     }
 
     /// Adds the span of writing a result. `done` says whether the result is recorded.
-    pub fn record_result(&self, call: &Call, nonce: &str, took: Range<Timestamp>, done: bool) {
-        if !self.is_on() {
+    pub fn record_result(&self, id: &str, attempt: &Attempt, took: Range<Timestamp>, done: bool) {
+        let Some(subject) = self.subject(id) else {
             return;
-        }
-        self.add(&RunIdentity::of_call(call), || SpanData {
+        };
+        self.add(&subject, || SpanData {
             name: "record".to_owned(),
             kind: SpanKind::Client,
-            id: span_id(call.context.trace, nonce, "record"),
+            id: span_id(subject.trace(), &attempt.nonce, "record"),
             took,
-            attributes: vec![int("cabloy.attempt", call.attempt.into())],
+            attributes: vec![int("cabloy.attempt", attempt.number.into())],
             failure: (!done).then_some((
                 "NotRecorded",
                 "a later attempt has started, or no majority answered in time",

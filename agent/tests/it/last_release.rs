@@ -1,11 +1,14 @@
 //! Tests of agents of the last release beside new ones. Pods keep their agent until the next deploy.
 
+use std::collections::BTreeSet;
+
+use cabloy_crds::agent_status::ScheduleStatus;
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::release::Release;
 use cabloy_testkit::require;
 use serde_json::json;
 
-use crate::harness::{Answer, Call, Stage, schedule, skipped, startup};
+use crate::harness::{Agent, Answer, Call, Stage, schedule, skipped, startup};
 use crate::leadership::{PERIOD_MS, assert_none_lost_or_doubled};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -42,6 +45,68 @@ async fn old_and_new_agents_take_over_from_each_other() {
         .partition(|call| call.path == "/migrate");
     assert_eq!(migrations.len(), 1, "{migrations:#?}");
     assert_none_lost_or_doubled(&ticks, skipped);
+}
+
+/// New leaders record successes in the states of schedules, and old ones as results. Each must understand the other.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn old_and_new_leaders_that_stop_in_the_middle_of_many_ticks_lose_no_success() {
+    const SCHEDULES: usize = 120;
+    let old = require!(Release::last()).agent();
+    let stage = Stage::new(3);
+    let schedules = (0..SCHEDULES).map(|index| schedule(&format!("s{index}"), 1_000));
+    stage
+        .files
+        .edit(|file| file["schedules"] = schedules.collect());
+    let mut agents: Vec<Agent> = Vec::new();
+    for (name, is_old) in [
+        ("a", false),
+        ("b", true),
+        ("c", false),
+        ("d", true),
+        ("e", false),
+    ] {
+        let agent = stage.agent(name);
+        let next = if is_old { agent.program(&old) } else { agent }.start();
+        next.until_standing().await;
+        if let Some(before) = agents.last() {
+            let known = stage.calls().len();
+            stage
+                .calls_until("the next ticks", |calls| calls.len() > known)
+                .await;
+            before.drain();
+        }
+        let is_enough =
+            |calls: &[Call]| calls.iter().filter(|it| it.agent == name).count() > SCHEDULES;
+        stage
+            .calls_until(&format!("ticks of {name}"), is_enough)
+            .await;
+        agents.push(next);
+    }
+    stage.files.edit(|file| {
+        let schedules = file["schedules"].as_array_mut().unwrap();
+        for schedule in schedules {
+            schedule["suspend"] = json!(true);
+        }
+    });
+    let is_idle =
+        |it: &ScheduleStatus| it.next.is_none() && it.runs.is_empty() && it.delayed.is_none();
+    let status = agents[4]
+        .until("no open run", |it| it.schedules.iter().all(is_idle))
+        .await;
+    let calls = stage.calls();
+    assert_eq!(status.schedules.len(), SCHEDULES);
+    for schedule in status.schedules {
+        let path = format!("/{}", schedule.name);
+        let called = calls.iter().filter(|it| it.path == path).count() as u64;
+        assert_eq!(
+            (schedule.done, schedule.failed),
+            (called, 0),
+            "{schedule:?}"
+        );
+    }
+    let keys: BTreeSet<_> = calls.iter().map(|it| &it.key).collect();
+    assert_eq!(keys.len(), calls.len(), "no run is repeated");
 }
 
 /// Writes an `agent.json` of format 1, with a schedule and a migration for revisions `a` and `b`.

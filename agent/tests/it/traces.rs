@@ -182,7 +182,7 @@ async fn each_run_is_one_trace_and_its_call_the_parent_of_what_the_app_does() {
         .await;
     assert!(claims.parse::<u64>().unwrap() > 10, "{claims}");
     let rounds = agent
-        .metric(r#"cabloy_agent_ledger_duration_seconds_count{operation="finish"}"#)
+        .metric(r#"cabloy_agent_ledger_duration_seconds_count{operation="save"}"#)
         .await;
     assert!(rounds.parse::<u64>().unwrap() > 10, "{rounds}");
     // When the agent stops, it still exports the finished spans.

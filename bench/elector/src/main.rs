@@ -1,7 +1,8 @@
 //! Candidates of the agent's election that lead in turn. Prints how long there was no leader, in milliseconds.
 //!
 //! `cabloy-bench-elector CANDIDATES LEASE-MS SECONDS REDIS-PORT…`, as `bench/go` and `bench/node/redlock.js`. It is a
-//! program of its own, so that it is optimised and built with the same dependencies as the agent.
+//! program of its own, so that it is optimised and built with the same dependencies as the agent. With the variable
+//! `SCHEDULES`, the ledger has the states of that many schedules.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +11,10 @@ use cabloy_agent::{
     redis::Server,
 };
 use cabloy_crds::agent_config::{Endpoint, HostPort};
+use cabloy_engine::schedule::{ScheduleState, state_id};
+use cabloy_redlock::{ledger::Put, record::Data};
 use futures::future::select_all;
+use jiff::{Timestamp, ToSpan as _};
 use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::sleep;
@@ -40,6 +44,32 @@ impl Candidate {
         };
         elector.set_candidacy(Candidacy::Candidate);
         Ok(Self { elector, runtime })
+    }
+
+    /// Saves the states of schedules that have run many times.
+    async fn save_states(&self, count: u32) -> anyhow::Result<()> {
+        let now = Timestamp::from_second(Timestamp::now().as_second())?;
+        let mut state = ScheduleState::new(now, now, "0 * * * * * UTC".to_owned(), false);
+        for minute in 0..100 {
+            let result = json!({"tick": now + minute.minutes(), "verdict": "Done", "attempts": 1,
+                "at": now + minute.minutes() + 123.milliseconds()});
+            state.add(serde_json::from_value(result)?);
+        }
+        let put = |index| Put {
+            id: state_id(&format!("schedule-{index}")),
+            attempt: 0,
+            nonce: "m".to_owned(),
+            data: Data::new(&state),
+        };
+        let Role::Leader(term) = self.elector.watch().borrow().clone() else {
+            anyhow::bail!("the first leader has lost its lease");
+        };
+        let results = self
+            .elector
+            .ledger()
+            .put(&term, (0..count).map(put).collect())
+            .await;
+        Ok(results.into_iter().collect::<Result<(), _>>()?)
     }
 
     async fn leads(&self) {
@@ -91,7 +121,10 @@ async fn main() -> anyhow::Result<()> {
     let term = || sleep(Duration::from_millis(rand::random_range(10..50)));
     let milliseconds = |since: Instant| since.elapsed().as_secs_f64() * 1e3;
     let mut hand_overs = Vec::new();
-    leader(&candidates).await;
+    let first = leader(&candidates).await;
+    if let Ok(count) = std::env::var("SCHEDULES") {
+        candidates[first].save_states(count.parse()?).await?;
+    }
     let begun = Instant::now();
     while begun.elapsed().as_secs() < *seconds || hand_overs.len() < 10 {
         let current = leader(&candidates).await;

@@ -77,7 +77,7 @@ impl Core {
                 .push(Action::Send(Envelope { to: None, message }));
             self.check_open_attempts(before, now);
         }
-        self.wake_at(WakeKey::Roll, self.roster.wake(now));
+        self.timers.set(WakeKey::Roll, self.roster.wake(now));
         while let Some(name) = self.next_spread_turn(now) {
             self.waiting_for_pods.remove(&name);
             self.step_schedule(&name, now);

@@ -1,6 +1,6 @@
-//! Writes to the ledger, and the calls that follow.
+//! Claims of attempts, and the calls that follow.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,10 +11,11 @@ use jiff::Timestamp;
 
 use super::roster::Offer;
 use super::startups::Startup;
+use super::timers::pause_after;
 use super::{Action, CallRequest, Core, EngineUpdate, Kind, OpId, WakeKey};
 use crate::runs::{Attempt, ClaimData, Run, elapsed, saturating_add, truncate_to_ms};
 use crate::safeguards::Rule;
-use crate::schedule::{parse_id, state_id};
+use crate::schedule::parse_id;
 use crate::spread;
 
 /// Two agents' clocks drift apart by at most this part of a time span. Leases use the same limit.
@@ -22,6 +23,9 @@ pub(super) const CLOCK_DRIFT_DIVISOR: u32 = 100;
 
 /// Maximum number of claims in one round. Their calls start together, and need not wait for further claims.
 const MAX_CLAIMS: usize = 100;
+
+/// Maximum time after a round in which further claims wait for its reply. So a distant ledger does not double delays.
+const COLLECT_FOR: Duration = Duration::from_millis(5);
 
 /// A claim that waits to be sent, or is in flight.
 #[derive(Debug)]
@@ -40,61 +44,13 @@ struct Claim {
 pub(super) struct Claims {
     next: Vec<(Claim, Put)>,
     sent: BTreeMap<OpId, Vec<Claim>>,
+    /// Time at which the last round was sent.
+    last_round: Option<Timestamp>,
 }
 
 impl Claims {
     pub(super) fn is_settled(&self) -> bool {
         self.sent.is_empty()
-    }
-}
-
-/// A schedule whose state is being saved, and the records that can be deleted afterwards.
-type ScheduleSave = (Arc<str>, Vec<String>);
-
-/// States to save, and records to delete.
-#[derive(Debug, Default)]
-pub(super) struct PendingSaves {
-    /// Schedules whose state must be saved.
-    unsaved: BTreeSet<Arc<str>>,
-    /// Schedules whose state is being saved.
-    saving: Option<(OpId, Vec<ScheduleSave>)>,
-    /// Records that can be deleted when the state of their schedule is saved.
-    finished: BTreeMap<Arc<str>, Vec<String>>,
-    /// Records that can be deleted now.
-    deletable: Vec<String>,
-}
-
-impl PendingSaves {
-    /// Marks records as part of their schedule's state. They can be deleted after this state is saved.
-    pub(super) fn add_finished(
-        &mut self,
-        schedule: &Arc<str>,
-        ids: impl IntoIterator<Item = String>,
-    ) {
-        self.finished
-            .entry(Arc::clone(schedule))
-            .or_default()
-            .extend(ids);
-    }
-
-    /// Remembers whether the state of a schedule must be saved. If it is already saved, its finished records can be
-    /// deleted.
-    pub(super) fn set_unsaved(&mut self, schedule: &Arc<str>, unsaved: bool) {
-        if unsaved {
-            self.unsaved.insert(Arc::clone(schedule));
-        } else if let Some(finished) = self.finished.remove(schedule) {
-            self.deletable.extend(finished);
-        }
-    }
-
-    /// Drops a schedule that the files no longer contain.
-    pub(super) fn remove_schedule(&mut self, schedule: &Arc<str>) {
-        self.unsaved.remove(schedule);
-        self.finished.remove(schedule);
-    }
-
-    pub(super) fn delete_records(&mut self, ids: impl IntoIterator<Item = String>) {
-        self.deletable.extend(ids);
     }
 }
 
@@ -153,46 +109,26 @@ impl Core {
         Some(nonce)
     }
 
-    /// Sends all waiting writes: claims, states and deletions.
-    pub(super) fn send_writes(&mut self) {
-        let mut waiting = mem::take(&mut self.claims.next).into_iter().peekable();
+    /// Sends the waiting claims. While a round is on its way, further claims wait a moment for its reply, so that they
+    /// share the next one.
+    pub(super) fn send_claims(&mut self, now: Timestamp) {
+        let Claims {
+            next,
+            sent,
+            last_round,
+        } = &mut self.claims;
+        let is_collecting = !sent.is_empty() && (1..MAX_CLAIMS).contains(&next.len());
+        let until = pause_after(*last_round, COLLECT_FOR, now).filter(|_| is_collecting);
+        self.timers.set(WakeKey::Claims, until);
+        if until.is_some() {
+            return;
+        }
+        let mut waiting = mem::take(next).into_iter().peekable();
         while waiting.peek().is_some() {
             let (claims, puts): (Vec<_>, Vec<_>) = waiting.by_ref().take(MAX_CLAIMS).unzip();
             let op = self.next_op();
             self.claims.sent.insert(op, claims);
-            self.actions.push(Action::Put { op, puts });
-        }
-        if self.saves.saving.is_none() && !self.saves.unsaved.is_empty() {
-            self.save();
-        }
-        if !self.saves.deletable.is_empty() {
-            self.actions
-                .push(Action::DeleteRecords(mem::take(&mut self.saves.deletable)));
-        }
-    }
-
-    fn save(&mut self) {
-        let (mut saving, mut puts) = (Vec::new(), Vec::new());
-        for name in mem::take(&mut self.saves.unsaved) {
-            let Some(state) = self
-                .schedules
-                .get_mut(&name)
-                .and_then(|active| active.take_unsaved())
-            else {
-                continue;
-            };
-            puts.push(Put {
-                id: state_id(&name),
-                attempt: 0,
-                nonce: "m".to_owned(),
-                data: Data::new(state),
-            });
-            let finished = self.saves.finished.remove(&name).unwrap_or_default();
-            saving.push((name, finished));
-        }
-        if !puts.is_empty() {
-            let op = self.next_op();
-            self.saves.saving = Some((op, saving));
+            self.claims.last_round = Some(now);
             self.actions.push(Action::Put { op, puts });
         }
     }
@@ -214,8 +150,8 @@ impl Core {
                     self.room.release(&nonce);
                 }
             }
-        } else if let Some((_, saving)) = self.saves.saving.take_if(|(saving, _)| *saving == op) {
-            self.on_saved(saving, &results);
+        } else {
+            self.on_saved(op, &results);
         }
     }
 
@@ -302,7 +238,7 @@ impl Core {
                     target: task.startup.target.clone(),
                 }
             }
-            WakeKey::Poll | WakeKey::Sweep | WakeKey::Room | WakeKey::Roll => return,
+            _ => return,
         };
         self.actions.push(Action::Call(Box::new(start)));
     }
@@ -314,20 +250,6 @@ impl Core {
             self.schedules.get(name)?.due(run_key?.tick()?),
             now,
         ))
-    }
-
-    /// Deletes finished records after the state of their schedule is saved. If a record stays, the next leader deletes
-    /// it.
-    fn on_saved(&mut self, saving: Vec<ScheduleSave>, results: &[Result<(), PutError>]) {
-        for ((name, finished), result) in saving.into_iter().zip(results) {
-            if result.is_ok() {
-                self.saves.deletable.extend(finished);
-            } else if let Some(active) = self.schedules.get_mut(&name) {
-                active.not_saved();
-                self.saves.add_finished(&name, finished);
-                self.saves.unsaved.insert(name);
-            }
-        }
     }
 
     /// Stops waiting for claims in flight, and records that their attempts were not started.
@@ -350,6 +272,7 @@ impl Core {
     /// Stops making claims.
     pub(super) fn stop_claiming(&mut self) {
         self.claims_stopped = true;
+        self.record_unsaved(None);
         if self.config.rules.hold(Rule::RecordOnlyUncalled) {
             return;
         }

@@ -131,10 +131,11 @@ impl Core {
             return;
         };
         match urgency {
-            PollUrgency::Now => self.wake_at(WakeKey::Poll, Some(now)),
-            PollUrgency::Soon if self.wakes.contains_key(&WakeKey::Poll) => {}
+            PollUrgency::Now => self.timers.set(WakeKey::Poll, Some(now)),
+            PollUrgency::Soon if self.timers.is_set(&WakeKey::Poll) => {}
             PollUrgency::Soon => {
-                self.wake_at(WakeKey::Poll, Some(saturating_add(now, POLL_INTERVAL)));
+                self.timers
+                    .set(WakeKey::Poll, Some(saturating_add(now, POLL_INTERVAL)));
             }
         }
     }
@@ -155,10 +156,16 @@ impl Core {
         let ids = context.records.keys().map(String::as_str);
         let ids = ids.filter(|id| parse_id(id).is_none_or(|(name, _)| !self.removed.is_open(name)));
         let orphaned = orphaned_records(&self.file, ids);
-        self.saves
-            .delete_records(orphaned.intersection(&self.orphaned_records).cloned());
+        let ids: Vec<_> = orphaned
+            .intersection(&self.orphaned_records)
+            .cloned()
+            .collect();
+        // This cannot wait for other deletions: the next files may need the same ids again.
+        if context.may_claim && !ids.is_empty() {
+            self.actions.push(Action::DeleteRecords(ids));
+        }
         self.orphaned_records = orphaned;
-        self.wake_at(
+        self.timers.set(
             WakeKey::Sweep,
             Some(saturating_add(context.now, SWEEP_INTERVAL)),
         );

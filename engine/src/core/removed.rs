@@ -97,7 +97,8 @@ impl Core {
             self.schedule_poll(PollUrgency::of_run(&run, now), now);
             open.push((run, opened_at));
         }
-        self.wake_at(WakeKey::Schedule(Arc::clone(name)), wakes.into_iter().min());
+        self.timers
+            .set(WakeKey::Schedule(Arc::clone(name)), wakes.into_iter().min());
         if !open.is_empty() {
             self.removed.open.insert(Arc::clone(name), open);
         }

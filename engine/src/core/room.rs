@@ -6,11 +6,12 @@
 //! Calls to the app and calls through Redis have separate room, so that slow ones of one kind do not stop the other
 //! kind. A new attempt takes room of both kinds, because it may not have reached its target yet.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use cabloy_crds::agent_config::Target;
 use jiff::{SignedDuration, Timestamp};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 /// Time after its claim for which an attempt counts as new.
 const NEW: SignedDuration = SignedDuration::from_secs(1);
@@ -40,11 +41,11 @@ pub(super) struct Room {
 #[derive(Debug, Default)]
 pub(super) struct Lane {
     /// Nonces of the attempts that are claimed or running, with the times of their claims.
-    attempts: HashMap<String, Timestamp>,
+    attempts: FxHashMap<String, Timestamp>,
     /// Schedules that wait for room, in order.
     queue: VecDeque<Arc<str>>,
     /// The same schedules, for lookups.
-    queued: HashSet<Arc<str>>,
+    queued: FxHashSet<Arc<str>>,
 }
 
 impl Room {

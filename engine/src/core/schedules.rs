@@ -13,7 +13,9 @@ use super::room::CallKind;
 use super::{Action, Core, EngineUpdate, StepContext, WakeKey};
 use crate::runs::{ClaimData, Run};
 use crate::safeguards::Rule;
-use crate::schedule::{self, ActiveSchedule, RunKey, ScheduleState, parse_id, run_id};
+use crate::schedule::{
+    self, ActiveSchedule, RunKey, ScheduleState, Settings, Timetables, parse_id, run_id,
+};
 use crate::spread;
 
 impl Core {
@@ -56,9 +58,9 @@ impl Core {
                 schedule::Action::DeleteRecord(id)
                     if self.config.rules.hold(Rule::SaveStateFirst) =>
                 {
-                    self.saves.add_finished(name, [id]);
+                    self.saves.add(name, Some(id));
                 }
-                schedule::Action::DeleteRecord(id) => self.saves.delete_records([id]),
+                schedule::Action::DeleteRecord(id) => self.saves.delete(id),
                 schedule::Action::Finished(result) => self.notify_finished(schedule(), result),
                 schedule::Action::Skipped(ticks) => self.notify(EngineUpdate::Skipped {
                     schedule: schedule(),
@@ -148,9 +150,11 @@ impl Core {
             .runs()
             .filter_map(|(_, run)| PollUrgency::of_run(run, now))
             .max();
-        self.saves.set_unsaved(name, active.is_unsaved());
+        if active.is_unsaved() {
+            self.saves.add(name, None);
+        }
         // If the deadline has passed, the next step depends on the ledger, not on a time.
-        self.wake_at(
+        self.timers.set(
             WakeKey::Schedule(Arc::clone(name)),
             wake.filter(|at| *at > now),
         );
@@ -194,19 +198,23 @@ impl Core {
                 let runs = active.into_started_runs();
                 self.removed.add(Arc::clone(&name), runs);
             }
-            self.saves.remove_schedule(&name);
+            self.stop_saving(&name);
             self.step_schedule(&name, context.now);
         }
         let rules = self.config.rules;
-        for schedule in &file.schedules {
+        let mut timetables = Timetables::default();
+        for (index, schedule) in file.schedules.iter().enumerate() {
+            let settings = Settings::InFile(Arc::clone(&file), index);
             let name: Arc<str> = schedule.name.as_str().into();
             let taken = match self.schedules.get_mut(&name) {
-                Some(active) if active.schedule() == schedule || !rules.hold(Rule::EditAtOnce) => {
+                Some(active) if active.schedule() == schedule => {
+                    active.keep(settings);
                     Ok(())
                 }
-                Some(active) if rules.hold(Rule::EditInPlace) => {
-                    active.update(schedule.clone(), context.now)
-                }
+                Some(_) if !rules.hold(Rule::EditAtOnce) => Ok(()),
+                Some(active) if rules.hold(Rule::EditInPlace) => timetables
+                    .of(schedule)
+                    .map(|timetable| active.update_with(settings, timetable, context.now)),
                 _ => {
                     self.removed.returned(&name);
                     let (state, unreadable) = match states.remove(&schedule.name).transpose() {
@@ -214,22 +222,29 @@ impl Core {
                         Err(error) => (None, Some(error)),
                     };
                     let records = runs.remove(&schedule.name).unwrap_or_default();
-                    ActiveSchedule::with_rules(rules, schedule.clone(), state, records, context.now)
-                        .map(|(mut active, actions)| {
-                            if let Some(error) = unreadable {
-                                active.state_was_unreadable(&error, context.now);
-                                self.notify(EngineUpdate::ScheduleInvalid {
-                                    schedule: Arc::clone(&name),
-                                    error,
-                                });
-                            }
-                            let finished = actions.into_iter().filter_map(|it| match it {
-                                schedule::Action::DeleteRecord(id) => Some(id),
-                                _ => None,
+                    timetables.of(schedule).map(|timetable| {
+                        let (mut active, actions) = ActiveSchedule::with_rules(
+                            rules,
+                            settings,
+                            timetable,
+                            state,
+                            records,
+                            context.now,
+                        );
+                        if let Some(error) = unreadable {
+                            active.state_was_unreadable(&error, context.now);
+                            self.notify(EngineUpdate::ScheduleInvalid {
+                                schedule: Arc::clone(&name),
+                                error,
                             });
-                            self.saves.add_finished(&name, finished);
-                            self.schedules.insert(Arc::clone(&name), Box::new(active));
-                        })
+                        }
+                        for action in actions {
+                            if let schedule::Action::DeleteRecord(id) = action {
+                                self.saves.delete(id);
+                            }
+                        }
+                        self.schedules.insert(Arc::clone(&name), Box::new(active));
+                    })
                 }
             };
             if let Err(error) = taken {

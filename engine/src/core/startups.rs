@@ -107,7 +107,7 @@ impl Core {
                 }
             }
         }
-        self.wake_at(key, wake);
+        self.timers.set(key, wake);
         let Some(run) = self.startups.get(name).map(|it| it.run.clone()) else {
             return;
         };

@@ -1,8 +1,14 @@
 //! Tests of the core over several terms. The test decides when the ledger acknowledges writes.
 
+mod writes;
+
+use std::time::Duration;
+
 use cabloy_crds::agent_config::Schedule;
 use cabloy_redlock::record::RunResult;
 use serde_json::json;
+
+use cabloy_redlock::ledger::{FinishError, Put, PutError};
 
 use super::*;
 use crate::result_write::ResultWrite;
@@ -107,7 +113,7 @@ impl Term {
             may_claim: self.may_claim,
             records: &self.records,
         };
-        let actions = self.core.step(context, event);
+        let actions = self.core.step(context, [event]);
         self.carry_out(actions);
     }
 
@@ -251,6 +257,7 @@ fn calls_wait_for_their_claim() {
         "the record stays until the state is saved"
     );
     term.take();
+    term.wake(2_025);
     assert_eq!(
         term.others,
         [Action::DeleteRecords(vec![

@@ -101,12 +101,12 @@ impl ActiveSchedule {
             (skipped, Action::Skipped),
         ] {
             if count > 0 {
-                self.unsaved = true;
                 actions.push(action(count));
             }
         }
         if let Some(last) = last_missed.back() {
             self.state.miss(missed, *last);
+            self.unsaved = true;
             self.rows.extend(history::of_missed(last_missed, missed));
         }
         self.state.skipped += skipped;

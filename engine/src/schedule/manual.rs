@@ -57,7 +57,7 @@ impl ActiveSchedule {
 
     /// Cancels the open runs that a person has asked to end.
     pub(super) fn cancel_on_request(&mut self) {
-        for open in self.open.values_mut() {
+        for (_, open) in self.open.iter_mut() {
             open.is_cancelled |= open.cancel_request(&self.schedule).is_some();
         }
     }

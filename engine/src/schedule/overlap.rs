@@ -105,14 +105,14 @@ impl ActiveSchedule {
         }
         let open = self.ticks().last().map(|(tick, _)| tick);
         let newest = self.state.waiting.back().copied().max(open);
-        for (run_key, open) in &mut self.open {
+        for (run_key, open) in self.open.iter_mut() {
             open.is_cancelled |= run_key.tick().is_some_and(|tick| Some(tick) < newest);
         }
     }
 
     /// Cancels the running attempts of cancelled runs, each once.
     pub(super) fn stop_attempts(&mut self, actions: &mut Vec<Action>) {
-        for open in self.open.values_mut().filter(|open| open.is_cancelled) {
+        for (_, open) in self.open.iter_mut().filter(|(_, open)| open.is_cancelled) {
             let Some(attempt) = open
                 .run
                 .running()

@@ -1,5 +1,7 @@
 //! Identifies the runs of a schedule, and names their records.
 
+use std::fmt::Write as _;
+
 use cabloy_crds::agent_status::TickResult;
 use jiff::Timestamp;
 
@@ -88,18 +90,26 @@ impl RunKey {
 /// Returns the record id of a run.
 #[must_use]
 pub fn run_id(schedule: &str, run_key: &RunKey) -> String {
-    match run_key {
-        RunKey::Tick(tick) => format!("s/{schedule}/{tick}"),
-        RunKey::Trigger(id) => format!("s/{schedule}/t/{id}"),
+    let mut id = String::with_capacity(schedule.len() + "s//2000-01-01T00:00:00.000Z".len());
+    // Writing to a string does not fail.
+    _ = match run_key {
+        RunKey::Tick(tick) => write!(id, "s/{schedule}/{tick}"),
+        RunKey::Trigger(trigger) => write!(id, "s/{schedule}/t/{trigger}"),
         // With the tick in this position, agents of the first version ignore the record. They know only normal ticks.
-        RunKey::Backfill { tick, id } => format!("s/{schedule}/b/{tick}/{id}"),
-    }
+        RunKey::Backfill { tick, id: backfill } => write!(id, "s/{schedule}/b/{tick}/{backfill}"),
+    };
+    id
 }
 
 /// Returns the record id of a schedule's state.
 #[must_use]
 pub fn state_id(schedule: &str) -> String {
-    format!("m/{schedule}")
+    ["m/", schedule].concat()
+}
+
+/// Returns the name of the schedule, if `id` is that of one of its runs.
+pub(crate) fn schedule_of(id: &str) -> Option<&str> {
+    Some(id.strip_prefix("s/")?.split_once('/')?.0)
 }
 
 /// Parses a record id. Returns the schedule's name, and the run if the record belongs to one.
@@ -109,11 +119,11 @@ pub fn parse_id(id: &str) -> Option<(&str, Option<RunKey>)> {
         return Some((name, None));
     }
     let (name, rest) = id.strip_prefix("s/")?.split_once('/')?;
-    let parts: Vec<&str> = rest.split('/').collect();
-    let run_key = match parts[..] {
-        [tick] => RunKey::Tick(tick.parse().ok()?),
-        ["t", id] => RunKey::Trigger(id.to_owned()),
-        ["b", tick, id] => RunKey::Backfill {
+    let mut parts = rest.split('/');
+    let run_key = match [(); 4].map(|()| parts.next()) {
+        [Some(tick), None, ..] => RunKey::Tick(tick.parse().ok()?),
+        [Some("t"), Some(id), None, _] => RunKey::Trigger(id.to_owned()),
+        [Some("b"), Some(tick), Some(id), None] => RunKey::Backfill {
             tick: tick.parse().ok()?,
             id: id.to_owned(),
         },

@@ -45,9 +45,13 @@ pub struct ScheduleState {
     /// Progress of unfinished backfills: the last finished tick, by id.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub backfilled: BTreeMap<String, Timestamp>,
-    /// Latest results, the newest first.
+    /// Latest results, the newest first. [`ScheduleState::latest_results`] adds those in `earlier`.
     #[serde(default, with = "stored_results")]
-    pub results: VecDeque<TickResult>,
+    results: VecDeque<TickResult>,
+    /// Plain successes before `results`, the newest first. Each has the milliseconds from its tick to the next tick in
+    /// the list, and to its end. A leader of `f8ae3f4` drops them.
+    #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
+    earlier: VecDeque<(i64, i64)>,
     /// End of the last successful run, once `results` has none any more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_success: Option<Timestamp>,
@@ -103,6 +107,7 @@ impl ScheduleState {
             handled: VecDeque::new(),
             backfilled: BTreeMap::new(),
             results: VecDeque::new(),
+            earlier: VecDeque::new(),
             earlier_success: None,
             done: 0,
             failed: 0,
@@ -180,11 +185,33 @@ impl ScheduleState {
         self.results.truncate(MAX_RESULTS - 1);
         self.results.reserve_exact(1);
         self.results.push_front(result);
+        self.earlier.truncate(MAX_RESULTS - self.results.len());
+        while self.results.len() > 1
+            && let Some(oldest) = self.results.pop_back_if(|it| *it == plain(it.tick, it.at))
+            && let Some(next) = self.results.back()
+        {
+            let after_tick = |it: Timestamp| it.as_millisecond() - oldest.tick.as_millisecond();
+            self.earlier.reserve_exact(1);
+            self.earlier
+                .push_front((after_tick(next.tick), after_tick(oldest.at)));
+        }
         let has_success = self.results.iter().any(|it| it.verdict == Verdict::Done);
         self.earlier_success = before.filter(|_| !has_success);
         let runs = self.done + self.failed;
         self.missed_ticks
             .retain(|it| runs.saturating_sub(it.done + it.failed) < MAX_RESULTS as u64);
+    }
+
+    /// Returns the latest results, the newest first.
+    #[must_use]
+    pub fn latest_results(&self) -> Vec<TickResult> {
+        let time = |ms| Timestamp::from_millisecond(ms).ok();
+        let oldest = self.results.back().map_or(0, |it| it.tick.as_millisecond());
+        let earlier = self.earlier.iter().scan(oldest, |tick, (gap, took)| {
+            *tick = tick.checked_sub(*gap)?;
+            Some(plain(time(*tick)?, time(tick.checked_add(*took)?)?))
+        });
+        self.results.iter().cloned().chain(earlier).collect()
     }
 
     /// Returns the end of the last successful run.
@@ -213,6 +240,21 @@ impl ScheduleState {
                 self.missed_ticks.insert(0, missed);
             }
         }
+    }
+}
+
+/// Returns the result of a normal tick that has succeeded at its first attempt, on the leader.
+fn plain(tick: Timestamp, at: Timestamp) -> TickResult {
+    TickResult {
+        tick,
+        trigger: None,
+        backfill: None,
+        verdict: Verdict::Done,
+        reason: String::new(),
+        message: String::new(),
+        attempts: 1,
+        at,
+        pod: None,
     }
 }
 
@@ -406,5 +448,35 @@ mod tests {
             state.backfill(&number.to_string(), at(1), |id| id == "0");
         }
         assert!(state.backfilled.len() == 51 && state.backfilled.contains_key("0"));
+    }
+
+    #[test]
+    fn the_last_ten_results_survive_in_any_order_of_successes_and_failures() {
+        for failures in 0..1 << 12 {
+            let (mut state, mut expected) = (state(), Vec::new());
+            for run in 0..12 {
+                // Runs that overlap may end in another order than that of their ticks.
+                let mut result = plain(at(run * 7 % 12 * 3_000_000), at(40_000_000 + run));
+                if failures >> run & 1 == 1 {
+                    result.verdict = Verdict::Failed;
+                }
+                expected.insert(0, result.clone());
+                state.add(result);
+            }
+            let state = ScheduleState::read(&Data::new(&state)).unwrap();
+            assert_eq!(state.latest_results(), expected[..MAX_RESULTS]);
+            let success = expected.iter().find(|it| it.verdict == Verdict::Done);
+            assert_eq!(state.last_success(), success.map(|it| it.at));
+        }
+    }
+
+    #[test]
+    fn earlier_successes_are_stored_as_two_numbers() {
+        let mut state = state();
+        (1..4).for_each(|run| state.add(plain(at(run * 60), at(run * 61))));
+        let text = serde_json::to_string(&state).unwrap();
+        let stored =
+            r#""results":[{"tick":180000,"took":3000}],"earlier":[[60000,2000],[60000,1000]]"#;
+        assert!(text.contains(stored), "{text}");
     }
 }

@@ -18,7 +18,6 @@ impl ActiveSchedule {
         let ScheduleState {
             created,
             low_water,
-            results,
             done,
             failed,
             skipped,
@@ -50,7 +49,7 @@ impl ActiveSchedule {
             runs: runs.collect(),
             waiting: waiting.len() as u64,
             paused: self.is_paused(),
-            results: results.iter().cloned().collect(),
+            results: self.state.latest_results(),
             last_success: self.state.last_success(),
             done: *done,
             failed: *failed,

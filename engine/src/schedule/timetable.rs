@@ -1,5 +1,7 @@
 //! Calculates the ticks of a schedule.
 
+use std::collections::{BTreeMap, btree_map::Entry};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use cabloy_crds::agent_config::Schedule;
@@ -26,10 +28,61 @@ pub struct Timetable {
 
 #[derive(Clone, Debug)]
 enum Recurrence {
-    /// Cron expression in a time zone, on these days or on all.
-    Cron(Box<Cron>, TimeZone, Option<Workdays>),
+    Cron(Arc<Calendar>),
     /// Interval in milliseconds. Ticks are counted from the Unix epoch.
     Every(i64),
+}
+
+/// A cron expression in a time zone, on some days or on all. It takes 6 KB, so equal schedules share it.
+#[derive(Debug)]
+struct Calendar {
+    cron: Cron,
+    zone: TimeZone,
+    workdays: Option<Workdays>,
+    /// The last search and its result. Schedules that are due together all need the same one.
+    last: Mutex<Option<(Timestamp, Option<Timestamp>)>>,
+}
+
+impl Calendar {
+    fn next_after(&self, time: Timestamp) -> Option<Timestamp> {
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        last.take_if(|(from, _)| *from != time);
+        let search = || match &self.workdays {
+            Some(workdays) => next_on_workday(&self.cron, &self.zone, workdays, time),
+            None => self.cron.next_after(time, &self.zone),
+        };
+        last.get_or_insert_with(|| (time, search())).1
+    }
+}
+
+/// Creates timetables that share what is equal.
+#[derive(Debug, Default)]
+pub(crate) struct Timetables(BTreeMap<String, Arc<Calendar>>);
+
+impl Timetables {
+    pub(crate) fn of(&mut self, schedule: &Schedule) -> Result<Timetable, InvalidTimetable> {
+        let rule = match (&schedule.cron, schedule.every_ms.map(i64::try_from)) {
+            (Some(expression), None) => {
+                let calendar = match self.0.entry(super::rule(schedule)) {
+                    Entry::Occupied(known) => known.into_mut(),
+                    Entry::Vacant(new) => new.insert(Arc::new(Calendar {
+                        cron: cron::parse(expression)?,
+                        zone: cron::time_zone(&schedule.time_zone)?,
+                        workdays: schedule.workdays.clone(),
+                        last: Mutex::default(),
+                    })),
+                };
+                Recurrence::Cron(Arc::clone(calendar))
+            }
+            (None, Some(Ok(every))) if every > 0 => Recurrence::Every(every),
+            _ => return Err(InvalidTimetable::Rule),
+        };
+        Ok(Timetable {
+            name: schedule.name.clone(),
+            rule,
+            jitter_ms: schedule.jitter_ms,
+        })
+    }
 }
 
 /// Reason why a timetable is invalid.
@@ -49,20 +102,7 @@ impl Timetable {
     /// # Errors
     /// Fails if the schedule does not have exactly one valid rule.
     pub fn new(schedule: &Schedule) -> Result<Self, InvalidTimetable> {
-        let rule = match (&schedule.cron, schedule.every_ms.map(i64::try_from)) {
-            (Some(expression), None) => Recurrence::Cron(
-                Box::new(cron::parse(expression)?),
-                cron::time_zone(&schedule.time_zone)?,
-                schedule.workdays.clone(),
-            ),
-            (None, Some(Ok(every))) if every > 0 => Recurrence::Every(every),
-            _ => return Err(InvalidTimetable::Rule),
-        };
-        Ok(Self {
-            name: schedule.name.clone(),
-            rule,
-            jitter_ms: schedule.jitter_ms,
-        })
+        Timetables::default().of(schedule)
     }
 
     /// Returns the first tick after `time`, or `None` if there is none.
@@ -70,10 +110,7 @@ impl Timetable {
     pub fn next_after(&self, time: Timestamp) -> Option<Timestamp> {
         match &self.rule {
             Recurrence::Every(every) => cron::next_multiple(*every, time),
-            Recurrence::Cron(cron, zone, None) => cron.next_after(time, zone),
-            Recurrence::Cron(cron, zone, Some(workdays)) => {
-                next_on_workday(cron, zone, workdays, time)
-            }
+            Recurrence::Cron(calendar) => calendar.next_after(time),
         }
     }
 

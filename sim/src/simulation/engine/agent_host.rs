@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_engine::core::{
-    Action, CallRequest, Config, Core, EngineUpdate, Event, OpId, StepContext,
+    Action, CallRequest, Config, Core, EngineUpdate, Event, OpId, StepContext, Success,
 };
 use cabloy_engine::gate::StartupGate;
 use cabloy_engine::result_write::{ResultWrite, WriteDecision};
@@ -237,10 +237,8 @@ impl Simulation {
                 self.app_is_up(pod, life);
                 Ok(())
             }
-            ScheduledEvent::AppCrash(_) if self.calm => Ok(()),
-            ScheduledEvent::AppCrash(pod) => {
-                self.inject_event(workload::Event::AppCrash, pod).map(drop)
-            }
+            ScheduledEvent::Crash(..) if self.calm => Ok(()),
+            ScheduledEvent::Crash(event, pod) => self.inject_event(event, pod).map(drop),
             ScheduledEvent::Fault => self.inject_random_event(),
             ScheduledEvent::PodTerminated { uid, until } => {
                 self.deliver_pod_terminated(uid, until);
@@ -397,7 +395,7 @@ impl Simulation {
                 may_claim,
                 records: &self.pods[pod].records,
             },
-            event,
+            [event],
         );
         // No rule depends on the history.
         term.core.take_rows();
@@ -474,6 +472,10 @@ impl Simulation {
                     let recording = ResultWrite::for_not_started(id, &attempt, self.time_of(pod));
                     self.record(pod, recording, None)?;
                 }
+                Action::RecordSuccess(it) => {
+                    let recording = ResultWrite::for_call(it.id, &it.attempt, &it.outcome);
+                    self.record(pod, recording, Some(it.outcome))?;
+                }
                 Action::Send(envelope) => self.publish_message(pod, envelope),
                 Action::Notify(update) => self.handle_update(pod, update)?,
             }
@@ -529,6 +531,13 @@ impl Simulation {
                     )
                 });
                 self.over(&schedule, &result)
+            }
+            EngineUpdate::SuccessSaved(it) => {
+                self.log_event(|| format!("a{pod} has saved the success of {}", it.id));
+                self.hosts[pod].calls.remove(&it.attempt.nonce);
+                let write = ResultWrite::for_call(it.id, &it.attempt, &it.outcome);
+                self.recorded(&write.id, &write.result);
+                Ok(())
             }
             EngineUpdate::Skipped { schedule, ticks } => {
                 self.log_event(|| format!("a{pod}: {ticks} ticks of {schedule} are skipped"));
@@ -801,6 +810,15 @@ impl Simulation {
         if !leads && !self.hosts[pod].rules.hold(Rule::RecordAlways) {
             self.hosts[pod].calls.remove(nonce);
             return Ok(());
+        }
+        if leads && start.is_saved_with_state(kind) {
+            let CallRequest { id, attempt, .. } = start;
+            let success = Box::new(Success {
+                id,
+                attempt,
+                outcome,
+            });
+            return self.engine_step(pod, Event::CallSucceeded(success));
         }
         let recording = ResultWrite::for_call(start.id.clone(), &start.attempt, &outcome);
         self.record(pod, recording, Some(outcome))

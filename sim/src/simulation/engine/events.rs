@@ -96,8 +96,8 @@ pub(crate) enum ScheduledEvent {
     },
     /// The container of an app has restarted.
     AppUp { pod: PodId, life: u32 },
-    /// The app of a pod crashes.
-    AppCrash(PodId),
+    /// The app or the agent of a pod crashes.
+    Crash(Event, PodId),
     /// The next random event is due.
     Fault,
     /// The operator reports that the app of a pod terminated, and when.

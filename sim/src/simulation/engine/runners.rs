@@ -9,6 +9,7 @@ use cabloy_engine::spread::{
 
 use super::ScheduledEvent;
 use super::agent_host::nonces;
+use super::workload::Event as Fault;
 use crate::clock::MS;
 use crate::invariants::Violation;
 use crate::simulation::{PodId, Simulation, nanos};
@@ -22,7 +23,7 @@ const OVERTAKEN: u64 = 400;
 /// Maximum delays of such a message.
 const MAX_OVERTAKEN: [u64; 3] = [1_000 * MS, 3_000 * MS, 10_000 * MS];
 
-/// Late starts in a thousand whose app crashes meanwhile.
+/// Late starts in a thousand whose app crashes meanwhile, and late checks whose agent does.
 const CRASHES: u64 = 300;
 
 /// Starts in a thousand that are lost after the last fault. Checks must make up for them.
@@ -69,8 +70,13 @@ impl Simulation {
             {
                 continue;
             }
-            if is_overtaken && matches!(message, Message::Start(_)) && self.rng.chance(CRASHES) {
-                self.engine_in(MS, ScheduledEvent::AppCrash(pod));
+            let crash = match message {
+                Message::Start(_) => Some(Fault::AppCrash),
+                Message::Check { .. } => Some(Fault::AgentCrash),
+                _ => None,
+            };
+            if let Some(crash) = crash.filter(|_| is_overtaken && self.rng.chance(CRASHES)) {
+                self.engine_in(MS, ScheduledEvent::Crash(crash, pod));
             }
             for node in self.ledger_set().collect::<Vec<_>>() {
                 if !(self.links[from][node].up && self.links[pod][node].up) {

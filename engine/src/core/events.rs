@@ -1,0 +1,250 @@
+//! What the driver reports to the core, and what it executes.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cabloy_crds::agent_config::{AgentFile, Schedule, Target};
+use cabloy_crds::agent_status::TickResult;
+use cabloy_redlock::ledger::{FinishError, Put, PutError, ReadError};
+use cabloy_redlock::record::{Record, RunResult};
+use jiff::Timestamp;
+
+use super::OpId;
+use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
+use crate::schedule::parse_id;
+use crate::spread::{self, Envelope, Message};
+
+/// Event that the driver reports.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Event {
+    /// The time of [`Core::wake`](super::Core::wake) may have come.
+    Wake,
+    /// The agent's files have changed.
+    Files(Arc<AgentFile>),
+    /// The pod's gate has opened. Schedules run from now on.
+    GateOpen,
+    /// These startup tasks are done. The set never shrinks.
+    StartupsDone(BTreeSet<String>),
+    /// The ledger has decided a write. The results are in the order of its records.
+    Put {
+        /// Id of the write.
+        op: OpId,
+        /// One result for each record.
+        results: Vec<Result<(), PutError>>,
+    },
+    /// The ledger returned the records that [`Action::Read`] requested.
+    Read(Result<Vec<Record>, ReadError>),
+    /// The ledger has stored a result again, as [`Action::Confirm`] requested, or has failed to.
+    Confirmed {
+        /// Id of the run.
+        id: String,
+        /// Whether a majority has the result.
+        answer: Result<(), FinishError>,
+    },
+    /// A call has ended, and its result is recorded.
+    CallFinished {
+        /// Id of the run.
+        id: String,
+        /// Nonce of the attempt.
+        nonce: String,
+        /// Outcome of the call, or `None` if there was no response before the deadline.
+        outcome: Option<Outcome>,
+    },
+    /// A call has succeeded, and the core records that. See [`CallRequest::is_saved_with_state`].
+    CallSucceeded(Box<Success>),
+    /// A runner has sent a message.
+    Message(Box<Message>),
+    /// The term has ended or is about to end. The core makes no more claims. Attempts whose claims are already stored
+    /// are still called, because no other agent will do it.
+    StopClaiming,
+    /// The core must stop waiting for its claims in flight.
+    AbandonClaims,
+}
+
+/// Action that the driver must execute.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Action {
+    /// Writes records in one round. [`Event::Put`] returns the outcome.
+    Put {
+        /// Id of the write.
+        op: OpId,
+        /// Records to write.
+        puts: Vec<Put>,
+    },
+    /// Deletes records that nothing needs any more. A failure has no effect, because the state already says that their
+    /// runs are finished.
+    DeleteRecords(Vec<String>),
+    /// Reads the records of these runs from a majority. [`Event::Read`] returns them. At most one such read is in
+    /// flight.
+    Read(Vec<String>),
+    /// Records a result again. The core has read it, but perhaps only a minority has it. [`Event::Confirmed`] returns
+    /// the outcome.
+    Confirm {
+        /// Id of the run.
+        id: String,
+        /// Result to record.
+        result: RunResult,
+    },
+    /// Calls the app, records the result, and then reports [`Event::CallFinished`]. The driver does this even if the
+    /// term has ended. As long as the core gets events, most successes are reported as [`Event::CallSucceeded`] instead.
+    Call(Box<CallRequest>),
+    /// Cancels an attempt. If this agent has made the call, it closes the connection. Otherwise it records that the
+    /// attempt was cancelled. The attempt may already have ended in another way, so the result in the ledger decides.
+    Cancel {
+        /// Id of the run.
+        id: String,
+        /// The attempt to cancel.
+        attempt: Attempt,
+    },
+    /// Records that an attempt was not started, because its claim may be stored on some masters.
+    RecordNotStarted {
+        /// Id of the run.
+        id: String,
+        /// The attempt that was not started.
+        attempt: Attempt,
+    },
+    /// Records a success by nonce, because no saved state will do it.
+    RecordSuccess(Box<Success>),
+    /// Sends a message to runners. It may be lost.
+    Send(Envelope),
+    /// Notifies the agent of a change.
+    Notify(EngineUpdate),
+}
+
+/// A call that has succeeded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Success {
+    /// Id of the run.
+    pub id: String,
+    /// The attempt.
+    pub attempt: Attempt,
+    /// Its outcome.
+    pub outcome: Outcome,
+}
+
+/// A call of the app. Its claim is stored.
+#[derive(Clone, Debug, PartialEq)]
+pub struct CallRequest {
+    /// Id of the run.
+    pub id: String,
+    /// Whether the run belongs to a schedule or a startup task.
+    pub kind: Kind,
+    /// Name of the schedule or task.
+    pub name: Arc<str>,
+    /// Distinguishes runs of the same name: the tick in RFC 3339, the id of a manual run, or the revision.
+    pub run: String,
+    /// The tick, or the start of the attempt if there is no tick.
+    pub time: Timestamp,
+    /// The attempt, with its deadline.
+    pub attempt: Attempt,
+    /// Time of the attempt's claim.
+    pub claimed: Timestamp,
+    /// Delay of the first attempt after its tick was due.
+    pub lateness: Option<Duration>,
+    /// Whether a former process of the agent has already made this call. Then the app returns what it knows about the
+    /// run, but starts nothing.
+    pub is_query: bool,
+    /// Where the call goes.
+    pub target: Target,
+}
+
+impl CallRequest {
+    /// Returns whether the saved state of a schedule records this result of the call (PROTOCOL 6). Only the leader
+    /// saves states, so the results of runners need a write of their own.
+    #[must_use]
+    pub fn is_saved_with_state(&self, result: OutcomeKind) -> bool {
+        let is_leaders = spread::ticket(&self.attempt.nonce).is_none();
+        result == OutcomeKind::Done && self.kind == Kind::Schedule && is_leaders
+    }
+
+    /// Returns the call for an attempt at the run `id` of `schedule`.
+    pub(crate) fn of_schedule(
+        id: &str,
+        schedule: &Schedule,
+        attempt: Attempt,
+        claimed: Timestamp,
+    ) -> Option<Self> {
+        let run_key = parse_id(id)?.1?;
+        Some(Self {
+            id: id.to_owned(),
+            kind: Kind::Schedule,
+            name: schedule.name.as_str().into(),
+            run: run_key.name(),
+            time: run_key.time(claimed),
+            attempt,
+            claimed,
+            lateness: None,
+            is_query: false,
+            target: schedule.target.clone(),
+        })
+    }
+}
+
+/// What a run belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// A schedule.
+    Schedule,
+    /// A startup task.
+    Startup,
+}
+
+/// Notification for the agent, for its status, metrics and logs.
+#[derive(Clone, Debug, PartialEq)]
+pub enum EngineUpdate {
+    /// A schedule is invalid, or its state cannot be read.
+    ScheduleInvalid {
+        /// Name of the schedule.
+        schedule: Arc<str>,
+        /// Reason.
+        error: String,
+    },
+    /// The run of a startup task has changed.
+    StartupChanged(Box<Run>),
+    /// The startup task with this id is done.
+    StartupDone(String),
+    /// An attempt of a startup task is being claimed.
+    StartupStarted {
+        /// Name of the task.
+        task: Arc<str>,
+        /// Number of the attempt.
+        attempt: u32,
+    },
+    /// A runner is asked to start an attempt.
+    Assigned {
+        /// Id of the run.
+        id: String,
+        /// Delay of the first attempt after its tick was due.
+        lateness: Option<Duration>,
+    },
+    /// A run of a schedule has finished.
+    RunFinished {
+        /// Name of the schedule.
+        schedule: Arc<str>,
+        /// Id of the run.
+        id: String,
+        /// Time at which the run was due. For a triggered run it is the start, and for a run of a backfill the end.
+        since: Timestamp,
+        /// Result of the run.
+        result: Box<TickResult>,
+    },
+    /// A majority has the state that records this success.
+    SuccessSaved(Box<Success>),
+    /// Ticks were skipped because an earlier run was still open.
+    Skipped {
+        /// Name of the schedule.
+        schedule: Arc<str>,
+        /// Number of ticks.
+        ticks: u64,
+    },
+    /// Ticks were missed because no agent could run them in time.
+    Missed {
+        /// Name of the schedule.
+        schedule: Arc<str>,
+        /// Number of ticks.
+        ticks: u64,
+    },
+    /// The files no longer contain the schedule or task of this run. It was claimed, but is not called.
+    ClaimDropped(String),
+}
