@@ -43,7 +43,7 @@ pub(crate) use self::call::{
     CONNECTION_BROKE, MISSING_SECRET, NOT_IN_THIS_VERSION, not_started, outcome_now,
 };
 pub use self::call::{Call, CallResult};
-use self::headers::{add_headers, headers};
+use self::headers::{add_call_headers, add_headers};
 use self::response::{POLL_INTERVAL, interpret_query_response};
 pub use self::response::{RequestKind, Response, ResponseAction, interpret_response};
 pub use self::transport::CallError;
@@ -306,7 +306,7 @@ impl AppClient {
             let mut request = self
                 .request(target.method, &target.path)
                 .body(Full::from(body))?;
-            add_headers(request.headers_mut(), headers(call, target))?;
+            add_call_headers(request.headers_mut(), call, target)?;
             add_headers(request.headers_mut(), signature)?;
             request.headers_mut().extend(own.clone());
             Ok(request)
@@ -447,9 +447,9 @@ mod tests {
         "2026-11-23T10:00:00Z".parse().unwrap()
     }
 
-    fn header_map(texts: Vec<(&'static str, String)>) -> Result<HeaderMap, http::Error> {
+    fn header_map(call: &Call, target: &HttpTarget) -> Result<HeaderMap, http::Error> {
         let mut map = HeaderMap::new();
-        add_headers(&mut map, texts).map(|()| map)
+        add_call_headers(&mut map, call, target).map(|()| map)
     }
 
     #[test]
@@ -479,7 +479,7 @@ mod tests {
             },
             target: Target::Http(target.clone()),
         };
-        let headers = header_map(headers(&call, &target)).unwrap();
+        let headers = header_map(&call, &target).unwrap();
         for (name, value) in [
             (
                 "idempotency-key",
@@ -500,14 +500,14 @@ mod tests {
             assert_eq!(headers.get(name).unwrap(), value, "{name}");
         }
         assert_eq!(headers.get("only-if-known"), None);
-        let question = header_map(self::headers(
+        let question = header_map(
             &Call {
                 is_query: true,
                 keeps_output: false,
                 ..call
             },
             &target,
-        ))
+        )
         .unwrap();
         assert_eq!(question.get("only-if-known").unwrap(), "?1");
         assert_eq!(question.len(), headers.len() + 1, "and the rest as it was");

@@ -4,10 +4,19 @@ use std::fmt::Write as _;
 
 use sha2::{Digest, Sha256};
 
+fn sha256(parts: &[&[u8]]) -> [u8; 32] {
+    let mut hash = Sha256::new();
+    for (index, part) in parts.iter().enumerate() {
+        hash.update(&[0][..index.min(1)]);
+        hash.update(part);
+    }
+    hash.finalize().into()
+}
+
 /// Returns the first 16 bytes of the SHA-256 hash of `parts`, which are joined with zero bytes.
 #[must_use]
 pub fn number(parts: &[&[u8]]) -> u128 {
-    Sha256::digest(parts.join(&0))
+    sha256(parts)
         .iter()
         .take(16)
         .fold(0, |number, byte| number << 8 | u128::from(*byte))
@@ -16,7 +25,7 @@ pub fn number(parts: &[&[u8]]) -> u128 {
 /// Returns the first hexadecimal digits of the same hash. There are 64.
 #[must_use]
 pub fn hex(parts: &[&[u8]], digits: usize) -> String {
-    let hash = Sha256::digest(parts.join(&0));
+    let hash = sha256(parts);
     let mut text = hash.iter().fold(String::new(), |mut text, byte| {
         // Writing to a string cannot fail.
         _ = write!(text, "{byte:02x}");

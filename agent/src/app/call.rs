@@ -57,7 +57,7 @@ impl Call {
         let Self {
             cluster, name, run, ..
         } = self;
-        format!("{cluster}/{name}@{run}")
+        [cluster, "/", name, "@", run].concat()
     }
 }
 

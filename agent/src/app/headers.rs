@@ -1,5 +1,7 @@
 //! Headers of a call to the app.
 
+use std::fmt::{Arguments, Write as _};
+
 use super::call::Call;
 use cabloy_crds::agent_config::HttpTarget;
 use http::header::{HeaderMap, HeaderName, HeaderValue};
@@ -7,8 +9,15 @@ use http::header::{HeaderMap, HeaderName, HeaderValue};
 /// Header of a query: the app returns the result of the run if it knows it, and starts nothing.
 const ONLY_IF_KNOWN: &str = "only-if-known";
 
-/// Returns the headers of a call: `CloudEvents` 1.0 in binary mode, and those that make a repeated call harmless.
-pub(super) fn headers(call: &Call, target: &HttpTarget) -> Vec<(&'static str, String)> {
+/// Number of headers that most calls do not exceed.
+const USUAL_HEADERS: usize = 20;
+
+/// Adds the headers of a call: `CloudEvents` 1.0 in binary mode, and those that make a repeated call harmless.
+pub(super) fn add_call_headers(
+    map: &mut HeaderMap,
+    call: &Call,
+    target: &HttpTarget,
+) -> Result<(), http::Error> {
     let Call {
         cluster,
         kind,
@@ -21,36 +30,43 @@ pub(super) fn headers(call: &Call, target: &HttpTarget) -> Vec<(&'static str, St
         context,
         ..
     } = call;
-    let id = call.id();
-    let mut texts = vec![
-        ("ce-specversion", "1.0".to_owned()),
-        ("ce-id", format!("{id}#{attempt}")),
-        ("ce-source", format!("/cabloy/{cluster}")),
-        ("ce-type", format!("io.cabloy.{kind}")),
-        ("ce-subject", name.clone()),
-        ("ce-time", time.to_string()),
-        ("idempotency-key", format!("\"{id}\"")),
-        ("fencing-scope", id.clone()),
-        ("attempt", attempt.to_string()),
-        ("deadline", deadline.to_string()),
-        ("traceparent", context.traceparent()),
-    ];
-    texts.extend(token.map(|token| ("fencing-token", token.to_string())));
+    map.reserve(USUAL_HEADERS - map.len().min(USUAL_HEADERS));
+    let (id, mut text) = (call.id(), String::with_capacity(256));
+    let mut add = |name, value: Arguments<'_>| {
+        text.clear();
+        // Writing to a string does not fail.
+        _ = text.write_fmt(value);
+        map.insert(HeaderName::from_static(name), HeaderValue::from_str(&text)?);
+        Ok::<_, http::Error>(())
+    };
+    add("ce-specversion", format_args!("1.0"))?;
+    add("ce-id", format_args!("{id}#{attempt}"))?;
+    add("ce-source", format_args!("/cabloy/{cluster}"))?;
+    add("ce-type", format_args!("io.cabloy.{kind}"))?;
+    add("ce-subject", format_args!("{name}"))?;
+    add("ce-time", format_args!("{time}"))?;
+    add("idempotency-key", format_args!("\"{id}\""))?;
+    add("fencing-scope", format_args!("{id}"))?;
+    add("attempt", format_args!("{attempt}"))?;
+    add("deadline", format_args!("{deadline}"))?;
+    add("traceparent", format_args!("{}", context.traceparent()))?;
+    if let Some(token) = token {
+        add("fencing-token", format_args!("{token}"))?;
+    }
     if target.body.is_some() {
-        texts.push(("content-type", "application/json".to_owned()));
+        add("content-type", format_args!("application/json"))?;
     }
     if *is_query {
         // Boolean of RFC 8941.
-        texts.push((ONLY_IF_KNOWN, "?1".to_owned()));
+        add(ONLY_IF_KNOWN, format_args!("?1"))?;
     }
-    texts
+    Ok(())
 }
 
 pub(super) fn add_headers(
     map: &mut HeaderMap,
     texts: Vec<(&'static str, String)>,
 ) -> Result<(), http::Error> {
-    map.reserve(texts.len());
     for (name, text) in texts {
         map.insert(HeaderName::from_static(name), HeaderValue::try_from(text)?);
     }

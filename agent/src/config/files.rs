@@ -18,6 +18,7 @@ use cabloy_crds::names::{AGENT_FILE, REDLOCK_ROLE, role_file};
 use cabloy_crds::problem::ProblemKind;
 
 use self::master_sets::{check_masters, master_sets};
+pub(super) use self::parts::LastParts;
 use self::parts::Parts;
 pub(crate) use self::server::read_server;
 use self::server::role_server;
@@ -137,8 +138,16 @@ fn secret_files<'a>(
 /// # Errors
 /// Returns all problems of the files if nothing of them can run.
 pub fn load(dir: &Path) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
+    load_again(dir, &mut LastParts::default())
+}
+
+/// Works like [`load`], but parses the files only if they differ from those of the last call.
+pub(super) fn load_again(
+    dir: &Path,
+    last: &mut LastParts,
+) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
     let texts = read_texts(dir)?;
-    load_texts(&texts).map_err(|mut invalid| {
+    load_texts(&texts, last).map_err(|mut invalid| {
         if invalid.problems.iter().any(is_of_agent_file) {
             invalid.problems.extend(parts::blocked_gate(&texts.agent));
         }
@@ -163,7 +172,10 @@ fn used_roles(file: &AgentFile) -> BTreeSet<&str> {
     targets.chain(guard).chain(takeover).chain(queues).collect()
 }
 
-fn load_texts(texts: &ConfigTexts) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
+fn load_texts(
+    texts: &ConfigTexts,
+    last: &mut LastParts,
+) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
     let ConfigTexts {
         agent,
         leader,
@@ -173,7 +185,7 @@ fn load_texts(texts: &ConfigTexts) -> Result<(LoadedConfig, Vec<PathBuf>), Inval
         file,
         mut problems,
         mut is_useless,
-    } = parts::read(agent, leader.as_deref())?;
+    } = last.read(agent, leader.as_deref())?;
     let mut roles = RoleClients::new();
     for (role, text) in role_texts {
         match parse_role(role, text) {
@@ -238,7 +250,7 @@ fn load_texts(texts: &ConfigTexts) -> Result<(LoadedConfig, Vec<PathBuf>), Inval
         .collect();
     Ok((
         LoadedConfig {
-            file: Arc::new(file),
+            file,
             masters,
             servers,
             roles: addresses,

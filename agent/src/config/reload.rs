@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::app::signing::SigningKeys;
-use crate::config::files::{self, InvalidConfig, LoadedConfig};
+use crate::config::files::{self, InvalidConfig, LastParts, LoadedConfig};
 use cabloy_engine::startup::{RuntimeEnvironment, assume_revision};
 
 /// Changes come in bursts. The files are read after this time without a change.
@@ -75,7 +75,8 @@ impl PodRevision {
         let Some(hash) = &self.hash else {
             return;
         };
-        if let Some(port) = loaded.file.revisions.get(hash).and_then(|it| it.port) {
+        let port = loaded.file.revisions.get(hash).and_then(|it| it.port);
+        if let Some(port) = port.filter(|it| *it != loaded.file.app.port) {
             Arc::make_mut(&mut loaded.file).app.port = port;
         }
         self.is_described |= !self.is_assumed && loaded.file.revisions.contains_key(hash);
@@ -198,7 +199,7 @@ pub async fn watch_files(
     stop: CancellationToken,
 ) {
     let mut folders = FolderWatcher::new();
-    let mut secrets = Vec::new();
+    let (mut secrets, last) = (Vec::new(), Arc::default());
     let mut revision = PodRevision::new(&pod);
     loop {
         // Watch the folders before reading the files. Otherwise a change in between would be missed.
@@ -207,7 +208,7 @@ pub async fn watch_files(
             &paths.dir,
             secrets.iter().chain(&paths.signing_key).chain([&link]),
         ));
-        let (read, keys, secrets_at) = read(paths.clone()).await;
+        let (read, keys, secrets_at) = read(paths.clone(), Arc::clone(&last)).await;
         let named = match &read {
             Ok((_, named)) => named,
             Err(invalid) => &invalid.secrets,
@@ -243,6 +244,7 @@ pub async fn watch_files(
 /// Reads the files on a separate thread, because a file system can be slow.
 async fn read(
     paths: ConfigPaths,
+    last: Arc<Mutex<LastParts>>,
 ) -> (
     Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig>,
     SigningKeys,
@@ -255,7 +257,10 @@ async fn read(
             .map(SigningKeys::read)
             .unwrap_or_default();
         (
-            files::load(&paths.dir),
+            files::load_again(
+                &paths.dir,
+                &mut last.lock().unwrap_or_else(PoisonError::into_inner),
+            ),
             keys,
             created_at(&paths.secrets_link()),
         )

@@ -3,15 +3,16 @@
 //! A part is unusable if a person has made a mistake, or if only newer agents understand it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use cabloy_crds::agent_config::{
     AgentFile, HttpTarget, LeaderFile, Retry, RunHistory, Startup, Target,
 };
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::{Gate, Method, StartupRun};
-use cabloy_crds::format;
 use cabloy_crds::names::{AGENT_FILE, LEADER_FILE};
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::{digest, format};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -19,19 +20,40 @@ use super::check::{Part, check};
 use super::problem;
 
 /// Usable parts of the files, and the problems of the others.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Parts {
-    pub(super) file: AgentFile,
+    pub(super) file: Arc<AgentFile>,
     pub(super) problems: Vec<Problem>,
     /// Whether a problem concerns the whole file, so that nothing can run.
     pub(super) is_useless: bool,
+}
+
+/// The parts that were read last, with the hash of their texts. The files are read often, and seldom change.
+#[derive(Debug, Default)]
+pub(in crate::config) struct LastParts(Option<(u128, Parts)>);
+
+impl LastParts {
+    pub(super) fn read(&mut self, agent: &str, leader: Option<&str>) -> Result<Parts, Problem> {
+        let texts: Vec<_> = [agent]
+            .into_iter()
+            .chain(leader)
+            .map(str::as_bytes)
+            .collect();
+        let hash = digest::number(&texts);
+        let parts = match self.0.take() {
+            Some((known, parts)) if known == hash => parts,
+            _ => read(agent, leader)?,
+        };
+        self.0 = Some((hash, parts.clone()));
+        Ok(parts)
+    }
 }
 
 /// Reads and checks the files.
 ///
 /// # Errors
 /// Fields that all parts need cannot be read.
-pub(super) fn read(agent: &str, leader: Option<&str>) -> Result<Parts, Problem> {
+fn read(agent: &str, leader: Option<&str>) -> Result<Parts, Problem> {
     let mut errors = Vec::new();
     // Most files have no unusable part, and need no copy as a `Value`.
     let mut file = match serde_json::from_str(agent) {
@@ -53,8 +75,9 @@ pub(super) fn read(agent: &str, leader: Option<&str>) -> Result<Parts, Problem> 
     for (part, message) in unusable {
         leave_out(&mut file, part, &message);
     }
+    file.schedules.shrink_to_fit();
     Ok(Parts {
-        file,
+        file: Arc::new(file),
         problems,
         is_useless,
     })
