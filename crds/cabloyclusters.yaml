@@ -44,11 +44,11 @@ spec:
                 nullable: true
                 properties:
                   election:
-                    description: 'Election of the leader, which runs schedules. Default: a lease of 10s.'
+                    description: 'Election of the leader, which runs schedules. Default: a lease of 2500ms.'
                     nullable: true
                     properties:
                       ttl:
-                        description: Duration of the leader's lease. Default 10s. If a leader dies, another agent takes over within this time.
+                        description: Duration of the leader's lease. Default 2500ms. If a leader dies, another agent takes over within this time.
                         maxLength: 20
                         nullable: true
                         type: string

@@ -379,16 +379,12 @@ fn config_secrets(app: &App) -> Vec<String> {
 }
 
 fn agent_plan(agent: &Agent) -> AgentSettings {
-    let ttl = agent
-        .election
-        .as_ref()
-        .and_then(|election| election.ttl)
-        .unwrap_or(Duration::from_secs(Timing::DEFAULT_TTL.as_secs()));
+    let ttl = agent.election.as_ref().and_then(|election| election.ttl);
     AgentSettings {
         update: agent.update.unwrap_or_default(),
         resources: agent.resources.clone().unwrap_or_default(),
         election: agent_config::Election {
-            ttl_ms: ttl.as_millis(),
+            ttl_ms: ttl.map_or(Timing::DEFAULT_TTL_MS, Duration::as_millis),
             sets: Vec::new(),
             awaits_agents: false,
         },

@@ -10,8 +10,9 @@ pub struct Timing {
 }
 
 impl Timing {
-    /// Default duration of a lease. The field `ttl` in `crds/src/resource/agent.rs` names it for `kubectl explain`.
-    pub const DEFAULT_TTL: Duration = Duration::from_secs(10);
+    /// Default duration of a lease, in milliseconds. With it, schedules continue within 3 s of a crash. The field `ttl` in
+    /// `crds/src/resource/agent.rs` names it for `kubectl explain`.
+    pub const DEFAULT_TTL_MS: u64 = 2_500;
 
     /// Returns how far the agent's clock and a node's clock may drift apart during one lease: `ttl/100`, plus 2 ms
     /// because Redis rounds.

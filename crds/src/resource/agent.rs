@@ -31,7 +31,7 @@ pub struct Agent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 10000))]
     pub max_concurrent_calls: Option<i32>,
-    /// Election of the leader, which runs schedules. Default: a lease of 10s.
+    /// Election of the leader, which runs schedules. Default: a lease of 2500ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub election: Option<Election>,
     /// Export of traces. Default: no traces.
@@ -65,7 +65,7 @@ pub enum AgentUpdate {
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Election {
-    /// Duration of the leader's lease. Default 10s. If a leader dies, another agent takes over within this time.
+    /// Duration of the leader's lease. Default 2500ms. If a leader dies, another agent takes over within this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("1s", "5m"))]
     pub ttl: Option<Duration>,

@@ -1,12 +1,9 @@
 //! Probes of the agent's container. `engine/src/gate.rs` decides when a pod is ready.
+//!
+//! There is no startup probe. The agent listens after milliseconds, and the app would start a second later because of it.
 
 use cabloy_crds::names::AGENT_CONTAINER;
 use serde_json::{Value, json};
-
-/// Returns the probe that waits until the agent has started.
-pub(super) fn startup() -> Value {
-    json!({ "httpGet": get("/healthz"), "periodSeconds": 1, "failureThreshold": 60 })
-}
 
 /// Returns the probe that restarts an agent without an answer.
 pub(super) fn liveness() -> Value {
@@ -15,7 +12,7 @@ pub(super) fn liveness() -> Value {
 
 /// Returns the probe that decides whether the pod gets requests.
 pub(super) fn readiness() -> Value {
-    json!({ "httpGet": get("/readyz"), "periodSeconds": 2, "timeoutSeconds": 3 })
+    json!({ "httpGet": get("/readyz"), "periodSeconds": 1, "timeoutSeconds": 3 })
 }
 
 fn get(path: &str) -> Value {

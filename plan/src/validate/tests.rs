@@ -1017,7 +1017,7 @@ fn defaults_are_filled_in() {
         ),
         (600_000, 5)
     );
-    assert_eq!(validated.agent.unwrap().election.ttl_ms, 10_000);
+    assert_eq!(validated.agent.unwrap().election.ttl_ms, 2_500);
     assert_eq!(validated.app.port, 7002);
 }
 

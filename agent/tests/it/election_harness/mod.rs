@@ -25,7 +25,7 @@ pub const TTL: Duration = Duration::from_millis(1500);
 pub const TIMING: Timing = Timing { ttl: TTL };
 /// Timing for tests that never wait until a lease expires. Such a lease outlasts a stall of the machine.
 pub const LONG: Timing = Timing {
-    ttl: Timing::DEFAULT_TTL,
+    ttl: Duration::from_secs(10),
 };
 /// Timeout for steps that take milliseconds on an idle machine.
 pub const SOON: Duration = Duration::from_secs(30);

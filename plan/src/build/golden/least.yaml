@@ -150,7 +150,7 @@ data:
         }
       },
       "election": {
-        "ttlMs": 10000,
+        "ttlMs": 2500,
         "sets": [
           {
             "epoch": 0,
@@ -433,7 +433,7 @@ spec:
           httpGet:
             path: /readyz
             port: cabloy-agent
-          periodSeconds: 2
+          periodSeconds: 1
           timeoutSeconds: 3
         resources:
           limits:
@@ -451,12 +451,6 @@ spec:
           runAsNonRoot: true
           seccompProfile:
             type: RuntimeDefault
-        startupProbe:
-          failureThreshold: 60
-          httpGet:
-            path: /healthz
-            port: cabloy-agent
-          periodSeconds: 1
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/cabloy/config

@@ -52,7 +52,7 @@ data:
         }
       },
       "election": {
-        "ttlMs": 10000
+        "ttlMs": 2500
       },
       "schedules": [],
       "startups": [],
@@ -228,7 +228,7 @@ spec:
           httpGet:
             path: /readyz
             port: cabloy-agent
-          periodSeconds: 2
+          periodSeconds: 1
           timeoutSeconds: 3
         resources:
           limits:
@@ -246,12 +246,6 @@ spec:
           runAsNonRoot: true
           seccompProfile:
             type: RuntimeDefault
-        startupProbe:
-          failureThreshold: 60
-          httpGet:
-            path: /healthz
-            port: cabloy-agent
-          periodSeconds: 1
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/cabloy/config

@@ -265,7 +265,6 @@ impl Target<'_> {
                 value("CABLOY_SIGNING_KEY_FILE", &format!("{SIGNING_DIR}/{SIGNING_KEY}")),
             ],
             "ports": [{ "name": AGENT_CONTAINER, "containerPort": AGENT_PORT, "protocol": "TCP" }],
-            "startupProbe": probes::startup(),
             "livenessProbe": probes::liveness(),
             "readinessProbe": probes::readiness(),
             // Kubernetes runs this hook as soon as the pod terminates, long before the app stops.
