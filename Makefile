@@ -107,14 +107,15 @@ operations: build
 # Compares agent and operator with their alternatives. WHAT=ticks runs one part, and BENCH=--help lists all options.
 WHAT ?=
 MEASURED = $(if $(WHAT),$(measured-$(WHAT)),cabloy-agent cabloy-bench-elector cabloy-operator)
-measured-ticks = cabloy-agent
+measured-node = cabloy-agent cabloy-bench-elector
+measured-ticks = cabloy-agent cabloy-bench-elector
 measured-move = cabloy-agent
 measured-spread = cabloy-agent
 measured-election = cabloy-bench-elector
 measured-operator = cabloy-operator
 measured-fleet = cabloy-agent cabloy-operator
 bench: setup
-	cargo build --workspace --locked --bin cabloy-bench --bin cabloy-test-cluster
+	cargo build --workspace --locked --bins
 	@set -e; for package in $(MEASURED); do cargo build --release --locked -p $$package; done
 	@RUST_BACKTRACE=0 target/debug/cabloy-bench $(WHAT) $(BENCH)
 

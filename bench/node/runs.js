@@ -15,4 +15,4 @@ exports.serve = (port, work) => http.createServer((request, response) => {
   response.end(JSON.stringify({ perSecond: late.length / (now - since) * 1e3, p50: at(0.5), p99: at(0.99) }));
   late = [];
   since = now;
-}).listen(port, '127.0.0.1');
+}).listen(port, process.env.LISTEN ?? '127.0.0.1');

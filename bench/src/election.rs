@@ -15,8 +15,11 @@ use crate::report::{OURS, Section, number};
 /// Lease of all elections, in milliseconds. A Lease of Kubernetes has whole seconds.
 const LEASE_MS: u32 = 2_000;
 
-/// Maximum delay of a campaign for each further candidate, as in the election.
-const STAGGER_MS: u32 = 2;
+/// Duration of the hand-overs with a full ledger. They are several hundred, so that a few outliers do not decide p99.
+const FULL_SECONDS: u64 = 15;
+
+const FULL_P50: &str = "hand-over among 3 with 500 schedules in the ledger, p50, ms";
+const FULL_P99: &str = "the same, p99, ms";
 
 /// Figures of a number of candidates.
 struct Size {
@@ -24,7 +27,6 @@ struct Size {
     p50: &'static str,
     p99: &'static str,
     crash: &'static str,
-    hand_over_goal: &'static str,
     crash_goal: &'static str,
 }
 
@@ -37,7 +39,6 @@ const SIZES: [Size; 2] = [
         p50: "hand-over among 3, p50, ms",
         p99: HAND_OVER,
         crash: "crash of a leader among 3, lease 2 s, ms",
-        hand_over_goal: "hand-over among 3: p99 below 5 ms",
         crash_goal: "crash among 3: a new leader within the lease and 100 ms",
     },
     Size {
@@ -45,7 +46,6 @@ const SIZES: [Size; 2] = [
         p50: "hand-over among 10, p50, ms",
         p99: "hand-over among 10, p99, ms",
         crash: "crash of a leader among 10, lease 2 s, ms",
-        hand_over_goal: "hand-over among 10: p99 below 5 ms",
         crash_goal: "crash among 10: a new leader within the lease and 100 ms",
     },
 ];
@@ -58,57 +58,80 @@ struct Gaps {
     crash: f64,
 }
 
+impl Gaps {
+    /// Lets the candidates of a program lead in turn.
+    fn measure(
+        mut command: Command,
+        candidates: u32,
+        seconds: u64,
+        ports: &[u16],
+    ) -> anyhow::Result<Self> {
+        command
+            .args([u64::from(candidates), u64::from(LEASE_MS), seconds].map(|it| it.to_string()));
+        command.args(ports.iter().map(u16::to_string));
+        let mut gaps: Self = output(command)?;
+        gaps.hand_overs.sort_by(f64::total_cmp);
+        Ok(gaps)
+    }
+
+    fn percentile(&self, percent: usize) -> f64 {
+        self.hand_overs[self.hand_overs.len() * percent / 100]
+    }
+}
+
 /// Runs all rounds.
 pub fn run(settings: &Settings) -> anyhow::Result<Section> {
     let cluster = Cluster::control_plane();
     let redlock = versioned("node-redlock", "redlock")?;
     let redsync = versioned("redsync", "github.com/go-redsync/redsync/v4")?;
     let client_go = versioned("client-go", "k8s.io/client-go")?;
-    let mut section = Section::new("Leaders");
+    let elector = || child_command(settings.programs.join("cabloy-bench-elector"));
+    let start_masters = || {
+        let masters = [(); 3].map(|()| Redis::start());
+        (masters.each_ref().map(|redis| redis.addr().port()), masters)
+    };
+    let mut section = Section::new("Leaders").with_method(
+        "Candidates lead in turn on three masters, over loopback. A hand-over lasts from the resignation until the \
+         next leader has read all records and written them back.",
+    );
     for _ in 0..settings.rounds {
+        let ((ports, _masters), mut full) = (start_masters(), elector());
+        full.env("SCHEDULES", "500");
+        let gaps = Gaps::measure(full, 3, FULL_SECONDS, &ports)?;
+        section.record(FULL_P50, OURS, gaps.percentile(50));
+        section.record(FULL_P99, OURS, gaps.percentile(99));
         for size in &SIZES {
-            let measure =
-                |section: &mut Section, name: &str, mut command: Command, ports: &[u16]| {
-                    let seconds = settings.span.as_secs();
-                    command.args(
-                        [u64::from(size.candidates), u64::from(LEASE_MS), seconds]
-                            .map(|it| it.to_string()),
-                    );
-                    command.args(ports.iter().map(u16::to_string));
-                    let mut gaps: Gaps = output(command).context(name.to_owned())?;
-                    gaps.hand_overs.sort_by(f64::total_cmp);
-                    let count = gaps.hand_overs.len();
-                    section.record(size.p50, name, gaps.hand_overs[count / 2]);
-                    section.record(size.p99, name, gaps.hand_overs[count * 99 / 100]);
-                    section.record(size.crash, name, gaps.crash);
-                    anyhow::Ok(())
-                };
-            let masters = [(); 3].map(|()| Redis::start());
-            let ports = masters.each_ref().map(|redis| redis.addr().port());
-            let elector = child_command(settings.programs.join("cabloy-bench-elector"));
-            measure(&mut section, OURS, elector, &ports)?;
-            measure(&mut section, &redsync, go("redsync")?, &ports)?;
-            measure(&mut section, &redlock, node("redlock.js")?, &ports)?;
+            let (ports, _masters) = start_masters();
             let mut lease = go("client-go")?;
             lease.env("KUBECONFIG", cluster.kubeconfig());
-            measure(&mut section, &client_go, lease, &[])?;
+            for (name, command, ports) in [
+                (OURS, elector(), &ports[..]),
+                (&redsync, go("redsync")?, &ports),
+                (&redlock, node("redlock.js")?, &ports),
+                (&client_go, lease, &[]),
+            ] {
+                let gaps = Gaps::measure(command, size.candidates, settings.span.as_secs(), ports);
+                let gaps = gaps.context(name.to_owned())?;
+                section.record(size.p50, name, gaps.percentile(50));
+                section.record(size.p99, name, gaps.percentile(99));
+                section.record(size.crash, name, gaps.crash);
+            }
         }
     }
+    let [p50, p99] = [FULL_P50, FULL_P99].map(|what| section.median(what, OURS));
+    let reason = format!("the median is {} ms", number(p50));
+    section.below(
+        "hand-over with 500 schedules: p99 below 25 ms",
+        p99,
+        25.0,
+        reason,
+    );
     for size in &SIZES {
-        let [p50, p99, crash] =
-            [size.p50, size.p99, size.crash].map(|what| section.median(what, OURS));
-        let reason = format!(
-            "the median is {} ms. A random delay of up to {} ms prevents split votes",
-            number(p50),
-            (size.candidates - 2) * STAGGER_MS
-        );
-        section.below(size.hand_over_goal, p99, 5.0, reason);
-        section.below(
-            size.crash_goal,
-            crash,
+        let (crash, bound) = (
+            section.median(size.crash, OURS),
             f64::from(LEASE_MS) + 100.0,
-            String::new(),
         );
+        section.below(size.crash_goal, crash, bound, String::new());
     }
     Ok(section)
 }

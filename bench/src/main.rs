@@ -5,9 +5,11 @@
 mod chart;
 mod election;
 mod fleet;
+mod load;
 mod machine;
 mod moves;
 mod operator;
+mod pods;
 mod program;
 mod report;
 mod spread;
@@ -34,6 +36,9 @@ struct Args {
     /// Duration of each measurement of ticks, in seconds
     #[arg(long, default_value_t = 3)]
     seconds: u64,
+    /// Duration of the stress on the node, in seconds
+    #[arg(long, default_value_t = 600)]
+    stress: u64,
     /// Number of resources for the operator
     #[arg(long, default_value_t = 1_000)]
     resources: u32,
@@ -45,6 +50,8 @@ struct Args {
 /// A part of the benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Part {
+    /// What users feel, on a real node
+    Node,
     /// Runs of schedules, beside job schedulers of BullMQ
     Ticks,
     /// Times without a leader, beside Redlock libraries and Leases of Kubernetes
@@ -64,6 +71,7 @@ enum Part {
 struct Settings {
     rounds: u32,
     span: Duration,
+    stress: Duration,
     resources: u32,
     programs: PathBuf,
 }
@@ -74,6 +82,7 @@ async fn main() -> anyhow::Result<()> {
         mut parts,
         rounds,
         seconds,
+        stress,
         resources,
         programs,
     } = Args::parse();
@@ -83,6 +92,7 @@ async fn main() -> anyhow::Result<()> {
     let settings = Settings {
         rounds,
         span: Duration::from_secs(seconds),
+        stress: Duration::from_secs(stress),
         resources,
         programs,
     };
@@ -90,6 +100,7 @@ async fn main() -> anyhow::Result<()> {
     let mut sections = Vec::new();
     for part in &parts {
         let new = match part {
+            Part::Node => vec![pods::run(&settings).await?],
             Part::Ticks => vec![ticks::run(&settings).await?],
             Part::Election => vec![election::run(&settings)?],
             Part::Operator => vec![operator::run(&settings).await?],
@@ -107,7 +118,7 @@ async fn main() -> anyhow::Result<()> {
     }
     // Figures of one part would stand beside older ones of another machine.
     if parts == Part::value_variants()
-        && let [ticks, election, ..] = &sections[..]
+        && let [_, ticks, election, ..] = &sections[..]
     {
         let groups = [
             chart::Group {

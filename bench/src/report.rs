@@ -9,6 +9,8 @@ pub const OURS: &str = "Cabloy Operator";
 #[derive(Debug)]
 pub struct Section {
     title: &'static str,
+    /// How the figures are measured, if their names do not say it.
+    method: Option<&'static str>,
     measurements: Vec<Measurement>,
     goals: Vec<Goal>,
 }
@@ -49,9 +51,16 @@ impl Section {
     pub fn new(title: &'static str) -> Self {
         Self {
             title,
+            method: None,
             measurements: vec![],
             goals: vec![],
         }
+    }
+
+    /// Adds a paragraph about the method.
+    pub fn with_method(self, method: &'static str) -> Self {
+        let method = Some(method);
+        Self { method, ..self }
     }
 
     /// Adds the value of one round, and prints it.
@@ -75,6 +84,12 @@ impl Section {
     /// Returns the median of a program's values.
     pub fn median(&self, what: &str, program: &str) -> f64 {
         self.of(what, |measurement| measurement.values(program).to_vec())
+    }
+
+    /// Returns the largest of a program's values.
+    pub fn maximum(&self, what: &str, program: &str) -> f64 {
+        let found = self.measurements.iter().find(|it| it.what == what);
+        found.map_or(f64::NAN, |it| spread(it.values(program))[2])
     }
 
     /// Returns the median of the ratios between this project and another program.
@@ -120,6 +135,9 @@ impl Section {
 impl Display for Section {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "## {}\n", self.title)?;
+        if let Some(method) = self.method {
+            writeln!(f, "{method}\n")?;
+        }
         writeln!(f, "| | | minimum | median | maximum | ratio |")?;
         writeln!(f, "|---|---|--:|--:|--:|--:|")?;
         for measurement in &self.measurements {
@@ -169,7 +187,7 @@ pub fn results(rounds: u32, machine: &str, sections: &[Section]) -> String {
     format!(
         "# Results
 
-`make bench` wrote this page. It takes ten minutes once everything is built. `make bench WHAT=ticks` repeats one part.
+`make bench` wrote this page. It takes an hour once everything is built. `make bench WHAT=ticks` repeats one part.
 
 ![Ticks per second, and the time without a leader](chart.svg)
 

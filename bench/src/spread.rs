@@ -19,8 +19,8 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::Settings;
+use crate::load::schedules;
 use crate::report::{OURS, Section};
-use crate::ticks::schedules;
 
 const PODS: usize = 8;
 
@@ -214,7 +214,8 @@ impl App {
 
     /// Returns the number of connections that have sent a command to the first master during the last measurement.
     fn active_connections(&self) -> f64 {
-        let list: String = self.masters[0].run(&["CLIENT", "LIST"]);
+        // Subscribers are left out: for Redis, they are also active when they receive a message.
+        let list: String = self.masters[0].run(&["CLIENT", "LIST", "TYPE", "normal"]);
         let idle = list
             .split_whitespace()
             .filter_map(|it| it.strip_prefix("idle=")?.parse().ok());
