@@ -12,6 +12,7 @@ mod api_error;
 mod check;
 mod cli;
 mod controller;
+mod deflated;
 #[cfg(test)]
 mod fake_api;
 mod former;

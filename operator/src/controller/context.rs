@@ -5,6 +5,7 @@ use super::events::ReportedFailures;
 use super::pacing::Pace;
 use super::removal_tracker::RemovalTracker;
 use crate::agent_poller::AgentPoller;
+use crate::deflated::Deflated;
 use crate::metrics::Metrics;
 use crate::server::ServerState;
 use crate::watches::Stores;
@@ -41,7 +42,7 @@ pub(super) struct ResourceState {
     /// Last generation that was checked against the schema, and its errors.
     pub schema_errors: Option<(i64, Vec<ValidationError>)>,
     /// Status that was last written, and the time of the write.
-    pub last_status: Option<(CabloyClusterStatus, Instant)>,
+    pub last_status: Option<(Deflated<CabloyClusterStatus>, Instant)>,
     /// Failures that Events have reported. `None` before the first reconciliation.
     pub reported_failures: Option<ReportedFailures>,
     /// Removals of the injected fields, by UID of the workload.

@@ -16,6 +16,7 @@ use super::events::{self, FailureEvent, ReportedFailures, change_event};
 use super::pacing::requeue_interval;
 use super::status::{self, ConditionChange, Hold};
 use super::{Error, apply, dereference};
+use crate::deflated::Deflated;
 
 /// Interval between two reconciliations until the first agent has answered.
 const AGENTS_REQUEUE: Duration = Duration::from_secs(1);
@@ -96,7 +97,7 @@ pub(super) fn last_status(
         .get(&identity.uid)
         .and_then(|known| known.last_status.as_ref());
     written
-        .map(|(status, _)| status.clone())
+        .and_then(|(status, _)| status.get())
         .or_else(|| seen.filter(|it| it.is_written()).cloned())
 }
 
@@ -137,6 +138,7 @@ async fn write_status(
     }
     patch_status(&scope.shared.client, identity, &status).await?;
     scope.shared.metrics.record_writes("status", 1);
+    let status = Deflated::new(&status);
     scope
         .memory()
         .entry(identity.uid.clone())

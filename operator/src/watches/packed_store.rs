@@ -1,7 +1,6 @@
-//! Stores watched objects as JSON, which needs a fraction of the memory of parsed objects.
+//! Stores watched objects as compressed JSON, which needs a fraction of the memory of parsed objects.
 
 use std::collections::{BTreeMap, HashSet};
-use std::marker::PhantomData;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use cabloy_crds::object_names::CLUSTER_LABEL;
@@ -9,20 +8,21 @@ use kube::runtime::watcher::Event;
 use kube::{Resource, ResourceExt as _};
 use serde::{Serialize, de::DeserializeOwned};
 
-/// Objects by namespace and name.
-type Objects = BTreeMap<(String, String), Packed>;
+use crate::deflated::Deflated;
 
-struct Packed {
+/// Objects by namespace and name.
+type Objects<K> = BTreeMap<(String, String), Packed<K>>;
+
+struct Packed<K> {
     /// Name of the resource to which the object belongs.
     cluster: String,
-    json: Box<str>,
+    object: Deflated<K>,
 }
 
 /// Objects that belong to resources. Clones share the objects.
 #[derive(Clone, Default)]
 pub struct PackedStore<K> {
-    objects: Arc<RwLock<Objects>>,
-    kind: PhantomData<K>,
+    objects: Arc<RwLock<Objects<K>>>,
 }
 
 impl<K: Resource + Serialize + DeserializeOwned> PackedStore<K> {
@@ -34,7 +34,7 @@ impl<K: Resource + Serialize + DeserializeOwned> PackedStore<K> {
             .range((namespace.to_owned(), String::new())..)
             .take_while(|((other, _), _)| other == namespace)
             .filter(|(_, packed)| packed.cluster == cluster)
-            .filter_map(|(_, packed)| serde_json::from_str(&packed.json).ok())
+            .filter_map(|(_, packed)| packed.object.get())
             .collect()
     }
 
@@ -70,13 +70,11 @@ fn key(object: &impl Resource) -> (String, String) {
     (object.namespace().unwrap_or_default(), object.name_any())
 }
 
-fn pack(object: &(impl Resource + Serialize)) -> Packed {
+fn pack<K: Resource + Serialize + DeserializeOwned>(object: &K) -> Packed<K> {
     let cluster = object.labels().get(CLUSTER_LABEL);
-    // The object was parsed from JSON, so this does not fail.
-    let json = serde_json::to_string(object).unwrap_or_default();
     Packed {
         cluster: cluster.cloned().unwrap_or_default(),
-        json: json.as_str().into(),
+        object: Deflated::new(object),
     }
 }
 

@@ -9,7 +9,6 @@ use cabloy_crds::{
     object_names::{CLUSTER_LABEL, FIELD_MANAGER, boot_prefix},
 };
 use cabloy_plan::{Blocked, ClusterRef, FLAT_KEYS, ObservedState, WorkloadRef};
-use futures::{StreamExt as _, TryStreamExt as _};
 use k8s_openapi::api::{
     apps::v1::{ControllerRevision, ReplicaSet},
     core::v1::ConfigMap,
@@ -21,7 +20,7 @@ use kube::{
 };
 use serde_json::{Value, json};
 
-use super::{Error, WRITE_CONCURRENCY, WorkloadOutcome};
+use super::{Error, WorkloadOutcome};
 use crate::api_error::refusal;
 use crate::controller::dereference::revisions;
 
@@ -62,16 +61,14 @@ pub(super) async fn apply(
     config_maps: Vec<ConfigMap>,
 ) -> Result<Written, Error> {
     let api = Api::namespaced(client.clone(), &identity.namespace);
-    let due = config_maps.into_iter().filter_map(|wanted| {
-        let present = found.config_maps.get(&wanted.name_any());
-        let is_due = !present.is_some_and(|present| is_up_to_date(present, &wanted));
-        is_due.then(|| write(api.clone(), wanted, present.is_some()))
-    });
-    let due: Vec<_> = due.collect();
     let mut written = Written::default();
-    let mut results = futures::stream::iter(due).buffer_unordered(WRITE_CONCURRENCY);
-    while let Some(result) = results.try_next().await? {
-        match result {
+    // Each concurrent request would need its own connection, whose buffers stay in memory.
+    for wanted in config_maps {
+        let present = found.config_maps.get(&wanted.name_any());
+        if present.is_some_and(|present| is_up_to_date(present, &wanted)) {
+            continue;
+        }
+        match write(&api, wanted, present.is_some()).await? {
             Ok(config_map) => written.config_maps.push(config_map),
             Err(Unwritten::Taken(name)) => written.conflicts.push(name),
             Err(Unwritten::Refused(message)) => written.refusals.push(message),
@@ -115,7 +112,7 @@ fn unwanted_keys(wanted: &ConfigMap) -> impl Iterator<Item = &'static str> {
 
 /// Writes a `ConfigMap`. The inner error concerns only this `ConfigMap`, and the others can still be written.
 async fn write(
-    api: Api<ConfigMap>,
+    api: &Api<ConfigMap>,
     wanted: ConfigMap,
     is_known: bool,
 ) -> Result<Result<ConfigMap, Unwritten>, Error> {
@@ -132,13 +129,13 @@ async fn write(
     };
     tracing::info!(config_map = name, "writes a ConfigMap");
     let written = if is_known {
-        match update(&api, &wanted).await {
+        match update(api, &wanted).await {
             // The watch has not reported the deletion yet.
-            Err(kube::Error::Api(status)) if status.is_not_found() => create(&api, &wanted).await,
+            Err(kube::Error::Api(status)) if status.is_not_found() => create(api, &wanted).await,
             updated => updated.map(Some),
         }
     } else {
-        create(&api, &wanted).await
+        create(api, &wanted).await
     };
     match written {
         Ok(Some(written)) => Ok(Ok(written)),
