@@ -42,6 +42,17 @@ pub enum SecretOutcome {
     Forbidden(String),
 }
 
+/// Reason to create the Secret.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Need {
+    /// An earlier reconciliation has created it, perhaps before a restart of the operator.
+    None,
+    /// The resource is new, or a workload gets new fields.
+    New,
+    /// An agent reports that the key is missing.
+    Missing,
+}
+
 /// Minimum interval between two attempts to create a Secret.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -51,10 +62,12 @@ pub struct Attempts(Mutex<HashMap<String, (Instant, SecretOutcome)>>);
 
 impl Attempts {
     /// Returns the result of the last attempt, or `None` if another attempt is due.
-    fn last(&self, uid: &str, is_missing: bool, now: Instant) -> Option<SecretOutcome> {
+    fn last(&self, uid: &str, need: Need, now: Instant) -> Option<SecretOutcome> {
         let attempts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let (at, outcome) = attempts.get(uid)?;
-        let is_settled = !is_missing && !matches!(outcome, SecretOutcome::Forbidden(_));
+        let Some((at, outcome)) = attempts.get(uid) else {
+            return (need == Need::None).then_some(SecretOutcome::AlreadyExists);
+        };
+        let is_settled = need != Need::Missing && !matches!(outcome, SecretOutcome::Forbidden(_));
         let is_recent = now.duration_since(*at) < RETRY_INTERVAL;
         (is_settled || is_recent).then(|| outcome.clone())
     }
@@ -71,7 +84,7 @@ impl Attempts {
 
 /// Creates the Secret `name`, unless it exists.
 ///
-/// The operator cannot read Secrets. So it tries once, and again if an agent reports that the key is missing.
+/// The operator cannot read Secrets. So it tries only if there is a [`Need`], or if its last attempt was refused.
 ///
 /// `config_maps` are those of the resource. The Secret has two owners: the resource, and the agents' `ConfigMap`.
 /// Kubernetes deletes it only after both are gone. If only the resource owned it, running pods would lose the key in a
@@ -86,9 +99,9 @@ pub async fn ensure_signing_secret<'a>(
     identity: &ClusterRef,
     name: &str,
     config_maps: impl IntoIterator<Item = &'a ConfigMap>,
-    is_missing: bool,
+    need: Need,
 ) -> Result<SecretOutcome, kube::Error> {
-    if let Some(outcome) = attempts.last(&identity.uid, is_missing, Instant::now()) {
+    if let Some(outcome) = attempts.last(&identity.uid, need, Instant::now()) {
         return Ok(outcome);
     }
     let outcome = create(client, identity, name, config_maps).await?;
@@ -187,20 +200,27 @@ mod tests {
     fn a_secret_is_created_once_and_again_while_an_agent_misses_it() {
         let attempts = Attempts::default();
         let start = Instant::now();
-        assert_eq!(attempts.last("shop", false, start), None);
+        assert_eq!(attempts.last("shop", Need::New, start), None);
         attempts.record("shop", &SecretOutcome::Created, start);
-        let last = |is_missing: bool, seconds: u64| {
+        let last = |need: Need, seconds: u64| {
             let now = start + Duration::from_secs(seconds);
-            attempts.last("shop", is_missing, now)
+            attempts.last("shop", need, now)
         };
-        assert_eq!(last(false, 99_999), Some(SecretOutcome::AlreadyExists));
-        assert_eq!(last(true, 9), Some(SecretOutcome::AlreadyExists));
-        assert_eq!(last(true, 10), None);
+        assert_eq!(last(Need::New, 99_999), Some(SecretOutcome::AlreadyExists));
+        assert_eq!(last(Need::Missing, 9), Some(SecretOutcome::AlreadyExists));
+        assert_eq!(last(Need::Missing, 10), None);
         let refused = SecretOutcome::Forbidden("exceeded quota".into());
         attempts.record("shop", &refused, start);
-        assert_eq!(last(false, 9), Some(refused));
-        assert_eq!(last(false, 10), None);
-        assert_eq!(attempts.last("other", false, start), None);
+        assert_eq!(last(Need::None, 9), Some(refused));
+        assert_eq!(last(Need::None, 10), None);
+        assert_eq!(attempts.last("other", Need::New, start), None);
+    }
+
+    #[test]
+    fn a_restart_is_no_reason_to_create_a_secret() {
+        let last = |need| Attempts::default().last("shop", need, Instant::now());
+        assert_eq!(last(Need::None), Some(SecretOutcome::AlreadyExists));
+        assert_eq!(last(Need::Missing), None);
     }
 
     #[test]

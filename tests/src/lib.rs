@@ -17,6 +17,7 @@ pub mod releases;
 pub mod supervisor;
 pub mod testbed;
 pub mod tools;
+pub mod writes;
 
 /// Returns the node that all tests of this process share. If the machine cannot run a node, the test reports that and
 /// returns.

@@ -2,6 +2,7 @@
 
 pub mod config_maps;
 mod dry_run;
+mod ownership;
 pub mod workloads;
 
 use cabloy_crds::{
@@ -21,10 +22,10 @@ use serde_json::json;
 
 use crate::{
     api_error::refusal,
-    signing::{self, SecretOutcome},
+    signing::{self, Need, SecretOutcome},
 };
 
-/// Maximum number of concurrent writes for one resource.
+/// Maximum number of concurrent writes to the pods of one resource.
 const WRITE_CONCURRENCY: usize = 8;
 
 /// Maximum number of pods that one reconciliation annotates. With thousands of pods, all other changes would wait.
@@ -175,10 +176,8 @@ pub async fn apply(
         let maps = written.config_maps.iter();
         let maps = maps.chain(found.config_maps.values());
         let attempts = &cache.signing_secrets;
-        let is_missing = misses_signing_key(found);
-        match signing::ensure_signing_secret(client, attempts, identity, &name, maps, is_missing)
-            .await
-        {
+        let need = signing_need(found, &workloads);
+        match signing::ensure_signing_secret(client, attempts, identity, &name, maps, need).await {
             Ok(SecretOutcome::Created) => writes += 1,
             Ok(SecretOutcome::AlreadyExists) => {}
             Ok(SecretOutcome::Forbidden(message)) => signing_refused = Some(message),
@@ -252,11 +251,22 @@ pub async fn apply(
     })
 }
 
-/// Returns whether an agent reports that its signing key is missing.
-fn misses_signing_key(found: &ObservedState) -> bool {
+/// Returns what speaks for creating the signing key.
+fn signing_need(found: &ObservedState, workloads: &[(WorkloadRef, WorkloadPlan)]) -> Need {
     let statuses = found.reports.values().filter_map(PollResult::status);
     let mut problems = statuses.flat_map(|status| &status.problems);
-    problems.any(|problem| problem.reason == ProblemKind::MissingSigningKey)
+    // The key comes before the workloads. So it was created for each workload that has its fields.
+    let is_new = |(reference, plan): &(WorkloadRef, WorkloadPlan)| {
+        matches!(plan, WorkloadPlan::Apply { template, .. }
+            if template.is_some() || !found.claimed.contains(reference))
+    };
+    if problems.any(|problem| problem.reason == ProblemKind::MissingSigningKey) {
+        Need::Missing
+    } else if found.agent_file.is_none() || workloads.iter().any(is_new) {
+        Need::New
+    } else {
+        Need::None
+    }
 }
 
 /// Adds the moves to the hash of the agents' files. They are in the leader's file, but any pod may carry them out.

@@ -35,6 +35,9 @@ pub const TICK_STATUS_INTERVAL: Duration = Duration::from_secs(30);
 /// Interval between two writes of the status if no condition has changed, for example during a rollout.
 pub const PROGRESS_STATUS_INTERVAL: Duration = Duration::from_secs(10);
 
+/// Maximum number of schedules whose first runs count as progress. A write with 500 costs the control plane 0.5 s.
+const FEW_SCHEDULES: usize = 100;
+
 /// Maximum length of a condition's message. The API server accepts 32 KiB, but people do not read that much.
 const MAX_MESSAGE: usize = 1_000;
 
@@ -468,6 +471,8 @@ fn change(draft: &Draft, before: Option<&CabloyClusterStatus>) -> Option<Conditi
             | ProblemKind::SchedulePaused
             | ProblemKind::StartupFailed,
         ) => return None,
+        // Nothing has stopped in a new resource. The Event of `Ready` has this message too.
+        Some(ProblemKind::NoPod) if before.is_none() => return None,
         Some(kind) => kind.severity(),
         // `Ready` reports once that there is no problem.
         None if draft.type_ == "Ready" && draft.status == "True" => Severity::Hint,
@@ -576,7 +581,7 @@ pub fn write_interval(
         None
     } else if headline(before) != headline(after) {
         Some(Duration::ZERO)
-    } else if without_ticks(before) == without_ticks(after) {
+    } else if without_ticks(&with_first_runs(before, after)) == without_ticks(after) {
         Some(TICK_STATUS_INTERVAL)
     } else {
         Some(PROGRESS_STATUS_INTERVAL)
@@ -602,6 +607,30 @@ fn headline(status: &CabloyClusterStatus) -> impl PartialEq + '_ {
         status.redlock_move.as_ref().map(|it| &it.to),
         &status.accepted_requests,
     )
+}
+
+/// Returns `before` with the first runs that have started or succeeded in `after`, if there are many schedules.
+fn with_first_runs(
+    before: &CabloyClusterStatus,
+    after: &CabloyClusterStatus,
+) -> CabloyClusterStatus {
+    let mut status = before.clone();
+    if after.schedules.len() <= FEW_SCHEDULES {
+        return status;
+    }
+    let health = |it: &ScheduleStatus| it.state.as_deref().and_then(Health::named);
+    for (old, new) in status.schedules.iter_mut().zip(&after.schedules) {
+        // A later run is `Running` only while it is retried.
+        if old.last_tick.is_none()
+            && matches!(health(old), Some(Health::NotRunYet | Health::Running))
+            && matches!(health(new), Some(Health::Running | Health::Ok))
+        {
+            old.state.clone_from(&new.state);
+        }
+    }
+    // It only counts the states.
+    status.schedule_summary.clone_from(&after.schedule_summary);
+    status
 }
 
 /// Returns the status without the fields that change at every tick.

@@ -22,3 +22,4 @@ mod releases;
 mod schedules;
 mod signing;
 mod status;
+mod writes;

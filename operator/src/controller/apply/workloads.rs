@@ -25,6 +25,7 @@ use serde_json::{Value, json};
 use super::{
     Error, WorkloadOutcome,
     dry_run::{self, Verdict},
+    ownership::owns_exactly,
 };
 use crate::{
     api_error::refusal,
@@ -90,11 +91,10 @@ impl Write<'_> {
             .unwrap_or_default();
         let hash = hex(&[patch.to_string().as_bytes()], 64);
         let mut live = before.clone();
+        let is_sent = last.hash == hash && last.generation == before.generation();
+        let is_applied = template.is_none() && owns_exactly(before, patch);
         // Labels and annotations do not count for the generation.
-        if last.hash != hash
-            || last.generation != before.generation()
-            || lacks_metadata(before, patch)
-        {
+        if !is_sent && !is_applied || lacks_metadata(before, patch) {
             if let Some(template) = template
                 .as_ref()
                 .filter(|_| before.progress(reference.kind).total > 0)
@@ -134,6 +134,9 @@ impl Write<'_> {
                         .map(WorkloadNotice::EarlierRelease),
                 );
             }
+        } else {
+            // The write has caused this Event. Each repetition would be another request.
+            notes.retain(|it| *it != WorkloadNotice::ImageNodeOptions);
         }
         last.unchecked
             .take_if(|_| live.is_rolled_out(reference.kind));

@@ -735,6 +735,74 @@ fn progress_is_written_each_ten_seconds_and_ticks_each_thirty() {
     );
 }
 
+/// Returns the interval before a write if one of `count` schedules changes its state.
+fn interval_of_change(count: usize, [from, to]: [Health; 2], has_run: bool) -> Option<Duration> {
+    let status = |health: Health| {
+        let schedule = ScheduleStatus {
+            state: Some(Health::Ok.as_str().into()),
+            last_tick: has_run.then(|| "2026-01-01T00:00:00Z".into()),
+            ..ScheduleStatus::default()
+        };
+        let mut schedules = vec![schedule; count];
+        schedules[0].state = Some(health.as_str().into());
+        CabloyClusterStatus {
+            schedules,
+            schedule_summary: Some(health.words().into()),
+            ..CabloyClusterStatus::default()
+        }
+    };
+    write_interval(Some(&status(from)), &status(to))
+}
+
+#[test]
+fn first_runs_of_500_schedules_are_written_each_thirty_seconds() {
+    use Health::{NotRunYet, Ok, Running};
+    for change in [[NotRunYet, Running], [NotRunYet, Ok], [Running, Ok]] {
+        let intervals = [100, 500].map(|count| interval_of_change(count, change, false));
+        let expected = [PROGRESS_STATUS_INTERVAL, TICK_STATUS_INTERVAL];
+        assert_eq!(intervals, expected.map(Some), "{change:?}");
+    }
+}
+
+#[test]
+fn failures_retries_and_recoveries_wait_no_longer_with_500_schedules() {
+    use Health::{Failed, Missed, NotRunYet, Ok, Overdue, Running, Unknown};
+    for (change, has_run) in [
+        ([NotRunYet, Failed], false),
+        ([NotRunYet, Missed], false),
+        ([NotRunYet, Overdue], false),
+        ([Unknown, Ok], false),
+        ([Ok, Failed], true),
+        ([Ok, Running], true),
+        ([Running, Ok], true),
+        ([Failed, Ok], true),
+    ] {
+        let [few, many] = [1, 500].map(|count| interval_of_change(count, change, has_run));
+        assert_eq!(few, many, "{change:?}");
+        assert!(many <= Some(PROGRESS_STATUS_INTERVAL), "{change:?}");
+    }
+}
+
+#[test]
+fn a_workload_without_pods_is_rolled_out_before_its_controller_sees_it() {
+    let rolled_out = |wanted: i64, present: i64| {
+        let live = LiveWorkload(json!({
+            "metadata": { "generation": 2, "uid": "w" },
+            "spec": { "replicas": wanted },
+            "status": { "observedGeneration": 1, "replicas": present },
+        }));
+        let notes = Vec::new();
+        let applied = applied(WorkloadOutcome::Applied { live, notes });
+        condition(
+            &status_of(&json!({}), &found(vec![]), &applied),
+            "RolledOut",
+        )
+    };
+    assert_eq!(rolled_out(0, 0), "True:RolledOut");
+    assert_eq!(rolled_out(0, 1), "False:RollingOut");
+    assert_eq!(rolled_out(1, 0), "False:RollingOut");
+}
+
 #[test]
 fn the_list_of_resources_shows_how_many_schedules_fail() {
     let tick = "2026-01-01T00:00:00Z";

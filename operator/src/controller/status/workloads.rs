@@ -115,7 +115,10 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
 fn rollout(reference: &WorkloadRef, live: &LiveWorkload, pods: &[AgentPod]) -> Option<Finding> {
     let wanted = live.replicas(reference.kind);
     let progress = live.progress(reference.kind);
-    if live.is_rolled_out(reference.kind) {
+    // Without pods there is nothing to wait for. Only the controller of a DaemonSet knows how many it wants.
+    let has_no_pods =
+        wanted == 0 && progress.total == 0 && reference.kind != WorkloadKind::DaemonSet;
+    if has_no_pods || live.is_rolled_out(reference.kind) {
         return None;
     }
     let obstacle = obstacle(reference, live, pods).map_or_else(String::new, |it| format!("; {it}"));
