@@ -112,7 +112,7 @@ measured-ticks = cabloy-agent cabloy-bench-elector
 measured-move = cabloy-agent
 measured-spread = cabloy-agent
 measured-election = cabloy-bench-elector
-measured-operator = cabloy-operator
+measured-operator = cabloy-agent cabloy-operator
 measured-fleet = cabloy-agent cabloy-operator
 bench: setup
 	cargo build --workspace --locked --bins

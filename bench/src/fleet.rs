@@ -11,12 +11,15 @@ use cabloy_testkit::process::{Process, child_command};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
-use kube::api::{Patch, PatchParams, PostParams};
+use kube::api::PostParams;
 use serde_json::json;
 use tempfile::TempDir;
 
 use crate::Settings;
-use crate::operator::{CREATE_CONCURRENCY, Operator, applied, control_plane, create};
+use crate::operator::{
+    CREATE_CONCURRENCY, Operator, applied, control_plane, create_resources, create_workloads,
+    set_running, status_writes,
+};
 use crate::program::{cpu, memory};
 use crate::report::{OURS, Section};
 
@@ -41,7 +44,8 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let cluster = control_plane().await?;
     let client = cluster.client().await;
     let namespace = cluster.namespace("fleet").await;
-    create(&client, &namespace, 1).await?;
+    create_workloads(&client, &namespace, 1).await?;
+    create_resources(&client, &namespace, 1).await?;
     let pods = Api::namespaced(client.clone(), &namespace);
     stream::iter((0..PODS).map(|index| create_pod(&pods, index)))
         .buffer_unordered(CREATE_CONCURRENCY)
@@ -55,7 +59,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let mut changed = 0;
     let mut pace = tokio::time::interval(CHANGE_INTERVAL);
     for _ in 0..settings.rounds {
-        let (busy, writes) = (cpu(operator.pid())?, operator.status_writes().await?);
+        let (busy, writes) = (cpu(operator.pid())?, status_writes(&client).await?);
         let started = Instant::now();
         while started.elapsed() < ROUND {
             pace.tick().await;
@@ -64,7 +68,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         }
         let busy = (cpu(operator.pid())? - busy) / started.elapsed().as_secs_f64();
         section.record(CPU, OURS, busy * 100.0);
-        section.record(WRITES, OURS, operator.status_writes().await? - writes);
+        section.record(WRITES, OURS, status_writes(&client).await? - writes);
         section.record(MEMORY, OURS, memory(operator.pid())?);
     }
     let [busy, writes] = [CPU, WRITES].map(|what| section.median(what, OURS));
@@ -115,14 +119,5 @@ async fn create_pod(pods: &Api<Pod>, index: u32) -> anyhow::Result<()> {
 }
 
 async fn set_status(pods: &Api<Pod>, index: u32, is_ready: bool) -> anyhow::Result<()> {
-    let running = |name| json!([{"name": name, "ready": is_ready, "state": {"running": {}}}]);
-    let patch = Patch::Merge(json!({"status": {
-        "phase": "Running",
-        "podIP": POD_IP,
-        "initContainerStatuses": running(AGENT_CONTAINER),
-        "containerStatuses": running("app"),
-    }}));
-    pods.patch_status(&format!("shop-{index}"), &PatchParams::default(), &patch)
-        .await?;
-    Ok(())
+    set_running(pods, &format!("shop-{index}"), POD_IP, is_ready).await
 }

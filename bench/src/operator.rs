@@ -1,9 +1,12 @@
-//! Measures the operator with many resources, beside a plain client of the same API server.
+//! Measures the operator with many resources. The API server counts the writes, including Events and refused ones.
+
+mod status;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
+use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::resource::CabloyCluster;
 use cabloy_testkit::cache::checkout;
 use cabloy_testkit::http::get;
@@ -11,16 +14,17 @@ use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait::try_until;
 use cabloy_tests::cluster::Cluster;
+use cabloy_tests::writes::Writes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use k8s_openapi::api::apps::v1::Deployment;
-use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use kube::api::{ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::time::sleep;
 
-use crate::program::{cpu, go, memory, output};
+use crate::program::{cpu, memory};
 use crate::report::{OURS, Section, number};
 use crate::{Settings, machine};
 
@@ -35,98 +39,101 @@ const QUIET: Duration = Duration::from_secs(3);
 
 const TIMEOUT: Duration = Duration::from_mins(5);
 
-const PLAIN: &str = "plain client";
-
-const WRITES: &str = "writes per second";
+const NEW: &str = "writes for a new resource whose workload has no pods";
 const CPU: &str = "CPU time per new resource, ms";
+const CPU_OTHERS: &str = "the same of all other processes, with the creation of the resource, ms";
+const MEMORY_NEW: &str = "after all resources were created: memory, MB";
 const RESTART: &str = "after a restart beside all resources: writes";
 const MEMORY: &str = "after a restart beside all resources: memory, MB";
 const EDIT: &str = "an edit reaches its ConfigMap beside them, ms";
+const STATUS: &str = "500 schedules run and succeed: writes of the status in 30 s";
 
-/// Runs all rounds. Each has its own namespace and a new operator.
+/// Runs all rounds. Each adds a namespace with resources.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let mut section = Section::new("Operator");
     let cluster = control_plane().await?;
     let client = cluster.client().await;
 
-    let each = settings.resources / settings.rounds;
-    let (mut last, mut used) = (None, String::new());
+    let each = settings.resources.div_ceil(settings.rounds);
+    let operator = Operator::start(settings, cluster, None)?;
+    let (mut namespace, mut new) = (String::new(), Writes::default());
     for _ in 0..settings.rounds {
-        let namespace = cluster.namespace("bench").await;
-        create(&client, &namespace, each).await?;
-        let (begun, machine_before) = (Instant::now(), machine::cpu()?);
-        let operator = Operator::start(settings, cluster, Some(&namespace))?;
-        // Lists of all resources would take much of the API server's time.
-        let has_reported = async || {
-            let writes = operator.status_writes().await;
-            writes.is_ok_and(|writes| writes >= f64::from(each))
-        };
-        try_until("a status for each resource", TIMEOUT, has_reported).await?;
+        namespace = cluster.namespace("bench").await.to_string();
+        create_workloads(&client, &namespace, each).await?;
+        let (before, busy) = (Writes::read(&client).await?, cpu(operator.pid())?);
+        let machine_before = machine::cpu()?;
+        create_resources(&client, &namespace, each).await?;
+        settled(&client).await?;
         applied(&client, &namespace)
             .await
             .with_context(|| operator.process.log_tail(5))?;
-        let writes = operator.metric("writes_total").await?;
-        let (seconds, busy) = (begun.elapsed().as_secs_f64(), cpu(operator.pid())?);
-        section.record(WRITES, OURS, writes / seconds);
+        new = Writes::read(&client).await?.since(&before);
+        // These are the benchmark's own.
+        new.0.remove("POST cabloyclusters 201");
+        eprintln!("{:?}", new.0);
+        section.record(NEW, OURS, f64::from(new.total()) / f64::from(each));
+        let busy = cpu(operator.pid())? - busy;
         section.record(CPU, OURS, busy * 1e3 / f64::from(each));
-        let control_plane = machine::cpu()? - machine_before - busy;
-        used = format!(
-            "CPU time of a resource: operator {:.0} ms, control plane {:.0} ms. The plain client writes only ConfigMaps",
-            busy * 1e3 / f64::from(each),
-            control_plane * 1e3 / f64::from(each)
-        );
-        operator.settled().await?;
-        drop(operator);
-        let plain = plain_writes(cluster, &namespace, settings.span)?;
-        section.record(WRITES, PLAIN, plain);
-        last = Some(namespace);
+        let others = machine::cpu()? - machine_before - busy;
+        section.record(CPU_OTHERS, OURS, others * 1e3 / f64::from(each));
     }
-    let namespace = last.context("no round")?;
+    section.record(MEMORY_NEW, OURS, memory(operator.pid())?);
+    drop(operator);
 
+    let before = Writes::read(&client).await?;
     let operator = Operator::start(settings, cluster, None)?;
     let all = f64::from(each * settings.rounds);
     let done = try_until("all resources to be read", TIMEOUT, async || {
-        operator
-            .metric("reconcile_duration_seconds_count")
-            .await
-            .is_ok_and(|count| count >= all)
+        operator.reconciles().await.is_ok_and(|count| count >= all)
     });
     done.await?;
-    section.record(RESTART, OURS, operator.metric("writes_total").await?);
+    let restart = settled(&client).await?.since(&before);
+    section.record(RESTART, OURS, restart.total().into());
     section.record(MEMORY, OURS, memory(operator.pid())?);
     for port in 0..EDITS {
         section.record(EDIT, OURS, edit(&client, &namespace, 8_000 + port).await?);
     }
-    let part = section.ratio(WRITES, PLAIN) * 100.0;
-    section.at_least(
-        "60 % of a plain client's writes per second",
-        part,
-        60.0,
-        used,
-    );
-    // The plain client has eight writers.
-    let plain = format!(
-        "a plain write takes {} ms",
-        number(8e3 / section.median(WRITES, PLAIN))
-    );
-    let [writes, memory, edit] = [RESTART, MEMORY, EDIT].map(|what| section.median(what, OURS));
-    section.below("0 writes when nothing changed", writes, 1.0, String::new());
+    drop(operator);
+    section.record(STATUS, OURS, status::measure(settings, cluster).await?);
+
+    let [writes, restarted, created, edit, status] =
+        [NEW, MEMORY, MEMORY_NEW, EDIT, STATUS].map(|what| section.median(what, OURS));
+    let goal = "at most 11 writes for a new resource";
+    section.below(goal, writes, 11_f64.next_up(), format!("{:?}", new.0));
+    let (goal, reason) = ("no write after a restart", format!("{:?}", restart.0));
+    section.below(goal, restart.total().into(), 1.0, reason);
+    let goal = "500 schedules: at most one write of the status in 30 s";
+    section.below(goal, status, 1_f64.next_up(), String::new());
     // Fewer resources would meet this goal too easily.
     if settings.resources >= 1_000 {
-        section.below(
-            "below 50 MB with 1,000 resources",
-            memory,
-            50.0,
-            format!("{} KB for each resource", number(memory * 1e3 / all)),
-        );
+        let memory = restarted.max(created);
+        let reason = format!("{} KB for each resource", number(memory * 1e3 / all));
+        section.below("below 50 MB with 1,000 resources", memory, 50.0, reason);
     }
-    section.below(
-        "an edit reaches its ConfigMap within 100 ms",
-        edit,
-        100.0,
-        plain,
-    );
+    let goal = "an edit reaches its ConfigMap within 100 ms";
+    section.below(goal, edit, 100.0, String::new());
     Ok(section)
+}
+
+/// Waits until nobody writes any more, and returns all writes so far.
+async fn settled(client: &Client) -> anyhow::Result<Writes> {
+    let (begun, mut before) = (Instant::now(), Writes::read(client).await?);
+    loop {
+        sleep(QUIET).await;
+        let writes = Writes::read(client).await?;
+        if writes == before {
+            return Ok(writes);
+        }
+        ensure!(begun.elapsed() < TIMEOUT, "the writes do not end");
+        before = writes;
+    }
+}
+
+/// Returns how often the status of any resource was written.
+pub async fn status_writes(client: &Client) -> anyhow::Result<f64> {
+    let mut writes = Writes::read(client).await?;
+    writes.0.retain(|name, _| name.contains("/status"));
+    Ok(writes.total().into())
 }
 
 /// Returns an API server with the CRD.
@@ -144,41 +151,79 @@ pub async fn control_plane() -> anyhow::Result<&'static Cluster> {
     Ok(cluster)
 }
 
-/// Creates resources like `examples/shop.yaml`, each with a Deployment without pods.
-pub async fn create(client: &Client, namespace: &str, count: u32) -> anyhow::Result<()> {
+fn deployment(name: &str, replicas: u32) -> serde_json::Result<Deployment> {
+    serde_json::from_value(json!({
+        "metadata": {"name": name},
+        "spec": {
+            "replicas": replicas,
+            "selector": {"matchLabels": {"app": name}},
+            "template": {
+                "metadata": {"labels": {"app": name}},
+                "spec": {"containers": [{"name": "app", "image": "shop"}]},
+            },
+        },
+    }))
+}
+
+/// Creates Deployments without pods, and waits until Kubernetes has finished them.
+pub async fn create_workloads(client: &Client, namespace: &str, count: u32) -> anyhow::Result<()> {
+    let api = Api::<Deployment>::namespaced(client.clone(), namespace);
+    let create = async |index| {
+        let new = deployment(&format!("shop-{index}"), 0)?;
+        api.create(&PostParams::default(), &new).await?;
+        anyhow::Ok(())
+    };
+    stream::iter((0..count).map(create))
+        .buffer_unordered(CREATE_CONCURRENCY)
+        .try_collect::<()>()
+        .await?;
+    let finished = try_until("the Deployments", TIMEOUT, async || {
+        sleep(Duration::from_secs(1)).await;
+        let is_finished = |it: &Deployment| {
+            let status = json!(it.status).to_string();
+            status.contains("NewReplicaSetAvailable")
+        };
+        let all = api.list(&ListParams::default()).await;
+        all.is_ok_and(|all| all.iter().all(is_finished))
+    });
+    Ok(finished.await?)
+}
+
+/// Creates a resource like `examples/shop.yaml` for each Deployment.
+pub async fn create_resources(client: &Client, namespace: &str, count: u32) -> anyhow::Result<()> {
     let example = std::fs::read_to_string(checkout().join("examples/shop.yaml"))?;
     let example: CabloyCluster = serde_yaml::from_str(&example)?;
-    let deployments = Api::<Deployment>::namespaced(client.clone(), namespace);
-    let resources = Api::<CabloyCluster>::namespaced(client.clone(), namespace);
-    let create = |index| {
-        let (deployments, resources, mut resource) = (&deployments, &resources, example.clone());
-        async move {
-            let name = format!("shop-{index}");
-            let deployment = json!({
-                "metadata": {"name": name},
-                "spec": {
-                    "replicas": 0,
-                    "selector": {"matchLabels": {"app": name}},
-                    "template": {
-                        "metadata": {"labels": {"app": name}},
-                        "spec": {"containers": [{"name": "app", "image": "shop"}]},
-                    },
-                },
-            });
-            let options = PostParams::default();
-            deployments
-                .create(&options, &serde_json::from_value(deployment)?)
-                .await?;
-            resource.metadata.name = Some(name.clone());
-            resource.spec.workloads[0].name = name;
-            resources.create(&options, &resource).await?;
-            anyhow::Ok(())
-        }
+    let api = Api::<CabloyCluster>::namespaced(client.clone(), namespace);
+    let create = async |index| {
+        let (name, mut resource) = (format!("shop-{index}"), example.clone());
+        resource.metadata.name = Some(name.clone());
+        resource.spec.workloads[0].name = name;
+        api.create(&PostParams::default(), &resource).await?;
+        anyhow::Ok(())
     };
     stream::iter((0..count).map(create))
         .buffer_unordered(CREATE_CONCURRENCY)
         .try_collect()
         .await
+}
+
+/// Writes the status of a running pod in place of kubelet.
+pub async fn set_running(
+    pods: &Api<Pod>,
+    name: &str,
+    ip: &str,
+    is_ready: bool,
+) -> anyhow::Result<()> {
+    let running = |name| json!([{"name": name, "ready": is_ready, "state": {"running": {}}}]);
+    let patch = Patch::Merge(json!({"status": {
+        "phase": "Running",
+        "podIP": ip,
+        "initContainerStatuses": running(AGENT_CONTAINER),
+        "containerStatuses": running("app"),
+    }}));
+    pods.patch_status(name, &PatchParams::default(), &patch)
+        .await?;
+    Ok(())
 }
 
 /// Waits until the operator has applied all resources of a namespace.
@@ -203,15 +248,6 @@ pub async fn applied(client: &Client, namespace: &str) -> anyhow::Result<()> {
         // A list costs the API server time, too.
         sleep(Duration::from_secs(1)).await;
     }
-}
-
-/// Returns how many ConfigMaps a plain client applies in a second.
-fn plain_writes(cluster: &Cluster, namespace: &str, span: Duration) -> anyhow::Result<f64> {
-    let mut command = go("apply")?;
-    command
-        .args([namespace, &span.as_secs().to_string()])
-        .env("KUBECONFIG", cluster.kubeconfig());
-    output(command)
 }
 
 /// Changes the app's port in a resource. Returns the time until its ConfigMap changes, in milliseconds.
@@ -274,31 +310,11 @@ impl Operator {
         self.process.pid()
     }
 
-    /// Returns how often the operator has written the status of a resource.
-    pub async fn status_writes(&self) -> anyhow::Result<f64> {
-        self.metric(r#"writes_total{kind="status"}"#).await
-    }
-
-    /// Waits until the operator writes no more.
-    async fn settled(&self) -> anyhow::Result<()> {
-        let mut before = -1.0;
-        loop {
-            let writes = self.metric("writes_total").await?;
-            if writes <= before {
-                return Ok(());
-            }
-            before = writes;
-            sleep(QUIET).await;
-        }
-    }
-
-    /// Returns the sum of a metric over all its labels.
-    async fn metric(&self, name: &str) -> anyhow::Result<f64> {
+    /// Returns the number of finished reconciliations.
+    async fn reconciles(&self) -> anyhow::Result<f64> {
         let text = get(self.address, "/metrics").await?;
-        let of_name = text
-            .lines()
-            .filter_map(|line| line.strip_prefix("cabloy_operator_")?.strip_prefix(name));
-        let values = of_name.filter_map(|rest| rest.rsplit(' ').next()?.parse::<f64>().ok());
-        Ok(values.sum())
+        let mut lines = text.lines();
+        let count = lines.find_map(|it| it.strip_prefix("cabloy_operator_reconciles_total "));
+        Ok(count.context("no such metric")?.parse()?)
     }
 }
