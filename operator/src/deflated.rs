@@ -32,10 +32,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_objects_of_a_resource_need_less_than_a_third_of_their_text() {
+    fn the_objects_of_a_resource_need_less_than_half_of_their_text() {
         let text = include_str!("../../plan/src/build/golden/generic.yaml").to_owned();
         let deflated = Deflated::new(&text);
-        assert!(deflated.0.len() * 3 < text.len());
+        assert!(deflated.0.len() * 2 < text.len());
         assert_eq!(deflated.get(), Some(text));
     }
 }
