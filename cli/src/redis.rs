@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
 use cabloy_crds::problem::{ConditionType, ProblemKind};
-use cabloy_crds::redis_load::{BEFORE_EDIT, ServerLoad};
+use cabloy_crds::redis_load::{BEFORE_EDIT, ServerLoad, UNKNOWN};
 use clap::Args;
 use serde::Serialize;
 use serde_json::json;
@@ -17,6 +17,9 @@ use crate::text::{self, Output};
 
 /// Roles that work with scripts. The others use plain commands.
 const SCRIPT_ROLES: [&str; 3] = ["limiter", QUEUE_ROLE, REDLOCK_ROLE];
+
+/// Maximum memory of a nearly empty server. Redis itself needs some megabytes for buffers and scripts.
+const NEARLY_EMPTY: u64 = 16 << 20;
 
 /// Options of `cabloy redis`.
 #[derive(Debug, Args)]
@@ -120,8 +123,12 @@ fn size(bytes: u64) -> String {
     format!("{}.{} {name}", tenths / 10, tenths % 10)
 }
 
-/// Returns the share of each role in the memory, if it is known.
+/// Returns the share of each role in the memory, if it is known and the server is not nearly empty.
 pub fn memory_by_role(load: &ServerLoad) -> Option<String> {
+    let is_small = load.memory_bytes.is_some_and(|it| it < NEARLY_EMPTY);
+    if is_small && load.role_memory_bytes.contains_key(UNKNOWN) {
+        return None;
+    }
     let shares = load.memory_shares().into_iter();
     let shares: Vec<_> = shares
         .map(|(role, share)| format!("{role} {share}%"))
@@ -185,6 +192,21 @@ mod tests {
     #[test]
     fn the_table_shows_each_server_with_its_roles_and_the_edit_that_helps() {
         golden("redis.txt", &table(&loaded()));
+    }
+
+    #[test]
+    fn the_memory_that_an_empty_server_needs_is_not_called_unknown() {
+        let shares = |megabytes: u64, largest: &str| {
+            let roles = [(largest.to_owned(), 95), ("queue".to_owned(), 5)];
+            memory_by_role(&ServerLoad {
+                memory_bytes: Some(megabytes << 20),
+                role_memory_bytes: roles.into(),
+                ..ServerLoad::default()
+            })
+        };
+        assert_eq!(shares(3, UNKNOWN), None);
+        assert_eq!(shares(3, "cache").unwrap(), "cache 95%, queue 5%");
+        assert_eq!(shares(300, UNKNOWN).unwrap(), "unknown 95%, queue 5%");
     }
 
     #[test]
