@@ -332,6 +332,8 @@ fn the_dashboard_works_in_a_browser() {
         )
     });
     let more = more.concat() + "    - {name: fails, every: 1s, target: {http: {path: /fail}}}\n";
+    let more = more
+        + "    - {name: settle, every: 2s, shards: 2, runOn: AnyPod, target: {http: {path: /}}}\n";
     let file = SHOP.replace("  startups:\n", &format!("{more}  startups:\n"));
     let dev = Dev::with(&file, &["dev", "shop.yaml", "--agents", "2"]);
     let _app = dev.start_app();

@@ -8,7 +8,7 @@ const base = address.replace(/\/\?key=.*/, '');
 const PAGES = [
   '/shop/', '/shop/?q=none', '/shop/schedules/restock', '/shop/schedules/fails', '/shop/schedules/spare-1', '/shop/pods',
   '/shop/ask?do=run&name=restock', '/shop/ask?do=tick&name=restock', '/shop/ask?do=suspend', '/nowhere',
-  '/shop/?state=attention', '/shop/schedules/fails?show=failed',
+  '/shop/?state=attention', '/shop/schedules/fails?show=failed', '/shop/schedules/settle.1of2',
 ];
 
 /** Timeout of each step, for a busy machine. */
