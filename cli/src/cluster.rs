@@ -288,11 +288,14 @@ impl Cluster {
     pub async fn history(&self, app: &App, name: &str) -> Result<History, String> {
         // The name becomes a part of a path of the API server.
         let own = name.strip_prefix(STARTUP_PREFIX).unwrap_or(name);
-        if own.is_empty()
-            || !own
-                .chars()
-                .all(|it| it.is_ascii_alphanumeric() || it == '-')
-        {
+        let is_word = |word: &str| {
+            !word.is_empty()
+                && word
+                    .chars()
+                    .all(|it| it.is_ascii_alphanumeric() || it == '-')
+        };
+        // A dot separates a schedule from its shard.
+        if !own.split('.').all(is_word) {
             return Err(format!("{name:?} is no name of a schedule"));
         }
         self.ask_any(app, &format!("history/{name}")).await
@@ -456,6 +459,26 @@ mod tests {
             app: None,
         };
         cluster.read(&shop(&json!({})), 20).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn the_history_of_a_shard_can_be_read_and_no_other_path() {
+        let cluster = Cluster {
+            client: client(|_| (200, json!(History::default()))),
+            context: None,
+            namespace: "shop".into(),
+            app: None,
+        };
+        let app = crate::fixtures::state(&json!({}));
+        for (name, is_read) in [
+            ("settle.0of8", true),
+            ("startup/migrate", true),
+            ("..", false),
+            ("a.b/../status", false),
+            ("", false),
+        ] {
+            assert_eq!(cluster.history(&app, name).await.is_ok(), is_read, "{name}");
+        }
     }
 
     #[tokio::test]

@@ -72,6 +72,7 @@ fn schedules(night: &str) -> Value {
     json!([
         {"name": "report", "description": "Sales of yesterday", "cron": night, "target": {"http": {"path": "/report"}}},
         {"name": "export", "cron": "0 3 1 1 *", "timeout": "1h", "target": {"http": {"path": "/export"}}},
+        {"name": "archive", "cron": "0 3 1 1 *", "timeout": "1h", "shards": 2, "target": {"http": {"path": "/export"}}},
     ])
 }
 
@@ -94,6 +95,20 @@ async fn cancel_export(stage: &Testbed, mei: &User<'_>) {
     .await;
     mei.expect(&["cancel", "export"], 0, "No run of export is open")
         .await;
+}
+
+/// Cancels all shards of an archive that hangs, and finds each of them in its history.
+async fn cancel_shards(mei: &User<'_>) {
+    let shards = ["archive.0of2", "archive.1of2"];
+    mei.expect(&["run", "archive", "--no-wait"], 0, "asked for")
+        .await;
+    for shard in shards {
+        mei.await_answer(&["status", shard], 0, &["OPEN RUN"]).await;
+    }
+    let said = mei.expect(&["cancel", "archive"], 0, "cancelled by ").await;
+    assert!(shards.iter().all(|it| said.contains(it)), "{said}");
+    let parts = ["SHARD", shards[0], shards[1], "cancelled by "];
+    mei.await_answer(&["history", "archive"], 0, &parts).await;
 }
 
 /// Lets the report be due in half a minute, and returns that tick when all agents know it.
@@ -148,6 +163,7 @@ async fn a_run_that_fails_at_night_is_reported_found_and_repeated() {
         namespace: &namespace,
     };
     cancel_export(&stage, &mei).await;
+    cancel_shards(&mei).await;
 
     let mut command = String::new();
     let night = async |stage: &Testbed, tick: Timestamp| {
