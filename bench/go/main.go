@@ -1,9 +1,7 @@
-// Programs that people would use instead, for `make bench`: Redlock of redsync, leader election of client-go, and a
-// plain client of the API server.
+// Programs that people would use instead, for `make bench`: Redlock of redsync, and leader election of client-go.
 //
 //	go redsync CANDIDATES LEASE-MS SECONDS REDIS-PORT…
 //	go client-go CANDIDATES LEASE-MS SECONDS
-//	go apply NAMESPACE SECONDS
 package main
 
 import (
@@ -16,8 +14,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"strconv"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,9 +21,7 @@ import (
 	redsyncredis "github.com/go-redsync/redsync/v4/redis"
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	"github.com/redis/go-redis/v9"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/leaderelection"
@@ -55,8 +49,6 @@ func main() {
 	case "client-go":
 		lease := time.Duration(number(1)) * time.Millisecond
 		measure(number(0), time.Duration(number(2))*time.Second, kubernetesLease(lease))
-	case "apply":
-		apply(arguments[0], time.Duration(number(1))*time.Second)
 	}
 }
 
@@ -164,32 +156,4 @@ func kubernetesLease(lease time.Duration) func(string) candidate {
 			return stop, func() { lock.isDead.Store(true) }
 		}
 	}
-}
-
-// apply writes ConfigMaps as fast as the API server takes them, and prints their number per second.
-func apply(namespace string, span time.Duration) {
-	maps := client(100_000).CoreV1().ConfigMaps(namespace)
-	var writes atomic.Int64
-	var writers sync.WaitGroup
-	begun := time.Now()
-	for writer := range 8 {
-		writers.Go(func() {
-			for index := 0; time.Since(begun) < span; index++ {
-				name := fmt.Sprintf("plain-%d-%d", writer, index)
-				object := corev1.ConfigMap{
-					TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
-					ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"bench": "plain"}},
-					Data:       map[string]string{"client.json": strings.Repeat("x", 1000)},
-				}
-				body, err := json.Marshal(object)
-				check(err)
-				options := metav1.PatchOptions{FieldManager: "bench"}
-				_, err = maps.Patch(context.Background(), name, types.ApplyPatchType, body, options)
-				check(err)
-				writes.Add(1)
-			}
-		})
-	}
-	writers.Wait()
-	fmt.Println(float64(writes.Load()) / time.Since(begun).Seconds())
 }
