@@ -115,7 +115,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     Ok(section)
 }
 
-/// Waits until nobody writes any more, and returns all writes so far.
+/// Waits until the writes have stopped, and returns all writes so far.
 async fn settled(client: &Client) -> anyhow::Result<Writes> {
     let (begun, mut before) = (Instant::now(), Writes::read(client).await?);
     loop {

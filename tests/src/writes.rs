@@ -12,7 +12,7 @@ pub struct Writes(pub BTreeMap<String, u32>);
 impl Writes {
     /// Reads `apiserver_request_total` for all kinds of objects that the operator may write, except its Lease.
     ///
-    /// The metric names no client and no namespace. So nobody else should write such objects meanwhile.
+    /// The metric names no client and no namespace. So no other test may write such objects meanwhile.
     ///
     /// # Errors
     /// Fails if the API server does not answer, or has no such metric.

@@ -25,11 +25,12 @@ async fn old_and_new_agents_take_over_from_each_other() {
     for (name, is_old) in [("a", true), ("b", false), ("c", true), ("d", false)] {
         let agent = stage.agent(name).pod("a");
         let agent = if is_old { agent.program(&old) } else { agent };
-        agents.push(agent.start());
-        let [.., before, next] = &agents[..] else {
+        let next = agent.start();
+        next.until_ready().await;
+        agents.push(next);
+        let [.., before, _] = &agents[..] else {
             continue;
         };
-        next.until_ready().await;
         before.drain();
         let is_next = |call: &&Call| call.agent == name && call.path == "/a";
         stage

@@ -1,6 +1,6 @@
 //! Reads from the managed fields of a workload whether a server-side apply would change who owns what.
 //!
-//! A manager loses a field when somebody else changes or removes it. So a field that the operator owns has the value
+//! A manager loses a field when another one changes or removes it. So a field that the operator owns has the value
 //! that the operator last applied. Comparing values would not work: the API server and webhooks rewrite them.
 
 use cabloy_crds::object_names::FIELD_MANAGER;
