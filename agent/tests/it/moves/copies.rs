@@ -7,6 +7,9 @@ use serde_json::{Value, json};
 use super::{World, refused, reported};
 use crate::harness::SOON;
 
+/// Number of elements of a big key. Each type then needs several pieces, up to the largest.
+const BIG: u32 = 1_400;
+
 /// Commands that add an element `i` to a key of each type, in Lua.
 const TYPES: [&str; 5] = [
     "'HSET', key, i, string.rep('x', 100)",
@@ -53,9 +56,9 @@ async fn copies_of_each_type_and_size_follow_their_originals_to_another_version(
     for (name, size) in [
         ("small", 12),
         ("grows", 12),
-        ("big", 3_000),
+        ("big", BIG),
         ("gone", 12),
-        ("big gone", 3_000),
+        ("big gone", BIG),
     ] {
         add(old, name, 1, size);
     }
@@ -68,8 +71,8 @@ async fn copies_of_each_type_and_size_follow_their_originals_to_another_version(
     assert_eq!(contents(old), contents(new));
 
     add(old, "small", 13, 13);
-    add(old, "grows", 13, 3_000);
-    add(old, "big", 3_001, 3_001);
+    add(old, "grows", 13, BIG);
+    add(old, "big", BIG + 1, BIG + 1);
     for key in old.run::<Vec<String>>(&["KEYS", "*gone"]) {
         let _: i64 = old.run(&["DEL", &key]);
     }
