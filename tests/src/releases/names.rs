@@ -79,7 +79,7 @@ pub fn of(source: &Path, programs: &Path) -> Result<Names> {
             json_fields(&format!("{kind} "), name, &types, &mut names)?;
         }
     }
-    let headers = r"(?s)(?:fn headers\b.*?\n *\}\n\n|const ONLY_IF_KNOWN[^;]*)";
+    let headers = r"(?s)(?:fn (?:add_call_)?headers\b.*?\n *\}\n\n|const ONLY_IF_KNOWN[^;]*)";
     for part in Regex::new(headers)?.find_iter(&code["agent"]) {
         names.extend(found(
             "header",
