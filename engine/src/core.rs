@@ -294,12 +294,12 @@ impl Core {
     }
 
     fn on_files(&mut self, file: Arc<AgentFile>, context: StepContext<'_>) {
-        if self.claims_stopped {
-            return;
-        }
         // Ticks that were due before the edit follow the old files.
         self.handle_due(context);
         self.file = file;
+        if self.claims_stopped {
+            return;
+        }
         self.load_startups(context);
         if self.running {
             self.load_schedules(context);

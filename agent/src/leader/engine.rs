@@ -123,6 +123,8 @@ impl Engine {
                 biased;
                 () = lost.cancelled() => break,
                 () = stop.cancelled() => break,
+                // The claim of a task that is done must not lead to a call.
+                Ok(()) = done.changed() => Event::StartupsDone(done.borrow_and_update().clone()),
                 Some(Ok(reply)) = engine.io.join_next() => match reply {
                     Reply::Put(op, results) => Event::Put { op, results },
                     Reply::Read(result) => Event::Read(result),
@@ -132,7 +134,6 @@ impl Engine {
                 Some(ended) = ends.recv() => ended.into(),
                 Some(message) = messages.recv() => engine.received(message),
                 Ok(()) = gate.changed() => if *gate.borrow_and_update() && engine.shared.identity.elect { Event::GateOpen } else { continue },
-                Ok(()) = done.changed() => Event::StartupsDone(done.borrow_and_update().clone()),
                 Ok(()) = config.changed() => {
                     let Some(loaded) = config.borrow_and_update().loaded.clone() else { continue };
                     if Arc::ptr_eq(&loaded, &engine.loaded) {
@@ -169,7 +170,10 @@ impl Engine {
         let pending_claims = async {
             while !self.core().is_settled() {
                 match self.io.join_next().await {
-                    Some(Ok(Reply::Put(op, results))) => self.step([Event::Put { op, results }]),
+                    Some(Ok(Reply::Put(op, results))) => {
+                        let done = self.shared.finished_startups.borrow().clone();
+                        self.step([Event::StartupsDone(done), Event::Put { op, results }]);
+                    }
                     Some(_) => {}
                     None => break,
                 }

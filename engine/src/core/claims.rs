@@ -169,6 +169,9 @@ impl Core {
         now: Timestamp,
     ) {
         let (is_cancelled, rules) = (self.is_cancelled(&key, &id), self.config.rules);
+        // This process was paused for too long. Another attempt may have started, or has even finished the task.
+        let is_late = (call_until <= now && rules.hold(Rule::CallBeforeDeadline))
+            || (matches!(key, WakeKey::Startup(_)) && self.is_done(&id));
         let Some(run) = self
             .run_mut(&key, &id)
             .filter(|run| run.attempt() == Some(&attempt))
@@ -179,8 +182,7 @@ impl Core {
         match result {
             // The attempt is not called. It ends like any other cancelled attempt.
             Ok(()) if is_cancelled => run.mark_uncertain(),
-            // This process was paused for too long. Another attempt may have started.
-            Ok(()) if call_until <= now && rules.hold(Rule::CallBeforeDeadline) => {
+            Ok(()) if is_late => {
                 run.mark_uncertain();
                 self.record_not_started(id, attempt);
             }

@@ -79,6 +79,11 @@ impl Core {
         }
     }
 
+    /// Returns whether the agent or its files know that the task `id` is done.
+    pub(super) fn is_done(&self, id: &str) -> bool {
+        self.done.contains(id) || self.plan.floor(&self.file).any(|it| it == id)
+    }
+
     fn step_task(&mut self, name: &Arc<str>, now: Timestamp) {
         let Some(Startup { task, run }) =
             self.startups.get_mut(name).filter(|_| !self.claims_stopped)

@@ -450,6 +450,27 @@ fn tasks_run_in_order_and_finished_ones_do_not_run_again() {
 }
 
 #[test]
+fn a_task_that_is_done_before_its_claim_is_answered_is_not_called() {
+    let mut mirrored = AgentFile::clone(&file(&["migrate"]));
+    mirrored.floor.startups = [("migrate".to_owned(), vec!["r1".to_owned()])].into();
+    let news = [
+        Event::StartupsDone(["u/migrate/r1".to_owned()].into()),
+        Event::Files(Arc::new(mirrored)),
+    ];
+    for (news, has_term_ended) in news.iter().flat_map(|it| [(it, false), (it, true)]) {
+        let mut term = Term::start(file(&["migrate"]), Records::new(), 0);
+        // The machine sleeps, and its clock stops. Another leader finishes the task.
+        if has_term_ended {
+            term.step(Event::StopClaiming);
+        }
+        term.step(news.clone());
+        term.take();
+        assert_eq!(term.calls, []);
+        assert!(matches!(term.others[..], [Action::RecordNotStarted { .. }]));
+    }
+}
+
+#[test]
 fn ticks_that_were_due_before_an_edit_still_run() {
     let mut term = Term::scheduled();
     term.now = 1_500;
