@@ -16,12 +16,13 @@ RUN --mount=type=cache,id=cabloy-cargo-registry,target=/usr/local/cargo/registry
     find . -type f -exec sh -c 'for f; do cmp -s "$f" "/build/$f" || install -D "$f" "/build/$f"; done' sh {} + \
  && cd /build \
  && find . -path ./target -prune -o -type f -exec sh -c 'for f; do [ -e "/src/$f" ] || rm "$f"; done' sh {} + \
- && cargo build --release --locked -p cabloy-agent \
+ && agent/release.sh \
  && cargo build --release --locked -p cabloy-operator \
- && mkdir -p /rootfs/etc \
  && cp target/release/cabloy-agent target/release/cabloy-operator / \
- && ldd /cabloy-agent /cabloy-operator | grep -o '/[^ ]*\.so[^ ]*' | sort -u | xargs cp -L --parents -t /rootfs \
- && echo 'hosts: files dns' > /rootfs/etc/nsswitch.conf
+ && for part in agent operator; do \
+        mkdir -p /rootfs/$part/etc && echo 'hosts: files dns' > /rootfs/$part/etc/nsswitch.conf \
+     && ldd /cabloy-$part | grep -o '/[^ ]*\.so[^ ]*' | xargs -r cp -L --parents -t /rootfs/$part || exit 1; \
+    done
 
 
 # A stage of its own, so that the other images do not wait for it.
@@ -33,8 +34,8 @@ RUN --mount=type=cache,id=cabloy-cargo-registry,target=/usr/local/cargo/registry
     find . -type f -exec touch {} + \
  && CARGO_TARGET_DIR=/build/target cargo build --release --locked -p cabloy-cli \
  && cp /build/target/release/cabloy / \
- && ldd /cabloy | grep -o '/[^ ]*\.so[^ ]*' | sort -u | xargs cp -L --parents -t /rootfs \
- && mkdir -m 1777 /rootfs/tmp
+ && ldd /cabloy | grep -o '/[^ ]*\.so[^ ]*' | xargs cp -L --parents -t /rootfs/operator \
+ && mkdir -m 1777 /rootfs/operator/tmp
 
 
 FROM scratch AS agent
@@ -43,8 +44,10 @@ LABEL org.opencontainers.image.title="cabloy-agent" \
       org.opencontainers.image.description="Elects one leader among the pods of a CabloyJS app and runs its schedules and startup tasks" \
       org.opencontainers.image.licenses="MIT" \
       org.opencontainers.image.version="$VERSION"
-COPY --from=build /rootfs /
+COPY --from=build /rootfs/agent /
 COPY --from=build /cabloy-agent /cabloy-agent
+# Threads that read files or resolve names share one heap, and long answers of /status leave no free memory behind.
+ENV MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072
 USER 65532:65532
 ENTRYPOINT ["/cabloy-agent"]
 CMD ["run"]
@@ -56,7 +59,7 @@ LABEL org.opencontainers.image.title="cabloy-operator" \
       org.opencontainers.image.description="Runs CabloyJS apps on Kubernetes" \
       org.opencontainers.image.licenses="MIT" \
       org.opencontainers.image.version="$VERSION"
-COPY --from=build /rootfs /
+COPY --from=build /rootfs/operator /
 COPY --from=build /cabloy-operator /cabloy-operator
 # Returns memory to the node after long lists of objects were read. Saves a quarter with many resources.
 ENV MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072
@@ -72,7 +75,7 @@ LABEL org.opencontainers.image.title="cabloy-cli" \
       org.opencontainers.image.description="Runs the schedules of a CabloyJS app without Kubernetes" \
       org.opencontainers.image.licenses="MIT" \
       org.opencontainers.image.version="$VERSION"
-COPY --from=build-cli /rootfs /
+COPY --from=build-cli /rootfs/operator /
 COPY --from=build-cli /cabloy /cabloy
 USER 65532:65532
 ENTRYPOINT ["/cabloy"]

@@ -35,8 +35,8 @@ e2e: build
 		node tests/run.mjs -- --ignored --skip nightly_
 	$(report-not-run)
 
-# The files of a release, Helm 4, Argo Rollouts, Vona, the upgrade from format 1, the oldest Kubernetes and IPv6. Then
-# simulator, chaos, moves and operations with new seeds. SEED=… repeats a night.
+# The files of a release, Helm 4, Argo Rollouts, Vona, scaling out, the upgrade from format 1, the oldest Kubernetes and
+# IPv6. Then simulator, chaos, moves and operations with new seeds. SEED=… repeats a night.
 nightly: build dist
 	@rm -f $(NOT_RUN)
 	CABLOY_NOT_RUN=$(NOT_RUN) RUST_TEST_THREADS=1 node tests/run.mjs --test it -- --ignored nightly_ --skip platforms::
@@ -116,7 +116,8 @@ measured-operator = cabloy-agent cabloy-operator
 measured-fleet = cabloy-agent cabloy-operator
 bench: setup
 	cargo build --workspace --locked --bins
-	@set -e; for package in $(MEASURED); do cargo build --release --locked -p $$package; done
+	$(if $(filter cabloy-agent,$(MEASURED)),agent/release.sh)
+	@set -e; for package in $(filter-out cabloy-agent,$(MEASURED)); do cargo build --release --locked -p $$package; done
 	@RUST_BACKTRACE=0 target/debug/cabloy-bench $(WHAT) $(BENCH)
 
 # The whole product on a real cluster: that of KUBECONFIG or CABLOY_NODE, one of kind, or else a node on this machine.

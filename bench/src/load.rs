@@ -12,6 +12,7 @@ use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::try_until;
+use cabloy_tests::images::MALLOC;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -119,7 +120,7 @@ impl Caller {
                 "--listen=127.0.0.1:0",
                 "--config-dir",
             ]);
-            command.arg(dir.path().join("config"));
+            command.arg(dir.path().join("config")).envs(MALLOC);
         } else {
             let ports = [port].into_iter().chain(ports).map(u32::from);
             command.args(ports.chain([SCHEDULES, interval]).map(|it| it.to_string()));

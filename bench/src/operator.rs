@@ -14,6 +14,7 @@ use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait::try_until;
 use cabloy_tests::cluster::Cluster;
+use cabloy_tests::images::MALLOC;
 use cabloy_tests::writes::Writes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use k8s_openapi::api::apps::v1::Deployment;
@@ -48,9 +49,12 @@ const MEMORY: &str = "after a restart beside all resources: memory, MB";
 const EDIT: &str = "an edit reaches its ConfigMap beside them, ms";
 const STATUS: &str = "500 schedules run and succeed: writes of the status in 30 s";
 
+const METHOD: &str = "The operator gets 1,000 resources on a real API server, an equal part in each round. Writes are \
+    counted by `apiserver_request_total`, so Events and refused requests count too.";
+
 /// Runs all rounds. Each adds a namespace with resources.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
-    let mut section = Section::new("Operator");
+    let mut section = Section::new("Operator").with_method(METHOD);
     let cluster = control_plane().await?;
     let client = cluster.client().await;
 
@@ -293,11 +297,7 @@ impl Operator {
             .arg(format!("--listen={address}"))
             .args(namespace.map(|name| format!("--watch-namespace={name}")))
             .env("KUBECONFIG", cluster.kubeconfig())
-            // As in the Dockerfile.
-            .envs([
-                ("MALLOC_ARENA_MAX", "1"),
-                ("MALLOC_TRIM_THRESHOLD_", "131072"),
-            ]);
+            .envs(MALLOC);
         Ok(Self {
             process: Process::spawn("operator", command, &dir.path().join("log"))?,
             address,

@@ -71,6 +71,12 @@ const SHELL: [&str; 14] = [
     "test", "true",
 ];
 
+/// Settings of the allocator that the `Dockerfile` gives agent and operator.
+pub const MALLOC: [(&str, &str); 2] = [
+    ("MALLOC_ARENA_MAX", "1"),
+    ("MALLOC_TRIM_THRESHOLD_", "131072"),
+];
+
 /// The project's own images.
 #[derive(Debug, Clone)]
 pub struct Images {
@@ -115,6 +121,7 @@ pub fn of_program(program: &Path, name: &str, dir: &Path) -> Result<PathBuf> {
         .program_at(&inside, program)?
         .text("/etc/nsswitch.conf", "hosts: files dns\n")?
         .user("65532:65532")
+        .env(&MALLOC)
         .entrypoint(&[&inside])
         .command(&["run"])
         .write(&tar)?;

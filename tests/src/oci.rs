@@ -16,6 +16,7 @@ pub struct Image {
     entrypoint: Vec<String>,
     command: Vec<String>,
     user: String,
+    env: Vec<String>,
 }
 
 impl Image {
@@ -28,6 +29,7 @@ impl Image {
             entrypoint: Vec::new(),
             command: Vec::new(),
             user: String::new(),
+            env: Vec::new(),
         }
     }
 
@@ -108,6 +110,14 @@ impl Image {
         self
     }
 
+    /// Sets the environment variables of the image's process.
+    #[must_use]
+    pub fn env(mut self, variables: &[(&str, &str)]) -> Self {
+        let texts = variables.iter().map(|(name, is)| format!("{name}={is}"));
+        self.env = texts.collect();
+        self
+    }
+
     /// Sets the entrypoint.
     #[must_use]
     pub fn entrypoint(mut self, command: &[&str]) -> Self {
@@ -126,7 +136,7 @@ impl Image {
         let config = serde_json::to_vec(&json!({
             "architecture": architecture(),
             "os": "linux",
-            "config": {"Entrypoint": self.entrypoint, "Cmd": self.command, "User": self.user},
+            "config": {"Entrypoint": self.entrypoint, "Cmd": self.command, "User": self.user, "Env": self.env},
             "rootfs": {"type": "layers", "diff_ids": [digest(&layer)]},
         }))?;
         let kind = |name: &str| format!("application/vnd.oci.image.{name}");

@@ -48,14 +48,15 @@ const PACKAGES: [(&str, &str); 3] = [
 
 /// Programs that the `Dockerfile` runs, besides those for all shell scripts.
 const COMMANDS: [&str; 8] = [
-    "bash", "cmp", "find", "grep", "install", "sort", "touch", "xargs",
+    "bash", "cmp", "find", "grep", "install", "touch", "uname", "xargs",
 ];
 
 /// `cargo` of the [rehearsal]. The real Cargo checks the workspace. Then it copies a program, if the build stage has all
 /// files that the compiler has read for this program.
 const CARGO: &str = r#"#!/bin/sh -e
 /usr/local/lib/cargo metadata --no-deps --offline --format-version=1 > /dev/null
-[ "$1 $2 $3 $4" = "build --release --locked -p" ]
+[ "$1" = build ] || [ "$1" = rustc ]
+[ "$2 $3 $4" = "--release --locked -p" ]
 xargs ls < "/built/$5/sources" > /dev/null
 release=${CARGO_TARGET_DIR:-target}/release
 mkdir -p "$release"
@@ -229,7 +230,7 @@ impl Store {
         let checkout = cache::checkout().canonicalize()?;
         self.make(
             name,
-            &Key::of("built 1"),
+            &Key::of("built 2"),
             &[["--env", "PATH=/usr/local/bin:/usr/bin:/bin"]],
             |root| {
                 programs(root, &COMMANDS)?;

@@ -58,6 +58,14 @@ async fn apply(cluster: &Cluster, namespace: &Namespace, name: &str, mut contain
         .success();
 }
 
+#[test]
+fn tests_and_benchmarks_set_the_allocator_as_the_dockerfile_does() {
+    let variables = images::MALLOC.map(|(name, value)| format!("{name}={value}"));
+    let line = format!("\nENV {}\n", variables.join(" "));
+    let dockerfile = include_str!("../../../Dockerfile");
+    assert_eq!(dockerfile.matches(&line).count(), 2, "agent and operator");
+}
+
 #[tokio::test]
 #[ignore = "e2e"]
 async fn images_of_the_dockerfile_need_no_rights() {

@@ -193,7 +193,8 @@ async fn await_advice(stage: &Testbed, user: &User<'_>) -> String {
 
 #[tokio::test]
 #[ignore = "nightly"]
-async fn nightly_workers_scale_by_the_backlog_and_the_printed_edit_moves_the_queue_without_a_loss() {
+async fn nightly_workers_scale_by_the_backlog_and_the_printed_edit_moves_the_queue_without_a_loss()
+{
     let cluster = require_node!();
     require!(cabloy::available());
     let stage = Testbed::new(cluster, "scale", &["redis", "redis-queue"]).await;
