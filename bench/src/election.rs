@@ -10,16 +10,10 @@ use serde::Deserialize;
 
 use crate::Settings;
 use crate::program::{go, node, output, versioned};
-use crate::report::{OURS, Section, number};
+use crate::report::{OURS, Section};
 
 /// Lease of all elections, in milliseconds. A Lease of Kubernetes has whole seconds.
 const LEASE_MS: u32 = 2_000;
-
-/// Duration of the hand-overs with a full ledger. They are several hundred, so that a few outliers do not decide p99.
-const FULL_SECONDS: u64 = 15;
-
-const FULL_P50: &str = "hand-over among 3 with 500 schedules in the ledger, p50, ms";
-const FULL_P99: &str = "the same, p99, ms";
 
 /// Figures of a number of candidates.
 struct Size {
@@ -53,14 +47,14 @@ const SIZES: [Size; 2] = [
 /// Times without a leader, in milliseconds.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Gaps {
+pub struct Gaps {
     hand_overs: Vec<f64>,
     crash: f64,
 }
 
 impl Gaps {
     /// Lets the candidates of a program lead in turn.
-    fn measure(
+    pub fn measure(
         mut command: Command,
         candidates: u32,
         seconds: u64,
@@ -74,7 +68,8 @@ impl Gaps {
         Ok(gaps)
     }
 
-    fn percentile(&self, percent: usize) -> f64 {
+    /// Returns a percentile of the hand-overs.
+    pub fn percentile(&self, percent: usize) -> f64 {
         self.hand_overs[self.hand_overs.len() * percent / 100]
     }
 }
@@ -91,15 +86,9 @@ pub fn run(settings: &Settings) -> anyhow::Result<Section> {
         (masters.each_ref().map(|redis| redis.addr().port()), masters)
     };
     let mut section = Section::new("Leaders").with_method(
-        "Candidates lead in turn on three masters, over loopback. A hand-over lasts from the resignation until the \
-         next leader has read all records and written them back.",
+        "Candidates lead in turn on three masters, over loopback. The ledger is empty.",
     );
     for _ in 0..settings.rounds {
-        let ((ports, _masters), mut full) = (start_masters(), elector());
-        full.env("SCHEDULES", "500");
-        let gaps = Gaps::measure(full, 3, FULL_SECONDS, &ports)?;
-        section.record(FULL_P50, OURS, gaps.percentile(50));
-        section.record(FULL_P99, OURS, gaps.percentile(99));
         for size in &SIZES {
             let (ports, _masters) = start_masters();
             let mut lease = go("client-go")?;
@@ -118,14 +107,6 @@ pub fn run(settings: &Settings) -> anyhow::Result<Section> {
             }
         }
     }
-    let [p50, p99] = [FULL_P50, FULL_P99].map(|what| section.median(what, OURS));
-    let reason = format!("the median is {} ms", number(p50));
-    section.below(
-        "hand-over with 500 schedules: p99 below 25 ms",
-        p99,
-        25.0,
-        reason,
-    );
     for size in &SIZES {
         let (crash, bound) = (
             section.median(size.crash, OURS),

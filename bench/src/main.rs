@@ -56,7 +56,7 @@ enum Part {
     Ticks,
     /// Times without a leader, beside Redlock libraries and Leases of Kubernetes
     Election,
-    /// Many resources, beside a plain client of the API server
+    /// Writes, CPU time and memory of the operator with many resources
     Operator,
     /// One resource with 10,000 pods
     Fleet,

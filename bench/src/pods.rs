@@ -23,9 +23,10 @@ use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
 
 use crate::Settings;
+use crate::election::Gaps;
 use crate::load::counted;
 use crate::program::memory;
-use crate::report::{OURS, Section};
+use crate::report::{OURS, PROFILE, Section};
 
 /// Port of the apps.
 const PORT: u16 = 7002;
@@ -36,6 +37,11 @@ const NEW_PODS: u32 = 4;
 /// Duration of a measurement of schedules. Then each has all its latest results.
 const SPAN: Duration = Duration::from_secs(12);
 
+/// Duration of the hand-overs. They are several hundred, so that a few outliers do not decide p99.
+const HAND_OVER_SECONDS: u64 = 15;
+
+const HAND_OVER_P50: &str = "hand-over with 500 schedules in the ledger, p50, ms";
+const HAND_OVER_P99: &str = "the same, p99, ms";
 const CRASH: &str = "from a killed leader pod to the next run, s";
 const CHANGES: &str = "changes of the leader under stress";
 const READY: &str = "from a new revision to its ready pod, s";
@@ -48,7 +54,8 @@ const BARE: &str = "bare client";
 const METHOD: &str = "The app runs on a real node, with the operator, three masters and default settings. A kill ends \
     all processes of the leader's pod at once, and the slowest of all rounds counts. Under stress, the masters are 50 ms \
     away in each direction, and two busy loops with 40 times the agent's CPU request run on the node. All schedules run \
-    each second. The bare client sends prepared requests to the same app, 50 at a time.";
+    each second. The bare client sends prepared requests to the same app, 50 at a time. A hand-over among three \
+    candidates in one pod lasts from the resignation until the next leader has read all records and written them back.";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
@@ -82,6 +89,9 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     start_counting_app(&stage).await?;
     for _ in 0..settings.rounds {
         many_schedules(&stage, settings, &mut section).await?;
+        let gaps = hand_overs(&stage, settings).await?;
+        section.record(HAND_OVER_P50, OURS, gaps.percentile(50));
+        section.record(HAND_OVER_P99, OURS, gaps.percentile(99));
     }
     drop(stage);
     section.record(
@@ -93,7 +103,8 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let more = |what, other| section.median(what, OURS) - section.median(what, other);
     let (added, later) = (more(READY, WITHOUT_AGENT), more(LATE, BARE));
     let [crash, changes] = [CRASH, CHANGES].map(|what| section.maximum(what, OURS));
-    let [few, many] = [MEMORY_FEW, MEMORY_MANY].map(|what| section.median(what, OURS));
+    let [few, many, hand_over] =
+        [MEMORY_FEW, MEMORY_MANY, HAND_OVER_P99].map(|what| section.median(what, OURS));
     for (goal, measured, bound) in [
         ("the next run within 3 s of a killed leader pod", crash, 3.0),
         (
@@ -106,6 +117,11 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
             added,
             1.0,
         ),
+        (
+            "hand-over with 500 schedules: p99 below 25 ms",
+            hand_over,
+            25.0,
+        ),
         ("below 10 MB with 10 schedules", few, 10.0),
         ("below 14 MB with 500 cron schedules", many, 14.0),
         // The app counts whole milliseconds.
@@ -115,7 +131,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
             5.5,
         ),
     ] {
-        section.below(goal, measured, bound, String::new());
+        section.below(goal, measured, bound, PROFILE.to_owned());
     }
     Ok(section)
 }
@@ -211,6 +227,25 @@ fn inside(pod: &Pod) -> anyhow::Result<Command> {
     let mut command = child_command("nsenter");
     command.arg(format!("--net=/proc/{}/ns/net", pid.as_raw_nonzero()));
     Ok(command)
+}
+
+/// Lets candidates in the network of the app's pod lead in turn, on the masters of the app.
+async fn hand_overs(stage: &Testbed, settings: &Settings) -> anyhow::Result<Gaps> {
+    let mut hosts = Vec::new();
+    for master in &SERVERS[..3] {
+        let get = [
+            "get",
+            "service",
+            master,
+            "--output=jsonpath={.spec.clusterIP}",
+        ];
+        hosts.push(stage.kubectl(&get).await);
+    }
+    let mut elector = inside(&settled(stage, "shop-web").await?)?;
+    elector
+        .arg(settings.programs.join("cabloy-bench-elector"))
+        .envs([("SCHEDULES", "500"), ("HOSTS", &hosts.join(","))]);
+    Gaps::measure(elector, 3, HAND_OVER_SECONDS, &[6379; 3])
 }
 
 /// Returns how often the leader changes in `span`, beside busy loops and with distant masters.

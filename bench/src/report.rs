@@ -5,6 +5,9 @@ use std::fmt::{self, Display};
 /// Name of this project's programs in tables.
 pub const OURS: &str = "Cabloy Operator";
 
+/// Reason of a missed goal of the agent.
+pub const PROFILE: &str = "see the [profile](PROFILE.md)";
+
 /// Figures of one part.
 #[derive(Debug)]
 pub struct Section {
@@ -136,7 +139,7 @@ impl Display for Section {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "## {}\n", self.title)?;
         if let Some(method) = self.method {
-            writeln!(f, "{method}\n")?;
+            writeln!(f, "{}\n", wrap(method))?;
         }
         writeln!(f, "| | | minimum | median | maximum | ratio |")?;
         writeln!(f, "|---|---|--:|--:|--:|--:|")?;
@@ -187,17 +190,29 @@ pub fn results(rounds: u32, machine: &str, sections: &[Section]) -> String {
     format!(
         "# Results
 
-`make bench` wrote this page. It takes an hour once everything is built. `make bench WHAT=ticks` repeats one part.
+`make bench` wrote this page. It takes half an hour with one round. `make bench WHAT=ticks` repeats one part.
 
 ![Ticks per second, and the time without a leader](chart.svg)
 
-All programs ran in turn on the same machine, in {rounds} rounds. A ratio is the figure of this project divided by the
+All programs ran in turn on the same machine. Rounds: {rounds}. A ratio is the figure of this project divided by the
 other one of the same round: median, minimum and maximum.
 
 {machine}
 {}",
         sections.join("\n")
     )
+}
+
+/// Breaks a paragraph into lines of at most 120 characters, as in all Markdown files.
+fn wrap(paragraph: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for word in paragraph.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.len() + word.len() < 120 => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.join("\n")
 }
 
 /// Returns minimum, median and maximum.

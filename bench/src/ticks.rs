@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::Settings;
 use crate::load::{Caller, Runs, SCHEDULES};
 use crate::program::versioned;
-use crate::report::{OURS, Section};
+use crate::report::{OURS, PROFILE, Section};
 
 /// Intervals of the steps of the load, in milliseconds.
 const STEPS: [u32; 12] = [1_000, 750, 600, 500, 400, 333, 285, 250, 200, 160, 125, 100];
@@ -44,6 +44,11 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     for _ in 0..settings.rounds {
         let theirs = capacity(settings, Caller::BullMq).await?;
         let ours = capacity(settings, agent(3, false)).await?;
+        // It follows at once, because the speed of a shared machine drifts.
+        let interval = format!("{:.0}", (f64::from(SCHEDULES) * 500.0 / ours).floor()).parse()?;
+        let overloaded = agent(3, false)
+            .measure(settings, interval, settings.span)
+            .await?;
         for (what, ours) in [
             (ONE_REDIS, capacity(settings, agent(1, false)).await?),
             (THROUGHPUT, ours),
@@ -52,10 +57,6 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
             section.record(what, OURS, ours);
             section.record(what, &bullmq, theirs);
         }
-        let interval = format!("{:.0}", (f64::from(SCHEDULES) * 500.0 / ours).floor()).parse()?;
-        let overloaded = agent(3, false)
-            .measure(settings, interval, settings.span)
-            .await?;
         section.record(OVERLOAD, OURS, overloaded.per_second / ours * 100.0);
 
         for (name, caller) in [
@@ -71,7 +72,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
             if name == OURS {
                 let [agent, masters, app] = costs;
                 used = format!(
-                    "CPU time of a tick: agent {agent:.0} µs, three masters {masters:.0} µs, app {app:.0} µs"
+                    "CPU time of a tick: agent {agent:.0} µs, three masters {masters:.0} µs, app {app:.0} µs; {PROFILE}"
                 );
             }
         }
@@ -96,7 +97,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         "90 % of the capacity at twice the load",
         served,
         90.0,
-        String::new(),
+        PROFILE.to_owned(),
     );
     section.below(
         "below 40 MB with 5,000 schedules",

@@ -1,6 +1,4 @@
 //! Measures what it costs a Redis server with a million keys that the leader watches its queues and its load.
-//!
-//! The figure is the whole CPU time of the server. So it includes its own timers, and the election.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -50,7 +48,9 @@ const TOTAL: &str = "Redis with a leader that watches, and a sample every 5 minu
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let mut section =
-        Section::new("Watching a Redis with a million keys in 100 queues and a cache");
+        Section::new("Watching a Redis with a million keys in 100 queues and a cache").with_method(
+            "The figures are the whole CPU time of the server. They include its own timers and the election.",
+        );
     let server = Redis::start();
     for queue in 0..QUEUES {
         let () = server.run(&["EVAL", FILL, "0", &queue.to_string()]);

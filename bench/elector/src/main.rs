@@ -2,7 +2,7 @@
 //!
 //! `cabloy-bench-elector CANDIDATES LEASE-MS SECONDS REDIS-PORT…`, as `bench/go` and `bench/node/redlock.js`. It is a
 //! program of its own, so that it is optimised and built with the same dependencies as the agent. With the variable
-//! `SCHEDULES`, the ledger has the states of that many schedules.
+//! `SCHEDULES`, the ledger has the states of that many schedules. `HOSTS` lists the hosts of the ports, with commas.
 
 use std::time::{Duration, Instant};
 
@@ -87,11 +87,11 @@ async fn leader(candidates: &[Candidate]) -> usize {
     select_all(all).await.1
 }
 
-fn master(port: u16) -> Server {
+fn master(host: &str, port: u16) -> Server {
     Server {
-        name: port.to_string(),
+        name: format!("{host}:{port}"),
         endpoint: Endpoint::Server(HostPort {
-            host: "127.0.0.1".to_owned(),
+            host: host.to_owned(),
             port,
         }),
         db: 0,
@@ -109,7 +109,9 @@ async fn main() -> anyhow::Result<()> {
     let [count, lease, seconds, ports @ ..] = &arguments[..] else {
         anyhow::bail!("CANDIDATES LEASE-MS SECONDS REDIS-PORT…");
     };
-    let ports = ports.iter().map(|port| u16::try_from(*port).map(master));
+    let hosts = std::env::var("HOSTS").unwrap_or_else(|_| "127.0.0.1".to_owned());
+    let addresses = hosts.split(',').cycle().zip(ports);
+    let ports = addresses.map(|(host, port)| u16::try_from(*port).map(|it| master(host, it)));
     let masters: Masters = ports.collect::<Result<_, _>>()?;
     let timing = Timing {
         ttl: Duration::from_millis(*lease),
