@@ -146,12 +146,7 @@ pub async fn control_plane() -> anyhow::Result<&'static Cluster> {
     let crd = std::fs::read_to_string(checkout().join("crds/cabloyclusters.yaml"))?;
     let install = ["apply", "--server-side", "--filename=-"];
     let _ = cluster.kubectl_with(&install, &crd).await.success();
-    let wait = [
-        "wait",
-        "--for=condition=Established",
-        "crd/cabloyclusters.cabloy.io",
-    ];
-    let _ = cluster.kubectl(&wait).await.success();
+    cluster.await_crd().await;
     Ok(cluster)
 }
 

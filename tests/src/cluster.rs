@@ -342,6 +342,23 @@ impl Cluster {
         }
     }
 
+    /// Waits until the API server serves the project's CRD. `kubectl wait` would fail while it has no condition yet.
+    ///
+    /// # Panics
+    /// Panics if that takes more than 30 s.
+    pub async fn await_crd(&self) {
+        let status = r#"--output=jsonpath={.status.conditions[?(@.type=="Established")].status}"#;
+        wait::until(
+            "the CRD to be established",
+            Duration::from_secs(30),
+            async || {
+                let get = ["get", "crd/cabloyclusters.cabloy.io", status];
+                self.kubectl(&get).await.stdout == "True"
+            },
+        )
+        .await;
+    }
+
     /// Returns the last lines of the log of one of the cluster's programs, such as `kubelet`.
     #[must_use]
     pub fn log_tail(&self, program: &str, lines: usize) -> String {

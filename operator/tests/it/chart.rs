@@ -514,10 +514,7 @@ async fn install_upgrade_uninstall() {
         "what kubectl owns is not taken without a word"
     );
     let notes = helm("install", &["--take-ownership"]).await.success();
-    let _ = cluster
-        .kubectl(&["wait", "--for=condition=Established", crd])
-        .await
-        .success();
+    cluster.await_crd().await;
 
     let second = ["install", "second", &chart, "--namespace=default"];
     let second = cluster.helm(&second).await;

@@ -40,13 +40,7 @@ pub async fn install(cluster: &Cluster, crd: &str) {
         )
         .await
         .success();
-    let wait = [
-        "wait",
-        "--for=condition=Established",
-        "--timeout=30s",
-        "crd/cabloyclusters.cabloy.io",
-    ];
-    let _ = cluster.kubectl(&wait).await.success();
+    cluster.await_crd().await;
 }
 
 /// A running operator.
