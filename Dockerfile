@@ -34,8 +34,9 @@ RUN --mount=type=cache,id=cabloy-cargo-registry,target=/usr/local/cargo/registry
     find . -type f -exec touch {} + \
  && CARGO_TARGET_DIR=/build/target cargo build --release --locked -p cabloy-cli \
  && cp /build/target/release/cabloy / \
- && ldd /cabloy | grep -o '/[^ ]*\.so[^ ]*' | xargs cp -L --parents -t /rootfs/operator \
- && mkdir -m 1777 /rootfs/operator/tmp
+ && mkdir /rootfs/cli && cp -R /rootfs/operator/etc /rootfs/cli \
+ && ldd /cabloy | grep -o '/[^ ]*\.so[^ ]*' | xargs cp -L --parents -t /rootfs/cli \
+ && mkdir -m 1777 /rootfs/cli/tmp
 
 
 FROM scratch AS agent
@@ -75,7 +76,7 @@ LABEL org.opencontainers.image.title="cabloy-cli" \
       org.opencontainers.image.description="Runs the schedules of a CabloyJS app without Kubernetes" \
       org.opencontainers.image.licenses="MIT" \
       org.opencontainers.image.version="$VERSION"
-COPY --from=build-cli /rootfs/operator /
+COPY --from=build-cli /rootfs/cli /
 COPY --from=build-cli /cabloy /cabloy
 USER 65532:65532
 ENTRYPOINT ["/cabloy"]
