@@ -1,4 +1,4 @@
-# Publishes a release when a maintainer pushes a tag such as v0.1.0.
+# Publishes a release when a maintainer pushes a tag such as v0.2.0.
 name: release
 on:
   push:
