@@ -56,7 +56,7 @@ build: setup
 	@target/debug/cabloy-test-cluster prepare & prepare=$$!; \
 		cargo test --workspace --locked --no-run --quiet && wait $$prepare
 
-# Rust, its dependencies, Markdown, and the JavaScript, shell, Go and Lua that is newer than release f8ae3f4.
+# Rust, its dependencies, Markdown, and the JavaScript, shell, Go and Lua that is newer than release 0.1.0-alpha.2.
 lint: setup tests/docs/node_modules/.package-lock.json tests/lint/node_modules/.package-lock.json
 	tests/lint/run.sh
 	cargo fmt --all --check

@@ -1,4 +1,4 @@
-//! Forms of release `21eef43` (format 1). No other file of this crate knows them, except `masters/lua/former.lua`.
+//! Forms of release 0.1.0-alpha.1 (format 1). No other file of this crate knows them, except `masters/lua/former.lua`.
 //!
 //! That release drained an agent by `POST /drain` on a loopback port.
 

@@ -119,7 +119,7 @@ impl Schedule {
         let mut judgement = judge(evidence, now);
         let facts = report.cloned().or_else(|| stored.map(from_stored));
         let mut facts = facts.unwrap_or_default();
-        // Agents of `f8ae3f4` report an error page as it is.
+        // Agents of 0.1.0-alpha.2 report an error page as it is.
         let messages = facts.results.iter_mut().map(|it| &mut it.message);
         for message in messages.chain([&mut judgement.message]) {
             *message = one_line(message);

@@ -1,4 +1,4 @@
-// Names of release 21eef43. No other file of the client knows them.
+// Names of release 0.1.0-alpha.1. No other file of the client knows them.
 'use strict';
 
 /**

@@ -38,7 +38,7 @@ pub struct AgentStatus {
     /// Problems that need attention.
     #[serde(default)]
     pub problems: Vec<Problem>,
-    /// Further problems. Operators of `f8ae3f4` would refuse the whole status if `problems` had their kinds.
+    /// Further problems. Operators of 0.1.0-alpha.2 would refuse the whole status if `problems` had their kinds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub more_problems: Vec<Problem>,
     /// [`FEATURES`] that the agent has.
@@ -399,7 +399,7 @@ pub struct RunStatus {
     pub backfill: Option<String>,
     /// Number of the present attempt.
     pub attempt: u32,
-    /// Start of the attempt. Agents of `f8ae3f4` leave it out.
+    /// Start of the attempt. Agents of 0.1.0-alpha.2 leave it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start: Option<Timestamp>,
     /// Deadline of the attempt. Without a result, no other attempt starts earlier.

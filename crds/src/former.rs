@@ -1,7 +1,7 @@
 //! Forms of earlier releases. No other file of this crate knows them.
 //!
-//! Resources and files of `21eef43` (format 1) are translated when they are read. Agents and operators of `f8ae3f4` run
-//! beside new ones, so reports are translated in both directions.
+//! Resources and files of 0.1.0-alpha.1 (format 1) are translated when they are read. Agents and operators of
+//! 0.1.0-alpha.2 run beside new ones, so reports are translated in both directions.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub(crate) use self::resource::{add_to_schema, upgrade, verdict};
 use crate::agent_status::{AgentStatus, ScheduleStatus};
 use crate::problem::{ConditionType, ProblemKind};
 
-/// Returns the kind under which `/status` lists a problem of a schedule. Operators of `f8ae3f4` know only these.
+/// Returns the kind under which `/status` lists a problem of a schedule. Operators of 0.1.0-alpha.2 know only these.
 #[must_use]
 pub fn reported_kind(kind: ProblemKind) -> ProblemKind {
     match kind {
@@ -28,8 +28,8 @@ pub fn reported_kind(kind: ProblemKind) -> ProblemKind {
     }
 }
 
-/// Returns the leader's reports by the name of the schedule. Agents of `f8ae3f4` name disabled schedules only in their
-/// problems.
+/// Returns the leader's reports by the name of the schedule. Agents of 0.1.0-alpha.2 name disabled schedules only in
+/// their problems.
 #[must_use]
 pub fn reports(leader: &AgentStatus) -> BTreeMap<&str, ScheduleStatus> {
     let reports = leader.schedules.iter();
@@ -44,14 +44,14 @@ pub fn reports(leader: &AgentStatus) -> BTreeMap<&str, ScheduleStatus> {
     reports
 }
 
-/// Returns the tick that a leader of `f8ae3f4` has missed, if no run has finished since. Such a leader only counts
+/// Returns the tick that a leader of 0.1.0-alpha.2 has missed, if no run has finished since. Such a leader only counts
 /// missed ticks. So `suspect` comes from the stored status: the tick that was next before the count rose.
 pub(crate) fn missed_tick(report: &ScheduleStatus, suspect: Timestamp) -> Option<Timestamp> {
     let has_run = report.last_result().is_some_and(|last| last.at > suspect);
     (report.missed_ticks.is_empty() && !has_run).then_some(suspect)
 }
 
-/// Returns the report behind a status that an operator of `f8ae3f4` wrote. It has the last result, but no state.
+/// Returns the report behind a status that an operator of 0.1.0-alpha.2 wrote. It has the last result, but no state.
 #[cfg(feature = "crd")]
 pub(crate) fn report(
     next_tick: Option<&str>,

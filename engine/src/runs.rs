@@ -96,7 +96,7 @@ impl Outcome {
         !matches!(self.kind, OutcomeKind::Failed | OutcomeKind::NotStarted)
     }
 
-    /// Returns the delay that the app asks for, in milliseconds. Agents of `f8ae3f4` record any value.
+    /// Returns the delay that the app asks for, in milliseconds. Agents of 0.1.0-alpha.2 record any value.
     fn retry_after_ms(&self) -> u64 {
         let asked = self.retry_after_ms.filter(|ms| *ms <= MAX_RETRY_AFTER_MS);
         asked.unwrap_or(0)

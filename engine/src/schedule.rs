@@ -136,8 +136,8 @@ fn policy(schedule: &Schedule) -> Policy {
 
 /// Returns the settings of a schedule. Requests of people do not change them.
 ///
-/// They have no field that `f8ae3f4` lacks. Otherwise a leader of that release would compute another [`digest`], and
-/// resume a paused schedule.
+/// They have no field that 0.1.0-alpha.2 lacks. Otherwise a leader of that release would compute another [`digest`],
+/// and resume a paused schedule.
 fn settings(schedule: &Schedule) -> Schedule {
     let mut settings = Schedule {
         triggers: Vec::new(),

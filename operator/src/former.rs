@@ -1,4 +1,4 @@
-//! Forms of release `21eef43` (format 1). No other file of this crate knows them.
+//! Forms of release 0.1.0-alpha.1 (format 1). No other file of this crate knows them.
 
 use cabloy_crds::{
     CabloyClusterStatus,

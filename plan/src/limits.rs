@@ -1,6 +1,6 @@
 //! Limits of size and depth. `docs/resource.md` lists them.
 //!
-//! A refusal begins only where release `f8ae3f4` could not run the resource either. Below that, there are warnings.
+//! A refusal begins only where release 0.1.0-alpha.2 could not run the resource either. Below that, there are warnings.
 
 use std::collections::BTreeMap;
 

@@ -6,7 +6,7 @@
 --         use the old server) or other
 local agent, report, kind = ARGV[1], ARGV[6], ARGV[7]
 local holder, reporter = redis.call('GET', KEYS[1]), redis.call('HGET', KEYS[2], 'reporter')
--- An agent of release f8ae3f4 writes no report. It would keep the lease after a `done` that leaves jobs behind.
+-- An agent of release 0.1.0-alpha.2 writes no report. It would keep the lease after a `done` that leaves jobs behind.
 local is_mine = not holder or holder == agent or (kind ~= 'other' and holder ~= reporter)
 if is_mine then
   redis.call('SET', KEYS[1], agent, 'PX', ARGV[2])

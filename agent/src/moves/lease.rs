@@ -11,7 +11,7 @@ use super::{Mover, POLL_INTERVAL, RETENTION, millis};
 /// Duration of the lease. If an agent dies, another one continues its moves after this time.
 const LEASE: Duration = Duration::from_secs(5);
 
-/// Ends a move. Agents of release `f8ae3f4` write `done` alone.
+/// Ends a move. Agents of release 0.1.0-alpha.2 write `done` alone.
 const FINISH: &str =
     "redis.call('HSET', KEYS[1], 'done', 1, 'verified', 1, 'left', 0, 'report', ARGV[1])
 redis.call('UNLINK', KEYS[2])";

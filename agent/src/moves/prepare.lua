@@ -6,7 +6,7 @@
 local version, prefix = ARGV[2], ARGV[3]
 local meta, settings = prefix .. 'meta', by_name({unpack(ARGV, 5)})
 local seen = redis.call('GET', KEYS[1])
--- Agents of release f8ae3f4 remember only that they have prepared the queue.
+-- Agents of release 0.1.0-alpha.2 remember only that they have prepared the queue.
 local before = seen and seen ~= '1' and cmsgpack.unpack(seen)
 
 -- Old pods may still add jobs to the other server, so leave them a million IDs.

@@ -2,7 +2,7 @@
 -- earlier jobs are still there, returns those instead, so that jobs arrive in order.
 -- Returns how many of the oldest jobs stay, whether there are no further ones, the fields of the hash with their values,
 -- and the keys that the agent has to copy in pieces.
---   KEYS  the hash, the hash for jobs that agents of release f8ae3f4 would misread, the mark of the other server
+--   KEYS  the hash, the hash for jobs that agents of release 0.1.0-alpha.2 would misread, the mark of the other server
 --   ARGV  start of all keys, address of the other server, ID of the move, value of the mark, and optionally: queue, state,
 --         number of jobs to skip, and text in the keys of the queue's native schedules
 local moving, moving_more, mark = unpack(KEYS)

@@ -101,7 +101,7 @@ local function digest(value)
   return redis.sha1hex(kind .. table.concat(entries))
 end
 
--- Returns whether a value has a stored digest. Agents of release f8ae3f4 did not sort.
+-- Returns whether a value has a stored digest. Agents of release 0.1.0-alpha.2 did not sort.
 local function has_digest(value, stored)
   return stored ~= nil and (redis.sha1hex(cmsgpack.pack(value)) == stored or digest(value) == stored)
 end

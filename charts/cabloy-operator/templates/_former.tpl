@@ -1,5 +1,5 @@
 {{/*
-Forms of release 21eef43 (format 1). `helm upgrade --reuse-values` renders these templates with its values.yaml, which
+Forms of release 0.1.0-alpha.1 (format 1). `helm upgrade --reuse-values` renders these templates with its values.yaml, which
 lacks all newer values.
 */}}
 

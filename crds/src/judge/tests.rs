@@ -134,7 +134,7 @@ fn a_missed_tick_needs_attention_until_the_next_success() {
 }
 
 #[test]
-fn a_tick_that_a_leader_of_f8ae3f4_only_counts_is_missed_too() {
+fn a_tick_that_a_leader_of_alpha_2_only_counts_is_missed_too() {
     let mut report = ScheduleStatus {
         next: Some(at(2 * DAY)),
         handled_until: None,

@@ -49,7 +49,7 @@ pub struct ScheduleState {
     #[serde(default, with = "stored_results")]
     results: VecDeque<TickResult>,
     /// Plain successes before `results`, the newest first. Each has the milliseconds from its tick to the next tick in
-    /// the list, and to its end. A leader of `f8ae3f4` drops them.
+    /// the list, and to its end. A leader of 0.1.0-alpha.2 drops them.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     earlier: VecDeque<(i64, i64)>,
     /// End of the last successful run, once `results` has none any more.

@@ -67,7 +67,7 @@ async fn resources_past_a_limit_get_their_status_and_harm_no_other() {
             suspended.to_string(),
             "BadTrigger: cabloy.io/suspend",
         ),
-        // Release f8ae3f4 ran these.
+        // Release 0.1.0-alpha.2 ran these.
         (
             "deepest",
             with_body("deepest", &nested(120)),

@@ -307,7 +307,7 @@ fn port(
     follows_manifests(validated, found).then(|| evident.or(last).unwrap_or(app.port()))
 }
 
-/// Returns the port for agents whose revision has none of its own, and for those of `f8ae3f4`.
+/// Returns the port for agents whose revision has none of its own, and for those of 0.1.0-alpha.2.
 fn common_port(validated: &ValidatedCluster, found: &ObservedState) -> u16 {
     if validated.spec.app.port.is_none() && !follows_manifests(validated, found) {
         return DEFAULT_APP_PORT;

@@ -186,8 +186,8 @@ fn has_ended(validated: &ValidatedCluster, found: &ObservedState, role_move: &Ro
         || progress(found, role_move).is_some_and(is_over)
 }
 
-/// Returns the progress of a move, as the agent reports it that has got furthest. Agents of release `f8ae3f4` know less
-/// than others.
+/// Returns the progress of a move, as the agent reports it that has got furthest. Agents of release 0.1.0-alpha.2 know
+/// less than others.
 #[must_use]
 pub fn progress<'a>(
     found: &'a ObservedState,

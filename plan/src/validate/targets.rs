@@ -101,7 +101,7 @@ fn resolve_http(
         headers,
     } = http;
     agent_config::Target::Http(agent_config::HttpTarget {
-        // Agents encode it too, but those of `f8ae3f4` refuse their whole file otherwise.
+        // Agents encode it too, but those of 0.1.0-alpha.2 refuse their whole file otherwise.
         path: request_path::encode(path),
         method: method.unwrap_or_default(),
         body: body.clone(),

@@ -1,4 +1,5 @@
--- Follows the prelude, and adapts it to the state of release 21eef43 (format 1). No other script knows that format.
+-- Follows the prelude, and adapts it to the state of release 0.1.0-alpha.1 (format 1). No other script knows that
+-- format.
 
 -- A record of format 1 is one JSON object, whose numbers are text: token `t`, sequence number `s` and attempt `a`.
 ---@param record string

@@ -10,7 +10,7 @@ use cabloy_plan::{ObservedState, ValidatedCluster, progress};
 
 use super::{Finding, finding};
 
-/// Error of a move that only an agent of release `f8ae3f4` calls done.
+/// Error of a move that only an agent of release 0.1.0-alpha.2 calls done.
 const UNVERIFIED: &str = "the move is not verified, because the agents are of an earlier release, which leaves failed \
     and repeatable jobs behind: update the agents";
 

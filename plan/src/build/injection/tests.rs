@@ -888,7 +888,7 @@ fn an_app_that_is_called_on_the_former_default_port_keeps_it() {
         sound(&json!({ "app": { "name": "shop", "framework": "vona", "port": port } }))
     };
     let mut world = World::with_app(&json!({}));
-    // Release f8ae3f4 wrote this file for a resource without a port.
+    // Release 0.1.0-alpha.2 wrote this file for a resource without a port.
     assert_eq!(
         ports(&mut world, &vona(Some(7002)), 9000),
         (7002, vec![None])
