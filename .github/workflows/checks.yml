@@ -3,6 +3,7 @@ on:
   pull_request:
   push:
     branches: [main]
+  workflow_call:
 permissions:
   contents: read
 concurrency:
@@ -10,5 +11,10 @@ concurrency:
   cancel-in-progress: true
 jobs:
   checks:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [lint, test, e2e-tests, e2e-operations]
     uses: ./.github/workflows/make.yml
-    with: {targets: lint test e2e}
+    with:
+      target: ${{ matrix.target }}

@@ -1,9 +1,9 @@
-# Runs make targets on Debian as root, because tests start Kubernetes nodes. The other workflows call this one.
+# Runs a make target on Debian as root, because tests start Kubernetes nodes. The other workflows call this one.
 name: make
 on:
   workflow_call:
     inputs:
-      targets: {type: string, required: true}
+      target: {type: string, required: true}
 permissions:
   contents: read
 jobs:
@@ -16,6 +16,9 @@ jobs:
       options: --privileged --init --cgroupns=host --volume /tmp
     env:
       CABLOY_CACHE: /tmp/cache
+      CACHE: ${{ inputs.target == 'lint' && 'lint' || 'tests' }}
+      # Only one job can write a cache. e2e-tests builds the most, including the last release.
+      SAVES_CACHE: ${{ github.ref == 'refs/heads/main' && (inputs.target == 'lint' || inputs.target == 'e2e-tests') }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -29,7 +32,28 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - run: git config --global safe.directory '*'
-      - run: xargs make <<<"$TARGETS"
-        shell: bash
+      # Installs the version and the components of rust-toolchain.toml. Make installs Debian's packages.
+      - run: rustup toolchain install
+      # All jobs except lint build the same dependencies, so they share their caches.
+      - uses: Swatinem/rust-cache@v2
+        with:
+          shared-key: ${{ env.CACHE }}
+          save-if: ${{ env.SAVES_CACHE }}
+      - uses: actions/cache/restore@v4
+        id: tools
+        with:
+          # The storage of Buildah does not survive an archive.
+          path: |
+            /tmp/cache/cabloy/*
+            !/tmp/cache/cabloy/images
+          key: tools-${{ env.CACHE }}-${{ hashFiles('Makefile', 'releases/README.md', 'tests/lint/run.sh', 'tests/*/go.sum', 'tests/**/package-lock.json') }}
+      - run: make "$TARGET"
         env:
-          TARGETS: ${{ inputs.targets }}
+          TARGET: ${{ inputs.target }}
+      - uses: actions/cache/save@v4
+        if: env.SAVES_CACHE == 'true' && steps.tools.outputs.cache-hit != 'true'
+        with:
+          path: |
+            /tmp/cache/cabloy/*
+            !/tmp/cache/cabloy/images
+          key: ${{ steps.tools.outputs.cache-primary-key }}

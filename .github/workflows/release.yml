@@ -1,4 +1,4 @@
-# Publishes a release when a maintainer pushes a tag such as v0.2.0.
+# Publishes a release when a maintainer pushes a tag: v and the version in Cargo.toml.
 name: release
 on:
   push:
@@ -10,8 +10,7 @@ env:
   REGISTRY: ghcr.io/${{ github.repository_owner }}
 jobs:
   checks:
-    uses: ./.github/workflows/make.yml
-    with: {targets: lint test e2e}
+    uses: ./.github/workflows/checks.yml
 
   dist:
     strategy:
@@ -25,6 +24,13 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
+      - uses: actions/setup-node@v5
+        with: {node-version: 20}
+      - uses: azure/setup-helm@v4
+        if: contains(matrix.parts, 'chart')
+      # Linux builds in Docker. No build uses a cache, so that a release depends only on its sources.
+      - run: rustup toolchain install
+        if: runner.os == 'macOS'
       - run: make dist PARTS='${{ matrix.parts }}'
       - uses: actions/upload-artifact@v4
         with:
@@ -32,6 +38,7 @@ jobs:
           path: |
             target/dist
             !target/dist/SHA256SUMS
+            !target/dist/sbom.spdx.json
 
   publish:
     needs: [checks, dist]
@@ -50,7 +57,10 @@ jobs:
       - uses: actions/download-artifact@v5
         with: {path: target/dist, merge-multiple: true}
       - uses: sigstore/cosign-installer@v4.0.0
-      - uses: anchore/sbom-action/download-syft@v0
+      - uses: actions/setup-node@v5
+        with: {node-version: 20}
+      - uses: azure/setup-helm@v4
+      - run: sudo apt-get update && sudo apt-get install --yes buildah
       # Buildah, Helm and Cosign read this login too.
       - run: docker login "${REGISTRY%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
       - run: make publish
