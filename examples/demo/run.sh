@@ -8,7 +8,7 @@
 # KEEP=1 leaves everything running.
 set -eu
 cd "$(dirname "$0")/../.."
-version=$(sed -n 's/^appVersion: "\(.*\)"$/\1/p' charts/cabloy-operator/Chart.yaml)
+version=$(sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml)
 registry=localhost
 namespace=cabloy-demo
 began=$(date +%s)
@@ -25,8 +25,11 @@ run() {
 # Prints the app's log for some seconds, also while some pods start or end.
 app_log() {
     step "$ kubectl logs --selector app=shop-web --container app --follow"
-    timeout "$1" kubectl logs --selector app=shop-web --container app --follow --since 1s \
-        --ignore-errors --max-log-requests 20 2>/dev/null || true
+    kubectl logs --selector app=shop-web --container app --follow --since 1s \
+        --ignore-errors --max-log-requests 20 2>/dev/null &
+    logs=$!
+    { sleep "$1" && kill "$logs"; } 2>/dev/null &
+    wait "$logs" 2>/dev/null || true
 }
 
 remove_app() {
@@ -55,6 +58,9 @@ elif [ -z "${CABLOY_NODE:-}" ] && kind version >/dev/null 2>&1 && docker info >/
     run kind create cluster --name "$namespace"
     run kind load docker-image --name "$namespace" "$registry/cabloy-operator:$version" "$registry/cabloy-agent:$version"
     clean_up() { run kind delete cluster --name "$namespace"; }
+elif [ "$(uname -s)" != Linux ]; then
+    echo "The demo needs a cluster: install kind, kubectl and Helm and start Docker, or set KUBECONFIG" >&2
+    exit 1
 else
     make --no-print-directory setup
     cargo build --workspace --locked --bin cabloy-agent --bin cabloy-operator --bin cabloy-test-cluster
