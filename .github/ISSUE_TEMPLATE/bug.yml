@@ -40,6 +40,6 @@ body:
     attributes:
       label: Versions
       description: Cabloy operator, Kubernetes, Redis, and CabloyJS or Vona
-      placeholder: operator 0.2.0, Kubernetes 1.35, Redis 7.2, CabloyJS 4
+      placeholder: operator X.Y.Z, Kubernetes 1.35, Redis 7.2, CabloyJS 4
     validations:
       required: true

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the dependencies of Rust, and all files in other languages except those that exempt.txt lists.
+# Checks the copies of the version, the dependencies of Rust, and all files in other languages except those in exempt.txt.
 set -eu
 cd "$(dirname "$0")/../.."
 lint=tests/lint
@@ -27,6 +27,8 @@ without_tests() {
 }
 work=$(mktemp -d)
 trap 'rm -rf "$work" $lint/tsconfig.files.json' EXIT
+
+node packaging/copy-version.mjs --check
 
 # The check for advisories needs the network.
 cargo deny --locked --log-level error check bans licenses sources
