@@ -1,5 +1,5 @@
-# Targets: agent, operator, cli. Each image contains only the program and its shared libraries. It runs with a read-only
-# root file system and any user ID.
+# Targets: agent, operator, cli. Each image contains only the program, its shared libraries, and the notices of their
+# licences in /licenses. It runs with a read-only root file system and any user ID.
 
 FROM docker.io/library/rust:1.95-bookworm AS build
 WORKDIR /src
@@ -21,6 +21,7 @@ RUN --mount=type=cache,id=cabloy-cargo-registry,target=/usr/local/cargo/registry
  && cp target/release/cabloy-agent target/release/cabloy-operator / \
  && for part in agent operator; do \
         mkdir -p /rootfs/$part/etc && echo 'hosts: files dns' > /rootfs/$part/etc/nsswitch.conf \
+     && packaging/notices.sh cabloy-$part /cabloy-$part /rootfs/$part/licenses \
      && ldd /cabloy-$part | grep -o '/[^ ]*\.so[^ ]*' | xargs -r cp -L --parents -t /rootfs/$part || exit 1; \
     done
 
@@ -35,6 +36,7 @@ RUN --mount=type=cache,id=cabloy-cargo-registry,target=/usr/local/cargo/registry
  && CARGO_TARGET_DIR=/build/target cargo build --release --locked -p cabloy-cli \
  && cp /build/target/release/cabloy / \
  && mkdir /rootfs/cli && cp -R /rootfs/operator/etc /rootfs/cli \
+ && packaging/notices.sh cabloy-cli /cabloy /rootfs/cli/licenses \
  && ldd /cabloy | grep -o '/[^ ]*\.so[^ ]*' | xargs cp -L --parents -t /rootfs/cli \
  && mkdir -m 1777 /rootfs/cli/tmp
 

@@ -1,22 +1,57 @@
 #!/bin/sh
 # Builds the files of a release into target/dist. `make dist` calls it with the parts to build, and with REGISTRY.
+# ARCH=amd64 or ARCH=arm64 builds the images for Kubernetes nodes of that architecture. The command is for this machine.
 set -eu
 cd "$(dirname "$0")/.."
 # shellcheck source=packaging/release.sh
 . packaging/release.sh
-case $(uname -m) in
-x86_64) arch=amd64 ;;
-*) arch=arm64 ;;
-esac
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+# Otherwise the tar of macOS adds a hidden file for each file.
+export COPYFILE_DISABLE=1
+
+architecture() {
+    case $1 in
+    x86_64 | amd64) echo amd64 ;;
+    aarch64 | arm64) echo arm64 ;;
+    *) fail "the architecture is $1: write ARCH=amd64 or ARCH=arm64" ;;
+    esac
+}
+system=$(uname -s | tr '[:upper:]' '[:lower:]')
+arch=$(architecture "$(uname -m)")
+image_arch=$(architecture "${ARCH:-$arch}")
+
+has() { command -v "$1" >/dev/null; }
+has_docker() { docker info >/dev/null 2>&1; }
+need() { has "$1" || fail "the part $part needs $2: install it, or name the other parts in PARTS"; }
+
+# Fails if a part lacks a tool, so that nobody waits for the images first. On Linux, the tools of the tests can replace
+# Docker and Helm.
+check_tools() {
+    has_native_images=false
+    for part; do
+        case $part in
+        images)
+            need node Node.js
+            [ "$system/$arch" != "linux/$image_arch" ] || has_native_images=true
+            has_docker || { $has_native_images && has cargo; } || fail "the part images needs Docker: install and start it"
+            ;;
+        cli)
+            need node Node.js
+            $has_native_images || need cargo Rust
+            ;;
+        chart) { [ "$system" = linux ] && has cargo; } || need helm Helm ;;
+        packages) need npm Node.js ;;
+        *) fail "PARTS has $part: write images, cli, chart or packages" ;;
+        esac
+    done
+}
 
 # The files have the names localhost/cabloy-*, whatever the registry. `make publish` renames them.
 images() {
-    if docker info >/dev/null 2>&1; then
+    if has_docker; then
         for target in $targets; do
-            docker build --target "$target" --build-arg "VERSION=$version" --tag "localhost/cabloy-$target:$version" .
-            docker save --output "$dist/cabloy-$target-$version-$arch.image.tar" "localhost/cabloy-$target:$version"
+            docker build --platform "linux/$image_arch" --target "$target" --build-arg "VERSION=$version" \
+                --tag "localhost/cabloy-$target:$version" .
+            docker save --output "$dist/cabloy-$target-$version-$image_arch.image.tar" "localhost/cabloy-$target:$version"
         done
     else
         make --no-print-directory --silent image >"$work/paths"
@@ -27,30 +62,31 @@ images() {
 }
 
 cli() {
-    system=$(uname -s | tr '[:upper:]' '[:lower:]')
     image=$dist/cabloy-cli-$version-$arch.image.tar
-    mkdir "$work/cli" "$work/image"
+    mkdir "$work/cli"
     if [ "$system" = linux ] && [ -e "$image" ]; then
-        # This program runs on Debian 12, whatever the C library of this machine is. One of the layers has it.
-        tar -xf "$image" -C "$work/image"
-        find "$work/image" -type f -exec sh -c 'tar -xf "$1" -C "$2" cabloy 2>/dev/null || true' sh {} "$work/cli" \;
+        # This program runs on Debian 12, whatever the C library of this machine is.
+        unpack_image "$image" "$work/cli"
     else
         cargo build --release --locked -p cabloy-cli
         cp target/release/cabloy "$work/cli"
+        packaging/notices.sh cabloy-cli "$work/cli/cabloy" "$work/cli/licenses"
     fi
     cp LICENSE "$work/cli"
-    tar -czf "$dist/cabloy-$version-$system-$arch.tar.gz" -C "$work/cli" cabloy LICENSE
+    tar -czf "$dist/cabloy-$version-$system-$arch.tar.gz" -C "$work/cli" cabloy LICENSE licenses
 }
 
 chart() {
-    if ! command -v helm >/dev/null; then
+    if ! has helm; then
         cargo build --workspace --locked --bins
         PATH=$(target/debug/cabloy-test-cluster build):$PATH
     fi
     cp -R charts/cabloy-operator "$work/chart"
+    cp LICENSE "$work/chart"
     sed "s|repository: localhost/|repository: $registry/|" charts/cabloy-operator/values.yaml >"$work/chart/values.yaml"
     helm package "$work/chart" --destination "$dist"
     {
+        sed -e 's/^/# /' -e 's/ $//' LICENSE
         printf 'apiVersion: v1\nkind: Namespace\nmetadata:\n  name: cabloy-system\n'
         helm template cabloy-operator "$work/chart" --namespace cabloy-system --kube-version 1.30.0 --skip-tests
     } >"$dist/install.yaml"
@@ -68,6 +104,7 @@ packages() {
     done
 }
 
+check_tools "$@"
 rm -rf "$dist"
 mkdir -p "$dist"
 for part; do
@@ -76,8 +113,8 @@ for part; do
     cli) cli ;;
     chart) chart ;;
     packages) packages ;;
-    *) echo "PARTS has $part: write images, cli, chart or packages" >&2 && exit 2 ;;
     esac
 done
+write_sbom
 write_checksums
 ls -lh "$dist"

@@ -1,16 +1,16 @@
 #!/bin/sh
 # Pushes the images and the chart in target/dist to REGISTRY, and signs them. Adds an SBOM and a signature to the folder.
-# Needs buildah, helm, syft and cosign, and a login to the registry. COSIGN_OPTIONS can name a key.
+# Needs buildah, helm, node and cosign, and a login to the registry. COSIGN_OPTIONS can name a key.
 set -eu
 cd "$(dirname "$0")/.."
 # shellcheck source=packaging/release.sh
 . packaging/release.sh
-fail() { echo "$1" >&2 && exit 2; }
 [ "$registry" != localhost ] || fail "name the registry: make publish REGISTRY=registry.example.com/team"
 [ "${TAG:-v$version}" = "v$version" ] || fail "the tag is $TAG, but the version is $version"
 grep -q "image: $registry/cabloy-operator:" "$dist/install.yaml" || fail "run make dist with the same REGISTRY first"
-digest=$(mktemp)
-trap 'rm -f "$digest"' EXIT
+digest=$work/digest
+# The files may come from several machines.
+write_sbom
 
 cosign() {
     # shellcheck disable=SC2086 # a list of options
@@ -33,7 +33,5 @@ done
 helm push "$dist/cabloy-operator-$version.tgz" "oci://$registry/charts" >"$digest" 2>&1 || fail "$(cat "$digest")"
 cosign sign "$registry/charts/cabloy-operator@$(sed -n 's/^Digest: //p' "$digest")"
 
-# A scan of the images finds no crates, so the list comes from the lock file.
-syft scan file:Cargo.lock --source-name cabloy-operator --source-version "$version" --output "spdx-json=$dist/sbom.spdx.json"
 write_checksums
 cosign sign-blob --bundle "$dist/SHA256SUMS.sigstore.json" "$dist/SHA256SUMS"

@@ -13,11 +13,12 @@ use super::{
 };
 
 /// Files and folders of the checkout that the images are built from.
-const SOURCES: [&str; 17] = [
+const SOURCES: [&str; 19] = [
     ".dockerignore",
     "Cargo.lock",
     "Cargo.toml",
     "Dockerfile",
+    "LICENSE",
     "agent",
     "bench/Cargo.toml",
     "bench/elector/Cargo.toml",
@@ -26,6 +27,7 @@ const SOURCES: [&str; 17] = [
     "engine",
     "fuzz/Cargo.toml",
     "operator",
+    "packaging/notices.sh",
     "plan",
     "redlock",
     "sim/Cargo.toml",
@@ -63,6 +65,12 @@ mkdir -p "$release"
 cp "/built/$5/bin/"* "$release"
 "#;
 
+/// `packaging/notices.sh` of the [rehearsal], whose base image has no sources of crates and no package database.
+const NOTICES: &str = r#"#!/bin/sh -e
+ls "/built/$1" "$2" > /dev/null
+install -D LICENSE "$3/LICENSE"
+"#;
+
 /// Builds all images, as for a release. If the sources are unchanged, it returns the cached images.
 ///
 /// # Errors
@@ -86,7 +94,10 @@ pub fn release() -> Result<Images> {
 pub fn rehearsal() -> Result<Images> {
     let built = PACKAGES.map(|(_, name)| process::program(name));
     let built = built.into_iter().collect::<Result<Vec<_>>>()?;
-    build("rehearsal", &built, |store, _| store.built_base(&built))
+    build("rehearsal", &built, |store, context| {
+        fs::write(context.join("packaging/notices.sh"), NOTICES)?;
+        store.built_base(&built)
+    })
 }
 
 /// Builds all images. `base` provides the base image of the build stage, and returns its name. `inputs` are files that
@@ -156,7 +167,7 @@ impl Store {
         let name = format!("docker.io/library/rust:{base}");
         let version = output(Command::new("rustc").arg("--version"))?;
 
-        let mut key = Key::of("rust 1");
+        let mut key = Key::of("rust 2");
         (suite, &version).hash(&mut key.0);
         if self
             .recipe_of(&name)
@@ -208,10 +219,11 @@ impl Store {
                 }
                 let toolchain = root.join("usr/local/rustup/toolchains/local");
                 fs::create_dir_all(&toolchain)?;
-                let parts = ["bin", "lib"].map(|part| sysroot().map(|root| root.join(part)));
-                for part in parts {
-                    run(Command::new("cp").arg("-a").arg(part?).arg(&toolchain))?;
-                }
+                run(Command::new("cp")
+                    .args(["-a", "--parents", "bin", "lib", "share/doc/rust/licenses"])
+                    .arg("share/doc/rust/COPYRIGHT-library.html")
+                    .arg(&toolchain)
+                    .current_dir(sysroot()?))?;
                 for tool in ["cargo", "rustc"] {
                     std::os::unix::fs::symlink(
                         format!("/usr/local/rustup/toolchains/local/bin/{tool}"),
