@@ -18,6 +18,7 @@ mod images;
 mod leadership;
 mod moves;
 mod on_call;
+mod packaging;
 mod platforms;
 mod resource;
 mod role_moves;
