@@ -80,6 +80,7 @@ struct ElectorSnapshot {
     next: Option<(Epoch, Arc<[Node]>)>,
     stuck_since: Option<Instant>,
     stuck_after: Duration,
+    node_timeout: Duration,
     awaits_agents: bool,
     term: Option<Term>,
     leader: Option<Owner>,
@@ -197,7 +198,9 @@ impl Elector {
                 .collect(),
             epoch: view.epoch,
             next: view.next.as_ref().map(|(epoch, nodes)| {
-                let nodes = nodes.iter().map(|node| node_status(node, None));
+                let nodes = nodes
+                    .iter()
+                    .map(|node| node_status(node, None, view.node_timeout));
                 (*epoch, nodes.collect())
             }),
             stuck: view
@@ -240,17 +243,17 @@ impl Elector {
 impl ElectorSnapshot {
     fn node(&self, id: usize, node: &Node) -> NodeStatus {
         let since = self.without_state.get(id).copied().flatten();
-        node_status(node, since)
+        node_status(node, since, self.node_timeout)
     }
 }
 
-fn node_status(node: &Node, without_state: Option<Instant>) -> NodeStatus {
+fn node_status(node: &Node, without_state: Option<Instant>, timeout: Duration) -> NodeStatus {
     let (master, health) = (node.master(), node.health());
     NodeStatus {
         address: master.address(),
         name: master.name,
         reachable: health.reachable(),
-        error: health.error().cloned(),
+        error: health.error(timeout),
         run_id: health.run_id.map(|run| run.to_string()),
         time_offset_ms: health.time_offset_ms,
         warning: health.warning,
@@ -528,6 +531,7 @@ impl Driver {
             .next()
             .and_then(|next| Some((next, nodes(&next)?)));
         view.awaits_agents = self.election.list().awaits_agents;
+        view.node_timeout = self.timing.node_timeout();
         view.stuck_after = self.timing.ttl * STUCK_LEASES;
         view.stuck_since = self
             .election

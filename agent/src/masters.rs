@@ -7,6 +7,7 @@
 mod connection;
 pub mod memory;
 pub mod node;
+mod round_trip;
 pub mod script;
 
 use std::collections::BTreeMap;

@@ -14,6 +14,9 @@ impl Timing {
     /// `crds/src/resource/agent.rs` names it for `kubectl explain`.
     pub const DEFAULT_TTL_MS: u64 = 2_500;
 
+    /// Maximum of [`Timing::node_timeout`].
+    pub const MAX_NODE_TIMEOUT: Duration = Duration::from_millis(500);
+
     /// Returns how far the agent's clock and a node's clock may drift apart during one lease: `ttl/100`, plus 2 ms
     /// because Redis rounds.
     #[must_use]
@@ -40,10 +43,11 @@ impl Timing {
         (self.ttl / 20).max(Duration::from_millis(20))
     }
 
-    /// Timeout of a command that concerns the lock: `ttl/20`, between 50 ms and 500 ms.
+    /// Timeout of a command that concerns the lock: `ttl/8`, between 50 ms and 500 ms. The default lease must bear a
+    /// round trip of 200 ms, and leave time to repeat a renewal.
     #[must_use]
     pub fn node_timeout(&self) -> Duration {
-        (self.ttl / 20).clamp(Duration::from_millis(50), Duration::from_millis(500))
+        (self.ttl / 8).clamp(Duration::from_millis(50), Self::MAX_NODE_TIMEOUT)
     }
 
     /// Timeout of a command that carries records: `ttl/5`, at least [`Timing::node_timeout`]. There may be many

@@ -20,6 +20,7 @@ use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
 use super::connection::{ServerInfo, connect};
+use super::round_trip;
 use super::script::{self, Keys, SharedRequest};
 use crate::clock::{Clock as _, SystemClock};
 use crate::redis::Server;
@@ -50,6 +51,8 @@ pub struct Health {
     reopening: [bool; 2],
     /// Last error of a command connection.
     error: Option<NodeError>,
+    /// Measured round trip, while it exceeds the timeout of the lock's commands.
+    slow_round_trip: Option<Duration>,
     /// Reason why wake messages do not arrive.
     wake_error: Option<NodeError>,
     /// Run ID of the server process.
@@ -71,10 +74,21 @@ impl Health {
         self.up == [true; 2]
     }
 
-    /// Returns the reason why the master cannot be used, or not fully.
+    /// Returns the reason why the master cannot be used, or not fully. `timeout` is that of the lock's commands.
     #[must_use]
-    pub fn error(&self) -> Option<&NodeError> {
-        self.error.as_ref().or(self.wake_error.as_ref())
+    pub fn error(&self, timeout: Duration) -> Option<NodeError> {
+        let slow = self
+            .slow_round_trip
+            .filter(|_| self.error.is_none() || self.has_timed_out());
+        slow.and_then(|measured| round_trip::too_long(measured, timeout))
+            .or_else(|| self.error.clone())
+            .or_else(|| self.wake_error.clone())
+    }
+
+    fn has_timed_out(&self) -> bool {
+        self.error
+            .as_ref()
+            .is_some_and(|error| error.kind == ErrorKind::Timeout)
     }
 }
 
@@ -178,6 +192,7 @@ impl Node {
                 servers: servers.clone(),
                 reconnect: Arc::clone(&sender),
                 retry_delay: RECONNECT,
+                missed_timeout: None,
                 keys: keys.clone(),
                 health: health.clone(),
                 events: events.clone(),
@@ -260,6 +275,8 @@ struct CommandConnection {
     reconnect: Arc<watch::Sender<Server>>,
     /// Delay before the next attempt to connect. Only a reply resets it: a server may connect and refuse every command.
     retry_delay: Duration,
+    /// Timeout that a command has exceeded, until the server is quicker again.
+    missed_timeout: Option<Duration>,
     keys: Keys,
     health: Arc<Mutex<Health>>,
     events: mpsc::UnboundedSender<Event>,
@@ -282,6 +299,12 @@ impl CommandConnection {
             });
             let error = match checked {
                 Ok((connection, info)) => {
+                    // With sentinels, the next late command closes the connection before `serve` has measured.
+                    if self.missed_timeout.is_some() {
+                        let measured = timeout(CONNECT_TIMEOUT, round_trip::measure(&connection));
+                        let measured = self.reject_commands_until(measured).await;
+                        self.record_round_trip(measured.ok().flatten());
+                    }
                     self.up(&master, info);
                     let opened = SystemClock.now();
                     let error = self.serve(connection, master.has_sentinels()).await;
@@ -332,20 +355,23 @@ impl CommandConnection {
     async fn serve(&mut self, connection: Connection, has_sentinels: bool) -> Option<NodeError> {
         let keys = self.keys.clone();
         let mut calls = FuturesUnordered::new();
+        let mut pings = FuturesUnordered::new();
         let broken = loop {
-            let is_late = locked(&self.health)
-                .error
-                .as_ref()
-                .is_some_and(|error| error.kind == ErrorKind::Timeout);
+            if self.missed_timeout.is_some() && pings.is_empty() {
+                let connection = connection.clone();
+                pings.push(async move {
+                    sleep(PING_DELAY).await;
+                    round_trip::measure(&connection).await
+                });
+            }
             tokio::select! {
-                // A follower may send nothing for minutes. The server must not count as late for so long.
-                true = answers(&connection), if is_late && calls.is_empty() => locked(&self.health).error = None,
+                Some(measured) = pings.next() => self.record_round_trip(measured),
                 command = self.commands.recv() => {
                     let Some(command) = command else { break None };
                     let (connection, keys) = (connection.clone(), &keys);
                     calls.push(async move {
                         let run = script::run(&connection, keys, &command.request);
-                        (command.call, timeout(command.timeout, run).await)
+                        (command.call, timeout(command.timeout, run).await.map_err(|_| command.timeout))
                     });
                 }
                 Some((call, result)) = calls.next(), if !calls.is_empty() => match result {
@@ -365,7 +391,8 @@ impl CommandConnection {
                             break Some(error);
                         }
                     }
-                    Err(_) => {
+                    Err(missed) => {
+                        self.missed_timeout = Some(missed);
                         let error = NodeError { kind: ErrorKind::Timeout, message: "no answer".into() };
                         self.answer(call, Err(error.kind));
                         locked(&self.health).error = Some(error.clone());
@@ -382,7 +409,7 @@ impl CommandConnection {
             }
         };
         // It is unknown whether these commands were executed. The protocol treats this like a missing response.
-        drop(connection);
+        drop((pings, connection));
         while let Some((call, result)) = calls.next().await {
             match result {
                 Ok(Ok(reply)) => self.answer(call, Ok(reply)),
@@ -402,9 +429,25 @@ impl CommandConnection {
         _ = self.events.send(Event::Reply { call, result });
     }
 
+    fn record_round_trip(&mut self, measured: Option<Duration>) {
+        let Some(measured) = measured else { return };
+        self.missed_timeout.take_if(|missed| measured < *missed);
+        let mut health = locked(&self.health);
+        // A follower may send nothing for minutes. The server must not count as silent for so long.
+        health
+            .error
+            .take_if(|error| error.kind == ErrorKind::Timeout);
+        if self.lane == Lane::Lock {
+            let steady = round_trip::steady(health.slow_round_trip, measured);
+            health.slow_round_trip = self.missed_timeout.map(|_| steady);
+        }
+    }
+
     fn record_reply(&mut self, reply: &Reply) {
         self.retry_delay = RECONNECT;
+        self.missed_timeout = None;
         let mut health = locked(&self.health);
+        health.slow_round_trip.take_if(|_| self.lane == Lane::Lock);
         health.error = None;
         health.time_offset_ms = Some(offset_ms(reply.time));
         let known = health.run_id.as_deref();
@@ -475,13 +518,6 @@ impl CommandConnection {
 
 fn closed() -> NodeError {
     classify_io(&std::io::ErrorKind::ConnectionReset.into())
-}
-
-/// Returns whether the server answers a ping, after a moment.
-async fn answers(connection: &Connection) -> bool {
-    sleep(PING_DELAY).await;
-    let answer = redis::cmd("PING").exec_async(&mut connection.clone()).await;
-    answer.is_ok()
 }
 
 /// Task of the connection that subscribes to wake messages.

@@ -24,8 +24,9 @@ use super::error::{NodeError, classify_io};
 use super::tcp::tcp;
 use super::tls::{self, Tls};
 
-/// Timeout for connecting, including the handshake: five round trips with TLS, and four more to ask a sentinel.
-pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout for connecting, including the handshake: five round trips with TLS, and four more to ask a sentinel. Each
+/// may take 200 ms.
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Part of the error of a server at its `maxclients`.
 const TOO_MANY_CLIENTS: &str = "max number of clients";

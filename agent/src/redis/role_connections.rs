@@ -15,6 +15,9 @@ use crate::redis::error::{NodeError, classify};
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Timeout for the check of an open connection.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Connections by role.
 #[derive(Debug, Default)]
 pub struct RoleConnections {
@@ -75,7 +78,7 @@ impl RoleConnections {
 }
 
 async fn is_alive(mut connection: Connection) -> bool {
-    timeout(CONNECT_TIMEOUT, check(&mut connection))
+    timeout(CHECK_TIMEOUT, check(&mut connection))
         .await
         .is_ok_and(|answer| answer.is_ok())
 }

@@ -1,0 +1,41 @@
+//! Measures the round trip to a master that was late. This tells a distant master from one that has stalled.
+
+use std::time::Duration;
+
+use cabloy_redlock::{ErrorKind, Timing};
+use tokio::time::Instant;
+
+use crate::redis::dial::Connection;
+use crate::redis::error::NodeError;
+
+/// Returns the quicker of two pings, because the first may wait for the end of a stall. `None` if one fails.
+pub(super) async fn measure(connection: &Connection) -> Option<Duration> {
+    let ping = async || {
+        let sent = Instant::now();
+        let answer = redis::cmd("PING").exec_async(&mut connection.clone()).await;
+        answer.ok().map(|()| sent.elapsed())
+    };
+    Some(ping().await?.min(ping().await?))
+}
+
+/// Returns the round trip to report. A small change keeps the known one, or each poll would write the status.
+pub(super) fn steady(known: Option<Duration>, measured: Duration) -> Duration {
+    let near = known.filter(|known| known.abs_diff(measured) < *known / 5);
+    near.unwrap_or(measured)
+}
+
+/// Returns an error if this round trip exceeds the timeout that follows from the lease.
+pub(super) fn too_long(round_trip: Duration, timeout: Duration) -> Option<NodeError> {
+    let fix = if round_trip < Timing::MAX_NODE_TIMEOUT {
+        "write agent.election.ttl: 10s, or give role redlock a nearer server"
+    } else {
+        "no agent.election.ttl allows that, so give role redlock a nearer server"
+    };
+    let [measured, limit] = [round_trip, timeout].map(|span| span.as_millis());
+    (measured >= limit).then(|| NodeError {
+        kind: ErrorKind::Timeout,
+        message: format!(
+            "a round trip takes {measured} ms, and the lease allows {limit} ms: {fix}"
+        ),
+    })
+}
