@@ -1,19 +1,23 @@
 //! History of runs. It is kept beside the ledger, and no run waits for it.
 //!
 //! Each master has a copy, in capped [`lists`]. A reader combines the copies, so one master is enough. `keep` appends
-//! rows in batches, and `repair` fills the lists of a master that is new or has lost its data.
+//! rows in batches, and `repair` fills the lists of a master that is new or has lost its data. `retention` decides
+//! which rows stay, and `trim` removes the others.
 
 mod keep;
 pub mod lists;
 mod repair;
+mod retention;
+mod trim;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_config::RunHistory;
+use cabloy_crds::agent_config::{AgentFile, RunHistory};
 use cabloy_crds::agent_status::Problem;
-use cabloy_crds::history::{History, Row};
+use cabloy_crds::history::{History, Row, STARTUP_PREFIX};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
@@ -22,14 +26,21 @@ use tokio::sync::Notify;
 
 pub use self::keep::keep_history;
 use self::lists::{Batch, Lists, MemoryLists};
+use self::retention::{LAST_ROWS, Memory, Retention};
 use crate::config::files::LoadedConfig;
 use crate::masters::memory::MemoryMaster;
 use crate::redis::Server;
-use crate::redis::error::NodeError;
+use crate::redis::error::{NodeError, classify_io};
 use crate::redis::role_connections::RoleConnections;
 
 /// Maximum size of the rows that wait for a master, in bytes. Beyond half of it, only failures are added.
 const MAX_PENDING: usize = 4 << 20;
+
+/// Time for which readers skip a master that has not answered.
+const SILENT_FOR: Duration = Duration::from_secs(10);
+
+/// Time for which the history leaves the memory to the app after it has given way.
+const GIVES_WAY_FOR: Duration = Duration::from_mins(10);
 
 /// History of this agent's app.
 #[derive(Debug, Default)]
@@ -51,6 +62,26 @@ struct State {
     errors: BTreeMap<String, NodeError>,
     /// Addresses of masters that lack rows, because a write has failed.
     behind: BTreeSet<String>,
+    /// Time of the last timeout of masters that have not answered since.
+    silent: BTreeMap<String, Instant>,
+    /// Last time at which a master was short of memory.
+    short: BTreeMap<String, Instant>,
+    /// Addresses of masters that keep fewer rows, because their memory is unknown.
+    unmeasured: BTreeSet<String>,
+}
+
+impl State {
+    fn is_silent(&self, master: &Server) -> bool {
+        self.silent
+            .get(&master.address())
+            .is_some_and(|at| at.elapsed() < SILENT_FOR)
+    }
+
+    fn was_short(&self, master: &Server) -> bool {
+        self.short
+            .get(&master.address())
+            .is_some_and(|at| at.elapsed() < GIVES_WAY_FOR)
+    }
 }
 
 impl HistoryLog {
@@ -124,9 +155,12 @@ impl HistoryLog {
             });
         }
         let masters = masters(loaded);
-        let reads = masters
-            .iter()
-            .map(async |it| self.lists(loaded, it).await?.read(&name).await);
+        let reads = masters.iter().map(async |master| {
+            if self.state().is_silent(master) {
+                return Err(classify_io(&std::io::ErrorKind::TimedOut.into()));
+            }
+            self.lists(loaded, master).await?.read(&name).await
+        });
         let (mut texts, mut errors) = (
             of(&self.state().pending).collect::<BTreeSet<_>>(),
             Vec::new(),
@@ -168,7 +202,19 @@ impl HistoryLog {
             message: format!("the history of runs is not saved: {}", explain(error)),
             path: Some(address.clone()),
         };
-        refusals.map(problem).collect()
+        let unmeasured = state
+            .unmeasured
+            .iter()
+            .filter(|address| !state.errors.contains_key(*address));
+        let shortened = unmeasured.map(|address| Problem {
+            reason: ProblemKind::HistoryNotSaved,
+            message: format!(
+                "only the last {LAST_ROWS} runs are saved, because the free memory is unknown: allow +info for the \
+                 Redis user, or set history.runs to {LAST_ROWS}"
+            ),
+            path: Some(address.clone()),
+        });
+        refusals.map(problem).chain(shortened).collect()
     }
 
     async fn lists<'a>(
@@ -176,14 +222,43 @@ impl HistoryLog {
         loaded: &'a LoadedConfig,
         master: &Server,
     ) -> Result<Lists<'a>, NodeError> {
+        let connection = self.connections.connection(&master.address(), master).await;
+        match &connection {
+            Err(error) if error.kind == ErrorKind::Timeout => {
+                self.state().silent.insert(master.address(), Instant::now())
+            }
+            _ => self.state().silent.remove(&master.address()),
+        };
         Ok(Lists {
-            connection: self
-                .connections
-                .connection(&master.address(), master)
-                .await?,
+            connection: connection?,
             cluster: &loaded.file.cluster,
             limits: loaded.file.history,
+            memory: Memory::Unknown,
         })
+    }
+
+    /// Returns the lists of a master for writing.
+    async fn measured_lists<'a>(
+        &self,
+        loaded: &'a LoadedConfig,
+        master: &Server,
+    ) -> Result<Lists<'a>, NodeError> {
+        let mut lists = self.lists(loaded, master).await?;
+        lists.memory = lists.measure().await?;
+        let mut state = self.state();
+        state.unmeasured.remove(&master.address());
+        match lists.memory {
+            Memory::NearlyFull | Memory::Full => {
+                _ = state.short.insert(master.address(), Instant::now())
+            }
+            // The master may take writes only because the history has given way.
+            Memory::Unknown if state.was_short(master) => lists.memory = Memory::Full,
+            Memory::Unknown if lists.limits.runs > LAST_ROWS => {
+                _ = state.unmeasured.insert(master.address())
+            }
+            Memory::Unknown | Memory::Ample => {}
+        }
+        Ok(lists)
     }
 
     /// Records the result of a write to a master.
@@ -210,6 +285,20 @@ fn masters(loaded: &LoadedConfig) -> Vec<Server> {
     by_address.into_values().collect()
 }
 
+/// Returns the names of the histories of all schedules and startup tasks.
+fn names(file: &AgentFile) -> Vec<Arc<str>> {
+    let schedules = file
+        .schedules
+        .iter()
+        .map(|schedule| &schedule.name)
+        .chain(&file.unusable_schedules);
+    let startups = file
+        .startups
+        .iter()
+        .map(|task| format!("{STARTUP_PREFIX}{}", task.name));
+    schedules.cloned().chain(startups).map(Arc::from).collect()
+}
+
 fn explain(error: &NodeError) -> String {
     match error.kind {
         ErrorKind::NoPermission => {
@@ -222,12 +311,9 @@ fn explain(error: &NodeError) -> String {
 
 /// Returns the rows within the limits, the newest first, and each run once.
 fn combine(texts: BTreeSet<String>, limits: RunHistory, now: Timestamp) -> Vec<Row> {
-    let oldest = now
-        .as_millisecond()
-        .saturating_sub_unsigned(limits.max_age_ms);
-    let rows = texts.into_iter().filter_map(|it| lists::decode(&it));
-    let mut rows: Vec<_> = rows
-        .filter(|it| it.end.as_millisecond() >= oldest)
+    let mut rows: Vec<_> = texts
+        .into_iter()
+        .filter_map(|text| lists::decode(&text))
         .collect();
     // If a leader dies before it has saved a result, the next one writes another row. The first one has the output.
     rows.sort_by_key(|it| it.end);
@@ -237,6 +323,9 @@ fn combine(texts: BTreeSet<String>, limits: RunHistory, now: Timestamp) -> Vec<R
         seen.insert((tick, id.map(str::to_owned), it.start, it.pod.clone()))
     });
     rows.sort_by_key(|it| Reverse(it.end));
+    let retention = Retention::new(limits, Memory::Ample);
+    let recent = rows.partition_point(|row| row.end.as_millisecond() >= retention.oldest_ms(now));
+    rows.truncate(recent.max(retention.spared as usize));
     let mut counts = [0, 0];
     rows.retain_mut(|it| {
         it.output.take_if(|_| !limits.output);
@@ -274,7 +363,7 @@ mod tests {
     fn successes_push_out_no_failure_and_old_rows_go() {
         let limits = RunHistory {
             runs: 2,
-            max_age_ms: 90_000,
+            max_age_ms: Some(90_000),
             output: false,
         };
         let mut rows = vec![row(5, 5, Ending::Failed), row(20, 20, Ending::Missed)];

@@ -72,7 +72,7 @@ async fn flush(shared: &AgentState, failed: &mut BTreeMap<String, Instant>) {
     log.state().behind.extend(failed.keys().cloned());
     let now = shared.time();
     let writes = masters.iter().map(async |it| {
-        log.lists(&loaded, it)
+        log.measured_lists(&loaded, it)
             .await?
             .write(&batch, false, now)
             .await

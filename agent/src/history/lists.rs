@@ -9,8 +9,9 @@ use cabloy_crds::names::KEY_PREFIX;
 use cabloy_redlock::ErrorKind;
 use cabloy_redlock::node_sets::Epoch;
 use jiff::Timestamp;
-use redis::{AsyncCommands as _, Script};
+use redis::{AsyncCommands as _, InfoDict, Script};
 
+use super::retention::{ABANDONED_MS, Memory, Retention};
 use crate::redis::dial::Connection;
 use crate::redis::error::NodeError;
 
@@ -60,9 +61,48 @@ pub(super) struct Lists<'a> {
     pub connection: Connection,
     pub cluster: &'a str,
     pub limits: RunHistory,
+    pub memory: Memory,
 }
 
 impl Lists<'_> {
+    pub(super) fn retention(&self) -> Retention {
+        Retention::new(self.limits, self.memory)
+    }
+
+    /// Reads how much memory the server has left.
+    pub(super) async fn measure(&mut self) -> Result<Memory, NodeError> {
+        let info = redis::cmd("INFO")
+            .arg("memory")
+            .query_async::<InfoDict>(&mut self.connection)
+            .await;
+        match info.map_err(NodeError::from) {
+            Ok(info) => {
+                if let Some((used, limit)) = info.get("used_memory").zip(info.get("maxmemory")) {
+                    return Ok(Memory::of(used, limit));
+                }
+            }
+            // A passing error must not cost rows.
+            Err(error)
+                if error.is_temporary_refusal()
+                    || !matches!(error.kind, ErrorKind::NoPermission | ErrorKind::Protocol) =>
+            {
+                return Err(error);
+            }
+            Err(_) => {}
+        }
+        // This writes nothing, because the key does not exist. A full server still refuses it.
+        let mut probe = redis::cmd("SET");
+        probe.arg(self.key("", false)).arg("").arg("XX");
+        match probe
+            .exec_async(&mut self.connection)
+            .await
+            .map_err(NodeError::from)
+        {
+            Err(error) if error.kind == ErrorKind::OutOfMemory => Ok(Memory::Full),
+            answer => answer.map(|()| Memory::Unknown),
+        }
+    }
+
     /// Returns the key that names the set of masters whose history the server has. The keys of lists begin with it.
     /// They have no epoch, so a master that stays in the next set keeps them.
     fn mark_key(&self) -> String {
@@ -85,7 +125,7 @@ impl Lists<'_> {
         set.arg(self.mark_key())
             .arg(epoch)
             .arg("PX")
-            .arg(self.limits.max_age_ms);
+            .arg(self.retention().max_age_ms);
         Ok(set.query_async(&mut self.connection).await?)
     }
 
@@ -112,27 +152,96 @@ impl Lists<'_> {
         now: Timestamp,
     ) -> Result<(), NodeError> {
         let lists: Vec<_> = batch.iter().filter(|(_, rows)| !rows.is_empty()).collect();
-        let RunHistory {
-            runs, max_age_ms, ..
-        } = self.limits;
-        for lists in lists.chunks(MAX_LISTS_PER_CALL) {
-            // A user who may push but not trim would let the lists grow without end.
-            let () = self.connection.ltrim(self.key("", false), 0, 0).await?;
-            let mut call = WRITE.prepare_invoke();
-            call.arg(runs).arg(max_age_ms);
-            call.arg(now.as_millisecond().saturating_sub_unsigned(max_age_ms));
-            call.arg(if merges { "merge" } else { "append" });
-            for ((name, of_failures), rows) in lists {
-                call.key(self.key(name, *of_failures)).arg(rows.len());
-                rows.iter().for_each(|row| _ = call.arg(row));
+        for (index, lists) in lists.chunks(MAX_LISTS_PER_CALL).enumerate() {
+            // A large batch or a copy may use up the memory that was free at its start.
+            if (merges || index > 0) && self.memory == Memory::Ample {
+                self.memory = self.measure().await?;
             }
-            if !call.invoke_async::<bool>(&mut self.connection).await? {
+            if self.memory.is_short() {
                 return Err(NodeError {
                     kind: ErrorKind::OutOfMemory,
                     message: "more than 90 % of maxmemory is used".to_owned(),
                 });
             }
+            // A user who may push but not trim would let the lists grow without end.
+            let () = self.connection.ltrim(self.key("", false), 0, 0).await?;
+            self.apply(lists, self.retention(), merges, now).await?;
         }
         Ok(())
+    }
+
+    /// Trims the lists of `names`, and those of names that were removed. A hash has all names, because the user may
+    /// lack the permission to search for keys.
+    pub(super) async fn trim(
+        &mut self,
+        names: &[Arc<str>],
+        now: Timestamp,
+    ) -> Result<(), NodeError> {
+        let (index, retention) = (format!("{}:names", self.mark_key()), self.retention());
+        self.trim_to(names, retention, now).await?;
+        let known: BTreeMap<String, String> = self.connection.hgetall(&index).await?;
+        let removed = known
+            .into_keys()
+            .map(Arc::from)
+            .filter(|name| !names.contains(name));
+        for name in removed.collect::<Vec<_>>() {
+            if self
+                .trim_to(&[Arc::clone(&name)], retention.of_removed(), now)
+                .await?
+                == 0
+            {
+                let () = self.connection.hdel(&index, &*name).await?;
+            }
+        }
+        let mut update = redis::pipe();
+        if retention.max_rows == 0 {
+            update.del(&[index, self.mark_key()]);
+        } else {
+            for name in names {
+                update.hset(&index, &**name, "");
+            }
+            update.cmd("PEXPIRE").arg(&index).arg(ABANDONED_MS);
+        }
+        Ok(update.exec_async(&mut self.connection).await?)
+    }
+
+    async fn trim_to(
+        &mut self,
+        names: &[Arc<str>],
+        retention: Retention,
+        now: Timestamp,
+    ) -> Result<usize, NodeError> {
+        let both = |name| {
+            [false, true].map(|of_failures| ((Arc::clone(name), of_failures), VecDeque::new()))
+        };
+        let empty: Batch = names.iter().flat_map(both).collect();
+        self.apply(&Vec::from_iter(&empty), retention, false, now)
+            .await
+    }
+
+    /// Runs the script. Returns the number of lists that exist afterwards.
+    async fn apply(
+        &mut self,
+        lists: &[(&ListId, &VecDeque<String>)],
+        retention: Retention,
+        merges: bool,
+        now: Timestamp,
+    ) -> Result<usize, NodeError> {
+        let mut existing = 0;
+        for lists in lists.chunks(MAX_LISTS_PER_CALL) {
+            let mut call = WRITE.prepare_invoke();
+            call.arg(retention.max_rows).arg(retention.oldest_ms(now));
+            call.arg(retention.spared).arg(ABANDONED_MS);
+            call.arg(if merges { "merge" } else { "append" });
+            for ((name, of_failures), rows) in lists {
+                let newest = rows
+                    .iter()
+                    .skip(rows.len().saturating_sub(retention.max_rows as usize));
+                call.key(self.key(name, *of_failures)).arg(newest.len());
+                newest.for_each(|row| _ = call.arg(row));
+            }
+            existing += call.invoke_async::<usize>(&mut self.connection).await?;
+        }
+        Ok(existing)
     }
 }

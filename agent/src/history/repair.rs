@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::history::STARTUP_PREFIX;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use super::lists::{Batch, Lists};
-use super::masters;
+use super::trim::Trims;
+use super::{masters, names};
 use crate::config::files::LoadedConfig;
 use crate::redis::Server;
 use crate::redis::error::NodeError;
@@ -22,11 +22,12 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// ledger has moved, and any agent may lead then.
 const FORMER_MASTERS_KEPT: Duration = Duration::from_mins(10);
 
-/// Repairs the lists of all masters while this agent leads. Never returns.
+/// Trims and repairs the lists of all masters while this agent leads. Never returns.
 pub(super) async fn keep_complete(shared: &AgentState) {
     let (log, mut config) = (&shared.history, shared.config.clone());
     // Present and former masters by address, each with the time at which the file last had it.
     let mut sources: BTreeMap<String, (Server, Instant)> = BTreeMap::new();
+    let mut trims = Trims::default();
     loop {
         let loaded = config.borrow_and_update().loaded.clone();
         if let Some(loaded) = loaded {
@@ -37,7 +38,13 @@ pub(super) async fn keep_complete(shared: &AgentState) {
                     .iter()
                     .map(|it| (it.address(), (it.clone(), Instant::now()))),
             );
-            let works = shared.leading_token().is_some() && loaded.file.history.runs > 0;
+            let leads = shared.leading_token().is_some();
+            if leads || is_leaderless(shared) {
+                trims.trim(shared, &loaded, &masters).await;
+            } else {
+                trims = Trims::default();
+            }
+            let works = leads && loaded.file.history.runs > 0;
             if works {
                 let sources: Vec<_> = sources.values().map(|(master, _)| master).collect();
                 repair(shared, &loaded, &masters, &sources).await;
@@ -45,6 +52,7 @@ pub(super) async fn keep_complete(shared: &AgentState) {
             let is_used = |address: &str| works && masters.iter().any(|it| it.address() == address);
             log.connections.retain(is_used);
             let mut state = log.state();
+            state.unmeasured.retain(|address| is_used(address));
             let has_rows = !state.pending.is_empty();
             state
                 .errors
@@ -57,23 +65,20 @@ pub(super) async fn keep_complete(shared: &AgentState) {
     }
 }
 
+/// Returns whether no agent leads. A full master may be the cause, until the history gives way.
+fn is_leaderless(shared: &AgentState) -> bool {
+    shared
+        .elector()
+        .is_some_and(|elector| elector.status().leader.is_none())
+}
+
 async fn repair(
     shared: &AgentState,
     loaded: &LoadedConfig,
     masters: &[Server],
     sources: &[&Server],
 ) {
-    let (log, file) = (&shared.history, &loaded.file);
-    let startups = file
-        .startups
-        .iter()
-        .map(|it| format!("{STARTUP_PREFIX}{}", it.name).into());
-    let names: Vec<Arc<str>> = file
-        .schedules
-        .iter()
-        .map(|it| it.name.as_str().into())
-        .chain(startups)
-        .collect();
+    let (log, names) = (&shared.history, names(&loaded.file));
     let epoch = loaded
         .masters
         .sets
@@ -82,9 +87,13 @@ async fn repair(
         .max()
         .unwrap_or_default();
     for master in masters.iter().filter(|_| !names.is_empty()) {
-        let Ok(mut lists) = log.lists(loaded, master).await else {
+        let Ok(mut lists) = log.measured_lists(loaded, master).await else {
             continue;
         };
+        // A copy would take back the memory that the history has just freed.
+        if log.state().was_short(master) {
+            continue;
+        }
         let is_behind = log.state().behind.contains(&master.address());
         if !is_behind && lists.is_marked(epoch).await.unwrap_or(true) {
             continue;

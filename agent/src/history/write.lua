@@ -1,18 +1,10 @@
--- Adds rows to lists of the history. A row is `<end in ms> <JSON>`, and the newest row of a list is its first.
--- KEYS: the lists. ARGV: 1 the maximum number of rows, 2 their maximum age in ms, 3 the end of the oldest row to keep,
--- 4 "merge" if the rows may be there already or may be old. Then for each list the number of its rows, and the rows,
--- the oldest first. Returns 0 without a write if the server is nearly full.
-local limit, age, oldest, merges = assert(tonumber(ARGV[1])), ARGV[2], tonumber(ARGV[3]), ARGV[4] == 'merge'
-
--- The history must not take the memory that the ledger and the app need.
-local info = redis.pcall('INFO', 'memory')
-if type(info) == 'string' then
-    local used = tonumber(string.match(info, 'used_memory:(%d+)')) or 0
-    local most = tonumber(string.match(info, '\nmaxmemory:(%d+)')) or 0
-    if most > 0 and used > most * 0.9 then
-        return 0
-    end
-end
+-- Adds rows to lists of the history, and trims them. A row is `<end in ms> <JSON>`. The newest row is the first.
+-- KEYS: the lists. ARGV: 1 the maximum number of rows, 2 the end of the oldest row to keep, 3 the number of rows that
+-- stay at any age, 4 the lifetime of a list with such rows in ms, 5 "merge" if the rows may be there already or may be
+-- old. Then for each list the number of its new rows, and the rows, the oldest first.
+-- Returns the number of lists that still exist. Without new rows, it also works on a full server.
+local limit, oldest, spared = assert(tonumber(ARGV[1])), assert(tonumber(ARGV[2])), assert(tonumber(ARGV[3]))
+local lifetime, merges = ARGV[4], ARGV[5] == 'merge'
 
 local function time_of(row)
     return tonumber(string.match(row, '^%d+')) or 0
@@ -32,7 +24,32 @@ local function merged(key, rows)
     return all
 end
 
-local at = 5
+-- Keeps at most `kept` rows, and drops old ones. Returns whether any are left.
+local function trim(key, kept)
+    redis.call('LTRIM', key, 0, kept - 1)
+    local last = redis.call('LRANGE', key, -1, -1)[1]
+    if last and kept > spared and time_of(last) < oldest then
+        local rows = redis.call('LRANGE', key, 0, kept - 1)
+        kept = #rows
+        while kept > spared and time_of(rows[kept]) < oldest do
+            kept = kept - 1
+        end
+        redis.call('LTRIM', key, 0, kept - 1)
+    end
+    if not last or kept == 0 then
+        redis.call('DEL', key)
+        return false
+    end
+    if spared > 0 then
+        redis.call('PEXPIRE', key, lifetime)
+    else
+        local newest = math.max(time_of(redis.call('LRANGE', key, 0, 0)[1]), time_of(last))
+        redis.call('PEXPIRE', key, string.format('%d', newest - oldest))
+    end
+    return true
+end
+
+local at, existing = 6, 0
 for _, key in ipairs(KEYS) do
     local count = tonumber(ARGV[at])
     local rows = {unpack(ARGV, at + 1, at + count)}
@@ -43,13 +60,11 @@ for _, key in ipairs(KEYS) do
         rows = merged(key, rows)
         kept = math.min(limit, #rows)
     end
-    redis.call('LPUSH', key, unpack(rows, math.max(1, #rows - limit + 1)))
-    redis.call('LTRIM', key, 0, kept - 1)
-    local last = redis.call('LRANGE', key, -1, -1)[1]
-    while last and time_of(last) < oldest do
-        redis.call('LTRIM', key, 0, -2)
-        last = redis.call('LRANGE', key, -1, -1)[1]
+    if count > 0 then
+        redis.call('LPUSH', key, unpack(rows, math.max(1, #rows - limit + 1)))
     end
-    redis.call('PEXPIRE', key, age)
+    if trim(key, kept) then
+        existing = existing + 1
+    end
 end
-return 1
+return existing

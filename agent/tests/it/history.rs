@@ -6,7 +6,7 @@ use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;
 use serde_json::{Value, json};
 
-use crate::harness::{Agent, Answer, SOON, Stage, TTL_MS, leader, schedule, startup};
+use crate::harness::{Agent, Answer, RARELY_MS, SOON, Stage, TTL_MS, leader, schedule, startup};
 
 const FAILURES: &str = "cabloy:{prod/shop}:history:report:failures";
 const RUNS: &str = "cabloy:{prod/shop}:history:report:runs";
@@ -229,4 +229,135 @@ async fn rows_beyond_their_age_leave_redis() {
         .await;
     assert!(stage.redis[0].run::<u64>(&["LLEN", RUNS]) < 30);
     assert_eq!(stage.redis[0].run::<u64>(&["EXISTS", FAILURES]), 0);
+}
+
+/// Returns a stage whose schedule `report` does not tick. It has 40 rows of 20 kB, a week apart or a second.
+fn with_rows(is_weekly: bool) -> Stage {
+    let stage = Stage::new(1);
+    let step = if is_weekly { 7 * 86_400 } else { 1 };
+    for age in (1..=40).rev() {
+        let end = jiff::Timestamp::now() - jiff::SignedDuration::from_secs(age * step);
+        let row = Row {
+            tick: Some(end),
+            output: Some("x".repeat(20_000)),
+            ..Row::new(Ending::Done, end)
+        };
+        let () = stage.redis[0].run(&[
+            "LPUSH",
+            RUNS,
+            &format!("{} {}", end.as_millisecond(), json!(row)),
+        ]);
+    }
+    let () = stage.redis[0].run(&["EXPIRE", RUNS, "3600"]);
+    stage
+        .files
+        .edit(|file| file["schedules"] = json!([schedule("report", RARELY_MS)]));
+    stage
+}
+
+async fn until_rows(redis: &Redis, count: u64) {
+    wait::until(&format!("{count} rows"), SOON, async || {
+        let stored: u64 = redis.run(&["LLEN", RUNS]);
+        (stored == count).then_some(()).ok_or(stored)
+    })
+    .await;
+}
+
+/// Sets `maxmemory` so that this share of it is used.
+fn fill(redis: &Redis, percent: u64) {
+    let info: redis::InfoDict = redis.run(&["INFO", "memory"]);
+    let limit = info.get::<u64>("used_memory").unwrap() * 100 / percent;
+    let () = redis.run(&["CONFIG", "SET", "maxmemory", &limit.to_string()]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lower_limit_trims_without_a_run_also_the_rows_of_a_removed_schedule() {
+    let stage = with_rows(false);
+    let agent = stage.agent("a").start();
+    agent.until_standing().await;
+    for (name, runs) in [("report", 30), ("renamed", 3), ("renamed", 0)] {
+        stage.files.edit(|file| {
+            file["history"] = json!({"runs": runs});
+            file["schedules"][0]["name"] = json!(name);
+        });
+        until_rows(&stage.redis[0], runs).await;
+    }
+    wait::until("no key of the history", SOON, async || {
+        stage.redis[0]
+            .run::<Vec<String>>(&["KEYS", "*history*"])
+            .is_empty()
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_last_ten_rows_stay_at_any_age_until_max_age_is_written_or_the_schedule_goes() {
+    for (field, value) in [
+        ("history", json!({"maxAgeMs": 720 * 3_600_000_u64})),
+        ("schedules", json!([schedule("other", RARELY_MS)])),
+    ] {
+        let stage = with_rows(true);
+        let (agent, redis) = (stage.agent("a").start(), &stage.redis[0]);
+        let days_left = || redis.run::<i64>(&["TTL", RUNS]) / 86_400;
+        until_rows(redis, 10).await;
+        assert_eq!(history(&agent, "report", |_| true).await.rows.len(), 10);
+        assert!(days_left() > 366);
+        stage.files.edit(|file| file[field] = value);
+        until_rows(redis, 4).await;
+        assert_eq!(days_left(), 22);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_history_gives_way_as_the_app_fills_redis() {
+    let stage = with_rows(false);
+    let (agent, redis) = (stage.agent("a").start(), &stage.redis[0]);
+    let () = redis.run(&["SETRANGE", "app", "30000000", "x"]);
+    agent.until_standing().await;
+    for (percent, rows) in [(93, 10), (101, 0)] {
+        fill(redis, percent);
+        until_rows(redis, rows).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_history_stays_small_if_the_memory_is_unknown_and_gives_way_also_without_a_leader() {
+    let stage = with_rows(false);
+    let redis = &stage.redis[0];
+    let () = redis.run(&["ACL", "SETUSER", "default", "-@dangerous", "+config|set"]);
+    stage
+        .files
+        .edit(|file| file["schedules"][0]["everyMs"] = json!(100));
+    let agent = stage.agent("a").start();
+    let status = agent
+        .until("many runs", |status| {
+            status.schedules.iter().any(|report| report.done > 30)
+        })
+        .await;
+    assert_eq!(redis.run::<u64>(&["LLEN", RUNS]), 10);
+    assert!(
+        status.more_problems[0].message.contains("allow +info"),
+        "{status:#?}"
+    );
+    agent.kill();
+    let () = redis.run(&["CONFIG", "SET", "maxmemory", "1"]);
+    let _next = stage.agent("b").start();
+    until_rows(redis, 0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn readers_do_not_wait_in_turn_for_a_silent_master() {
+    let stage = failing_once(Stage::new(3));
+    let agent = stage.agent("a").start();
+    history(&agent, "report", |rows| !rows.is_empty()).await;
+    stage.redis[2].pause();
+    let reads = (0..48).map(|_| history(&agent, "report", |rows| !rows.is_empty()));
+    let reads = tokio::time::timeout(SOON, futures::future::join_all(reads));
+    for read in reads.await.unwrap() {
+        assert!(
+            read.problem
+                .unwrap()
+                .contains(&stage.redis[2].addr().to_string())
+        );
+    }
 }

@@ -11,8 +11,9 @@ use crate::enums::{Language, ReceiverType};
 pub struct RunHistory {
     /// Maximum number of failures, and of other runs. With 0, agents keep no history.
     pub runs: u32,
-    /// Maximum age of a row in milliseconds.
-    pub max_age_ms: u64,
+    /// Maximum age of a row in milliseconds, if the user has written one. The default spares the last rows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_age_ms: Option<u64>,
     /// Whether rows have the start of the app's answer.
     pub output: bool,
 }
@@ -26,7 +27,7 @@ impl Default for RunHistory {
     fn default() -> Self {
         Self {
             runs: 200,
-            max_age_ms: 720 * 3_600_000,
+            max_age_ms: None,
             output: false,
         }
     }

@@ -15,7 +15,7 @@ pub struct History {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000))]
     pub runs: Option<i32>,
-    /// Maximum age of a run. Default 720h.
+    /// Maximum age of a run. Default 720h, except for the last ten runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("1s", "8760h"))]
     pub max_age: Option<Duration>,

@@ -21,7 +21,7 @@ pub(super) fn history(written: Option<&History>) -> RunHistory {
         runs: runs
             .and_then(|it| it.try_into().ok())
             .unwrap_or(default.runs),
-        max_age_ms: max_age.map_or(default.max_age_ms, Duration::as_millis),
+        max_age_ms: max_age.map(Duration::as_millis),
         output: output.unwrap_or(default.output),
     }
 }

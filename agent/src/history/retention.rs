@@ -1,0 +1,74 @@
+//! Decides which rows a master keeps. The history must not take the memory that the ledger and the app need.
+
+use cabloy_crds::agent_config::RunHistory;
+use jiff::Timestamp;
+
+/// Number of rows that stay if memory is short or unknown, and that the default age spares.
+pub(super) const LAST_ROWS: u32 = 10;
+
+const DAY_MS: u64 = 86_400_000;
+
+const DEFAULT_MAX_AGE_MS: u64 = 30 * DAY_MS;
+
+/// Maximum time for which spared rows stay after the last agent of the app has gone.
+pub(super) const ABANDONED_MS: u64 = 400 * DAY_MS;
+
+/// Free memory of a master.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Memory {
+    Ample,
+    /// The master takes writes, but does not report its memory.
+    Unknown,
+    NearlyFull,
+    Full,
+}
+
+impl Memory {
+    /// Judges the figures of `INFO`. A `limit` of 0 means none.
+    pub(super) fn of(used: u64, limit: u64) -> Self {
+        match used.saturating_mul(100).checked_div(limit) {
+            Some(97..) => Self::Full,
+            Some(90..) => Self::NearlyFull,
+            _ => Self::Ample,
+        }
+    }
+
+    pub(super) fn is_short(self) -> bool {
+        matches!(self, Self::NearlyFull | Self::Full)
+    }
+}
+
+/// Rows that a list keeps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Retention {
+    pub max_rows: u32,
+    pub max_age_ms: u64,
+    /// Number of newest rows that stay at any age.
+    pub spared: u32,
+}
+
+impl Retention {
+    /// Returns the retention for a schedule or startup task that exists.
+    pub(super) fn new(limits: RunHistory, memory: Memory) -> Self {
+        Self {
+            max_rows: match memory {
+                Memory::Ample => limits.runs,
+                Memory::Unknown | Memory::NearlyFull => limits.runs.min(LAST_ROWS),
+                Memory::Full => 0,
+            },
+            max_age_ms: limits.max_age_ms.unwrap_or(DEFAULT_MAX_AGE_MS),
+            spared: limits.max_age_ms.map_or(LAST_ROWS, |_| 0),
+        }
+    }
+
+    /// Returns the retention for one that was removed.
+    pub(super) fn of_removed(self) -> Self {
+        Self { spared: 0, ..self }
+    }
+
+    /// Returns the end of the oldest row that stays without being spared, in milliseconds.
+    pub(super) fn oldest_ms(self, now: Timestamp) -> i64 {
+        now.as_millisecond()
+            .saturating_sub_unsigned(self.max_age_ms)
+    }
+}
