@@ -1,26 +1,25 @@
 //! HTTP endpoints of the agent. They are read-only and need no authentication.
 
 mod connections;
+mod long_answer;
 
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::{Path, RawQuery, State};
-use axum::http::{StatusCode, header};
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::{Extension, Router};
 use cabloy_crds::agent_status::AgentStatus;
-use hyper::body::Bytes;
 use tokio::net::{TcpListener, TcpSocket};
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
+use self::connections::Client;
 pub(crate) use self::connections::serve;
+use self::long_answer::long_answer;
 use crate::state::AgentState;
-
-/// Limits the long answers that clients have not read yet. One can have 1 MiB.
-static LONG_ANSWERS: Semaphore = Semaphore::const_new(4);
 
 /// Limits the reads of the history, which load the masters.
 static HISTORY_READS: Semaphore = Semaphore::const_new(1);
@@ -98,14 +97,21 @@ async fn leader(State(shared): State<Arc<AgentState>>) -> Response {
     }
 }
 
-async fn status(State(shared): State<Arc<AgentState>>) -> Response {
-    long_answer("application/json", || {
+async fn status(
+    State(shared): State<Arc<AgentState>>,
+    Extension(client): Extension<Client>,
+) -> Response {
+    long_answer(client, "application/json", || {
         serde_json::to_string(&shared.status())
     })
     .await
 }
 
-async fn history(State(shared): State<Arc<AgentState>>, Path(name): Path<String>) -> Response {
+async fn history(
+    State(shared): State<Arc<AgentState>>,
+    Extension(client): Extension<Client>,
+    Path(name): Path<String>,
+) -> Response {
     // The semaphore is never closed.
     let _permit = HISTORY_READS.acquire().await;
     let read = match shared.loaded() {
@@ -118,12 +124,21 @@ async fn history(State(shared): State<Arc<AgentState>>, Path(name): Path<String>
         None => Err("the agent has no configuration".to_owned()),
     };
     match read {
-        Ok(history) => long_answer("application/json", || serde_json::to_string(&history)).await,
+        Ok(history) => {
+            long_answer(client, "application/json", || {
+                serde_json::to_string(&history)
+            })
+            .await
+        }
         Err(message) => (StatusCode::BAD_GATEWAY, message).into_response(),
     }
 }
 
-async fn queues(State(shared): State<Arc<AgentState>>, RawQuery(query): RawQuery) -> Response {
+async fn queues(
+    State(shared): State<Arc<AgentState>>,
+    Extension(client): Extension<Client>,
+    RawQuery(query): RawQuery,
+) -> Response {
     let (mut names, mut by_tenant) = (Vec::new(), false);
     for (field, value) in url::form_urlencoded::parse(query.unwrap_or_default().as_bytes()) {
         match &*field {
@@ -137,44 +152,22 @@ async fn queues(State(shared): State<Arc<AgentState>>, RawQuery(query): RawQuery
         }
     }
     match crate::queues::report(&shared, &names, by_tenant).await {
-        Ok(report) => long_answer("application/json", || serde_json::to_string(&report)).await,
+        Ok(report) => {
+            long_answer(client, "application/json", || {
+                serde_json::to_string(&report)
+            })
+            .await
+        }
         Err(error) => error.into_response(),
     }
 }
 
-async fn metrics(State(shared): State<Arc<AgentState>>) -> Response {
-    let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-    long_answer(kind, || shared.encode_metrics()).await
-}
-
-/// Answer that holds its place among [`LONG_ANSWERS`] until it is sent.
-struct LongAnswer {
-    text: String,
-    _permit: Option<SemaphorePermit<'static>>,
-}
-
-impl AsRef<[u8]> for LongAnswer {
-    fn as_ref(&self) -> &[u8] {
-        self.text.as_bytes()
-    }
-}
-
-async fn long_answer<E: ToString>(
-    kind: &'static str,
-    write: impl FnOnce() -> Result<String, E>,
+async fn metrics(
+    State(shared): State<Arc<AgentState>>,
+    Extension(client): Extension<Client>,
 ) -> Response {
-    // The semaphore is never closed.
-    let permit = LONG_ANSWERS.acquire().await.ok();
-    match write() {
-        Ok(text) => {
-            let body = Bytes::from_owner(LongAnswer {
-                text,
-                _permit: permit,
-            });
-            ([(header::CONTENT_TYPE, kind)], body).into_response()
-        }
-        Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
-    }
+    let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+    long_answer(client, kind, || shared.encode_metrics()).await
 }
 
 #[cfg(test)]

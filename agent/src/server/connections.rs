@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::Router;
 use hyper::server::conn::http1::Builder;
+use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::net::{TcpListener, TcpStream};
@@ -29,6 +30,16 @@ const LAST_ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Delay after the process had no file left for a connection.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
+
+/// Client of a connection. Each request has it as an extension.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Client(CancellationToken);
+
+impl Client {
+    pub(super) fn disconnect(&self) {
+        self.0.cancel();
+    }
+}
 
 /// Serves routes until `stop`.
 pub(crate) async fn serve(listener: TcpListener, router: Router, stop: CancellationToken) {
@@ -55,14 +66,20 @@ pub(crate) async fn serve(listener: TcpListener, router: Router, stop: Cancellat
 
 /// Answers the requests of one connection. Its errors concern only its client.
 async fn answer(stream: TcpStream, router: Router, stop: CancellationToken) {
+    let (client, routes) = (Client::default(), TowerToHyperService::new(router));
+    let service = service_fn(|mut request: hyper::Request<hyper::body::Incoming>| {
+        request.extensions_mut().insert(client.clone());
+        routes.call(request)
+    });
     let connection = Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(HEAD_TIMEOUT)
         .max_buf_size(MAX_HEAD)
-        .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
+        .serve_connection(TokioIo::new(stream), service);
     tokio::pin!(connection);
     tokio::select! {
         _ = &mut connection => return,
+        () = client.0.cancelled() => return,
         () = sleep(MAX_AGE) => {}
         () = stop.cancelled() => {}
     }
