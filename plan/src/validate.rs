@@ -11,6 +11,7 @@ mod headers;
 mod incidents;
 mod queues;
 mod redis_load;
+mod request_size;
 mod role_data;
 mod roles;
 mod schedules;

@@ -25,7 +25,7 @@ use cabloy_crds::{
 };
 use jiff::Timestamp;
 
-use super::{ValidatedCluster, ValidationError};
+use super::{ValidatedCluster, ValidationError, request_size};
 use crate::error::{shortened, some_of};
 
 /// Maximum number of requests for runs in one annotation.
@@ -52,6 +52,12 @@ pub(super) fn apply(
     now: Timestamp,
 ) {
     let mut refusals = Vec::new();
+    let runs = [TRIGGER, BACKFILL].into_iter().flat_map(|annotation| {
+        parts(annotations, annotation)
+            .take(MAX_PARTS)
+            .map(move |part| (annotation, part))
+    });
+    let surplus = request_size::surplus(validated, runs.collect(), accepted);
     for (annotation, take) in [
         (TRIGGER, trigger as ParsePart),
         (BACKFILL, backfill),
@@ -61,22 +67,13 @@ pub(super) fn apply(
         (REWIND, rewind),
         (ABANDON_MOVE, abandon_move),
     ] {
-        let parts = annotations
-            .get(annotation)
-            .map(String::as_str)
-            .unwrap_or_default()
-            .split(',')
-            .map(str::trim);
         let limit = if annotation == SUSPEND {
             MAX_SUSPENDED
         } else {
             MAX_PARTS
         };
-        let (mut seen, before) = (BTreeSet::new(), refusals.len());
-        for (index, part) in parts
-            .filter(|part| !part.is_empty() && seen.insert(*part))
-            .enumerate()
-        {
+        let before = refusals.len();
+        for (index, part) in parts(annotations, annotation).enumerate() {
             let shown = shortened(part);
             if index == limit {
                 refusals.push(ValidationError::invalid(
@@ -86,8 +83,14 @@ pub(super) fn apply(
                 break;
             }
             let request = format!("{annotation}={part}");
-            match take(part, validated, now) {
-                Err(message) if !accepted.contains(&request) => {
+            let is_surplus = surplus.contains(&(annotation, part));
+            let taken = if is_surplus {
+                Err("the agents' file has no space for a copy in each shard: remove requests that are done".to_owned())
+            } else {
+                take(part, validated, now)
+            };
+            match taken {
+                Err(message) if is_surplus || !accepted.contains(&request) => {
                     if refusals.len() < before + MAX_REFUSALS {
                         let message =
                             format!("{shown:?}: {message}; or remove it from the annotation");
@@ -99,6 +102,18 @@ pub(super) fn apply(
         }
     }
     validated.bad_triggers.extend(refusals);
+}
+
+/// Returns the different requests in an annotation.
+fn parts<'a>(
+    annotations: &'a BTreeMap<String, String>,
+    annotation: &str,
+) -> impl Iterator<Item = &'a str> + use<'a> {
+    let mut seen = BTreeSet::new();
+    let text = annotations.get(annotation).map_or("", String::as_str);
+    text.split(',')
+        .map(str::trim)
+        .filter(move |part| !part.is_empty() && seen.insert(*part))
 }
 
 /// Applies one request to the schedule or task that it names, or returns what is invalid.

@@ -28,16 +28,11 @@ pub(super) fn resolve(
     refusals: &mut Vec<ValidationError>,
 ) -> (Vec<agent_config::Schedule>, Vec<agent_config::Startup>) {
     check_order(startups, refusals);
-    let schedules = schedules
+    let whole: Vec<_> = schedules
         .iter()
-        .filter_map(|one| {
-            let whole = schedule(context, calendars, one, refusals)?;
-            spread::expand(one, &whole)
-                .map_err(|it| refusals.push(it))
-                .ok()
-        })
-        .flatten()
+        .filter_map(|one| Some((one, schedule(context, calendars, one, refusals)?)))
         .collect();
+    let schedules = spread::expand_all(&whole, refusals);
     let startups = startups
         .iter()
         .filter_map(|one| startup(context, one, refusals))

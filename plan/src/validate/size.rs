@@ -17,7 +17,7 @@ const USUAL_DEPTH: usize = 32;
 /// Maximum size of all schedules and startup tasks without a warning.
 const USUAL_FILES: usize = MAX_FILES / 4 * 3;
 
-fn bytes(value: &impl Serialize) -> usize {
+pub(super) fn bytes(value: &impl Serialize) -> usize {
     serde_json::to_string(value).map_or(0, |text| text.len())
 }
 

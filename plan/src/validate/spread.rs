@@ -7,14 +7,64 @@ use cabloy_crds::{
 };
 use serde_json::{Map, Value, json};
 
-use super::ValidationError;
+use super::{ValidationError, size::bytes};
 use crate::error::{shortened, some_of};
+use crate::limits::MAX_FILES;
 
 /// Maximum number of schedules. Each shard counts as one.
 const MAX_SCHEDULES: usize = 500;
 
+/// Returns the schedules that agents run. Returns none if their shards exceed a limit, before they take the memory.
+pub(super) fn expand_all(
+    schedules: &[(&resource::Schedule, Schedule)],
+    refusals: &mut Vec<ValidationError>,
+) -> Vec<Schedule> {
+    if let Err(refusal) = check_product(schedules) {
+        refusals.push(refusal);
+        return Vec::new();
+    }
+    let expanded = schedules.iter().filter_map(|(written, whole)| {
+        expand(written, whole)
+            .map_err(|refusal| refusals.push(refusal))
+            .ok()
+    });
+    expanded.flatten().collect()
+}
+
+fn check_product(schedules: &[(&resource::Schedule, Schedule)]) -> Result<(), ValidationError> {
+    let count: usize = schedules
+        .iter()
+        .map(|(written, _)| written.names().len())
+        .sum();
+    if count > MAX_SCHEDULES {
+        let message = format!(
+            "has {count} schedules and shards together, and the limit is {MAX_SCHEDULES}: write fewer shards"
+        );
+        return Err(ValidationError::invalid("schedules", message));
+    }
+    let sharded = schedules
+        .iter()
+        .filter(|(written, _)| written.shards.is_some());
+    let sizes: Vec<_> = sharded
+        .map(|(written, whole)| (written.names().len() * bytes(whole), &written.name))
+        .collect();
+    let total: usize = sizes.iter().map(|(size, _)| size).sum();
+    let Some((size, name)) = sizes.into_iter().max().filter(|_| total > MAX_FILES) else {
+        return Ok(());
+    };
+    let [size, total, limit] = [size, total, MAX_FILES].map(|bytes| bytes.div_ceil(1_024));
+    let message = format!(
+        "each has a copy of the schedule. They take {size} of the {total} KiB of all shards, and the limit is {limit} \
+         KiB: write fewer shards or tenants, or keep large data in the app"
+    );
+    Err(ValidationError::invalid(
+        format!("schedules[{name}].shards"),
+        message,
+    ))
+}
+
 /// Returns the schedules that agents run for one schedule of the resource.
-pub(super) fn expand(
+fn expand(
     written: &resource::Schedule,
     whole: &Schedule,
 ) -> Result<Vec<Schedule>, ValidationError> {
@@ -86,15 +136,8 @@ fn add_shard(
     Ok(())
 }
 
-/// Checks the number of all shards, and the names of workloads.
+/// Checks the names of workloads.
 pub(super) fn check(spec: &CabloyClusterSpec, refusals: &mut Vec<ValidationError>) {
-    let count: usize = spec.schedules.iter().map(|it| it.names().len()).sum();
-    if count > MAX_SCHEDULES {
-        let message = format!(
-            "has {count} schedules and shards together, and the limit is {MAX_SCHEDULES}: write fewer shards"
-        );
-        refusals.push(ValidationError::invalid("schedules", message));
-    }
     let names: Vec<_> = spec.workloads.iter().map(|it| it.name.as_str()).collect();
     for schedule in &spec.schedules {
         let mut written = schedule.workloads.iter().flatten();
@@ -234,5 +277,52 @@ mod tests {
             .iter()
             .map(|it| (it.triggers.len(), it.suspend));
         assert_eq!(shards.collect::<Vec<_>>(), [(1, false), (1, true)]);
+    }
+
+    #[test]
+    fn copies_of_large_data_are_refused_before_they_are_made() {
+        let target = json!({ "http": { "path": "/", "body": "x".repeat(20 << 10) } });
+        let refusals = format!("{:?}", refused(&settle(&target, &json!({ "shards": 64 }))));
+        assert!(refusals.contains("schedules[settle].shards"), "{refusals}");
+        assert_eq!(
+            sound(&settle(&target, &json!({ "shards": 48 })))
+                .schedules
+                .len(),
+            48
+        );
+    }
+
+    #[test]
+    fn requests_that_do_not_fit_into_all_shards_are_reported_and_displace_no_accepted_one() {
+        let mut validated = sound(&settle(&http("/"), &json!({ "shards": 64 })));
+        let requests = |end: &str| {
+            (0..100)
+                .map(|id| format!("settle/{id:063}{end}"))
+                .collect::<Vec<_>>()
+        };
+        let backfills = requests("/2026-11-01T00:00:00Z/2026-11-01T00:05:00Z");
+        let accepted = [format!("cabloy.io/backfill={}", backfills[99])];
+        let all = BTreeMap::from([
+            ("cabloy.io/trigger".to_owned(), requests("").join(",")),
+            ("cabloy.io/backfill".to_owned(), backfills.join(",")),
+        ]);
+        annotations::apply(
+            &mut validated,
+            &all,
+            &accepted,
+            "2026-11-23T12:00:00Z".parse().unwrap(),
+        );
+        assert!(bytes(&validated.schedules) < MAX_FILES);
+        assert!(
+            validated.bad_triggers[0]
+                .to_string()
+                .contains("remove requests that are done")
+        );
+        assert!(
+            validated.schedules[63]
+                .backfills
+                .iter()
+                .any(|backfill| backfill.id.ends_with("99"))
+        );
     }
 }
