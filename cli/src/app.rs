@@ -186,6 +186,9 @@ pub struct Pod {
     /// Absent if the agent was not asked or did not answer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub agent_version: Option<String>,
+    /// Release of that agent. Early releases share one version.
+    #[serde(skip)]
+    pub agent_release: Option<String>,
 }
 
 /// Problem that needs attention. The state of a schedule says whether the schedule does.
@@ -392,6 +395,7 @@ fn pod(
             .map(|agent| agent.app.message.clone().unwrap_or_default()),
         problems: agent.map(pod_problems).unwrap_or_default(),
         agent_version: agent.map(|agent| agent.version.clone()),
+        agent_release: agent.map(|agent| cabloy_crds::former::release_of(agent).to_owned()),
         name,
     })
 }

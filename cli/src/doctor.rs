@@ -31,10 +31,14 @@ use crate::{
     cluster::{Cluster, ClusterArgs, failure},
     failure::Failure,
     text::{self, Output},
+    versions,
 };
 
 /// Minor version of Kubernetes 1 that the operator needs.
 const MIN_MINOR: u32 = 30;
+
+/// Maximum number of agents of one app that are asked for their version.
+const MAX_AGENTS: usize = 20;
 
 /// Namespace in which the README installs the operator.
 const OPERATOR_NAMESPACE: &str = "cabloy-system";
@@ -97,13 +101,33 @@ pub async fn run(args: DoctorArgs) -> Result<(), Failure> {
     let version = cluster.client.apiserver_version().await.map_err(failure)?;
     let version = kubernetes(&version.major, &version.minor);
     let mut groups = vec![Group::new("Kubernetes", vec![version])];
+    let mut versions = vec![Check::Ok(format!("command {}", env!("CARGO_PKG_VERSION")))];
     if is_installed(&cluster.client).await? {
-        groups.push(Group::new("Operator", operator(&cluster.client).await));
-        groups.extend(apps(&cluster).await?);
+        let (operators, checks) = operators(&cluster.client).await;
+        groups.push(Group::new("Operator", checks));
+        versions.extend(operators.iter().map(versions::of_operator).map(Check::Ok));
+        let resources = cluster.resources().await?;
+        for resource in &resources {
+            let app = cluster.read(resource, MAX_AGENTS).await?;
+            let conditions = resource
+                .status
+                .as_ref()
+                .map_or(&[][..], |status| &status.conditions);
+            groups.push(Group::new(
+                format!("App {}", app.name),
+                app_checks(&app, conditions),
+            ));
+            versions.extend(agent_versions(resource, &app, &operators));
+        }
+        if resources.is_empty() {
+            let none = Check::Ok(format!("none in namespace {}", cluster.namespace));
+            groups.push(Group::new("Apps", vec![none]));
+        }
     } else {
         let lacking = lacking_rights(&cluster.client).await?;
         groups.push(Group::new("Operator", vec![not_installed(&lacking)]));
     }
+    groups.push(Group::new("Versions", versions));
     let (text, faults) = report(&groups);
     match args.output {
         None => text::print(&text),
@@ -179,17 +203,23 @@ fn not_installed(lacking: &[String]) -> Check {
     })
 }
 
-async fn operator(client: &Client) -> Vec<Check> {
+async fn operators(client: &Client) -> (Vec<Deployment>, Vec<Check>) {
     let parameters = ListParams::default().labels("app.kubernetes.io/name=cabloy-operator");
     match Api::<Deployment>::all(client.clone())
         .list(&parameters)
         .await
     {
-        Ok(deployments) => deployed(&deployments.items),
-        Err(error) => vec![Check::Warn(format!(
-            "cannot be checked: {}",
-            failure(error)
-        ))],
+        Ok(deployments) => {
+            let checks = deployed(&deployments.items);
+            (deployments.items, checks)
+        }
+        Err(error) => (
+            Vec::new(),
+            vec![Check::Warn(format!(
+                "cannot be checked: {}",
+                failure(error)
+            ))],
+        ),
     }
 }
 
@@ -222,21 +252,29 @@ fn deployed(deployments: &[Deployment]) -> Vec<Check> {
     checks
 }
 
-async fn apps(cluster: &Cluster) -> Result<Vec<Group>, Failure> {
-    let mut groups = Vec::new();
-    for resource in cluster.resources().await? {
-        let app = cluster.read(&resource, 1).await?;
-        let conditions = resource.status.map(|it| it.conditions).unwrap_or_default();
-        groups.push(Group::new(
-            format!("App {}", app.name),
-            app_checks(&app, &conditions),
-        ));
+/// Returns the check of the agents' versions, if the app has agents.
+fn agent_versions(resource: &CabloyCluster, app: &App, operators: &[Deployment]) -> Option<Check> {
+    if app.pods.is_empty()
+        || resource
+            .spec
+            .agent
+            .as_ref()
+            .is_some_and(|agent| !agent.enabled())
+    {
+        return None;
     }
-    if groups.is_empty() {
-        let none = Check::Ok(format!("none in namespace {}", cluster.namespace));
-        groups.push(Group::new("Apps", vec![none]));
-    }
-    Ok(groups)
+    let text = versions::of_agents(app);
+    let operator = match operators {
+        [only] => versions::of_chart(only),
+        _ => None,
+    };
+    Some(
+        match operator.and_then(|operator| versions::update(resource, app, operator)) {
+            Some(update) => Check::Warn(format!("{text}. {update}")),
+            None if app.pods.iter().all(|pod| pod.agent_version.is_none()) => Check::Warn(text),
+            None => Check::Ok(text),
+        },
+    )
 }
 
 fn app_checks(app: &App, conditions: &[Condition]) -> Vec<Check> {
@@ -453,5 +491,27 @@ mod tests {
             assert!(text.contains("Write:\n         redis: {roles"), "{text}");
             assert!(!text.contains("RedisHealthy"), "{text}");
         }
+    }
+
+    #[test]
+    fn old_agents_are_shown_with_the_command_that_replaces_them() {
+        let check = |version: &str| {
+            let operator =
+                json!({ "metadata": { "labels": { "app.kubernetes.io/version": version } } });
+            agent_versions(
+                &shop(&json!({})),
+                &state(&json!({})),
+                &[serde_json::from_value(operator).unwrap()],
+            )
+        };
+        assert!(matches!(check("0.1.0"), Some(Check::Ok(_))));
+        let Some(Check::Warn(text)) = check("0.2.0") else {
+            panic!("no warning")
+        };
+        assert!(text.starts_with("agents of shop: 0.1.0-alpha."), "{text}");
+        assert!(
+            text.contains("\nkubectl rollout restart deployment/shop-web --namespace "),
+            "{text}"
+        );
     }
 }

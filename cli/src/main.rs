@@ -22,6 +22,7 @@ mod status;
 mod suspend;
 mod text;
 mod user_request;
+mod versions;
 mod web;
 
 use std::process::ExitCode;

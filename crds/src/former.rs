@@ -16,6 +16,22 @@ pub(crate) use self::resource::{add_to_schema, upgrade, verdict};
 use crate::agent_status::{AgentStatus, ScheduleStatus};
 use crate::problem::{ConditionType, ProblemKind};
 
+/// Returns whether an agent is of 0.1.0-alpha.2 or earlier.
+#[must_use]
+pub fn is_before_alpha_3(agent: &AgentStatus) -> bool {
+    agent.version == "0.1.0" && agent.features.is_empty()
+}
+
+/// Returns the release of an agent. Three releases report the version 0.1.0.
+#[must_use]
+pub fn release_of(agent: &AgentStatus) -> &str {
+    match agent.version.as_str() {
+        "0.1.0" if is_before_alpha_3(agent) => "0.1.0-alpha.2 or earlier",
+        "0.1.0" => "0.1.0-alpha.3",
+        version => version,
+    }
+}
+
 /// Returns the kind under which `/status` lists a problem of a schedule. Operators of 0.1.0-alpha.2 know only these.
 #[must_use]
 pub fn reported_kind(kind: ProblemKind) -> ProblemKind {

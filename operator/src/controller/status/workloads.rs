@@ -102,7 +102,9 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
         WorkloadNotice::UpdateAvailable { present, available } => (
             ProblemKind::UpdateAvailable,
             format!(
-                "{reference} has {present}, and {available} is available: kubectl rollout restart brings it, unless agent.update is Manual"
+                "{reference} has {present}, and {available} is available: kubectl rollout restart {}/{} brings it, unless agent.update is Manual",
+                reference.kind.as_str().to_lowercase(),
+                reference.name
             ),
         ),
         WorkloadNotice::SecretsChanged
