@@ -280,6 +280,9 @@ pub struct Queues {
     /// Number of retained jobs in each queue. Without it, the leader removes none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<History>,
+    /// Whether the resource does not ask for the counts. Then it is no fault if Redis does not allow them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub optional: bool,
 }
 
 /// Location of native schedules that can be taken over.

@@ -188,6 +188,8 @@ problems! {
         RedisBusy: Warning,
         /// A server has nearly as many clients as it accepts.
         RedisCrowded: Warning,
+        /// The query of a URL in a Secret names another database than the one that is used.
+        DatabaseIgnored: Hint,
     }
     LeaderElected {
         /// No agent leads.
@@ -226,6 +228,8 @@ problems! {
         QueueStuck: Warning,
         /// The leader cannot count the queues, or cannot remove their old jobs.
         QueuesUnknown: Warning,
+        /// Redis does not allow counting the queues, and the resource does not ask for it.
+        QueuesNotCounted: Hint,
     }
     SchedulesHealthy {
         /// An annotation has an invalid request, such as for a manual run.

@@ -212,6 +212,12 @@ function completeAddress(client, file, secrets) {
   secrets.add('password');
   const own = Object.assign({}, client, { host: parts.host, db: client.db || parts.db });
   if (client.port) own.port = Number(port);
+  // ioredis would use `?db=3`. No release has, so the app's data is not there.
+  const ignored = Number(new URL(host).searchParams.get('db') || own.db);
+  if (ignored !== own.db) {
+    process.stderr.write(`cabloy: warning: ${file}: ?db=${ignored} in the Secret's URL has no effect, and database ${own.db} `
+      + `is used; remove it, or write db: ${ignored} in the CabloyCluster\n`);
+  }
   return Object.assign(parts, own);
 }
 
@@ -225,8 +231,7 @@ function parseUrl(text) {
     if (url.username && url.username !== 'default') parts.username = decodeURIComponent(url.username);
     if (url.password) parts.password = decodeURIComponent(url.password);
     if (tls) parts.tls = {};
-    // ioredis would read `?db=3`, and agent and preload do not.
-    return url.searchParams.getAll('db').every(db => db === String(parts.db)) ? parts : undefined;
+    return parts;
   } catch (_) {
     return undefined;
   }
@@ -259,7 +264,7 @@ function checkClient(client, file, prefix) {
   };
   if (!isObject(client)) refuse('', 'is not a JSON object');
   const checkAddress = (address, field) => {
-    if (!isObject(address) || typeof address.host !== 'string' || address.host === '') refuse(`${field}host`, 'is not a host name');
+    if (!isObject(address) || typeof address.host !== 'string' || /^$|[\s,;=@]/.test(address.host)) refuse(`${field}host`, 'is not a host name');
     if (!Number.isInteger(address.port) || address.port < 1 || address.port > 65535) refuse(`${field}port`, 'is not a port number');
   };
   if (client.sentinels) {

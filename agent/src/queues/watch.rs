@@ -58,8 +58,8 @@ async fn watch(shared: &AgentState) {
             }
             // One error may be a failover, or an edit of the role.
             Err(error) => {
-                let problem =
-                    std::mem::replace(&mut has_failed, true).then(|| unknown("counted", &error));
+                let problem = std::mem::replace(&mut has_failed, true)
+                    .then(|| unknown(shared, "counted", &error));
                 shared.show_queues(None, Vec::from_iter(problem));
                 wait(&mut config, INTERVAL).await;
                 continue;
@@ -81,15 +81,25 @@ async fn wait(
     }
 }
 
-fn unknown(verb: &str, error: &CountError) -> Problem {
+fn unknown(shared: &AgentState, verb: &str, error: &CountError) -> Problem {
+    use cabloy_redlock::ErrorKind::{NoPermission, Protocol};
+    let is_refused = matches!(error, CountError::Redis(_, error) if [NoPermission, Protocol].contains(&error.kind));
+    let is_optional = shared
+        .loaded()
+        .and_then(|loaded| Some(loaded.file.queues.as_ref()?.optional))
+        == Some(true);
     let fix = match error {
-        CountError::Redis(_, it) if it.kind == cabloy_redlock::ErrorKind::NoPermission => {
+        CountError::Redis(_, it) if it.kind == NoPermission => {
             ": allow it for the Redis user, or write queues: {watch: false}"
         }
         _ => "",
     };
     Problem {
-        reason: ProblemKind::QueuesUnknown,
+        reason: if is_refused && is_optional {
+            ProblemKind::QueuesNotCounted
+        } else {
+            ProblemKind::QueuesUnknown
+        },
         message: format!("the jobs cannot be {verb}: {error}{fix}"),
         path: Some("queues".to_owned()),
     }
@@ -150,13 +160,13 @@ async fn round(
         searched
             .and(noted.map_err(|it| store.error(it)))
             .err()
-            .map(|it| unknown("watched", &it)),
+            .map(|it| unknown(shared, "watched", &it)),
     );
     problems.extend(
         remove_old_jobs(loaded, &mut store, &queues)
             .await
             .err()
-            .map(|it| unknown("removed", &it)),
+            .map(|it| unknown(shared, "removed", &it)),
     );
     Ok((report.queues, problems))
 }

@@ -20,6 +20,7 @@ use jiff::Timestamp;
 use super::{AgentState, ShownTerm, move_key};
 use crate::app::user_headers;
 use crate::clock::{Clock, SystemClock};
+use crate::config::files::ignored_database;
 use crate::config::reload::ConfigState;
 use crate::election::{Elector, NodeStatus, Obstacle, Owner, Role};
 use crate::redis::error::problem_kind;
@@ -102,6 +103,15 @@ impl AgentState {
         problems.extend(board.warm_up_problem.clone());
         problems.extend(startup_problems(&board.startups));
         let mut more_problems = self.history.problems();
+        let clients = config
+            .loaded
+            .iter()
+            .flat_map(|loaded| loaded.clients.values().flatten());
+        more_problems.extend(
+            clients
+                .filter_map(ignored_database)
+                .collect::<BTreeSet<_>>(),
+        );
         more_problems.extend(undelivered(&board.receivers));
         more_problems.extend(board.queue_problems.iter().cloned());
         more_problems.extend(board.load_problems.iter().cloned());

@@ -253,3 +253,62 @@ async fn a_master_that_closes_idle_connections_causes_no_warning() {
     cabloy_testkit::wait::until("new connections", crate::harness::SOON, reconnected).await;
     assert!(!agent.log().contains("disconnected"), "{}", agent.log());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_master_that_is_too_distant_is_reported_with_its_round_trip_and_a_fix_that_works() {
+    let (stage, redis) = (Stage::new(0), cabloy_testkit::redis::Redis::start());
+    let link =
+        crate::proxy::Proxy::start(redis.addr(), std::time::Duration::from_millis(200)).await;
+    let masters = json!([{"host": "127.0.0.1", "port": link.addr().port(), "db": 0}]);
+    stage.files.edit(|file| {
+        file["election"] = json!({"ttlMs": 1_000, "sets": [{"epoch": 0, "masters": masters}]});
+        file["schedules"] = json!([schedule("a", 1_000)]);
+    });
+    let agent = stage.agent("a").start();
+    let parts = [
+        "a round trip takes 2",
+        "allows 125 ms: write agent.election.ttl: 10s",
+    ];
+    agent
+        .until("the round trip", |status| {
+            status
+                .problems
+                .iter()
+                .any(|problem| parts.iter().all(|part| problem.message.contains(part)))
+        })
+        .await;
+    stage
+        .files
+        .edit(|file| file["election"]["ttlMs"] = json!(10_000));
+    agent
+        .until("a run, and no timeout", |status| {
+            status.schedules.iter().any(|report| report.done > 0)
+                && status
+                    .problems
+                    .iter()
+                    .all(|problem| !problem.message.contains("in time"))
+        })
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_database_in_the_query_of_a_url_gives_a_hint_unless_the_resource_agrees() {
+    let stage = Stage::new(1);
+    let url = stage.dir().join("url");
+    std::fs::write(&url, format!("redis://{}?db=3", stage.redis[0].addr())).unwrap();
+    let agent = stage.agent("a").start();
+    for (db, has_hint) in [(0, true), (3, false)] {
+        stage
+            .files
+            .role("cache", &json!({"host": {"$file": url}, "db": db}));
+        agent
+            .until("the hint to come or go", |status| {
+                status
+                    .more_problems
+                    .iter()
+                    .any(|hint| hint.message.contains("database 0 is used"))
+                    == has_hint
+            })
+            .await;
+    }
+}

@@ -726,6 +726,8 @@ impl Words {
             "RedisBusy" => "Redis CPU 繁忙",
             "RedisCrowded" => "Redis 连接数将满",
             "QueueStuck" => "队列停滞",
+            "DatabaseIgnored" => "URL 中的数据库参数未生效",
+            "QueuesNotCounted" => "未统计队列",
             "QueuesUnknown" => "无法统计队列",
             "BadTrigger" => "无效的手动请求",
             "TickFailed" => "执行失败",

@@ -16,8 +16,17 @@ pub(super) struct Address {
     pub endpoint: Endpoint,
     pub username: Option<String>,
     pub password: Option<SecretString>,
-    pub db: u32,
+    db: u32,
+    /// Database in the query of the URL. ioredis would use it, but no release has, so the app's data is not there.
+    pub ignored_db: Option<u32>,
     pub has_tls: bool,
+}
+
+impl Address {
+    /// Returns the database to use. `written` is that of the resource.
+    pub fn db_beside(&self, written: u32) -> u32 {
+        if written == 0 { self.db } else { written }
+    }
 }
 
 impl From<Endpoint> for Address {
@@ -27,6 +36,7 @@ impl From<Endpoint> for Address {
             username: None,
             password: None,
             db: 0,
+            ignored_db: None,
             has_tls: false,
         }
     }
@@ -51,10 +61,24 @@ pub(super) fn read_address(endpoint: &ClientEndpoint, field: &str) -> Result<Add
         let (host, port) = (host.to_owned(), DEFAULT_PORT);
         Endpoint::Server(HostPort { host, port }).into()
     };
+    // Status, metrics and logs show the host. Any other text may be a connection string with a password.
+    if matches!(&address.endpoint, Endpoint::Server(server) if !is_host(&server.host)) {
+        let message = "is no host name: write only the name or the IP address, or redis://user:password@host:port";
+        return Err(invalid(file, field, "host", message));
+    }
     if let (Endpoint::Server(server), Some(port)) = (&mut address.endpoint, port) {
         server.port = read_port(port, field)?;
     }
     Ok(address)
+}
+
+fn is_host(text: &str) -> bool {
+    let is_name = |name: &str| {
+        name.chars()
+            .all(|char| char.is_alphanumeric() || "-._".contains(char))
+    };
+    let (address, zone) = text.split_once('%').unwrap_or((text, ""));
+    is_name(text) || address.parse::<std::net::Ipv6Addr>().is_ok() && is_name(zone)
 }
 
 fn read_port(port: &OrFile<u16>, field: &str) -> Result<u16, Problem> {
@@ -95,19 +119,14 @@ fn parse_url(scheme: &str, rest: &str) -> Option<Address> {
         return None;
     };
     let login = parsed.redis_settings();
-    // The preload cannot read a bare `%`. ioredis would read `?db=3`, and agent and preload do not.
-    let (user, place) = rest.rsplit_once('@').unwrap_or(("", rest));
-    let is_escape = |it: &str| it.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
-    let query = place.split(['?', '&']).skip(1);
-    let mut databases = query.filter_map(|it| it.strip_prefix("db="));
-    if !user.split('%').skip(1).all(is_escape) || databases.any(|it| it != login.db().to_string()) {
-        return None;
-    }
+    let query = rest.split(['?', '&']).skip(1);
+    let mut databases = query.filter_map(|parameter| parameter.strip_prefix("db="));
     Some(Address {
         endpoint: Endpoint::Server(HostPort { host, port }),
         username: login.username().map(str::to_owned),
         password: login.password().map(SecretString::from),
         db: u32::try_from(login.db()).ok()?,
+        ignored_db: databases.find_map(|db| db.parse().ok()),
         has_tls,
     })
 }

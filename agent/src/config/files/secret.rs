@@ -22,7 +22,7 @@ pub(super) fn read_secret(
         )
     };
     let text = std::fs::read_to_string(file).map_err(|error| missing(error.kind().to_string()))?;
-    let text = text.trim();
+    let text = text.trim_start_matches('\u{feff}').trim();
     if text.is_empty() {
         Err(missing("the file is empty".to_owned()))
     } else {

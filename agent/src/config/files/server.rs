@@ -33,13 +33,29 @@ pub(crate) fn read_server(client: &RedisClient, field: &str) -> Result<Server, P
     let tls = tls.as_ref().map(|files| read_tls(files, field));
     Ok(Server {
         name: address.endpoint.to_string(),
-        db: if *db == 0 { address.db } else { *db },
+        db: address.db_beside(*db),
         username: read_text(username.as_ref(), field, "username")?.or(address.username),
         password: read_secret(password.as_ref(), field, "password")?.or(address.password),
         sentinel_password: read_secret(sentinel_password, field, "sentinelPassword")?,
         tls: tls.transpose()?,
         endpoint: address.endpoint,
     })
+}
+
+/// Returns a hint if the URL of a client names a database that is not used.
+pub(crate) fn ignored_database(client: &RedisClient) -> Option<Problem> {
+    let address = read_address(&client.endpoint, "").ok()?;
+    let used = address.db_beside(client.db);
+    let ignored = address.ignored_db.filter(|db| *db != used)?;
+    let message = format!(
+        "?db={ignored} in the Secret's URL has no effect, and database {used} is used: remove it, or write db: \
+         {ignored} in the resource"
+    );
+    Some(problem(
+        ProblemKind::DatabaseIgnored,
+        message,
+        address.endpoint.to_string(),
+    ))
 }
 
 fn read_tls(files: &TlsFiles, field: &str) -> Result<Tls, Problem> {

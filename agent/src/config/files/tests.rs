@@ -187,13 +187,32 @@ fn a_url_in_a_secret_has_all_parts() {
         ("[::1]:8/1", Some("own"))
     );
     assert!(server.password.is_none() && server.tls.is_none());
-    for invalid in [
-        "http://redis",
-        "redis://:hidden@",
-        "rediss://a:b",
-        "redis://:hidden%zz@a",
-        "redis://a?family=0&db=3",
+    for (text, written, address) in [
+        ("redis://a?family=0&db=3", 3, "a:6379/3"),
+        ("redis://a?db=3", 0, "a:6379/0"),
+        ("redis://:100%zz@a/2?db=3", 0, "a:6379/2"),
+        ("\u{feff}my_redis.prod.\r\n", 0, "my_redis.prod.:6379/0"),
+        ("fd00::1", 0, "[fd00::1]:6379/0"),
     ] {
+        assert_eq!(
+            read(text, json!({"db": written})).unwrap().address(),
+            address
+        );
+    }
+    for no_host in [
+        "a:6380,password=hidden,ssl=True",
+        "redis://a,password=hidden",
+        ":hidden@a",
+        "a hidden",
+        "a:hidden",
+    ] {
+        let Problem { message, .. } = read(no_host, json!({})).unwrap_err();
+        assert!(
+            message.contains("is no host name") && !message.contains("hidden"),
+            "{message}"
+        );
+    }
+    for invalid in ["http://redis", "redis://:hidden@", "rediss://a:b"] {
         let problem = read(invalid, json!({})).unwrap_err();
         assert!(
             problem.message.contains("must be redis://user"),

@@ -193,14 +193,14 @@ const CABLOY4: [Case; 33] = [
         "<pod>/boot/queue.json: the URL in the Secret is invalid; write redis://user:password@host:port, or rediss:// for TLS; write % as %25, and a database as /3",
     ),
     (
-        "a URL with the database in its query",
+        "a connection string in place of a URL",
         |pod| {
             pod.write(
                 "boot/queue.json",
-                &json!({"host": pod.secret("redis/url", "redis://u:secret@redis?db=3")}),
+                &json!({"host": pod.secret("redis/url", "redis:6380,password=secret,ssl=True")}),
             );
         },
-        "<pod>/boot/queue.json: the URL in the Secret is invalid; write redis://user:password@host:port, or rediss:// for TLS; write % as %25, and a database as /3",
+        "<pod>/boot/queue.json: host is not a host name; see the conditions of the CabloyCluster (kubectl describe cabloycluster)",
     ),
     (
         "a file with something beside it",
