@@ -61,6 +61,7 @@ pub struct AppClient {
     framework: Framework,
     host: Option<String>,
     port: u16,
+    fallback_port: Option<u16>,
     health: Health,
     conflict_means_running: bool,
     headers: Vec<Header>,
@@ -132,6 +133,7 @@ impl AppClient {
             framework: app.framework,
             host: app.host.clone(),
             port: app.port,
+            fallback_port: app.fallback_port,
             health: app.health.clone(),
             conflict_means_running: app.conflict_means_running,
             headers: app.headers.clone(),
@@ -150,8 +152,7 @@ impl AppClient {
                     Ok(None)
                 }
                 Health::Http { method, path } => {
-                    let mut request = self
-                        .request(*method, path)
+                    let mut request = Self::request(*method, path)
                         .body(Full::default())
                         .map_err(CallError::from)?;
                     request
@@ -180,8 +181,9 @@ impl AppClient {
     /// Returns an error if the app does not respond.
     pub async fn echo(&self, host: &str, from: Ipv4Addr) -> Result<Echo, Outcome> {
         let echo = async {
-            let mut request =
-                Self::request_to(host, Method::Post, ECHO_PATH).body(Full::default())?;
+            let mut request = Self::request(Method::Post, ECHO_PATH)
+                .header(header::HOST, host)
+                .body(Full::default())?;
             let mut own = user_headers::available(&self.headers);
             own.remove(header::HOST);
             request.headers_mut().extend(own.clone());
@@ -220,10 +222,10 @@ impl AppClient {
         connections: &Arc<ConnectionPool>,
     ) -> Option<CallResult> {
         let mut poll: Option<String> = None;
-        let mut reached = false;
+        let (mut reached, mut poll_kind, mut own) = (false, RequestKind::Poll, HeaderMap::new());
         loop {
             let answer = async {
-                let own = user_headers::of_call(&self.headers, &target.headers)?;
+                own = user_headers::of_call(&self.headers, &target.headers)?;
                 let mut response = match &poll {
                     None => {
                         self.send_call(call, target, &own, signing, connections)
@@ -239,7 +241,17 @@ impl AppClient {
             };
             let answer = answer.await;
             let output = answer.as_ref().ok().filter(|_| call.keeps_output);
-            let output = output.and_then(|it: &Response| it.body.output());
+            let output = output.filter(|response: &&Response| {
+                poll_kind != RequestKind::TrialPoll || !response.status.is_client_error()
+            });
+            let output = output.and_then(|response| response.body.output());
+            if poll.is_none()
+                && answer.as_ref().is_ok_and(|response| {
+                    response.status == StatusCode::ACCEPTED && response.names_other_host()
+                })
+            {
+                poll_kind = RequestKind::TrialPoll;
+            }
             let action = match answer {
                 // A failed poll says nothing about the run.
                 Err(_) if poll.is_some() => ResponseAction::InProgress(POLL_INTERVAL),
@@ -259,7 +271,7 @@ impl AppClient {
                 }
                 Ok(response) => {
                     let kind = match &poll {
-                        Some(_) => RequestKind::Poll,
+                        Some(_) => std::mem::replace(&mut poll_kind, RequestKind::Poll),
                         None if target.idempotent || self.conflict_means_running => {
                             RequestKind::Idempotent
                         }
@@ -271,7 +283,13 @@ impl AppClient {
             reached = true;
             match action {
                 ResponseAction::Finished(outcome) => {
-                    return Some(CallResult::by(Outcome { output, ..outcome }));
+                    // The message may quote the address of a poll, which the agent needs with its secrets.
+                    let message = user_headers::without_secrets(&outcome.message, &own);
+                    return Some(CallResult::by(Outcome {
+                        message,
+                        output,
+                        ..outcome
+                    }));
                 }
                 ResponseAction::StaleToken { highest, outcome } => {
                     let stale = highest.filter(|it| call.token.is_some_and(|token| *it > token));
@@ -303,9 +321,7 @@ impl AppClient {
             let signature = signing
                 .borrow()
                 .headers(&call.id(), Timestamp::now(), body.as_bytes());
-            let mut request = self
-                .request(target.method, &target.path)
-                .body(Full::from(body))?;
+            let mut request = Self::request(target.method, &target.path).body(Full::from(body))?;
             add_call_headers(request.headers_mut(), call, target)?;
             add_headers(request.headers_mut(), signature)?;
             request.headers_mut().extend(own.clone());
@@ -324,7 +340,7 @@ impl AppClient {
     ) -> Result<Response, CallError> {
         let build = || {
             let signature = signing.borrow().headers(&call.id(), Timestamp::now(), b"");
-            let mut request = self.request(Method::Get, location).body(Full::default())?;
+            let mut request = Self::request(Method::Get, location).body(Full::default())?;
             add_headers(request.headers_mut(), signature)?;
             request.headers_mut().extend(own.clone());
             Ok(request)
@@ -332,16 +348,10 @@ impl AppClient {
         self.send_reusing(build, connections).await
     }
 
-    fn request(&self, method: Method, path: &str) -> http::request::Builder {
-        // The host selects the tenant. With any other address than 127.0.0.1, the app would store a new base URL.
-        Self::request_to(&format!("127.0.0.1:{}", self.port), method, path)
-    }
-
-    fn request_to(host: &str, method: Method, path: &str) -> http::request::Builder {
+    fn request(method: Method, path: &str) -> http::request::Builder {
         Request::builder()
             .method(method.as_str())
             .uri(request_path::encode(path))
-            .header(header::HOST, host)
             .header(header::ACCEPT, "application/json")
             .header(
                 header::USER_AGENT,
@@ -349,27 +359,41 @@ impl AppClient {
             )
     }
 
-    async fn connect(&self, from: Ipv4Addr) -> Result<TcpStream, CallError> {
-        let connect = async {
-            if let Some(host) = &self.host {
-                return TcpStream::connect((host.as_str(), self.port)).await;
-            }
-            address::connect_in_pod(from, self.port, *address::POD_IP).await
+    /// Connects to the app. Also returns the port that was open.
+    async fn connect(&self, from: Ipv4Addr) -> Result<(TcpStream, u16), CallError> {
+        let connect = async |port: u16| {
+            let stream = match &self.host {
+                Some(host) => TcpStream::connect((host.as_str(), port)).await,
+                None => address::connect_in_pod(from, port, *address::POD_IP).await,
+            };
+            stream.map(|stream| (stream, port))
         };
-        let stream = connect.await.map_err(|source| {
+        let (first, second) = address::in_order(self.port, self.fallback_port);
+        let connected = match (connect(first).await, second) {
+            (Err(error), Some(second)) if error.kind() == std::io::ErrorKind::ConnectionRefused => {
+                connect(second).await
+            }
+            (connected, _) => connected,
+        };
+        let (stream, port) = connected.map_err(|source| {
             let host = self.host.as_deref().unwrap_or("127.0.0.1");
             let address = format!("{host}:{}", self.port);
             CallError::Connect { address, source }
         })?;
         // Without this option, a small request may wait for an earlier acknowledgement. An error costs only that delay.
         let _ = stream.set_nodelay(true);
-        Ok(stream)
+        Ok((stream, port))
     }
 
     async fn open(&self, from: Ipv4Addr) -> Result<AppConnection, CallError> {
-        let stream = TokioIo::new(self.connect(from).await?);
+        let (stream, port) = self.connect(from).await?;
+        let stream = TokioIo::new(stream);
         let (sender, driver) = hyper::client::conn::http1::handshake(stream).await?;
-        Ok(AppConnection { sender, driver })
+        Ok(AppConnection {
+            sender,
+            driver,
+            port,
+        })
     }
 
     /// Sends a request on a connection of its own.
@@ -520,6 +544,7 @@ mod tests {
     async fn called_through(port: u16, connections: &Arc<ConnectionPool>) -> Outcome {
         let app = AppClient {
             conflict_means_running: false,
+            fallback_port: None,
             headers: Vec::new(),
             framework: Framework::Generic,
             host: None,
@@ -680,6 +705,7 @@ mod tests {
                 path: ECHO_PATH.into(),
             },
             conflict_means_running: false,
+            fallback_port: None,
             headers: Vec::new(),
         };
         tokio::spawn(async { axum::serve(listener, axum::Router::new()).await });

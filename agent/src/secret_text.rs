@@ -25,10 +25,10 @@ pub(crate) fn read(file: &Path) -> Result<Option<SecretString>, ErrorKind> {
 }
 
 /// Replaces `secrets` in `text`, also if only their start is there. Servers often repeat a token that they refuse.
-pub(crate) fn hide(text: &[u8], secrets: &[&str]) -> Vec<u8> {
+pub(crate) fn hide(text: &[u8], secrets: &[impl AsRef<str>]) -> Vec<u8> {
     let (mut shown, mut rest) = (Vec::with_capacity(text.len()), text);
     while let Some(first) = rest.first() {
-        let found = secrets.iter().filter_map(|secret| {
+        let found = secrets.iter().map(AsRef::as_ref).filter_map(|secret| {
             let same = secret
                 .bytes()
                 .zip(rest)

@@ -170,6 +170,9 @@ pub struct App {
     pub host: Option<String>,
     /// Port of the app.
     pub port: u16,
+    /// Port on which the app may listen instead, if the resource names none and `port` is a guess.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fallback_port: Option<u16>,
     /// Health check of the app.
     pub health: Health,
     /// Maximum number of calls that run at the same time. The default is omitted.

@@ -9,8 +9,15 @@ use serde::{Deserialize, Serialize};
 #[cfg(feature = "crd")]
 use crate::duration::{Duration, between};
 
-/// Maximum `Retry-After` in milliseconds. A higher one is usually a time stamp in place of seconds, so it is ignored.
-pub const MAX_RETRY_AFTER_MS: u64 = 3_600_000;
+/// Maximum delay for a `Retry-After`, in milliseconds.
+const MAX_RETRY_AFTER_MS: u64 = 24 * 3_600_000;
+
+/// Returns the delay for a `Retry-After`, both in milliseconds. More than a year is a time stamp in place of seconds,
+/// and is ignored.
+#[must_use]
+pub fn granted_delay_ms(asked_ms: u64) -> Option<u64> {
+    (asked_ms <= 365 * MAX_RETRY_AFTER_MS).then_some(asked_ms.min(MAX_RETRY_AFTER_MS))
+}
 
 /// Retries after a failure.
 #[cfg(feature = "crd")]

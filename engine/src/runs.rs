@@ -11,7 +11,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::Retry;
 use cabloy_crds::agent_status::{AwaitedPod, Verdict};
 use cabloy_crds::enums::OnTimeout;
-use cabloy_crds::retry::MAX_RETRY_AFTER_MS;
+use cabloy_crds::retry::granted_delay_ms;
 use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -98,8 +98,7 @@ impl Outcome {
 
     /// Returns the delay that the app asks for, in milliseconds. Agents of 0.1.0-alpha.2 record any value.
     fn retry_after_ms(&self) -> u64 {
-        let asked = self.retry_after_ms.filter(|ms| *ms <= MAX_RETRY_AFTER_MS);
-        asked.unwrap_or(0)
+        self.retry_after_ms.and_then(granted_delay_ms).unwrap_or(0)
     }
 
     /// Returns the verdict of a run that ends with this failed attempt.

@@ -1,10 +1,18 @@
-//! Forms of release 0.1.0-alpha.1 (format 1). No other file of this crate knows them.
+//! Forms of release 0.1.0-alpha.1 (format 1), and the lease of 0.1.0-alpha.2. No other file of this crate knows them.
 
-use cabloy_crds::{former::is_format_1, names::BOOT_FILE, object_names::CLAIMED_BY};
+use cabloy_crds::{
+    former::{is_before_alpha_3, is_format_1},
+    names::BOOT_FILE,
+    object_names::CLAIMED_BY,
+};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 
 use crate::injected_fields::InjectedFields;
+use crate::observed::{ObservedState, PollResult};
+
+/// Default lease up to 0.1.0-alpha.2, in milliseconds.
+const LONG_TTL_MS: u64 = 10_000;
 
 /// Annotation of a pod template whose `preStop` hook was injected.
 const PAUSE: &str = "cabloy.io/pause";
@@ -39,4 +47,15 @@ pub(crate) fn injected_fields(
         .as_array_mut()?
         .extend(no_token.cloned());
     Some(fields)
+}
+
+/// Returns the former default lease while an agent of that time may run. Such an agent waits only a twentieth of the
+/// lease for Redis, so the short one would stop the schedules of an app whose Redis is distant.
+pub(crate) fn default_ttl_ms(found: &ObservedState) -> Option<u64> {
+    let answers = || found.reports.values().map(PollResult::status);
+    let is_unknown = found.reports.is_empty() || answers().any(|answer| answer.is_none());
+    let present = found.agent_file.as_ref().map(|file| file.election.ttl_ms);
+    let may_run =
+        answers().flatten().any(is_before_alpha_3) || is_unknown && present == Some(LONG_TTL_MS);
+    may_run.then_some(LONG_TTL_MS)
 }

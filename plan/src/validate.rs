@@ -364,6 +364,10 @@ fn called_app(
         framework: app.framework,
         host: None,
         port: app.port(),
+        fallback_port: app
+            .port
+            .is_none()
+            .then_some(cabloy_crds::names::DEFAULT_APP_PORT),
         health: health(app.framework, app.health_path.as_deref()),
         max_concurrent_calls: agent
             .max_concurrent_calls

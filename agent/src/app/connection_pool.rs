@@ -24,6 +24,8 @@ pub(crate) struct AppConnection {
     pub sender: SendRequest<Full<Bytes>>,
     /// Reads and writes the socket while it is polled.
     pub driver: http1::Connection<TokioIo<TcpStream>, Full<Bytes>>,
+    /// Port that has accepted the connection.
+    pub port: u16,
 }
 
 impl AppConnection {

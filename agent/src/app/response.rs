@@ -5,7 +5,7 @@ use std::time::Duration;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::request_path;
-use cabloy_crds::retry::MAX_RETRY_AFTER_MS;
+use cabloy_crds::retry::granted_delay_ms;
 use http::StatusCode;
 use http::header::{self, HeaderMap};
 use jiff::Timestamp;
@@ -43,6 +43,17 @@ pub struct Response {
 }
 
 impl Response {
+    /// Returns whether `Location` names a host that may not be the app.
+    pub(super) fn names_other_host(&self) -> bool {
+        let location = self.headers.get(header::LOCATION);
+        let url = location
+            .and_then(|text| absolute(&self.path, &String::from_utf8_lossy(text.as_bytes())));
+        !matches!(
+            url.as_ref().and_then(Url::host_str),
+            None | Some("127.0.0.1" | "localhost")
+        )
+    }
+
     /// Returns the worker process that has answered, if the response names it.
     #[must_use]
     pub fn worker(&self) -> Option<Worker> {
@@ -91,6 +102,8 @@ pub enum RequestKind {
     Idempotent,
     /// Poll for the result of an accepted run.
     Poll,
+    /// First poll of a `Location` that names another host: the app's public name, or another service.
+    TrialPoll,
 }
 
 /// Interprets a response. See the table in docs/agent.md.
@@ -141,8 +154,12 @@ pub fn interpret_response(
     // The work may be done, so it is not repeated.
     let unclear = |message| explained(OutcomeKind::Rejected, UNCLEAR_ANSWER, message);
     let again = poll_interval(after);
-    let is_poll = request == RequestKind::Poll;
-    match (status.as_u16(), &location) {
+    let is_poll = matches!(request, RequestKind::Poll | RequestKind::TrialPoll);
+    // An address such as `s3://reports/7` is of another service, so it counts as none.
+    let pollable = location
+        .as_ref()
+        .filter(|location| !response.names_other_host() || resolve(path, location).is_some());
+    match (status.as_u16(), pollable) {
         (202, Some(location)) => match resolve(path, location) {
             Some(location) => ResponseAction::Accepted {
                 location,
@@ -166,6 +183,10 @@ pub fn interpret_response(
             )),
         },
         (303, _) if is_poll => ResponseAction::Finished(outcome(OutcomeKind::Done, "")),
+        // The app does not know the path, so it has passed the work on.
+        (404 | 405 | 410 | 501, _) if request == RequestKind::TrialPoll => {
+            ResponseAction::Finished(outcome(OutcomeKind::Done, ""))
+        }
         // These concern the address of the poll, not the route of the schedule.
         (404 | 410, _) if is_poll => unclear(format!(
             "the app accepted the run, but answers the poll of {path} with {status}"
@@ -248,17 +269,21 @@ fn retry_after(headers: &HeaderMap, now: Timestamp) -> Option<Duration> {
         Ok(seconds) => Duration::from_secs(seconds),
         Err(_) => elapsed(now, jiff::fmt::rfc2822::parse(text).ok()?.timestamp()),
     };
-    (delay <= Duration::from_millis(MAX_RETRY_AFTER_MS)).then_some(delay)
+    granted_delay_ms(delay.as_millis().try_into().ok()?).map(Duration::from_millis)
 }
 
 /// Returns path and query of a `Location` in the response to `path`.
 ///
 /// The host is dropped. Apps often write their public name there, and the agent calls only its own app.
 fn resolve(path: &str, location: &str) -> Option<String> {
-    let base = Url::parse(&format!("http://app{path}")).ok()?;
-    let url = base.join(location).ok()?;
+    let url = absolute(path, location)?;
     let is_http = matches!(url.scheme(), "http" | "https") && !location.trim().is_empty();
     is_http.then(|| request_path::encode(&url[Position::BeforePath..Position::AfterQuery]))
+}
+
+fn absolute(path: &str, location: &str) -> Option<Url> {
+    let base = Url::parse(&format!("http://localhost{path}")).ok()?;
+    base.join(location).ok()
 }
 
 pub(super) fn text(body: &[u8]) -> String {
@@ -442,12 +467,14 @@ mod tests {
     }
 
     #[test]
-    fn a_retry_after_above_one_hour_is_ignored() {
+    fn a_retry_after_is_cut_to_a_day_and_a_time_stamp_is_ignored() {
         for (asked, delay) in [
             ("3600", Some(3_600_000)),
-            ("3601", None),
+            ("7200", Some(7_200_000)),
+            ("86401", Some(86_400_000)),
+            ("1798129678", None),
             ("1798129678000", None),
-            ("Tue, 24 Nov 2026 10:00:00 GMT", None),
+            ("Tue, 24 Nov 2026 10:00:00 GMT", Some(86_400_000)),
         ] {
             let response = response(503, &[("retry-after", asked)], &json!(null));
             assert_eq!(over(Framework::Generic, &response).2, delay, "{asked}");

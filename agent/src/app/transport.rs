@@ -52,9 +52,14 @@ pub(super) async fn exchange(
     AppConnection {
         mut sender,
         mut driver,
+        port,
     }: AppConnection,
     mut request: Request<Full<Bytes>>,
 ) -> Result<(Response, Option<AppConnection>), CallError> {
+    // The host selects the tenant. With any other address than 127.0.0.1, the app would store a new base URL.
+    if let header::Entry::Vacant(host) = request.headers_mut().entry(header::HOST) {
+        host.insert(HeaderValue::try_from(format!("127.0.0.1:{port}")).map_err(http::Error::from)?);
+    }
     // Some servers answer 411 if such a request does not say that its body is empty.
     if request.body().is_end_stream() && request.method() != http::Method::GET {
         let zero = HeaderValue::from_static("0");
@@ -104,7 +109,11 @@ pub(super) async fn exchange(
             let reusable = is_open && !closes;
             Ok((
                 response,
-                reusable.then_some(AppConnection { sender, driver }),
+                reusable.then_some(AppConnection {
+                    sender,
+                    driver,
+                    port,
+                }),
             ))
         }
         Err(CallError::Unread(error))

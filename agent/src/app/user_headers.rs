@@ -4,6 +4,7 @@ use std::path::Path;
 
 use cabloy_crds::agent_config::{Header, OrFile};
 use cabloy_crds::names::HEADER_SECRETS_DIR;
+use cabloy_crds::request_path;
 use http::header::{self, HeaderMap, HeaderName, HeaderValue};
 
 use super::response::Response;
@@ -73,9 +74,7 @@ pub(super) fn available(headers: &[Header]) -> HeaderMap {
 
 /// Removes the secret values of `sent` from the parts of a response that become messages.
 pub(super) fn hide_secrets(response: &mut Response, sent: &HeaderMap) {
-    let values = sent.values().filter(|it| it.is_sensitive());
-    let values = values.filter_map(|it| std::str::from_utf8(it.as_bytes()).ok());
-    let secrets: Vec<_> = values.flat_map(secret_words).collect();
+    let secrets = secrets(sent);
     if secrets.is_empty() {
         return;
     }
@@ -87,6 +86,22 @@ pub(super) fn hide_secrets(response: &mut Response, sent: &HeaderMap) {
     {
         *location = hidden;
     }
+}
+
+/// Returns a message without the secret values of `sent`.
+pub(super) fn without_secrets(message: &str, sent: &HeaderMap) -> String {
+    String::from_utf8_lossy(&secret_text::hide(message.as_bytes(), &secrets(sent))).into_owned()
+}
+
+/// Returns the secret words of `sent`, also as a URL has them.
+fn secrets(sent: &HeaderMap) -> Vec<String> {
+    let values = sent.values().filter(|value| value.is_sensitive());
+    let values = values.filter_map(|value| std::str::from_utf8(value.as_bytes()).ok());
+    let forms = |word: &str| {
+        let in_query = url::form_urlencoded::byte_serialize(word.as_bytes()).collect();
+        [word.to_owned(), request_path::encode(word), in_query]
+    };
+    values.flat_map(secret_words).flat_map(forms).collect()
 }
 
 /// Returns the parts of a value that an app may repeat by themselves. A scheme such as `Bearer` is no secret, and

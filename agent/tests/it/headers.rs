@@ -106,3 +106,30 @@ async fn an_old_pod_without_the_secret_leaves_the_run_to_a_new_one() {
         .await;
     assert_eq!(status.schedules[0].failed, 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_secret_in_the_location_of_an_accepted_run_is_not_shown() {
+    for location in ["/jobs?key=a%2Bs3cret-t0ken", "urn:a+s3cret-t0ken"] {
+        let stage = Stage::new(1);
+        let secret = stage.dir().join("token");
+        std::fs::write(&secret, "a+s3cret-t0ken").unwrap();
+        let mut report = schedule("report", 200);
+        report["target"]["http"]["headers"] =
+            json!([{"name": "X-Key", "value": {"$file": secret}}]);
+        stage.files.edit(|file| file["schedules"] = json!([report]));
+        stage.answer("/report", Answer::Location(location.to_owned()));
+        stage.answer("/jobs", Answer::Status(404));
+        let agent = stage.agent("a").start();
+        let status = agent.until("a result", |status| {
+            status
+                .schedules
+                .iter()
+                .any(|report| !report.results.is_empty())
+        });
+        let shown = format!("{:?} {}", status.await, agent.log());
+        assert!(
+            shown.contains("[secret]") && !shown.contains("s3cret"),
+            "{shown}"
+        );
+    }
+}

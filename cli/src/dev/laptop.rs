@@ -77,6 +77,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
     let mut app = validated.app.clone();
     app.host.clone_from(&laptop.host);
     app.port = laptop.port.unwrap_or(app.port);
+    app.fallback_port.take_if(|_| laptop.port.is_some());
     let is_vona = app.framework == Framework::Vona;
     let mut schedules = validated.schedules.clone();
     for schedule in &mut schedules {

@@ -43,7 +43,22 @@ pub(super) fn agent_file(
         .map_or(&[][..], ResolvedRole::clients);
     let floor_before = before.map(|file| file.floor.clone()).unwrap_or_default();
     let token = floor_before.token.max(highest_token(found));
-    let election = with_master_sets(&agent.election, masters, found);
+    let mut election = with_master_sets(&agent.election, masters, found);
+    let written = validated.spec.agent.as_ref();
+    if written
+        .and_then(|agent| agent.election.as_ref()?.ttl)
+        .is_none()
+    {
+        election.ttl_ms = crate::former::default_ttl_ms(found).unwrap_or(election.ttl_ms);
+    }
+    let (port, revisions) = (common_port(validated, found), revisions(validated, found)?);
+    let mut ports = revisions
+        .values()
+        .filter_map(|revision| revision.port)
+        .chain([port]);
+    let fallback_port = validated.app.fallback_port.filter(|fallback| {
+        ports.any(|port| port != *fallback) && !is_of_other_container(*fallback, validated, found)
+    });
     let file = AgentFile {
         format: Format,
         cluster: format!(
@@ -51,7 +66,8 @@ pub(super) fn agent_file(
             validated.identity.namespace, validated.identity.name
         ),
         app: App {
-            port: common_port(validated, found),
+            port,
+            fallback_port,
             ..validated.app.clone()
         },
         election: without_abandoned(election, &validated.abandoned_moves, found),
@@ -70,7 +86,7 @@ pub(super) fn agent_file(
         moves: moves.to_vec(),
         guard: validated.guard.clone(),
         takeover: validated.takeover.clone(),
-        revisions: revisions(validated, found)?,
+        revisions,
         unusable_schedules: BTreeSet::new(),
     };
     let unchanged = before == Some(&file);
@@ -315,4 +331,21 @@ fn common_port(validated: &ValidatedCluster, found: &ObservedState) -> u16 {
     let mut workloads = validated.workloads.iter();
     let first = workloads.find_map(|it| port(validated, it, found.live(&it.reference)?, found));
     first.unwrap_or(validated.app.port)
+}
+
+/// Returns whether a container beside the app declares this port. It would get the calls while the app starts.
+fn is_of_other_container(port: u16, validated: &ValidatedCluster, found: &ObservedState) -> bool {
+    let others = validated.workloads.iter().filter_map(|workload| {
+        let live = found.live(&workload.reference)?;
+        let app = containers::of_app(live, workload.container.as_deref(), &validated.spec.app)?;
+        let all = live.0["spec"]["template"]["spec"]["containers"].as_array()?;
+        Some(
+            all.iter()
+                .filter(move |container| container["name"] != app.name),
+        )
+    });
+    others
+        .flatten()
+        .flat_map(ports::declared)
+        .any(|(declared, _)| declared == port)
 }

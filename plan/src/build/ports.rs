@@ -9,6 +9,9 @@ use serde_json::Value;
 /// Parts of the names of ports that do not serve the app's routes.
 const OTHER_PURPOSES: [&str; 5] = ["metrics", "prom", "debug", "inspect", "grpc"];
 
+/// Ports of the inspector of Node.js, and of the Prometheus exporter of OpenTelemetry. Both open before the app's port.
+const OF_TOOLS: [u16; 2] = [9229, 9464];
+
 /// Returns `app.port`, or else the ports that the app's framework usually has.
 pub(super) fn usual(app: &App) -> impl Iterator<Item = u16> {
     let former_default = app.port.is_none().then_some(DEFAULT_APP_PORT);
@@ -35,7 +38,8 @@ pub(super) fn of_container(app: &App, container: &Value) -> Option<u16> {
     let serves_app = |(port, name): &(u16, &str)| {
         *port != AGENT_PORT && !OTHER_PURPOSES.iter().any(|it| name.contains(it))
     };
-    let (ports, others): (Vec<_>, Vec<_>) = declared(container).partition(serves_app);
+    let (mut ports, others): (Vec<_>, Vec<_>) = declared(container).partition(serves_app);
+    ports.retain(|(port, name)| !name.is_empty() || !OF_TOOLS.contains(port));
     let named = |name: &str| Some(ports.iter().find(|it| it.1 == name)?.0);
     let kinds = ["readinessProbe", "startupProbe", "livenessProbe"].into_iter();
     let probed =
@@ -45,8 +49,10 @@ pub(super) fn of_container(app: &App, container: &Value) -> Option<u16> {
     let mut env = container["env"].as_array().into_iter().flatten();
     let variable = env.find(|it| it["name"] == "SERVER_LISTEN_PORT" || it["name"] == "PORT");
     let variable = variable.and_then(|it| it["value"].as_str()?.parse().ok());
+    // A declaration may be a leftover, but a probe of a wrong port would fail.
+    let usual_probed = usual(app).find(|port| probed == Some(*port));
     let usual = usual(app).find(|port| declared(container).any(|it| it.0 == *port));
-    usual.or(variable).or(match ports[..] {
+    usual_probed.or(usual).or(variable).or(match ports[..] {
         [] => probed.or(Some(app.port())),
         [(only, _)] => Some(only),
         _ => named("http").or(probed),
@@ -121,6 +127,27 @@ mod tests {
                 Some(8080),
             ),
             ("generic", json!({ "ports": two }), None),
+            (
+                "cabloy4",
+                json!({ "ports": ports(&[(80, "http")]), "readinessProbe": probe(json!(7002)) }),
+                Some(7002),
+            ),
+            (
+                "vona",
+                json!({ "ports": ports(&[(7102, "")]), "livenessProbe": probe(json!(7002)) }),
+                Some(7002),
+            ),
+            // The probe has a server of its own.
+            (
+                "generic",
+                json!({ "ports": ports(&[(3000, "")]), "readinessProbe": probe(json!(9000)) }),
+                Some(3000),
+            ),
+            (
+                "cabloy4",
+                json!({ "ports": ports(&[(9464, "")]) }),
+                Some(7002),
+            ),
         ] {
             let mut app: App = serde_json::from_value(json!({ "framework": framework })).unwrap();
             assert_eq!(

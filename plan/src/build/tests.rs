@@ -553,3 +553,36 @@ fn files_above_1_mib_are_refused_with_their_largest_part() {
         rendered(1, 1 << 20).starts_with("schedules[s7].target.http.body: is the largest part")
     );
 }
+
+#[test]
+fn the_default_lease_stays_long_while_an_agent_of_alpha_2_may_run() {
+    let lease = |spec: Value, before: u64, agent: Option<&str>| {
+        let (validated, mut found) = (sound(&spec), found());
+        let mut file = agent_file(&build(&validated, &found, &settings()).unwrap());
+        file.election.ttl_ms = before;
+        found.agent_file = Some(file);
+        if let Some(version) = agent {
+            found = pod_with(
+                AgentStatus {
+                    version: version.into(),
+                    ..with_token(1)
+                },
+                found,
+            );
+        }
+        agent_file(&build(&validated, &found, &settings()).unwrap())
+            .election
+            .ttl_ms
+    };
+    for (before, agent, after) in [
+        (10_000, None, 10_000),
+        (10_000, Some("0.1.0"), 10_000),
+        (10_000, Some("0.2.0"), 2_500),
+        (2_500, None, 2_500),
+        (2_500, Some("0.1.0"), 10_000),
+    ] {
+        assert_eq!(lease(json!({}), before, agent), after, "{before} {agent:?}");
+    }
+    let written = json!({ "agent": { "election": { "ttl": "3s" } } });
+    assert_eq!(lease(written, 10_000, Some("0.1.0")), 3_000);
+}

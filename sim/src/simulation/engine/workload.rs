@@ -94,6 +94,7 @@ impl Workload {
             cluster: "prod/shop".to_owned(),
             app: App {
                 conflict_means_running: false,
+                fallback_port: None,
                 headers: Vec::new(),
                 max_concurrent_calls: MAX_CONCURRENT_CALLS,
                 name: "shop".to_owned(),
