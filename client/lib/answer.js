@@ -9,7 +9,7 @@ const MAX_STORED_BODY = 4096;
 /** Error with a status for the agent. A handler throws it. All other errors become a 500, which the agent retries. */
 class Failure extends Error {
   /**
-   * @param status 400 to 599; docs/agent.md lists what the agent does for each
+   * @param status 400 to 599; docs/reference/calls.md lists what the agent does for each
    * @param message shown in the status of the CabloyCluster
    * @param retryAfterS delay in seconds before the agent retries
    */

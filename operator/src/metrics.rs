@@ -194,7 +194,7 @@ mod tests {
         metrics.record_writes("objects", 2);
         metrics.set_resource_counts(None, 2, 1);
         let text = metrics.text();
-        let docs = include_str!("../../docs/guides/monitoring.md");
+        let docs = include_str!("../../docs/reference/metrics.md");
         for line in [
             "cabloy_operator_reconciles_total 1",
             "cabloy_operator_failures_total{error=\"ApplyWorkload\"} 1",

@@ -1,4 +1,4 @@
-//! Limits of size and depth. `docs/resource.md` lists them.
+//! Limits of size and depth. `docs/reference/guarantees.md` lists them.
 //!
 //! A refusal begins only where release 0.1.0-alpha.2 could not run the resource either. Below that, there are warnings.
 

@@ -1,7 +1,7 @@
 //! Leader election and a replicated ledger on independent Redis servers, which are called *nodes* here.
 //!
-//! The election extends Redlock: numbered terms protect the ledger even if clocks are wrong. `docs/protocol.md` lists
-//! the rules, and comments cite them as "PROTOCOL 1" to "PROTOCOL 9".
+//! The election extends Redlock: numbered terms protect the ledger even if clocks are wrong.
+//! `docs/internals/protocol.md` lists the rules, and comments cite them as "PROTOCOL 1" to "PROTOCOL 9".
 //!
 //! This crate does no I/O, and reads neither a clock nor random numbers. The agent runs it on real Redis. The simulator
 //! and the model checker run the same code on simulated nodes.

@@ -1,4 +1,4 @@
-//! Meaning of a response of the app. docs/agent.md has the table.
+//! Meaning of a response of the app. docs/reference/calls.md has the table.
 
 use std::time::Duration;
 
@@ -106,7 +106,7 @@ pub enum RequestKind {
     TrialPoll,
 }
 
-/// Interprets a response. See the table in docs/agent.md.
+/// Interprets a response. See the table in docs/reference/calls.md.
 #[must_use]
 pub fn interpret_response(
     framework: Framework,

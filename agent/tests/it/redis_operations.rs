@@ -218,9 +218,17 @@ async fn masters_in_another_region_elect() {
     leads_on(&term).await;
 }
 
-/// Permissions of the agent's Redis user, as in docs/election.md.
-const PERMISSIONS: &str = "~cabloy:* &cabloy:* -@all +auth +select +ping +info +time +eval +evalsha +script|load \
-    +subscribe +publish +pubsub|numsub +get +set +del +pttl +pexpire +hget +hset +hmget +hgetall +hdel";
+/// Returns the documented permissions of the agent's Redis user, except those in `missing`.
+fn permissions_without(missing: &[&str]) -> String {
+    let page = include_str!("../../../docs/reference/redis-acl.md");
+    let (_, command) = page.split_once("redis-cli ACL SETUSER shop").unwrap();
+    let (rules, _) = command.split_once("```").unwrap();
+    let rules: Vec<_> = rules
+        .split([' ', '\n', '\\', '\''])
+        .filter(|it| !missing.contains(it))
+        .collect();
+    rules.join(" ")
+}
 
 #[tokio::test]
 async fn a_missing_permission_is_named_as_it_is_granted() {
@@ -242,14 +250,14 @@ async fn a_missing_permission_is_named_as_it_is_granted() {
             .into_iter();
             let () = server.run(&command.chain(rules.split_whitespace()).collect::<Vec<_>>());
         };
-        set_user(PERMISSIONS);
+        set_user(&permissions_without(&[]));
         let mut masters = masters([&server]);
         masters[0].username = Some("agent".into());
         masters[0].password = Some("any".into());
         let agents = start::<1>(&masters, &Terms::default());
         leader(&agents).await;
         for missing in ["+hset", "+publish", "+subscribe", "&cabloy:*", "~cabloy:*"] {
-            set_user(&PERMISSIONS.replace(missing, ""));
+            set_user(&permissions_without(&[missing]));
             let _: i64 = server.run(&["CLIENT", "KILL", "USER", "agent"]);
             let what = format!("{version}: {missing} to be named");
             let error = wait::until(&what, SOON, async || {
@@ -262,7 +270,7 @@ async fn a_missing_permission_is_named_as_it_is_granted() {
             .await;
             assert_eq!(error.kind, ErrorKind::NoPermission, "{missing}");
         }
-        set_user(PERMISSIONS);
+        set_user(&permissions_without(&[]));
         wait::until("nothing to be missing", SOON, async || {
             let node = &agents[0].status().nodes[0];
             node.reachable && node.error.is_none()

@@ -235,8 +235,8 @@ pub fn startups(calls: &[Call], current: &str, steps: &[Step]) -> Result<(), Str
     none(&wrong)
 }
 
-/// Returns the part of the Deployment's spec that its owner wrote. It omits the fields that `docs/resource.md` lists as
-/// injected.
+/// Returns the part of the Deployment's spec that its owner wrote. It omits the fields that
+/// `docs/reference/workloads.md` lists as injected.
 #[must_use]
 pub fn owner_part(deployment: &Deployment) -> Value {
     let mut spec = serde_json::to_value(&deployment.spec).unwrap_or_default();

@@ -300,7 +300,7 @@ kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revision
                 patch(&format!(r#"{{"redis":{{"roles":{{"queue":{queue}}}}}}}"#))
             }
             Kind::RestartRedis => {
-                // If the only master loses its data, runs may repeat: see docs/election.md.
+                // If the only master loses its data, runs may repeat: see docs/operate/backup.md.
                 let servers = ["lock-a", "lock-b", "lock-c", "redis-other", self.main[0]];
                 let alone = match self.masters {
                     ["lock-c"] => "lock-c",

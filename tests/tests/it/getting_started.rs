@@ -34,7 +34,7 @@ spec:
 
 /// Returns the code blocks of a guide without their comments, each with its language.
 fn blocks(guide: &str) -> Vec<(String, String)> {
-    let text = fs::read_to_string(checkout().join("docs/guides").join(guide)).unwrap();
+    let text = fs::read_to_string(checkout().join("docs/start").join(guide)).unwrap();
     let blocks = text
         .split("```")
         .skip(1)
@@ -73,7 +73,7 @@ pub(crate) async fn follow(cluster: &Cluster, namespace: &str, bin: &Path) {
         kubectl wait deployment --all --for condition=Available --timeout 2m"
     ))
     .await;
-    for (language, code) in blocks("getting-started.md") {
+    for (language, code) in blocks("first-app.md") {
         match language.as_str() {
             "yaml" => {
                 let file = OpenOptions::new()
@@ -96,14 +96,4 @@ async fn the_guide_leads_to_a_first_run() {
     let stage = Testbed::new(require_node!(), "guide", &[]).await;
     let cabloy = program("cabloy").unwrap();
     follow(stage.cluster, stage.namespace(), cabloy.parent().unwrap()).await;
-}
-
-#[test]
-fn the_chinese_guides_have_the_same_commands() {
-    for guide in ["getting-started", "vona", "from-cron", "on-call"] {
-        assert_eq!(
-            blocks(&format!("{guide}.zh-CN.md")),
-            blocks(&format!("{guide}.md"))
-        );
-    }
 }

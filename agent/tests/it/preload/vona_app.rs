@@ -39,7 +39,7 @@ const CLIENTS: [&str; 9] = [
 
 /// Returns the only code block in this language from the documentation.
 fn documented(language: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/preload.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/app-configuration.md");
     let text = fs::read_to_string(path).unwrap();
     let blocks: Vec<_> = text
         .split("```")
