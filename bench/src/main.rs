@@ -112,7 +112,7 @@ async fn main() -> anyhow::Result<()> {
             ],
         };
         for section in new {
-            println!("\n{section}");
+            println!("\n{section}{}", report::Goals(&section));
             sections.push(section);
         }
     }
@@ -122,8 +122,8 @@ async fn main() -> anyhow::Result<()> {
     {
         let groups = [
             chart::Group {
-                title: "Ticks per second with 5,000 schedules: more is better",
-                bars: ticks.bars(ticks::THROUGHPUT),
+                title: "Ticks per second with 5,000 schedules, three masters and history: more is better",
+                bars: ticks.bars(ticks::WITH_HISTORY),
             },
             chart::Group {
                 title: "Milliseconds without a leader when one resigns, p99: less is better",

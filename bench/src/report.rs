@@ -6,7 +6,33 @@ use std::fmt::{self, Display};
 pub const OURS: &str = "Cabloy Operator";
 
 /// Reason of a missed goal of the agent.
-pub const PROFILE: &str = "see the [profile](PROFILE.md)";
+pub const PROFILE: &str = "see the profile in bench/RESULTS.md";
+
+/// Last section of the results. `make bench` does not measure it.
+const PROFILE_SECTION: &str = "## Where the time goes
+
+This profile is recorded separately, with `perf record --all-cpus`. The table has shares of its samples, in percent. All
+programs run on loopback, without history. The agent is that of `agent/release.sh`, with `-C strip=none`. The hand-over
+is that of `cabloy-bench-elector`, which has the same election.
+
+| | 5,000 ticks a second | 500 ticks at once | hand-over with 500 schedules |
+|---|--:|--:|--:|
+| app in Node.js | 27 | 43 | |
+| three masters, with their scripts | 31 | 27 | 63 |
+| agent: allocating, copying and comparing | 12 | 7 | 12 |
+| agent: kernel | 8 | 6 | 6 |
+| agent: engine, ledger and maps | 8 | 6 | 3 |
+| agent: hyper and tokio | 7 | 5 | 2 |
+| agent: JSON and times | 2 | 2 | 7 |
+| agent: the rest | 5 | 4 | 8 |
+
+On two cores, the CPU time of agent, masters and app together is the limit. No function of the agent has more than 5 %.
+Each tick needs three writes on each master: its claim, the state of its schedule, and the deletion of its record. Each
+write reads the stored record first, because of rule 3 of the [protocol](../docs/internals/protocol.md). A new leader
+reads all records from each master, and writes them back.
+
+The agent neither delays saves during a burst nor claims a tick early. With either, a crash would lose more runs.
+";
 
 /// Figures of one part.
 #[derive(Debug)]
@@ -146,10 +172,17 @@ impl Display for Section {
         for measurement in &self.measurements {
             let mut what = measurement.what;
             for (program, values) in &measurement.programs {
-                let [min, median, max] = spread(values).map(number);
+                let [mut min, median, mut max] = spread(values).map(number);
+                let is_single = values.len() == 1;
+                if is_single {
+                    min.clear();
+                    max.clear();
+                }
                 let ratios = spread(&measurement.ratios(program)).map(number);
                 let ratio = if program == OURS || ratios[1] == "–" {
                     String::new()
+                } else if is_single {
+                    ratios[1].clone()
                 } else {
                     format!("{} ({}–{})", ratios[1], ratios[0], ratios[2])
                 };
@@ -160,7 +193,17 @@ impl Display for Section {
                 what = "";
             }
         }
-        if self.goals.is_empty() {
+        Ok(())
+    }
+}
+
+/// Table of a section's goals. Only the terminal shows it, because the goals are for contributors.
+#[derive(Debug)]
+pub struct Goals<'a>(pub &'a Section);
+
+impl Display for Goals<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.0.goals.is_empty() {
             return Ok(());
         }
         writeln!(f, "\n| goal | measured | met | reason |")?;
@@ -170,7 +213,7 @@ impl Display for Section {
             measured,
             is_met,
             reason,
-        } in &self.goals
+        } in &self.0.goals
         {
             let (met, reason) = if *is_met {
                 ("yes", "")
@@ -195,10 +238,12 @@ pub fn results(rounds: u32, machine: &str, sections: &[Section]) -> String {
 ![Ticks per second, and the time without a leader](chart.svg)
 
 All programs ran in turn on the same machine. Rounds: {rounds}. A ratio is the figure of this project divided by the
-other one of the same round: median, minimum and maximum.
+other one of the same round: median, minimum and maximum. A single sample has no minimum and no maximum. The speed of
+a shared machine can vary by 30 % between rounds.
 
 {machine}
-{}",
+{}
+{PROFILE_SECTION}",
         sections.join("\n")
     )
 }

@@ -17,10 +17,10 @@ const KEEPS_UP: f64 = 0.8;
 const LONG_SPAN: Duration = Duration::from_secs(10);
 
 /// The figure that the chart shows.
-pub const THROUGHPUT: &str = "ticks per second, three masters";
+pub const WITH_HISTORY: &str = "ticks per second, three masters, with history";
 
 const ONE_REDIS: &str = "ticks per second, one Redis";
-const WITH_HISTORY: &str = "ticks per second, three masters, with history";
+const THROUGHPUT: &str = "ticks per second, three masters";
 const OVERLOAD: &str = "served at twice the capacity, % of it";
 const COST: &str = "CPU time of a tick, all processes, µs";
 const MEMORY: &str = "memory, MB";
