@@ -1,0 +1,80 @@
+// Gives the examples of all pages to `cabloy`.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CORE_SCHEMA, load, loadAll } from 'js-yaml';
+import { blocks, captures, files, read, run, spans } from './manual.mjs';
+import { SCHEMA } from './reference/fields.mjs';
+
+const PAGES = files('*.md');
+const BLOCKS = PAGES.flatMap(blocks);
+const MINIMAL = load(read('examples/minimal.yaml'));
+const CHART = load(read('charts/cabloy-operator/values.yaml'));
+
+/** First keys of other YAML: values of the chart, and parts of a container, a ConfigMap or a file of Compose. */
+const OTHER = [...Object.keys({ ...CHART, ...CHART.metrics.prometheusRule }), 'command', 'data', 'services'];
+
+/**
+ * Returns the fields of the spec that an example sets, or nothing if it is no part of a CabloyCluster.
+ * @param {Record<string, any>} example
+ */
+function specOf(example) {
+  if (example.kind) return example.kind === 'CabloyCluster' ? example.spec : undefined;
+  if (example.spec) return example.spec;
+  const [key] = Object.keys(example);
+  const fields = SCHEMA.spec.properties ?? {};
+  if (key in fields) return example;
+  if (fields.schedules.items?.properties?.[key]) {
+    return { schedules: [{ name: 'job', cron: '0 3 * * *', target: { http: { path: '/job' } }, ...example }] };
+  }
+  if (fields.redis.properties?.connections.additionalProperties?.properties?.[key]) {
+    const host = example.secretRef || example.sentinel ? {} : { host: 'redis' };
+    return { redis: { connections: { default: { ...host, ...example } } } };
+  }
+  // An unknown key is probably a typo, so `cabloy plan` gets it.
+  return OTHER.includes(key) ? undefined : example;
+}
+
+test('each CabloyCluster, and each part of one, passes cabloy plan', () => {
+  const results = BLOCKS.filter(it => it.language === 'yaml').flatMap(({ code, place }) =>
+    loadAll(code, null, { filename: place, schema: CORE_SCHEMA }).flatMap((/** @type {any} */ example) => {
+      const spec = specOf(example);
+      if (!spec) return [];
+      const base = example.kind ? example : MINIMAL;
+      const whole = { ...base, spec: { ...MINIMAL.spec, ...spec, app: { ...base.spec.app, ...spec.app } } };
+      // Only a file for `cabloy dev` may lack the workloads.
+      const text = example.kind && spec.workloads ? code : JSON.stringify(whole);
+      return [{ place, ...run('cabloy', ['plan', '--offline', '-'], text) }];
+    }),
+  );
+  assert.ok(results.length > 30, `only ${results.length} examples`);
+  const refused = results.filter(it => it.status !== 0).map(it => `${it.place}: ${it.stderr}`);
+  assert.deepEqual(refused, []);
+});
+
+/**
+ * Returns the complaint of the argument parser, if it has one.
+ * @param {string} line
+ */
+function usageErrors(line) {
+  const words = captures(line, /('[^']*'|"[^"]*"|\S+)/g).map(it => it.replace(/^(['"])(.*)\1$/, '$2'));
+  const { stderr } = run('cabloy', words.slice(1));
+  // Later failures, such as the missing cluster, begin with a capital letter.
+  return stderr.startsWith('error:') ? [`${line}: ${stderr.split('\n')[0]}`] : [];
+}
+
+test('each cabloy line of a code block parses', () => {
+  const lines = BLOCKS.flatMap(({ language, code }) => {
+    const pattern = language === 'sh' ? /(?:^|[|&;(]) *(cabloy [^#|&;>)\n]+)/gm : /(?:^\$|again:) (cabloy .+)/gm;
+    return captures(code.replaceAll('\\\n', ' '), pattern);
+  });
+  assert.ok(lines.length > 10, `only ${lines.length} lines`);
+  assert.deepEqual([...new Set(lines)].flatMap(usageErrors), []);
+});
+
+test('each cabloy command in a sentence exists, with its options', () => {
+  const lines = new Set(PAGES.flatMap(spans).filter(it => /^cabloy\s/.test(it)));
+  assert.ok(lines.size > 10, `only ${lines.size} commands`);
+  // A sentence may leave out arguments.
+  const errors = [...lines].flatMap(usageErrors).filter(it => !/required arguments|value is required/.test(it));
+  assert.deepEqual(errors, []);
+});

@@ -1,0 +1,63 @@
+// Checks that links and names of files lead somewhere.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { lint } from 'markdownlint-cli2/markdownlint/promise';
+import style from './.markdownlint-cli2.mjs';
+import { ROOT, blocks, captures, files, prose, read, spans } from './manual.mjs';
+
+const PAGES = files('*.md');
+const FILES = files();
+
+test('each link and anchor exists', async () => {
+  const results = await lint({
+    files: PAGES.map(page => join(ROOT, page)),
+    customRules: style.customRules,
+    config: { default: false, 'relative-links': true, 'link-fragments': true },
+    markdownItFactory: async () => (await import('markdown-it')).default({ html: true }),
+  });
+  const broken = Object.entries(results).flatMap(([page, errors]) =>
+    errors.map(it => `${page}:${it.lineNumber}: ${it.errorDetail ?? it.errorContext}`),
+  );
+  assert.deepEqual(broken, []);
+});
+
+test('each file of the repository that a page names exists', () => {
+  const folders = new Set(FILES.filter(it => it.includes('/')).map(it => it.split('/')[0]));
+  /** @param {string} word */
+  const isOurs = word => /^[\w./-]+$/.test(word) && (/\w\.(rs|lua)$/.test(word) || folders.has(word.split('/')[0]));
+  // A page may leave out the first folders of a path.
+  /** @param {string} path */
+  const exists = path => FILES.some(file => `/${file}/`.includes(join('/', path, '/')));
+  const missing = PAGES.flatMap(page => {
+    const scripts = blocks(page).filter(it => it.language === 'sh');
+    const words = [...spans(page), ...scripts.map(it => it.code)].join(' ').split(/\s+|PATH\/TO\/cabloy-operator\//);
+    return words.filter(it => isOurs(it) && !exists(it)).map(it => `${page}: ${it}`);
+  });
+  assert.deepEqual(missing, []);
+});
+
+test('each page that a message or a comment names exists', () => {
+  // The code for releases also reads the pages of earlier ones.
+  const sources = files(':!*.md', ':!*.png', ':!target', ':!tests/src/releases*');
+  const missing = sources.flatMap(file =>
+    captures(read(file), /\b(docs\/[\w/.-]+\.md)/g)
+      .filter(page => !PAGES.includes(page))
+      .map(page => `${file}: ${page}`),
+  );
+  assert.deepEqual(missing, []);
+});
+
+/** Paths that alerts, messages and examples of releases name. They stay, at least as pointers. */
+const RELEASED = [
+  'docs/guides/schedules-in-docker-compose.md',
+  'docs/guides/troubleshooting.md',
+  'docs/guides/upgrade.md',
+  'docs/preload.md',
+];
+
+test('the README links to each page of the manual', () => {
+  const linked = captures(prose('README.md'), /\]\(([^)#]+)/g);
+  const unlinked = files('docs/*.md', ':!docs/*.zh-CN.md').filter(it => ![...linked, ...RELEASED].includes(it));
+  assert.deepEqual(unlinked, []);
+});

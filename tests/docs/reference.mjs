@@ -1,0 +1,25 @@
+// The pages of the reference that have a generated part.
+import assert from 'node:assert/strict';
+import { read } from './manual.mjs';
+import { commands } from './reference/commands.mjs';
+import { conditions } from './reference/conditions.mjs';
+import { fields } from './reference/fields.mjs';
+
+const GENERATED = /(<!-- Start of the output .*-->)[^]*(<!-- End of the output)/;
+
+/** @type {Record<string, () => string>} */
+export const PAGES = {
+  'docs/reference/commands.md': commands,
+  'docs/reference/conditions.md': conditions,
+  'docs/reference/fields.md': fields,
+};
+
+/**
+ * Returns a page with a new generated part.
+ * @param {string} page
+ */
+export function updated(page) {
+  const text = read(page);
+  assert.ok(GENERATED.test(text), `${page} lacks the comments around its generated part`);
+  return text.replace(GENERATED, (_, start, end) => `${start}\n\n${PAGES[page]()}\n\n${end}`);
+}

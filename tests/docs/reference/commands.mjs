@@ -1,0 +1,62 @@
+// Renders the help of the programs.
+import assert from 'node:assert/strict';
+import { run } from '../manual.mjs';
+import { code, table } from './table.mjs';
+
+const HEAD = ['Argument', 'Meaning'];
+
+/** Options that most commands of `cabloy` share. */
+const SHARED = /--(namespace|context|app) /;
+
+/**
+ * Parses the short help of a command. Each entry is a subcommand or an argument, with its meaning.
+ * @param {string[]} command
+ */
+function help([program, ...args]) {
+  const { stdout } = run(program, [...args, '-h']);
+  const [about, usage] = stdout.split('\n\n');
+  assert.match(usage, /^Usage: /);
+  // A long list has each meaning on a line of its own.
+  const lines = stdout.replace(/\n {10,}/g, '  ').matchAll(/^ +(\S.*?) {2,}(.*)$/gm);
+  const entries = [...lines].map(([, name, meaning]) => [name, meaning]);
+  return {
+    about,
+    usage: usage.replace('Usage: ', ''),
+    entries: entries.filter(([name]) => !/^help$|--help$|--version$/.test(name)),
+  };
+}
+
+/**
+ * Returns a row, in which notes such as `[default: 1]` are sentences.
+ * @param {string[]} entry
+ */
+function row([name, meaning]) {
+  const text = meaning
+    .replace(/`[^`]*`|</g, it => (it === '<' ? '&lt;' : it))
+    .replace(' [default: ""]', '')
+    .replace(/ \[possible values: (.*)\]$/, '. Values: $1')
+    .replace(/ \[default: (\S+)\]/, '. Default `$1`')
+    .replace(/ \[env: (\w+)=\]/, '. Variable `$1`');
+  return [code(name), text];
+}
+
+/**
+ * Returns the paragraphs about each subcommand.
+ * @param {string} program
+ */
+function sections(program) {
+  return help([program]).entries.flatMap(([name]) => {
+    const { about, usage, entries } = help([program, name]);
+    const shares = entries.filter(([it]) => SHARED.test(it)).length === 3;
+    const own = entries.filter(([it]) => !(shares && SHARED.test(it)));
+    const text = [`## ${program} ${name}`, `\`\`\`text\n${usage}\n  ${about}\n\`\`\``];
+    return own.length > 0 ? [...text, table(HEAD, own.map(row))] : text;
+  });
+}
+
+/** Returns the commands of `cabloy` and of the agent. Users configure the operator through its chart. */
+export function commands() {
+  const shared = help(['cabloy', 'status']).entries.filter(([name]) => SHARED.test(name));
+  const common = ['## Options of all commands that use a cluster', table(HEAD, shared.map(row))];
+  return [...common, ...sections('cabloy'), ...sections('cabloy-agent')].join('\n\n');
+}
