@@ -62,7 +62,8 @@ const CARGO: &str = r#"#!/bin/sh -e
 xargs ls < "/built/$5/sources" > /dev/null
 release=${CARGO_TARGET_DIR:-target}/release
 mkdir -p "$release"
-cp "/built/$5/bin/"* "$release"
+# A real build leaves hard links to its results here. Writing through them would put debug programs into the next release.
+cp --remove-destination "/built/$5/bin/"* "$release"
 "#;
 
 /// `packaging/notices.sh` of the [rehearsal], whose base image has no sources of crates and no package database.
