@@ -14,8 +14,8 @@ use cabloy_testkit::{cabloy, require};
 use cabloy_tests::cluster::{Cluster, Shape};
 use cabloy_tests::images::{self, dockerfile::AGENT_SIZE};
 use cabloy_tests::supervisor::check_node;
-use cabloy_tests::testbed::POD;
-use serde_json::json;
+use cabloy_tests::testbed::{POD, processes_of};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::getting_started;
@@ -82,6 +82,63 @@ fn has_run(log: String) -> Result<(), String> {
     log.lines().any(is_ok).then_some(()).ok_or(log)
 }
 
+/// Inspects the process of the agent, because the images of other tests have the same name and a debug build.
+async fn assert_agent_is_static_and_optimized(cluster: &Cluster) {
+    let script = "kubectl get pods --selector app=shop-web --output \
+        'jsonpath={.items[*].status.initContainerStatuses[?(@.started==true)].containerID}'";
+    let containers = cluster.shell(script).await.success();
+    let (_, container) = containers.trim().rsplit_once("://").unwrap();
+    let read = |process: &Path, file| fs::read_to_string(process.join(file)).unwrap_or_default();
+    let process = processes_of(container)
+        .into_iter()
+        .map(|pid| PathBuf::from(format!("/proc/{}", pid.as_raw_nonzero())))
+        .find(|process| read(process, "cmdline").starts_with("/cabloy-agent\0run"))
+        .expect("a process in the agent's container");
+    let maps = read(&process, "maps");
+    assert!(
+        maps.contains("/cabloy-agent") && !maps.contains(".so"),
+        "{maps}"
+    );
+    // A debug build is several times larger, even without symbols.
+    let size = fs::metadata(process.join("exe")).unwrap().len();
+    assert!(size < AGENT_SIZE, "the running agent has {size} bytes");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_each_file_of_a_release_has_its_licences_and_the_sbom_lists_them() {
+    let files = download();
+    let run = |script: &str| shell(files.path(), files.path(), script);
+    run(
+        r#"for file in *.tgz; do tar -tzf "$file" | grep '^[^/]*/LICENSE$'; done
+        grep 'Permission is hereby granted' install.yaml
+        for name in agent operator cli; do
+            mkdir $name; tar -xf cabloy-$name-*.image.tar -C $name
+            for layer in $(node -p "require('./$name/manifest.json')[0].Layers.join(' ')"); do
+                tar -xf $name/$layer -C $name
+            done
+        done"#,
+    );
+    for root in [".", "agent", "operator", "cli"] {
+        let notices = run(&format!(
+            "cd {root}/licenses; cat LICENSE rust-std.html THIRD-PARTY.txt"
+        ));
+        for text in [
+            "apt-get source glibc=2.",
+            "GNU LESSER GENERAL",
+            "Tokio Contributors",
+        ] {
+            assert!(notices.contains(text), "{root} lacks {text}");
+        }
+        assert_eq!(notices.contains("== kube-client "), root != "agent");
+    }
+    let sbom: Value = serde_json::from_str(&run("cat sbom.spdx.json")).unwrap();
+    let packages = sbom["packages"].as_array().unwrap();
+    let lists = |name: &str| packages.iter().any(|package| package["name"] == name);
+    assert!(lists("glibc") && lists("rust-std") && lists("kube") && lists("redis"));
+    assert!(!lists("proptest") && !lists("stateright"));
+}
+
 #[tokio::test]
 #[ignore = "nightly"]
 async fn nightly_images_manifest_chart_and_command_of_a_release_run_an_app() {
@@ -108,6 +165,7 @@ async fn nightly_images_manifest_chart_and_command_of_a_release_run_an_app() {
         kubectl --namespace cabloy-system rollout status deployment/cabloy-operator --timeout 2m")
     .await;
     getting_started::follow(&cluster, "default", files.path()).await;
+    assert_agent_is_static_and_optimized(&cluster).await;
 
     // The image of `cabloy` calls the same app, as it does in docker-compose.
     fs::write(

@@ -1,8 +1,12 @@
 //! Tests of the images on a node. The project's own images run under the strictest security context. The replacement
 //! images accept the same commands as the public images.
 
-use cabloy_testkit::wait;
+use std::path::Path;
+
+use cabloy_testkit::process::child_command;
+use cabloy_testkit::{require, wait};
 use cabloy_tests::cluster::{Cluster, Namespace};
+use cabloy_tests::supervisor::check_node;
 use cabloy_tests::testbed::POD;
 use cabloy_tests::{images, require_node};
 use serde_json::{Value, json};
@@ -58,12 +62,46 @@ async fn apply(cluster: &Cluster, namespace: &Namespace, name: &str, mut contain
         .success();
 }
 
+/// Returns the settings with which a runtime starts an image, except the `PATH` that builders add.
+fn settings(image: &Path) -> Value {
+    let read = |file: &str| {
+        let mut tar = child_command("tar");
+        let output = tar.arg("-xOf").arg(image).arg(file).output().unwrap();
+        serde_json::from_slice::<Value>(&output.stdout)
+    };
+    let blob = |descriptor: &Value| {
+        let digest = descriptor["digest"].as_str().unwrap();
+        read(&format!("blobs/{}", digest.replace(':', "/"))).unwrap()
+    };
+    // Buildah writes the format of Docker, and the tests write that of OCI.
+    let document = match read("manifest.json") {
+        Ok(manifest) => read(manifest[0]["Config"].as_str().unwrap()).unwrap(),
+        Err(_) => blob(&blob(&read("index.json").unwrap()["manifests"][0])["config"]),
+    };
+    let config = &document["config"];
+    let mut variables: Vec<String> = serde_json::from_value(config["Env"].clone()).unwrap();
+    variables.retain(|variable| !variable.starts_with("PATH="));
+    variables.sort();
+    json!([
+        variables,
+        config["User"],
+        config["Entrypoint"],
+        config["Cmd"]
+    ])
+}
+
 #[test]
-fn tests_and_benchmarks_set_the_allocator_as_the_dockerfile_does() {
-    let variables = images::MALLOC.map(|(name, value)| format!("{name}={value}"));
-    let line = format!("\nENV {}\n", variables.join(" "));
-    let dockerfile = include_str!("../../../Dockerfile");
-    assert_eq!(dockerfile.matches(&line).count(), 2, "agent and operator");
+#[ignore = "e2e"]
+fn images_of_the_tests_have_the_settings_of_the_dockerfile() {
+    require!(check_node());
+    let folder = tempfile::tempdir().unwrap();
+    let tested = images::development(folder.path()).unwrap();
+    let shipped = images::dockerfile::rehearsal().unwrap();
+    assert_eq!(settings(&tested.agent_tar), settings(&shipped.agent_tar));
+    assert_eq!(
+        settings(&tested.operator_tar),
+        settings(&shipped.operator_tar)
+    );
 }
 
 #[tokio::test]
