@@ -1,28 +1,106 @@
-//! Earlier releases. Pods keep their agent until the next deploy, so old programs run beside new ones.
+//! Earlier releases. Pods keep their agent until they are restarted, so old programs run beside new ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::LazyLock;
 
 use anyhow::Context as _;
 
 use crate::cache::{checkout, made_once, progress};
 use crate::skip::Unavailable;
 
-/// Commits of all releases, oldest first. Each has a folder beside this file.
-const INDEX: &str = include_str!("../../releases/index.txt");
-
-/// Variable with another tag or commit that counts as the last release.
+/// Variable with another version, tag or commit that counts as the last release.
 const VARIABLE: &str = "CABLOY_LAST_RELEASE";
 
-/// Returns the commits of all releases, oldest first.
+/// Row of the table in `releases/README.md`.
+#[derive(Clone, Debug)]
+pub struct Entry {
+    /// Name of the release, such as `0.1.0-alpha.2`.
+    pub version: String,
+    /// Abbreviated commit, which names the folder of the samples.
+    pub commit: String,
+    /// Version that the programs print, and tag of the images.
+    pub tag: String,
+}
+
+/// Returns all releases, oldest first.
+///
+/// # Panics
+/// `releases/README.md` lists no release.
+#[must_use]
+pub fn entries() -> &'static [Entry] {
+    static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
+        let page = fs::read_to_string(checkout().join("releases/README.md"));
+        page.unwrap_or_default().lines().filter_map(entry).collect()
+    });
+    assert!(!ENTRIES.is_empty(), "releases/README.md lists no release");
+    &ENTRIES
+}
+
+fn entry(row: &str) -> Option<Entry> {
+    let cells = row.trim_end().strip_prefix('|')?.split_terminator('|');
+    let cells: Vec<_> = cells
+        .map(|cell| cell.trim_matches([' ', '`']).to_owned())
+        .collect();
+    let [version, commit, tag] = cells.try_into().ok()?;
+    let is_version = version.starts_with(|first: char| first.is_ascii_digit());
+    is_version.then_some(Entry {
+        version,
+        commit,
+        tag,
+    })
+}
+
+/// Returns the versions of all releases, oldest first.
 pub fn all() -> impl Iterator<Item = &'static str> {
-    INDEX.lines()
+    entries().iter().map(|entry| entry.version.as_str())
+}
+
+/// Returns the commit of a version. Any other name stays as it is.
+#[must_use]
+pub fn commit_of(name: &str) -> &str {
+    let entry = entries().iter().find(|entry| entry.version == name);
+    entry.map_or(name, |entry| &entry.commit)
+}
+
+/// Describes a version, tag or commit without building it. An unreleased commit has the version of its `Cargo.toml`.
+///
+/// # Errors
+/// The checkout lacks the commit, as a shallow clone does.
+pub fn describe(name: &str) -> Result<Entry, Unavailable> {
+    let lacks = || {
+        Unavailable::new(format!(
+            "this checkout lacks {name}: run `git fetch --unshallow`"
+        ))
+    };
+    let revision = format!("{}^{{commit}}", commit_of(name));
+    let commit = git(&["rev-parse", "--verify", "--short=7", &revision]).map_err(|_| lacks())?;
+    if let Some(entry) = entries()
+        .iter()
+        .find(|entry| commit.starts_with(&entry.commit))
+    {
+        return Ok(entry.clone());
+    }
+    let manifest = git(&["show", &format!("{commit}:Cargo.toml")]).map_err(|_| lacks())?;
+    let version = manifest
+        .lines()
+        .find_map(|line| line.strip_prefix("version = "));
+    let version = version.ok_or_else(lacks)?.trim_matches('"').to_owned();
+    Ok(Entry {
+        tag: version.clone(),
+        version,
+        commit,
+    })
 }
 
 /// Source code and programs of a release.
 #[derive(Clone, Debug)]
 pub struct Release {
+    /// Name of the release, such as `0.1.0-alpha.2`.
+    pub version: String,
+    /// Version that the programs print, and tag of the images.
+    pub tag: String,
     /// Abbreviated commit.
     pub commit: String,
     /// Folder of the source code.
@@ -39,7 +117,7 @@ impl Release {
         Self::of(&std::env::var(VARIABLE).unwrap_or_else(|_| last()))
     }
 
-    /// Returns the release of a tag or commit. The first call builds it, which takes a minute.
+    /// Returns the release of a version, tag or commit. The first call builds it, which takes a minute.
     ///
     /// # Errors
     /// The checkout lacks the commit, as a shallow clone does.
@@ -47,22 +125,21 @@ impl Release {
     /// # Panics
     /// The release does not build.
     pub fn of(name: &str) -> Result<Self, Unavailable> {
-        let commit = git(&[
-            "rev-parse",
-            "--verify",
-            "--short=7",
-            &format!("{name}^{{commit}}"),
-        ]);
-        let commit = commit.map_err(|_| {
-            Unavailable::new(format!(
-                "this checkout lacks {name}: run `git fetch --unshallow`"
-            ))
-        })?;
+        let Entry {
+            version,
+            commit,
+            tag,
+        } = describe(name)?;
         let source = made_once(&format!("release-{commit}"), |folder| {
             build(&commit, folder)
         });
         let source = source.unwrap_or_else(|error| panic!("{name} does not build: {error:#}"));
-        Ok(Self { commit, source })
+        Ok(Self {
+            version,
+            tag,
+            commit,
+            source,
+        })
     }
 
     /// Returns the folder of the programs.

@@ -1,14 +1,18 @@
 //! The frozen samples and public names of each release, in `releases/<commit>`. `releases/README.md` describes the files.
 
+pub mod hashes;
 pub mod names;
+mod operator;
 mod pod;
 mod record;
 
 use std::fs;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use cabloy_testkit::cache::checkout;
+use cabloy_testkit::release::commit_of;
 use serde_json::{Value, json};
 
 pub use self::pod::LocalPod;
@@ -18,6 +22,17 @@ use crate::cluster::Cluster;
 /// Namespace in which the samples were recorded.
 const NAMESPACE: &str = "release-sample";
 
+/// Timeout for programs to reach a state.
+const TIMEOUT: Duration = Duration::from_mins(1);
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
 /// Samples of a release.
 #[derive(Clone, Debug)]
 pub struct Sample {
@@ -25,11 +40,11 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// Returns the samples of a release.
+    /// Returns the samples of a release, by its version or commit.
     #[must_use]
-    pub fn of(commit: &str) -> Self {
+    pub fn of(name: &str) -> Self {
         Self {
-            folder: checkout().join("releases").join(commit),
+            folder: checkout().join("releases").join(commit_of(name)),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Tests of agents of the last release beside new ones. Pods keep their agent until the next deploy.
+//! Tests of agents of the last release beside new ones. Pods keep their agent until they are restarted.
 
 use std::collections::BTreeSet;
 
@@ -153,7 +153,7 @@ async fn with_a_file_of_format_1_status_409_means_that_the_run_is_in_progress() 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "nightly"]
 async fn nightly_agents_of_format_1_give_way_to_a_new_one_that_has_a_migration_to_run() {
-    let old = require!(Release::of("21eef43")).agent();
+    let old = require!(Release::of("0.1.0-alpha.1")).agent();
     let stage = Stage::new(3);
     write_format_1(&stage);
     let agent = |name, revision| {

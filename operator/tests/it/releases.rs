@@ -8,17 +8,17 @@ use cabloy_crds::{CabloyCluster, agent_status::AgentStatus, format};
 use cabloy_plan::{ClusterRef, validate};
 use cabloy_testkit::cache::checkout;
 use cabloy_testkit::process::{program, succeed};
-use cabloy_testkit::release;
 use cabloy_testkit::wait::until;
+use cabloy_testkit::{http, release};
 use cabloy_tests::cluster::{Cluster, Namespace, Shape};
-use cabloy_tests::releases::{LocalPod, Sample, names, open_crd};
+use cabloy_tests::releases::{LocalPod, Sample, hashes, names, open_crd};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::harness::{Operator, SOON, Stage, crd, install, text};
 
 /// The only release that may have retired names, and whose workloads roll.
-const FORMAT_1: &str = "21eef43";
+const FORMAT_1: &str = "0.1.0-alpha.1";
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
@@ -54,36 +54,109 @@ fn lost(path: &str, old: &Value, new: &Value) -> Vec<String> {
     }
 }
 
-#[test]
-fn no_public_name_of_any_release_is_gone() {
+/// Retired names that have returned, and are protected again.
+const RESTORED: [&str; 2] = ["column Reason", "column Token"];
+
+/// Returns the page of the manual that lists the retired names.
+fn retired_names_page() -> String {
+    let mut paths = vec![checkout().join("docs")];
+    while let Some(path) = paths.pop() {
+        let entries = fs::read_dir(&path).into_iter().flatten();
+        paths.extend(entries.map(|entry| entry.unwrap().path()));
+        let page = fs::read_to_string(path).unwrap_or_default();
+        if page.lines().any(|line| line.ends_with("# Retired names")) {
+            return page;
+        }
+    }
+    panic!("no page of the manual has the heading \"Retired names\"");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_public_name_of_any_release_is_gone() {
+    let cluster = Stage::set("names").await.cluster;
     let agent = program("cabloy-agent").unwrap();
-    let guide = fs::read_to_string(checkout().join("docs/guides/upgrade.md")).unwrap();
-    for commit in release::all() {
-        let read = |file| fs::read_to_string(Sample::of(commit).path(file));
+    let present = names::of(cluster, &checkout(), agent.parent().unwrap())
+        .await
+        .unwrap();
+    let guide = retired_names_page();
+    for version in release::all() {
+        let read = |file| fs::read_to_string(Sample::of(version).path(file));
         let (all, retired) = (
             read("names.txt").unwrap(),
             read("retired.txt").unwrap_or_default(),
         );
         assert!(
-            commit == FORMAT_1 || retired.is_empty(),
-            "{commit} may retire nothing"
+            version == FORMAT_1 || retired.is_empty(),
+            "{version} may retire nothing"
         );
         let retired = retired
             .lines()
             .map(|line| line.split_once(": ").expect("a reason").0);
-        let retired: BTreeSet<_> = retired.collect();
-        let mut missing = names::missing(&all, &checkout(), agent.parent().unwrap()).unwrap();
+        let retired: BTreeSet<_> = retired.filter(|name| !RESTORED.contains(name)).collect();
+        let mut missing = names::missing(&all, &present);
         for name in &retired {
             assert!(missing.contains(name), "{name} is retired without need");
             missing.retain(|it| it != name && !it.starts_with(&format!("{name}.")));
         }
-        assert!(missing.is_empty(), "gone since {commit}: {missing:#?}");
+        assert!(missing.is_empty(), "gone since {version}: {missing:#?}");
         for name in retired {
             let word = name.rsplit([' ', '.']).next().unwrap();
             assert!(
                 guide.contains(&format!("{word}`")),
                 "the upgrade guide lacks {name}"
             );
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_hashes_that_roll_pods_and_repeat_migrations_stay_as_released() {
+    let cluster = Stage::set("hashes").await.cluster;
+    let operator = program("cabloy-operator").unwrap();
+    // Earlier samples have such hashes only in their stored objects.
+    for version in release::all().skip(2) {
+        let sample = Sample::of(version);
+        let released = sample.json(hashes::OUTPUT, "home").unwrap();
+        let present = hashes::of(cluster, operator.parent().unwrap(), &sample)
+            .await
+            .unwrap();
+        assert_eq!(lost(version, &released, &json!(present)), [""; 0]);
+    }
+}
+
+#[tokio::test]
+async fn an_agent_shows_the_history_of_each_release() {
+    // Earlier releases stored no history.
+    for version in release::all().skip(2) {
+        let sample = Sample::of(version);
+        let pod = LocalPod::new().await.unwrap();
+        let lists = sample.json("history.json", "home").unwrap();
+        for (key, rows) in lists.as_object().unwrap() {
+            for row in items(rows) {
+                let () = pod.redis.run(&["RPUSH", key, &text(row)]);
+            }
+        }
+        pod.store_ledger(sample.json("ledger.json", "home").unwrap())
+            .unwrap();
+        // `maxAge` becomes 100 years instead of one, so that the sample does not expire.
+        let maps = sample.json("objects.json", "home").unwrap()["configMaps"].to_string();
+        let maps = maps.replace("31536000000", "3153600000000");
+        pod.mount(&serde_json::from_str(&maps).unwrap()).unwrap();
+        let _agent = pod
+            .start(&program("cabloy-agent").unwrap(), "new", "new")
+            .unwrap();
+        for (schedule, result) in [("report", "Done"), ("fails", "Failed")] {
+            until("the stored row", SOON, async || {
+                let answer = http::get(pod.address, &format!("/history/{schedule}"))
+                    .await
+                    .unwrap_or_default();
+                let history: Value = serde_json::from_str(&answer).unwrap_or_default();
+                let row = &history["rows"][0];
+                let is_stored =
+                    row["result"] == result && text(&row["pod"]).starts_with("shop-web-");
+                is_stored.then_some(()).ok_or(answer)
+            })
+            .await;
         }
     }
 }
@@ -102,8 +175,8 @@ fn examples(sample: &Sample) -> Value {
 
 #[test]
 fn examples_and_reports_of_each_release_are_understood() {
-    for commit in release::all() {
-        let sample = Sample::of(commit);
+    for version in release::all() {
+        let sample = Sample::of(version);
         let examples = examples(&sample);
         assert!(items(&examples).count() >= 3);
         for example in items(&examples) {
@@ -126,15 +199,15 @@ fn examples_and_reports_of_each_release_are_understood() {
                 .any(|it| it.contains("is deprecated: write"));
             assert_eq!(
                 has_hint,
-                commit == FORMAT_1,
-                "{commit}: {:?}",
+                version == FORMAT_1,
+                "{version}: {:?}",
                 validated.warnings
             );
         }
         let report = sample.json("status.json", "home").unwrap();
         let read = json!(AgentStatus::deserialize(&report).unwrap());
         for part in ["election", "schedules", "startups", "problems"] {
-            assert_eq!(lost(part, &report[part], &read[part]), [""; 0], "{commit}");
+            assert_eq!(lost(part, &report[part], &read[part]), [""; 0], "{version}");
         }
     }
 }
@@ -192,8 +265,8 @@ async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
 
 #[tokio::test]
 async fn an_agent_opens_the_files_and_the_ledger_of_each_release() {
-    for commit in release::all() {
-        let sample = Sample::of(commit);
+    for version in release::all() {
+        let sample = Sample::of(version);
         let mut maps = sample.json("objects.json", "home").unwrap()["configMaps"].take();
         // Without the operator's memory, only the ledger knows what has run.
         for map in maps.as_array_mut().unwrap() {
@@ -247,8 +320,8 @@ async fn is_deleted(stage: &Stage) {
 }
 
 /// Starts this operator on the stored objects of a release. They keep their meaning.
-async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namespace) {
-    let sample = Sample::of(commit);
+async fn objects_open(cluster: &'static Cluster, version: &str, namespace: Namespace) {
+    let sample = Sample::of(version);
     let old = sample.json("objects.json", &namespace).unwrap();
     // The open CRD has no keys for conditions, so nobody owns them. In a real upgrade the operator does.
     let own = format!(
@@ -259,7 +332,7 @@ async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namesp
     crate::harness::make_ready(cluster, &namespace).await;
     let operator = Operator::start(cluster, &namespace, "1.0.0").await;
     let stage = Stage::new(cluster, namespace, operator).await;
-    let reason = if commit == FORMAT_1 {
+    let reason = if version == FORMAT_1 {
         "Applied"
     } else {
         "UpdateAvailable"
@@ -275,8 +348,8 @@ async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namesp
     let revisions = stage.list("replicaset").await;
     assert_eq!(
         revisions.len(),
-        1 + usize::from(commit == FORMAT_1),
-        "{commit}"
+        1 + usize::from(version == FORMAT_1),
+        "{version}"
     );
     for revision in &revisions {
         let app = &revision["spec"]["template"]["spec"]["containers"][0];
@@ -294,7 +367,7 @@ async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namesp
         assert_eq!(
             lost("role", &map["data"], &now["data"]),
             [""; 0],
-            "{commit}"
+            "{version}"
         );
     }
     let (mut before, now) = (agent_file(&old["configMaps"]), agent_file(&maps));
@@ -303,17 +376,17 @@ async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namesp
         .unwrap()
         .clone()[..]
     else {
-        panic!("{commit} has not finished one migration");
+        panic!("{version} has not finished one migration");
     };
     // The hashes of revisions depend on the version of Kubernetes.
     before["revisions"] = json!({});
-    assert_eq!(lost("agent.json", &before, &now), [""; 0], "{commit}");
+    assert_eq!(lost("agent.json", &before, &now), [""; 0], "{version}");
     assert_eq!(now["format"], 2);
     for revision in now["revisions"].as_object().unwrap().values() {
-        assert_eq!(&revision["startups"]["migrate"], migration, "{commit}");
+        assert_eq!(&revision["startups"]["migrate"], migration, "{version}");
     }
     let resource = stage.get("cabloycluster", "shop").await;
-    assert_eq!(resource["spec"], old["resource"]["spec"], "{commit}");
+    assert_eq!(resource["spec"], old["resource"]["spec"], "{version}");
     assert!(resource["metadata"]["finalizers"].is_null());
     let types = |it: &Value| {
         items(&it["status"]["conditions"])
@@ -322,15 +395,15 @@ async fn objects_open(cluster: &'static Cluster, commit: &str, namespace: Namesp
     };
     let (mut before, now) = (types(&old["resource"]), types(&resource));
     // The sample was recorded during a rollout. Format 2 has this condition only then.
-    before.retain(|it| commit == FORMAT_1 || it != "Reconciling");
+    before.retain(|it| version == FORMAT_1 || it != "Reconciling");
     assert!(
-        now == before || commit == FORMAT_1 && now.is_superset(&before),
+        now == before || version == FORMAT_1 && now.is_superset(&before),
         "{before:?} {now:?}"
     );
     let without_agents =
         items(&resource["status"]["conditions"]).filter(|it| it["status"] == "True");
     let without_agents: Vec<_> = without_agents.map(|it| text(&it["type"])).collect();
-    let expected: &[_] = if commit == FORMAT_1 {
+    let expected: &[_] = if version == FORMAT_1 {
         &["Reconciling", "Accepted", "WorkloadsApplied", "DataMoved"]
     } else {
         &[
@@ -357,13 +430,13 @@ async fn the_operator_opens_the_stored_objects_of_each_release() {
     let cluster = &*Box::leak(Box::new(Cluster::start(Shape::ControlPlane).unwrap()));
     install(cluster, &open_crd(&crd()).unwrap()).await;
     let mut stored = Vec::new();
-    for commit in release::all().chain([FORMAT_1]) {
+    for version in release::all().chain([FORMAT_1]) {
         let namespace = cluster.namespace("release").await;
-        Sample::of(commit)
+        Sample::of(version)
             .restore(cluster, &namespace)
             .await
             .unwrap();
-        stored.push((commit, namespace));
+        stored.push((version, namespace));
     }
     let (_, deleted) = stored.pop().unwrap();
     let delete = [
@@ -377,8 +450,8 @@ async fn the_operator_opens_the_stored_objects_of_each_release() {
     let _ = cluster.kubectl(&delete).await.success();
     install(cluster, &crd()).await;
 
-    for (commit, namespace) in stored {
-        let sample = Sample::of(commit);
+    for (version, namespace) in stored {
+        let sample = Sample::of(version);
         for example in items(&examples(&sample)) {
             let mut example = example.clone();
             example["metadata"]["namespace"] = json!("default");
@@ -389,7 +462,7 @@ async fn the_operator_opens_the_stored_objects_of_each_release() {
                 .success();
         }
         values_work(cluster, &sample).await;
-        objects_open(cluster, commit, namespace).await;
+        objects_open(cluster, version, namespace).await;
     }
     // This resource was deleted before the upgrade, and still waits for its finalizer.
     let operator = Operator::start(cluster, &deleted, "1.0.0").await;

@@ -50,9 +50,9 @@ enum Task {
     Build,
     /// Fill the cache with everything that tests need, so that no test compiles or downloads.
     Prepare,
-    /// Build the programs of the last release, which only the long tests need.
+    /// Build the programs of the last release, or of the version in `CABLOY_LAST_RELEASE`, for the long tests.
     PrepareRelease,
-    /// Record the samples and the public names of a release in releases/<commit>.
+    /// Record the samples and the public names of a release in releases/<commit>. Its version must be new.
     RecordRelease { commit: String },
     /// Print what this machine lacks to run a Kubernetes node.
     Doctor,

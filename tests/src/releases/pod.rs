@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Result;
-use axum::extract::Request;
-use axum::http::StatusCode;
+use axum::body::Bytes;
+use axum::http::{HeaderMap, StatusCode, Uri};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::redis::Redis;
@@ -20,7 +20,15 @@ use tokio::task::JoinSet;
 /// Hashes in Redis, by their keys.
 type Hashes = BTreeMap<String, BTreeMap<String, String>>;
 
-/// The pod. Its app answers `/fails` with 500, `/gone` with 410, and all else with success.
+/// Request that the app has received.
+#[derive(Clone, Debug)]
+pub(super) struct Call {
+    path: String,
+    pub headers: HeaderMap,
+    pub body: Bytes,
+}
+
+/// The pod. Its app answers `/fails` with 500, `/gone` with 410, `/hangs` never, and all else with success.
 #[derive(Debug)]
 pub struct LocalPod {
     /// Server of all roles.
@@ -29,8 +37,8 @@ pub struct LocalPod {
     pub address: SocketAddr,
     /// Value of `CABLOY_CONTROL_PORT`.
     pub control_port: u16,
-    calls: Arc<Mutex<Vec<String>>>,
-    app_port: u16,
+    calls: Arc<Mutex<Vec<Call>>>,
+    pub(super) app_port: u16,
     folder: TempDir,
     _app: JoinSet<std::io::Result<()>>,
 }
@@ -47,18 +55,24 @@ impl LocalPod {
             Arc::<Mutex<Vec<_>>>::default(),
         );
         let seen = Arc::clone(&calls);
-        let router = axum::Router::new().fallback(async move |request: Request| {
-            let path = request.uri().path();
-            seen.lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .push(path.to_owned());
-            let status = match path {
-                "/fails" => StatusCode::INTERNAL_SERVER_ERROR,
-                "/gone" => StatusCode::GONE,
-                _ => StatusCode::OK,
-            };
-            (status, axum::Json(json!({"code": 0})))
-        });
+        let router =
+            axum::Router::new().fallback(async move |uri: Uri, headers: HeaderMap, body: Bytes| {
+                let path = uri.path();
+                seen.lock()
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .push(Call {
+                        path: path.to_owned(),
+                        headers,
+                        body,
+                    });
+                let status = match path {
+                    "/fails" => StatusCode::INTERNAL_SERVER_ERROR,
+                    "/gone" => StatusCode::GONE,
+                    "/hangs" => std::future::pending().await,
+                    _ => StatusCode::OK,
+                };
+                (status, axum::Json(json!({"code": 0})))
+            });
         let mut app = JoinSet::new();
         app.spawn(async { axum::serve(listener, router).await });
         Ok(Self {
@@ -94,11 +108,22 @@ impl LocalPod {
                 if let Some(port) = json.pointer_mut("/app/port") {
                     *port = json!(self.app_port);
                 }
+                let revisions = json.get_mut("revisions").and_then(Value::as_object_mut);
+                for (_, revision) in revisions.into_iter().flatten() {
+                    if let Some(port) = revision.get_mut("port") {
+                        *port = json!(self.app_port);
+                    }
+                }
                 fs::create_dir_all(&folder)?;
                 fs::write(folder.join(file), json.to_string())?;
             }
         }
         Ok(())
+    }
+
+    /// Writes a key of a Secret: `signing-key`, or one of a receiver.
+    pub(super) fn write_secret(&self, key: &str, value: &str) -> Result<()> {
+        Ok(fs::write(self.folder.path().join(key), value)?)
     }
 
     fn redirect(&self, json: &mut Value) {
@@ -131,6 +156,11 @@ impl LocalPod {
         ]);
         command.arg("--config-dir").arg(self.folder.path());
         command.env("CABLOY_CONTROL_PORT", self.control_port.to_string());
+        command.env("CABLOY_POD_UID", name);
+        command.env("CABLOY_WORKLOAD", "shop-web");
+        command.env("CABLOY_NOTIFY_DIR", self.folder.path());
+        let key = self.folder.path().join("signing-key");
+        command.envs(key.exists().then_some(("CABLOY_SIGNING_KEY_FILE", key)));
         Ok(Process::spawn(
             "agent",
             command,
@@ -147,8 +177,16 @@ impl LocalPod {
     /// Returns how often a path of the app was called.
     #[must_use]
     pub fn calls(&self, path: &str) -> usize {
+        self.requests(path).len()
+    }
+
+    pub(super) fn requests(&self, path: &str) -> Vec<Call> {
         let calls = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
-        calls.iter().filter(|it| *it == path).count()
+        calls
+            .iter()
+            .filter(|call| call.path == path)
+            .cloned()
+            .collect()
     }
 
     /// Returns the hashes of the ledger.
@@ -159,6 +197,17 @@ impl LocalPod {
         ]);
         let read = |key: String| (key.clone(), self.redis.run(&["HGETALL", &key]));
         json!(keys.into_iter().map(read).collect::<Hashes>())
+    }
+
+    /// Returns the lists of the history.
+    #[must_use]
+    pub fn history(&self) -> Value {
+        let scan = [
+            "SCAN", "0", "MATCH", "cabloy:*", "COUNT", "1000", "TYPE", "list",
+        ];
+        let (_, keys): (String, Vec<String>) = self.redis.run(&scan);
+        let read = |key: &String| self.redis.run::<Vec<String>>(&["LRANGE", key, "0", "-1"]);
+        keys.iter().map(|key| (key, read(key))).collect()
     }
 
     /// Stores a ledger as if this server had been running since it was written.

@@ -2,60 +2,55 @@
 
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use cabloy_crds::names::AGENT_PORT;
-use cabloy_testkit::process::{Process, child_command};
-use cabloy_testkit::release::{self, Release};
+use cabloy_testkit::release::{self, Entry, Release};
 use cabloy_testkit::wait::try_until;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-use super::{LocalPod, NAMESPACE, Sample, names};
+use super::operator::LocalOperator;
+use super::{LocalPod, NAMESPACE, Sample, TIMEOUT, hashes, names};
 use crate::cluster::{Cluster, Shape};
-
-const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Address of the pod. The operator polls its agent there.
 const POD_IP: [u8; 4] = [127, 0, 0, 27];
 
-/// Records the samples and names of a release, and adds it to the index. It starts with the input of the last release,
+/// Records the samples and names of a release, and adds it to the index. It starts with the inputs of the last release,
 /// unless it has its own.
 ///
 /// # Errors
-/// The release is recorded already, or its programs do not reach the expected state.
+/// The release is recorded already, its version is used, or its programs do not reach the expected state.
 ///
 /// # Panics
 /// The API server refuses an object.
 pub async fn record(name: &str) -> Result<()> {
-    let release = Release::of(name)?;
-    let sample = Sample::of(&release.commit);
+    let entry = release::describe(name)?;
+    check_version(&entry)?;
+    let sample = Sample::of(&entry.commit);
     ensure!(
         !sample.path("names.txt").exists(),
         "{name} is recorded already, and samples never change"
     );
-    if !sample.path("input.yaml").exists() {
-        let last = Sample::of(release::all().last().context("the index is empty")?);
-        fs::create_dir_all(&sample.folder)?;
-        fs::copy(last.path("input.yaml"), sample.path("input.yaml"))?;
+    let release = Release::of(name)?;
+    let last = Sample::of(release::all().last().context("the index is empty")?);
+    fs::create_dir_all(&sample.folder)?;
+    for input in ["input.yaml", hashes::INPUT] {
+        if !sample.path(input).exists() {
+            fs::copy(last.path(input), sample.path(input))?;
+        }
     }
     let cluster = Cluster::start(Shape::ControlPlane)?;
-    let (crd, input) = (
-        release.source.join("crds/cabloyclusters.yaml"),
-        sample.path("input.yaml"),
-    );
     let setup = format!(
         "kubectl apply --server-side --filename='{}'
-        kubectl wait --for=condition=Established crd/cabloyclusters.cabloy.io
-        kubectl create namespace {NAMESPACE}
-        kubectl apply --namespace={NAMESPACE} --filename='{}'",
-        crd.display(),
-        input.display()
+        kubectl create namespace {NAMESPACE}",
+        release.source.join("crds/cabloyclusters.yaml").display()
     );
     let _ = cluster.shell(&setup).await.success();
+    cluster.await_crd().await;
     let write = |file: &str, json: &Value| fs::write(sample.path(file), format!("{json}\n"));
-    for (file, json) in run_programs(&release, &cluster).await? {
+    for (file, json) in run_programs(&release, &sample, &cluster).await? {
         write(file, &json)?;
     }
     write(
@@ -64,62 +59,65 @@ pub async fn record(name: &str) -> Result<()> {
     )?;
     let values = fs::read(release.source.join("charts/cabloy-operator/values.yaml"))?;
     write("values.json", &serde_yaml::from_slice(&values)?)?;
-    let names = names::of(&release.source, &release.programs())?;
+    let hashes = hashes::of(&cluster, &release.programs(), &sample).await?;
+    fs::write(
+        sample.path(hashes::OUTPUT),
+        format!("{:#}\n", json!(hashes)),
+    )?;
+    let names = names::of(&cluster, &release.source, &release.programs()).await?;
     fs::write(
         sample.path("names.txt"),
         names.iter().flat_map(|it| [it, "\n"]).collect::<String>(),
     )?;
-    if release::all().all(|it| it != release.commit) {
-        let index = release::all().flat_map(|it| [it, "\n"]);
-        fs::write(
-            sample.path("../index.txt"),
-            index.collect::<String>() + &release.commit + "\n",
-        )?;
+    let Entry {
+        version,
+        commit,
+        tag,
+    } = entry;
+    add_line(&sample.path("../index.txt"), &commit)?;
+    add_line(
+        &sample.path("../README.md"),
+        &format!("| {version} | `{commit}` | `{tag}` |"),
+    )
+}
+
+/// Refuses a number that another release has. Nodes would keep the images of that release.
+fn check_version(new: &Entry) -> Result<()> {
+    let mut others = release::entries()
+        .iter()
+        .filter(|old| old.commit != new.commit);
+    if let Some(old) = others.rfind(|old| [&old.version, &old.tag].contains(&&new.version)) {
+        bail!(
+            "release {} has used the number {}: raise the version in Cargo.toml, and commit it",
+            old.version,
+            new.version
+        );
+    }
+    Ok(())
+}
+
+/// Appends a line to a file that lacks it.
+fn add_line(file: &Path, line: &str) -> Result<()> {
+    let text = fs::read_to_string(file)?;
+    if !text.contains(line) {
+        fs::write(file, format!("{text}{line}\n"))?;
     }
     Ok(())
 }
 
 /// Runs operator and agent until each schedule and task has a result. Returns what they have stored, by file.
-async fn run_programs(release: &Release, cluster: &Cluster) -> Result<[(&'static str, Value); 3]> {
-    let get = async |what: &[&str]| {
-        let args = [
-            &[
-                "get",
-                "--namespace",
-                NAMESPACE,
-                "--output=json",
-                "--show-managed-fields",
-            ],
-            what,
-        ]
-        .concat();
-        serde_json::from_str::<Value>(&cluster.kubectl(&args).await.stdout).unwrap_or_default()
-    };
-    let ours = async |kind| get(&[kind, "--selector=cabloy.io/cluster=shop"]).await["items"].take();
-    let log = tempfile::NamedTempFile::new()?;
-    let mut command = child_command(release.programs().join("cabloy-operator"));
-    command
-        .args(["run", "--listen=127.0.0.1:0"])
-        .env("KUBECONFIG", cluster.kubeconfig());
-    let operator = Process::spawn("operator", command, log.path())?;
-    let (name, hash) = try_until(
-        "a pod whose revision is in agent.json",
-        TIMEOUT,
-        async || {
-            let pod = ours("pods").await[0]["metadata"].clone();
-            let [name, hash] = [&pod["name"], &pod["labels"]["pod-template-hash"]]
-                .map(|it| it.as_str().map(str::to_owned));
-            let maps = ours("configmaps").await.to_string();
-            name.zip(hash)
-                .filter(|(_, hash)| maps.contains(hash))
-                .ok_or_else(|| operator.log_tail(5))
-        },
-    )
-    .await?;
+async fn run_programs(
+    release: &Release,
+    sample: &Sample,
+    cluster: &Cluster,
+) -> Result<[(&'static str, Value); 4]> {
+    let input = fs::read_to_string(sample.path("input.yaml"))?;
+    let operator = LocalOperator::start(cluster, &release.programs(), NAMESPACE, &input).await?;
+    let (name, hash) = operator.await_pod().await?;
 
     let mut pod = LocalPod::new().await?;
     pod.address = (POD_IP, AGENT_PORT).into();
-    pod.mount(&ours("configmaps").await)?;
+    pod.mount(&operator.of_shop("configmaps").await)?;
     let agent = pod.start(&release.agent(), &name, &hash)?;
     let sidecar = json!({"name": "cabloy-agent", "image": "", "imageID": "", "ready": true, "restartCount": 0, "state": {"running": {}}});
     let running = json!({"status": {"phase": "Running", "podIP": pod.address.ip(), "initContainerStatuses": [sidecar]}});
@@ -141,7 +139,7 @@ async fn run_programs(release: &Release, cluster: &Cluster) -> Result<[(&'static
         "a result of each schedule in the status",
         TIMEOUT,
         async || {
-            let resource = get(&["cabloycluster", "shop"]).await;
+            let resource = operator.get(&["cabloycluster", "shop"]).await;
             let schedules = resource["status"]["schedules"]
                 .as_array()
                 .into_iter()
@@ -168,8 +166,8 @@ async fn run_programs(release: &Release, cluster: &Cluster) -> Result<[(&'static
     })
     .await?;
 
-    let mut workload = get(&["deployment", "shop-web"]).await;
-    let mut maps = ours("configmaps").await;
+    let mut workload = operator.get(&["deployment", "shop-web"]).await;
+    let mut maps = operator.of_shop("configmaps").await;
     for map in maps.as_array_mut().into_iter().flatten() {
         remove(map, &["uid", "managedFields"]);
     }
@@ -181,6 +179,7 @@ async fn run_programs(release: &Release, cluster: &Cluster) -> Result<[(&'static
     Ok([
         ("objects.json", objects),
         ("ledger.json", pod.ledger()),
+        ("history.json", pod.history()),
         ("status.json", status),
     ])
 }
@@ -217,4 +216,25 @@ fn examples(folder: &Path) -> Result<Value> {
         }
     }
     Ok(resources.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_used_number_is_refused() {
+        let check = |version: &str| {
+            check_version(&Entry {
+                version: version.to_owned(),
+                commit: "1234567".to_owned(),
+                tag: version.to_owned(),
+            })
+        };
+        for used in release::all().chain(["0.1.0"]) {
+            let refusal = check(used).unwrap_err().to_string();
+            assert!(refusal.contains("raise the version"), "{refusal}");
+        }
+        check("999.0.0").unwrap();
+    }
 }
