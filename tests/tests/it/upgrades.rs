@@ -1,84 +1,81 @@
-//! Upgrades a running app from an earlier release, while a schedule counts each second.
+//! Upgrades a running app from an earlier release by the guide, while a schedule counts each second.
+
+mod guide;
 
 use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, resume_unwind};
 
 use cabloy_testkit::release::Release;
 use cabloy_testkit::require;
 use cabloy_testkit::wait::until;
-use cabloy_tests::testbed::{CHART, OPERATOR, POD, SERVERS, Testbed, helm, shop_manifest};
-use cabloy_tests::{images, require_node};
+use cabloy_tests::testbed::{OPERATOR, POD, SERVERS, Testbed, shop_manifest};
+use cabloy_tests::{images::VERSION, require_node};
+use futures::FutureExt as _;
 use kube::ResourceExt as _;
 use serde_json::json;
 
+use self::guide::{REGISTRY, User};
 use crate::deploys::{migration, migrations};
 use crate::ticks::{assert_each_second_once, more_ticks, ticking};
 
-/// Installs the chart of a release. Its commit is the tag of its images.
-async fn install(stage: &Testbed, release: &Release) {
-    let folder = tempfile::tempdir().unwrap();
-    let mut args = vec![
-        release
-            .source
-            .join("charts/cabloy-operator")
-            .display()
-            .to_string(),
-    ];
-    for (program, value) in [
-        ("cabloy-operator", "image"),
-        ("cabloy-agent", "agent.image"),
-    ] {
-        let (repository, tag) = (format!("localhost/{program}"), &release.commit);
-        let (program, name) = (
-            release.programs().join(program),
-            format!("{repository}:{tag}"),
-        );
-        stage
-            .cluster
-            .import_image(&images::of_program(&program, &name, folder.path()).unwrap())
-            .await;
-        args.push(format!(
-            "--set-string={value}.repository={repository},{value}.tag={tag}"
-        ));
-    }
-    let args = ["upgrade", "cabloy"]
-        .into_iter()
-        .chain(args.iter().map(String::as_str));
-    helm(stage.cluster, &args.collect::<Vec<_>>()).await;
-}
+const BUILD: &str = "2. Build and push the images";
+const UPDATE_AGENTS: &str = "4. Update the agents";
 
-/// Upgrades to this version with all values of the installed one, except for the tags of the images.
-async fn upgrade(stage: &Testbed) {
-    let tags = "--set-string=image.tag=,agent.image.tag=";
-    helm(
-        stage.cluster,
-        &["upgrade", "cabloy", CHART, "--reuse-values", tags],
-    )
+/// Installs the old chart, with a value that an upgrade must keep, and one that it must reset.
+async fn install_with_helm(user: &User<'_>, release: &Release) {
+    user.shell(&format!(
+        "helm upgrade cabloy ./old --namespace cabloy-system --wait --timeout=2m --reset-values \
+         --set podLabels.team=shop,agent.image.tag={}",
+        release.tag
+    ))
     .await;
 }
 
-/// Returns the names of the pods, each with the tag of its agent.
+/// Replaces the operator with that of the old `install.yaml` while `test` runs.
+async fn with_install_yaml(user: &User<'_>, test: impl AsyncFnOnce()) {
+    let install_and_test = async {
+        user.shell(
+            "helm template cabloy-operator ./old --namespace cabloy-system --kube-version 1.30.0 --skip-tests > old.yaml
+            kubectl delete deployments --all --cascade=foreground --namespace cabloy-system
+            kubectl apply --filename old.yaml
+            kubectl rollout status deployment/cabloy-operator --namespace cabloy-system --timeout=2m",
+        )
+        .await;
+        test().await;
+    };
+    let result = AssertUnwindSafe(install_and_test).catch_unwind().await;
+    // The selector spares the namespace and the CRD, which other tests need.
+    user.shell(
+        "kubectl delete --filename old.yaml --filename target/dist/install.yaml --ignore-not-found \
+         --selector app.kubernetes.io/instance=cabloy-operator
+         kubectl delete pods --namespace cabloy-system --selector app.kubernetes.io/instance=cabloy-operator",
+    )
+    .await;
+    result.unwrap_or_else(|panic| resume_unwind(panic));
+}
+
+/// Returns the names of the pods, each with the image of its agent.
 async fn pods(stage: &Testbed) -> BTreeSet<(String, String)> {
     let pods = stage.pods().await.into_iter().map(|pod| {
         let agent = pod.spec.as_ref().unwrap().init_containers.as_ref().unwrap()[0]
             .image
             .clone();
-        (
-            pod.name_any(),
-            agent.unwrap().rsplit(':').next().unwrap().to_owned(),
-        )
+        (pod.name_any(), agent.unwrap())
     });
     pods.collect()
 }
 
 /// Waits until all pods are ready with the agent of this version, and have run some ticks.
 async fn runs_with(stage: &Testbed, version: &str) {
+    let image = format!("{REGISTRY}/cabloy-agent:{version}");
     until(&format!("agents of {version}"), POD, async || {
         stage.rolled_out("deployment/shop-web").await;
         let pods = pods(stage).await;
-        pods.iter()
-            .all(|(_, tag)| tag == version)
+        let agents = stage.agents().await.into_iter();
+        let running: Vec<_> = agents.map(|agent| agent.version).collect();
+        (pods.iter().all(|(_, agent)| *agent == image) && running == [version; 2])
             .then_some(())
-            .ok_or(format!("{pods:?}"))
+            .ok_or(format!("{pods:?} run {running:?}"))
     })
     .await;
     more_ticks(stage, "/tick", 3).await;
@@ -108,30 +105,48 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
             more_ticks(stage, "/tick", 3).await;
             assert_eq!(pods(stage).await, before);
         };
-        install(stage, &release).await;
+        let user = User::of(stage, &release).await;
+        install_with_helm(&user, &release).await;
         stage.app(2, "1").await;
         let spec = json!({"schedules": ticking(), "startups": migration("/migrate")});
         stage.apply(&shop_manifest(&spec)).await;
         stage.condition("Ready", "True", "", POD).await;
-        runs_with(stage, &release.commit).await;
+        runs_with(stage, &release.tag).await;
 
         let before = pods(stage).await;
-        upgrade(stage).await;
+        user.follow(&release.version, &[BUILD, "With Helm"]).await;
         restarts_no_pod(before).await;
-        let restart = ["rollout", "restart", "deployment/shop-web"];
+        let values = user
+            .shell("helm get values cabloy --namespace cabloy-system")
+            .await;
+        assert!(values.contains("team: shop"), "{values}");
         stage.app(2, "2").await;
-        runs_with(stage, &release.commit).await;
-        stage.kubectl(&restart).await;
-        runs_with(stage, images::VERSION).await;
+        runs_with(stage, &release.tag).await;
+        user.follow(VERSION, &[UPDATE_AGENTS]).await;
+        runs_with(stage, VERSION).await;
         stage
             .condition("WorkloadsApplied", "True", "Applied", OPERATOR)
             .await;
 
         let before = pods(stage).await;
-        helm(cluster, &["rollback", "cabloy"]).await;
+        user.follow(VERSION, &["Go back"]).await;
         restarts_no_pod(before).await;
         stage.app(2, "1").await;
-        runs_with(stage, &release.commit).await;
+        user.follow(&release.version, &[UPDATE_AGENTS]).await;
+        runs_with(stage, &release.tag).await;
+
+        let before = pods(stage).await;
+        with_install_yaml(&user, async || {
+            stage
+                .condition("WorkloadsApplied", "True", "Applied", OPERATOR)
+                .await;
+            user.follow(&release.version, &[BUILD, "With install.yaml"])
+                .await;
+            restarts_no_pod(before).await;
+            user.follow(VERSION, &[UPDATE_AGENTS]).await;
+            runs_with(stage, VERSION).await;
+        })
+        .await;
         assert_eq!(migrated_versions(stage).await, ["1", "2"]);
         assert_each_second_once(stage, "/tick").await;
     };
@@ -142,10 +157,11 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
 #[ignore = "nightly"]
 async fn nightly_an_upgrade_from_format_1_rolls_once_and_repeats_nothing() {
     let cluster = require_node!();
-    let release = require!(Release::of("21eef43"));
+    let release = require!(Release::of("0.1.0-alpha.1"));
     let mut stage = Testbed::new(cluster, "format-1", &SERVERS).await;
     let test = async |stage: &Testbed| {
-        install(stage, &release).await;
+        let user = User::of(stage, &release).await;
+        install_with_helm(&user, &release).await;
         stage.app(2, "1").await;
         let mut startups = migration("/migrate");
         startups[0]["scope"] = json!("Cluster");
@@ -156,7 +172,7 @@ async fn nightly_an_upgrade_from_format_1_rolls_once_and_repeats_nothing() {
             ))
             .await;
         stage.condition("Ready", "True", "", POD).await;
-        runs_with(stage, &release.commit).await;
+        runs_with(stage, &release.tag).await;
 
         let revisions = async || {
             let list = [
@@ -168,8 +184,8 @@ async fn nightly_an_upgrade_from_format_1_rolls_once_and_repeats_nothing() {
             stage.kubectl(&list).await.lines().count()
         };
         let before = revisions().await;
-        upgrade(stage).await;
-        runs_with(stage, images::VERSION).await;
+        user.follow(&release.version, &[BUILD, "With Helm"]).await;
+        runs_with(stage, VERSION).await;
         for condition in [
             "Ready",
             "AgentsReachable",
