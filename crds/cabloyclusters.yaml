@@ -31,6 +31,14 @@ spec:
       name: Message
       priority: 1
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      priority: 1
+      type: string
+    - jsonPath: .status.leader.token
+      name: Token
+      priority: 1
+      type: integer
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -421,7 +429,7 @@ spec:
                 nullable: true
                 properties:
                   maxAge:
-                    description: Maximum age of a run. Default 720h.
+                    description: Maximum age of a run. Default 720h, except for the last ten runs.
                     maxLength: 20
                     nullable: true
                     type: string
@@ -1265,7 +1273,7 @@ spec:
                       type: string
                     overlap:
                       description: |-
-                        What happens to a tick that is due while a run is open. `Skip`: it is dropped and counted as missed. `BufferOne`:
+                        What happens to a tick that is due while a run is open. `Skip`: it is dropped and counted as skipped. `BufferOne`:
                         one tick waits, later ones are dropped. `BufferAll`: all ticks wait. `CancelOther`: the open run is cancelled.
                         `AllowAll`: both run. Default `Skip`.
                       enum:
@@ -1343,8 +1351,8 @@ spec:
                       type: boolean
                     takesOver:
                       description: |-
-                        Native schedule that this one replaces, as `<module>.<schedule>`. The native one keeps running until all pods
-                        know of this. Default: none.
+                        Native schedule that this one replaces, as `<module>.<schedule>`. The leader removes the native one.
+                        Default: none.
                       maxLength: 128
                       nullable: true
                       type: string
@@ -1412,7 +1420,7 @@ spec:
                           - module
                           type: object
                         http:
-                          description: HTTP request to the app in the leader's pod.
+                          description: HTTP request to the app in the pod that `runOn` selects.
                           nullable: true
                           properties:
                             body:

@@ -16,7 +16,7 @@ pub enum Framework {
     Generic,
 }
 
-/// What happens to a tick that is due while a run is open. `Skip`: it is dropped and counted as missed. `BufferOne`:
+/// What happens to a tick that is due while a run is open. `Skip`: it is dropped and counted as skipped. `BufferOne`:
 /// one tick waits, later ones are dropped. `BufferAll`: all ticks wait. `CancelOther`: the open run is cancelled.
 /// `AllowAll`: both run. Default `Skip`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -68,6 +68,8 @@ use crate::former::{self, Former};
     printcolumn(name = "Leader", type_ = "string", json_path = ".status.leader.pod"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", priority = 1),
+    printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", priority = 1),
+    printcolumn(name = "Token", type_ = "integer", json_path = ".status.leader.token", priority = 1),
     validation = Rule::new("self.metadata.name.size() <= 40")
         .message("metadata.name must be at most 40 characters: the names of ConfigMaps are made from it"),
     validation = Rule::new("(has(self.spec.app.name) ? self.spec.app.name : self.metadata.name) == (has(oldSelf.spec.app.name) ? oldSelf.spec.app.name : oldSelf.metadata.name)")

@@ -87,8 +87,8 @@ pub struct Schedule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "tenants_schema")]
     pub tenants: Option<Value>,
-    /// Native schedule that this one replaces, as `<module>.<schedule>`. The native one keeps running until all pods
-    /// know of this. Default: none.
+    /// Native schedule that this one replaces, as `<module>.<schedule>`. The leader removes the native one.
+    /// Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     #[x_kube(validation = Rule::new("self.matches('^[A-Za-z0-9_-]+[.][A-Za-z0-9_-]+$')").message("must be a schedule of the app's own as <module>.<schedule>, such as shop-report.nightly"))]

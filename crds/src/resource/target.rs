@@ -16,7 +16,7 @@ use crate::json_text::JsonText;
 #[x_kube(validation = Rule::new("(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + (has(self.queue) ? 1 : 0) + (has(self.broadcast) ? 1 : 0) == 1")
     .message("exactly one of http, bean, queue and broadcast must be written"))]
 pub struct Target {
-    /// HTTP request to the app in the leader's pod.
+    /// HTTP request to the app in the pod that `runOn` selects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpTarget>,
     /// Bean of the app. The app needs the integration module.
