@@ -249,12 +249,12 @@ impl HistoryLog {
         state.unmeasured.remove(&master.address());
         match lists.memory {
             Memory::NearlyFull | Memory::Full => {
-                _ = state.short.insert(master.address(), Instant::now())
+                _ = state.short.insert(master.address(), Instant::now());
             }
             // The master may take writes only because the history has given way.
             Memory::Unknown if state.was_short(master) => lists.memory = Memory::Full,
             Memory::Unknown if lists.limits.runs > LAST_ROWS => {
-                _ = state.unmeasured.insert(master.address())
+                _ = state.unmeasured.insert(master.address());
             }
             Memory::Unknown | Memory::Ample => {}
         }

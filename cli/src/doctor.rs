@@ -28,7 +28,7 @@ use serde_json::json;
 
 use crate::{
     app::{App, is_progress, is_state},
-    cluster::{Cluster, ClusterArgs, failure},
+    cluster::{ClusterArgs, failure},
     failure::Failure,
     text::{self, Output},
     versions,

@@ -66,10 +66,10 @@ pub(crate) async fn serve(listener: TcpListener, router: Router, stop: Cancellat
 
 /// Answers the requests of one connection. Its errors concern only its client.
 async fn answer(stream: TcpStream, router: Router, stop: CancellationToken) {
-    let (client, routes) = (Client::default(), TowerToHyperService::new(router));
+    let (client, endpoints) = (Client::default(), TowerToHyperService::new(router));
     let service = service_fn(|mut request: hyper::Request<hyper::body::Incoming>| {
         request.extensions_mut().insert(client.clone());
-        routes.call(request)
+        endpoints.call(request)
     });
     let connection = Builder::new()
         .timer(TokioTimer::new())

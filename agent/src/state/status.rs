@@ -103,15 +103,7 @@ impl AgentState {
         problems.extend(board.warm_up_problem.clone());
         problems.extend(startup_problems(&board.startups));
         let mut more_problems = self.history.problems();
-        let clients = config
-            .loaded
-            .iter()
-            .flat_map(|loaded| loaded.clients.values().flatten());
-        more_problems.extend(
-            clients
-                .filter_map(ignored_database)
-                .collect::<BTreeSet<_>>(),
-        );
+        more_problems.extend(ignored_databases(&config));
         more_problems.extend(undelivered(&board.receivers));
         more_problems.extend(board.queue_problems.iter().cloned());
         more_problems.extend(board.load_problems.iter().cloned());
@@ -220,6 +212,14 @@ fn missing_headers(file: &AgentFile) -> impl Iterator<Item = Problem> + '_ {
         .filter(move |it| it.file().is_some_and(|file| seen.insert(file)));
     let errors = headers.filter_map(|it| user_headers::read(it).err());
     errors.map(|it| problem(ProblemKind::MissingSecret, it.to_string(), None))
+}
+
+fn ignored_databases(config: &ConfigState) -> BTreeSet<Problem> {
+    let roles = config
+        .loaded
+        .iter()
+        .flat_map(|loaded| loaded.clients.values());
+    roles.flatten().filter_map(ignored_database).collect()
 }
 
 fn undelivered(receivers: &[ReceiverStatus]) -> impl Iterator<Item = Problem> {

@@ -77,5 +77,6 @@ fn pod(agent: &AgentStatus) -> Pod {
         app_error: (!agent.app.healthy).then(|| agent.app.message.clone().unwrap_or_default()),
         problems: app::pod_problems(agent),
         agent_version: Some(agent.version.clone()),
+        agent_release: None,
     }
 }

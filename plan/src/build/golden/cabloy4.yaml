@@ -417,7 +417,8 @@ data:
       },
       "queues": {
         "role": "queue",
-        "prefix": "bull_shop:queue"
+        "prefix": "bull_shop:queue",
+        "optional": true
       },
       "redisLoad": {
         "prefixes": {

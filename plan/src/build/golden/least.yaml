@@ -198,7 +198,8 @@ data:
       },
       "queues": {
         "role": "queue",
-        "prefix": "bull_shop:queue"
+        "prefix": "bull_shop:queue",
+        "optional": true
       },
       "redisLoad": {
         "prefixes": {

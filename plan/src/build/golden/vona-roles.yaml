@@ -47,6 +47,7 @@ data:
         "name": "shop",
         "framework": "vona",
         "port": 7102,
+        "fallbackPort": 7002,
         "health": {
           "tcp": {}
         }

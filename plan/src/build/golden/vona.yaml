@@ -47,6 +47,7 @@ data:
         "name": "shop",
         "framework": "vona",
         "port": 7102,
+        "fallbackPort": 7002,
         "health": {
           "tcp": {}
         }
@@ -70,7 +71,8 @@ data:
       "startups": [],
       "queues": {
         "role": "default",
-        "prefix": "bull_shop:queue"
+        "prefix": "bull_shop:queue",
+        "optional": true
       },
       "redisLoad": {
         "prefixes": {
