@@ -10,6 +10,7 @@ mod cabloy;
 mod cancel;
 mod chaos;
 mod client;
+mod compatibility;
 mod config;
 mod cron_parser;
 mod election;

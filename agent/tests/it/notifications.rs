@@ -459,9 +459,9 @@ async fn a_heartbeat_comes_each_minute_and_stops_with_redis() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn a_pause_under_a_leader_of_the_last_release_stays_and_is_reported_afterwards() {
-    let program = require!(Release::last()).agent();
+#[ignore = "nightly"]
+async fn nightly_a_pause_under_a_leader_of_alpha_2_stays_and_is_reported_afterwards() {
+    let program = require!(Release::of("0.1.0-alpha.2")).agent();
     let on_call = OnCall::new().await;
     on_call.stage.files.edit(|file| {
         let report = &mut file["schedules"][0];

@@ -232,9 +232,9 @@ async fn each_tick_runs_once_while_all_pods_are_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn agents_of_the_last_release_get_no_runs_and_run_all_when_they_lead() {
-    let old = require!(Release::last()).agent();
+#[ignore = "nightly"]
+async fn nightly_agents_of_alpha_2_get_no_runs_and_run_all_when_they_lead() {
+    let old = require!(Release::of("0.1.0-alpha.2")).agent();
     let stage = Stage::new(3);
     stage
         .files

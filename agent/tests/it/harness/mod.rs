@@ -406,7 +406,12 @@ impl Stage {
 
     /// Prepares an agent with a new test app.
     pub fn agent(&self, name: &str) -> Start<'_> {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        self.agent_beside(name, self.app(name, 0))
+    }
+
+    /// Starts the test app of agent `name`, and returns its port. Port 0 selects a free one.
+    pub fn app(&self, name: &str, port: u16) -> u16 {
+        let listener = std::net::TcpListener::bind(("127.0.0.1", port)).unwrap();
         listener.set_nonblocking(true).unwrap();
         let port = listener.local_addr().unwrap().port();
         let router = axum::Router::new()
@@ -417,7 +422,7 @@ impl Stage {
             .lock()
             .unwrap()
             .spawn(async move { axum::serve(listener, router).await.unwrap() });
-        self.agent_beside(name, port)
+        port
     }
 
     /// Prepares an agent that replaces an ended one, with the same files and the same app.
@@ -467,6 +472,12 @@ impl Start<'_> {
     /// Starts another version of the agent.
     pub fn program(mut self, program: &Path) -> Self {
         program.clone_into(&mut self.program);
+        self
+    }
+
+    /// Uses other files than those of the stage.
+    pub fn config(mut self, dir: &Path) -> Self {
+        dir.clone_into(&mut self.config);
         self
     }
 

@@ -293,9 +293,9 @@ async fn a_pause_through_an_old_pod_during_the_rollout_follows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn a_done_of_the_last_release_is_checked_and_completed() {
-    let old = require!(release::Release::last()).agent();
+#[ignore = "nightly"]
+async fn nightly_a_done_of_alpha_2_is_checked_and_completed() {
+    let old = require!(release::Release::of("0.1.0-alpha.2")).agent();
     let world = filled(100, Redis::start()).await;
     let failed = fail_one(&world.old);
     // The new agent cannot deliver the failed job, so it leaves it in a hash that the old one must not read.

@@ -1,0 +1,60 @@
+//! Gives the same inputs to the last release and to this code. Each version plans the resource with its own command,
+//! and runs the files with its own agent and preload.
+
+mod inputs;
+mod trial;
+
+use cabloy_testkit::release::Release;
+use cabloy_testkit::{cache, process, require};
+use futures::{StreamExt as _, stream};
+
+use self::trial::{Version, works};
+
+/// Inputs for which an earlier release gave a wrong result, with the reason.
+const CORRECTED: [(&str, &str); 3] = [
+    (
+        "202, relative Location, poll fails",
+        "the app reports the failure, and 0.1.0-alpha.2 did not ask",
+    ),
+    ("202, public name in Location, poll fails", "the same"),
+    (
+        "202, Location is no address",
+        "the app promises a result that nobody can read, so it is unknown",
+    ),
+];
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "builds the last release: make e2e"]
+async fn what_worked_with_the_last_release_still_works() {
+    let release = require!(Release::last());
+    let old = Version {
+        programs: release.programs(),
+        source: release.source.clone(),
+    };
+    let command = process::program("cabloy").unwrap();
+    let new = Version {
+        programs: command.parent().unwrap().to_owned(),
+        source: cache::checkout(),
+    };
+    let verdicts = stream::iter(inputs::all()).map(async |(name, input)| {
+        let (old, new) = (works(&input, &old).await, works(&input, &new).await);
+        println!(
+            "{name}: last release {}, this code {}",
+            old.is_ok(),
+            new.is_ok()
+        );
+        let is_corrected = CORRECTED.iter().any(|(corrected, _)| *corrected == name);
+        match (old, new) {
+            (_, Ok(())) if is_corrected => Some(format!("{name}: the wrong result is back")),
+            (Ok(()), Err(why)) if !is_corrected => {
+                Some(format!("{name}: only the last release works: {why}"))
+            }
+            // Each input has worked with some release.
+            (Err(_), Err(why)) if !is_corrected => Some(format!("{name}: neither works: {why}")),
+            _ => None,
+        }
+    });
+    let verdicts: Vec<_> = verdicts.buffer_unordered(8).collect().await;
+    let breaks: Vec<_> = verdicts.into_iter().flatten().collect();
+    assert!(breaks.is_empty(), "{}", breaks.join("\n"));
+}

@@ -1,0 +1,200 @@
+//! Runs one input with the programs of one version.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use cabloy_crds::agent_status::{AgentStatus, Verdict};
+use cabloy_crds::problem::{ProblemKind, Severity};
+use cabloy_testkit::wait::try_until;
+use serde::Deserialize as _;
+use serde_json::{Value, json};
+use tokio::net::TcpSocket;
+use tokio::process::Command;
+
+use super::inputs::Input;
+use crate::harness::{Answer, SOON, Stage};
+use crate::proxy::Proxy;
+
+pub struct Version {
+    pub programs: PathBuf,
+    pub source: PathBuf,
+}
+
+/// Returns why the input does not work.
+pub async fn works(input: &Input, version: &Version) -> Result<(), String> {
+    let stage = Stage::new(1);
+    let redis = &stage.redis[0];
+    let (mut url, mut db, mut acl, mut distance) = ("redis://shop:pw@HOST", 0, "~* &* +@all", 0);
+    let (mut agent, mut retries, mut edit) = ("{}", 0, ("", ""));
+    let mut app = json!({"framework": "generic", "port": stage.app("a", 0)});
+    let closed = TcpSocket::new_v4().unwrap();
+    match *input {
+        Input::Answers(ref call, ref poll) => {
+            stage.answer("/job", call.clone());
+            stage.answer("/jobs/7", poll.clone());
+        }
+        Input::RetryAfter(seconds) => {
+            stage.answer("/job", Answer::RetryAfter(seconds));
+            retries = 1;
+        }
+        Input::Url {
+            url: text, written, ..
+        } => (url, db) = (text, written),
+        Input::AgentUrl(text) => url = text,
+        Input::Acl(rules) => {
+            (acl, app["framework"], app["warmUp"]) = (rules, json!("cabloy4"), json!(false));
+        }
+        Input::Distance(ms, settings) => (distance, agent) = (ms, settings),
+        Input::FormerPort(framework) => {
+            // Holds the usual port of Vona, so that no app of the developer gets the calls.
+            closed.bind(([127, 0, 0, 1], 7102).into()).unwrap();
+            let is_free = async || std::net::TcpListener::bind("127.0.0.1:7002").is_ok();
+            try_until("port 7002", SOON, is_free).await.unwrap();
+            stage.app("a", 7002);
+            app = json!({"framework": framework});
+        }
+        Input::Manifest(text, other) => edit = (text, other),
+    }
+    let user = format!("ACL SETUSER shop on >pw >100% {acl}");
+    let () = redis.run(&user.split_whitespace().collect::<Vec<_>>());
+    let link = Proxy::start(redis.addr(), Duration::from_millis(distance)).await;
+    save(
+        &stage.dir().join("secrets/redis/URL"),
+        &url.replace("HOST", &link.addr().to_string()),
+    );
+    let manifest = format!(
+        "apiVersion: cabloy.io/v1alpha1
+kind: CabloyCluster
+metadata: {{name: shop, namespace: prod}}
+spec:
+  app: {app}
+  agent: {agent}
+  nativeSchedules: Ignore
+  workloads: [{{name: web}}]
+  redis: {{connections: {{default: {{secretRef: {{name: redis, keys: {{url: URL}}}}, db: {db}}}}}}}
+  schedules:
+    - {{name: job, every: 1s, retry: {{limit: {retries}}}, target: {{http: {{path: /job}}}}}}
+"
+    );
+    let config = plan(version, stage.dir(), &manifest.replace(edit.0, edit.1)).await?;
+    let start = stage.agent_again("a", 0).config(&config);
+    let agent = start
+        .program(&version.programs.join("cabloy-agent"))
+        .start();
+    let verdict = try_until("a result", SOON, async || {
+        let status = agent.status().await;
+        judge(input, &status).ok_or_else(|| format!("{:?}", status.problems))
+    });
+    verdict.await.map_err(|error| error.to_string())??;
+    if let Input::Url { written, used, .. } = *input {
+        let keyspace: String = redis.run(&["INFO", "keyspace"]);
+        let of_app = database_of_app(version, stage.dir(), written).await?;
+        if !keyspace.contains(&format!("db{used}:")) || of_app.trim() != used.to_string() {
+            return Err(format!(
+                "the app has database {of_app}, and the agent {keyspace}"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether the input works, as soon as the status shows it.
+fn judge(input: &Input, status: &AgentStatus) -> Option<Result<(), String>> {
+    let mut refusals = status
+        .problems
+        .iter()
+        .filter(|problem| problem.reason == ProblemKind::InvalidFile);
+    if let Some(refusal) = refusals.next() {
+        return Some(Err(refusal.message.clone()));
+    }
+    let report = status.schedules.first()?;
+    let is_good = match input {
+        Input::RetryAfter(seconds) => {
+            let at: jiff::Timestamp = report.retry.as_ref()?.rsplit(' ').next()?.parse().ok()?;
+            let delay = at.duration_since(jiff::Timestamp::now());
+            delay.unsigned_abs().as_secs().abs_diff(*seconds) < 60
+        }
+        Input::Acl(_) => {
+            let problems = || status.more_problems.iter();
+            let has_tried = status.counted_queues.is_some()
+                || problems().any(|problem| problem.path.as_deref() == Some("queues"));
+            (report.done > 0 && (has_tried || !status.features.contains("queues"))).then_some(())?;
+            problems().all(|problem| problem.reason.severity() == Severity::Hint)
+        }
+        // The leader must also renew its lease.
+        Input::Distance(..) => (report.done >= 5).then_some(true)?,
+        _ => report.results.first()?.verdict == Verdict::Done,
+    };
+    Some(
+        is_good
+            .then_some(())
+            .ok_or_else(|| format!("{report:?} {:?}", status.more_problems)),
+    )
+}
+
+/// Writes the files that the operator would mount, and returns their folder.
+async fn plan(version: &Version, dir: &Path, manifest: &str) -> Result<PathBuf, String> {
+    let (file, config) = (dir.join("shop.yaml"), dir.join("planned"));
+    save(&file, manifest);
+    let mut command = Command::new(version.programs.join("cabloy"));
+    let objects = output(
+        command
+            .args(["plan", "--offline", "--output=yaml"])
+            .arg(file),
+    )
+    .await?;
+    for document in serde_yaml::Deserializer::from_str(&objects) {
+        let object = Value::deserialize(document).unwrap();
+        let name = object["metadata"]["name"].as_str().unwrap_or_default();
+        let folder = name
+            .strip_prefix("shop-redis-")
+            .map_or(config.clone(), |role| config.join("redis").join(role));
+        for (key, text) in object["data"].as_object().into_iter().flatten() {
+            save(
+                &folder.join(key),
+                &text
+                    .as_str()
+                    .unwrap()
+                    .replace("/etc/cabloy", dir.to_str().unwrap()),
+            );
+        }
+    }
+    Ok(config)
+}
+
+/// Returns the database that the preload gives to an app of Vona.
+async fn database_of_app(version: &Version, dir: &Path, written: u32) -> Result<String, String> {
+    let boot = json!({"app": "shop", "framework": "vona", "roles": ["default"]});
+    let client = json!({"host": {"$file": dir.join("secrets/redis/URL")}, "db": written});
+    save(&dir.join("boot/boot.json"), &boot.to_string());
+    save(&dir.join("boot/default.json"), &client.to_string());
+    save(
+        &dir.join("bootstrap.js"),
+        "console.log(process.env.REDIS_DEFAULT_DB)",
+    );
+    let mut node = Command::new("node");
+    node.arg("--require")
+        .arg(version.source.join("operator/preload/preload.cjs"));
+    output(
+        node.arg(dir.join("bootstrap.js"))
+            .env("CABLOY_BOOT_DIR", dir.join("boot")),
+    )
+    .await
+}
+
+async fn output(command: &mut Command) -> Result<String, String> {
+    let output = command.output().await.unwrap();
+    let [stdout, stderr] =
+        [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
+    if output.status.success() {
+        Ok(stdout)
+    } else {
+        Err(stdout + &stderr)
+    }
+}
+
+fn save(path: &Path, text: &str) {
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(path, text).unwrap();
+}
