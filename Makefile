@@ -1,14 +1,9 @@
 # The commands of the project. CONTRIBUTING.md says when to use which.
 .PHONY: try unit test e2e nightly build lint sim fuzz check-model chaos soak moves operations bench demo image dist publish crds release setup
 
-# Tests mostly wait, so more of them run than there are cores.
-export RUST_TEST_THREADS ?= 5
-
-# Tests that could not run say so in this file, by name and reason. With CI=true, that fails the run.
-NOT_RUN := $(CURDIR)/target/not-run
-report-not-run = @if [ -s $(NOT_RUN) ]; then \
-		echo "$$(sort -u $(NOT_RUN) | wc -l) tests did not run:"; sort -u $(NOT_RUN); [ "$(CI)" != true ]; \
-	else echo "0 tests did not run"; fi
+# Runs targets one after another, also after a failure, and ends with a table.
+each-of = MAKE='$(MAKE)' tests/parts.sh
+ignored = tests/run.sh --run-ignored only
 
 # A sample app with schedules on this computer. Needs Rust and Node.js. Ctrl-C ends it.
 try:
@@ -18,37 +13,66 @@ try:
 
 # Unit tests and a thousand simulated worlds: no root, no network, no Redis.
 unit:
-	node tests/run.mjs --lib --bins
+	cargo test --workspace --locked --no-fail-fast --lib --bins
 
 # Every feature once: real Redis, real apps, a real API server, a real Kubernetes node and a real Prometheus.
-test: build tests/monitoring/node_modules/.package-lock.json
-	@rm -f $(NOT_RUN)
-	CABLOY_NOT_RUN=$(NOT_RUN) THEN='node --test --test-reporter=spec tests/monitoring/*.test.mjs' node tests/run.mjs
-	$(report-not-run)
+test: build
+	@$(each-of) test-rust test-node
+test-rust:
+	tests/run.sh
+test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modules/.package-lock.json
+	node --test --test-reporter=spec $(wildcard tests/*/*.test.mjs)
 
 # Chaos, soak, full node scenarios, negative controls, all simulated worlds, the Dockerfile, the upgrade from the last
 # release, and each kind of operation once. Nothing is drawn, so that a failure has to do with the change.
-e2e: build
-	@rm -f $(NOT_RUN)
+e2e:
+	@$(each-of) e2e-tests e2e-operations
+# Long simulations get the processor only while all other tests wait.
+e2e-tests: build
 	target/debug/cabloy-test-cluster prepare-release
-	CABLOY_NOT_RUN=$(NOT_RUN) RUST_TEST_THREADS=2 THEN='target/debug/cabloy-operations --each' \
-		node tests/run.mjs -- --ignored --skip nightly_
-	$(report-not-run)
+	nice -n 19 $(ignored) --profile nightly -E 'package(cabloy-sim)' & simulations=$$!; \
+		$(ignored) --profile e2e -E 'not package(cabloy-sim) - test(nightly_)'; status=$$?; \
+		wait $$simulations && exit $$status
+e2e-operations: build
+	target/debug/cabloy-operations --each --lanes 3
 
-# The files of a release, Helm 4, Argo Rollouts, Vona, scaling out, the upgrade from format 1, the oldest Kubernetes and
-# IPv6. Then simulator, chaos, moves and operations with new seeds. SEED=… repeats a night.
-nightly: build dist
-	@rm -f $(NOT_RUN)
-	CABLOY_NOT_RUN=$(NOT_RUN) RUST_TEST_THREADS=1 node tests/run.mjs --test it -- --ignored nightly_ --skip platforms::
-	CABLOY_NOT_RUN=$(NOT_RUN) CABLOY_KUBERNETES=1.30.3 node tests/run.mjs --test it -- --ignored platforms::
-	CABLOY_NOT_RUN=$(NOT_RUN) CABLOY_IPV6=1 node tests/run.mjs --test it -- --ignored platforms::
-	$(report-not-run)
-	@seed=$(or $(SEED),$$(date +%s)); echo "nightly: SEED=$$seed"; set -ex; \
-		$(MAKE) --no-print-directory sim SEEDS=100000 FROM=$${seed}000000; \
-		$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$${seed}000000 ENGINE=1; \
-		$(MAKE) --no-print-directory chaos MINUTES=5 SEED=$$seed; \
-		$(MAKE) --no-print-directory moves FROM=$${seed}000; \
-		$(MAKE) --no-print-directory operations MINUTES=20 SEED=$$seed
+# All parts below. `make nightly-helm` runs one. They draw new seeds, and SEED=… repeats a night.
+NIGHTLY = dist helm argo-rollouts vona scale-out files upgrades alpha-2 oldest-kubernetes ipv6 \
+	election engine any-pod chaos moves operations
+NIGHT := $(or $(SEED),$(shell date +%s))
+.PHONY: test-rust test-node e2e-tests e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
+nightly:
+	@echo "nightly: SEED=$(NIGHT)"
+	@SEED=$(NIGHT) $(each-of) $(NIGHTLY:%=nightly-%)
+nightly-parts:
+	@echo $(NIGHTLY)
+nightly-dist: dist
+nightly-dist nightly-helm nightly-argo-rollouts nightly-vona nightly-scale-out nightly-files: nightly-%: build
+	$(ignored) --profile nightly $(subst -,_,$*)::nightly_
+# It takes each nightly test that has no part of its own, so that none is forgotten.
+nightly-upgrades: build
+	$(ignored) --profile nightly \
+		-E 'test(nightly_) - test(alpha_2) - test(/^(dist|helm|argo_rollouts|vona|scale_out|files|platforms)::/)'
+nightly-alpha-2: export CABLOY_LAST_RELEASE = 0.1.0-alpha.2
+nightly-alpha-2: build
+	target/debug/cabloy-test-cluster prepare-release
+	$(ignored) --profile e2e -E 'test(/last_release|^upgrades::/) - test(nightly_) | test(alpha_2)'
+nightly-oldest-kubernetes: build
+	CABLOY_KUBERNETES=1.30.3 $(ignored) --profile nightly platforms::
+nightly-ipv6: build
+	CABLOY_IPV6=1 $(ignored) --profile nightly platforms::
+nightly-election:
+	$(MAKE) --no-print-directory sim SEEDS=100000 FROM=$(NIGHT)000000
+nightly-engine:
+	$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$(NIGHT)000000 ENGINE=1
+nightly-any-pod:
+	$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$(NIGHT)000000 ANY_POD=1
+nightly-chaos:
+	$(MAKE) --no-print-directory chaos MINUTES=5 SEED=$(NIGHT)
+nightly-moves:
+	$(MAKE) --no-print-directory moves FROM=$(NIGHT)000
+nightly-operations:
+	$(MAKE) --no-print-directory operations MINUTES=20 SEED=$(NIGHT)
 
 # Everything that tests need: programs, Kubernetes, npm packages, images. No test compiles or downloads.
 build: setup
@@ -67,11 +91,12 @@ tests/%/node_modules/.package-lock.json: tests/%/package-lock.json
 	npm ci --prefix tests/$* --ignore-scripts --no-audit --no-fund
 
 # The election in simulated worlds; one world with all that happens: cargo run -p cabloy-sim -- --seed N.
-# ENGINE=1: with the schedule engine on top of it. FROM is the first seed.
+# ENGINE=1: with the schedule engine on top of it. ANY_POD=1: also with runs on any pod. FROM is the first seed.
 SEEDS ?= 1000000
 FROM ?= 0
 sim:
-	@cargo run --locked -p cabloy-sim -- --seeds $(SEEDS) --from $(FROM) $(if $(ENGINE),--engine)
+	@cargo build --workspace --locked --bin cabloy-sim
+	@target/debug/cabloy-sim --seeds $(SEEDS) --from $(FROM) $(if $(ENGINE)$(ANY_POD),--engine) $(if $(ANY_POD),--spread)
 
 # Our own parsers under libFuzzer, each for five minutes. TARGETS='cron ledger' selects some of fuzz/seeds.
 fuzz:
@@ -98,7 +123,7 @@ soak: build
 # Moves of random queues of BullMQ while agents die, connections break and servers are full. FROM is the first seed.
 MOVES ?= 100
 moves: build
-	MOVES_FROM=$(FROM) MOVES_SEEDS=$(MOVES) node tests/run.mjs --test it -- moves::property
+	MOVES_FROM=$(FROM) MOVES_SEEDS=$(MOVES) tests/run.sh --profile nightly moves::property
 
 # Random everyday operations on a real Kubernetes node. SEED=… repeats a sequence. OPERATIONS=--help lists all options.
 operations: build
@@ -131,7 +156,7 @@ image: setup
 	@target/debug/cabloy-test-images build
 
 # All files of a release, in target/dist. Its chart and install.yaml name the images in REGISTRY. Needs Docker, or else
-# what `make image` needs.
+# what `make image` needs. ARCH=amd64 builds the images for that architecture.
 REGISTRY ?= localhost
 PARTS ?= images cli chart packages
 dist:

@@ -31,6 +31,9 @@ use cabloy_testkit::wait;
 /// Program that supervises a cluster.
 const SUPERVISOR: &str = "cabloy-test-cluster";
 
+/// Variable with the folder of a run of `tests/run.sh`. Each test of such a run is a process of its own.
+pub const TEST_RUN: &str = "CABLOY_TEST_RUN";
+
 /// A running cluster. It ends with the process that started it.
 #[derive(Debug)]
 pub struct Cluster {
@@ -42,7 +45,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Returns the control plane that all tests of this process share. The first call starts it.
+    /// Returns the control plane that all tests of this package share. The first call starts it.
     ///
     /// If `CABLOY_CONTROL_PLANE` names the folder of a cluster started by `cabloy-test-cluster up --detach`, that
     /// cluster is used.
@@ -54,7 +57,7 @@ impl Cluster {
         CLUSTER.get_or_init(|| Self::shared(Shape::ControlPlane, "CABLOY_CONTROL_PLANE"))
     }
 
-    /// Returns the cluster with a node that all tests of this process share; see
+    /// Returns the cluster with a node that all tests of this package share; see
     /// [`require_node!`](crate::require_node).
     ///
     /// If `CABLOY_NODE` names the folder of a cluster started by `cabloy-test-cluster up --detach`, that cluster is
@@ -73,9 +76,10 @@ impl Cluster {
     }
 
     fn shared(shape: Shape, variable: &str) -> Self {
-        let cluster = match env::var_os(variable) {
-            Some(dir) => Self::attach(Path::new(&dir)).context(variable.to_owned()),
-            None => Self::start(shape),
+        let cluster = match (env::var_os(variable), env::var_os(TEST_RUN)) {
+            (Some(dir), _) => Self::attach(Path::new(&dir)).context(variable.to_owned()),
+            (None, Some(run)) => Self::of_run(shape, Path::new(&run)),
+            (None, None) => Self::start(shape),
         };
         match cluster {
             Ok(cluster) => cluster,
@@ -83,20 +87,52 @@ impl Cluster {
         }
     }
 
+    /// Returns the cluster that the tests of this package share in a run. The first of them starts it.
+    fn of_run(shape: Shape, run: &Path) -> anyhow::Result<Self> {
+        let dir = run.join(format!("{}-{shape:?}", env::var("CARGO_PKG_NAME")?));
+        let turn = fs::File::create(dir.with_extension("lock"))?;
+        turn.lock()?;
+        if !dir.join("cluster.json").exists() {
+            // The run holds this pipe open, so the cluster outlives this test and ends with the run.
+            let alive = fs::File::open(run.join("alive"))?;
+            let log = dir.with_extension("log");
+            Self::supervise(shape, &dir, alive.into(), fs::File::create(&log)?.into())
+                .with_context(|| process::tail(&log, 50))?;
+        }
+        Self::attach(&dir)
+    }
+
     /// Starts a separate cluster, which ends when it is dropped.
     ///
     /// # Errors
     /// Fails if the cluster does not start.
     pub fn start(shape: Shape) -> anyhow::Result<Self> {
+        let dir = TempDir::with_prefix("cabloy-cluster-")?;
+        let (process, info) = Self::supervise(shape, dir.path(), Stdio::piped(), Stdio::inherit())?;
+        Ok(Self {
+            info,
+            supervisor: program(SUPERVISOR)?,
+            process: Some(process),
+            _dir: Some(dir),
+        })
+    }
+
+    /// Starts a supervisor, and waits until its cluster is ready. The cluster ends when `stdin` closes.
+    fn supervise(
+        shape: Shape,
+        dir: &Path,
+        stdin: Stdio,
+        stderr: Stdio,
+    ) -> anyhow::Result<(Child, Info)> {
         Tools::get();
         let supervisor = program(SUPERVISOR)?;
-        let dir = TempDir::with_prefix("cabloy-cluster-")?;
         let mut process = Command::new(&supervisor)
             .args(["up", "--shape"])
             .arg(serde_json::to_value(shape)?.as_str().unwrap_or_default())
             .arg("--dir")
-            .arg(dir.path())
-            .stdin(Stdio::piped())
+            .arg(dir)
+            .stdin(stdin)
+            .stderr(stderr)
             .stdout(Stdio::piped())
             // Ctrl-C in the terminal must reach only the test. The supervisor notices when the test ends.
             .process_group(0)
@@ -109,12 +145,7 @@ impl Cluster {
             !line.is_empty(),
             "the supervisor gave up; it says why above"
         );
-        Ok(Self {
-            info: serde_json::from_str(&line)?,
-            supervisor,
-            process: Some(process),
-            _dir: Some(dir),
-        })
+        Ok((process, serde_json::from_str(&line)?))
     }
 
     /// Stops the cluster and waits until all its processes and files are removed.

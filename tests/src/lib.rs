@@ -10,6 +10,7 @@ pub mod cluster;
 pub mod forward;
 pub mod images;
 pub mod load;
+pub mod locks;
 pub mod oci;
 pub mod operations;
 pub mod prepare;

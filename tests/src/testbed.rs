@@ -3,6 +3,7 @@
 
 use std::{
     collections::BTreeMap,
+    fs::File,
     net::{IpAddr, SocketAddr},
     panic::{AssertUnwindSafe, resume_unwind},
     time::{Duration, Instant},
@@ -19,12 +20,13 @@ use redis::AsyncConnectionConfig;
 use serde::Deserialize;
 use serde_json::Value;
 use tempfile::TempDir;
-use tokio::sync::{Mutex, OnceCell, RwLock, RwLockReadGuard};
+use tokio::sync::Mutex;
 
 use crate::{
     cluster::{Cluster, Namespace},
     forward::Forward,
     images,
+    locks::{lock, once},
 };
 use cabloy_testkit::{http::get, wait::until};
 
@@ -43,29 +45,27 @@ pub const OPERATOR_NAMESPACE: &str = "cabloy-system";
 /// Versions of the app. Each has an image on the node, `shop:<version>`.
 const VERSIONS: [&str; 4] = ["1", "2", "3", "4"];
 
-/// Held for reading by tests that need the operator. A test that deletes the operator waits for all of them.
-static OPERATOR_NEEDED: RwLock<()> = RwLock::const_new(());
+/// Lock that tests share while they need the operator. A test that deletes the operator waits for all of them.
+const OPERATOR_NEEDED: &str = "operator-needed";
 
-/// Imports all images into the node and installs the chart, once for each test process.
+/// Imports all images into the node and installs the chart, once for each run of the tests.
 ///
 /// # Panics
 /// Panics if an image cannot be imported or the chart cannot be installed.
 pub async fn install(cluster: &Cluster) {
-    static INSTALLED: OnceCell<()> = OnceCell::const_new();
-    INSTALLED
-        .get_or_init(|| async {
-            import_images(cluster).await;
-            for version in VERSIONS {
-                cluster
-                    .tag_image(
-                        "docker.io/library/node:20-slim",
-                        &format!("docker.io/library/shop:{version}"),
-                    )
-                    .await;
-            }
-            install_chart(cluster).await;
-        })
-        .await;
+    once(cluster, "installed", async {
+        import_images(cluster).await;
+        for version in VERSIONS {
+            cluster
+                .tag_image(
+                    "docker.io/library/node:20-slim",
+                    &format!("docker.io/library/shop:{version}"),
+                )
+                .await;
+        }
+        install_chart(cluster).await;
+    })
+    .await;
 }
 
 /// Imports the images of the agent, the operator, Redis and Node.js into the node.
@@ -155,7 +155,7 @@ pub struct Testbed {
     /// Whether the namespace outlives this value.
     is_kept: bool,
     forwards: Mutex<BTreeMap<SocketAddr, Forward>>,
-    operator_needed: Option<RwLockReadGuard<'static, ()>>,
+    operator_needed: Option<File>,
 }
 
 impl Drop for Testbed {
@@ -172,7 +172,7 @@ impl Testbed {
     /// # Panics
     /// Panics if a server does not start.
     pub async fn new(cluster: &'static Cluster, prefix: &str, redis: &[&str]) -> Self {
-        let operator_needed = Some(OPERATOR_NEEDED.read().await);
+        let operator_needed = Some(lock(cluster, OPERATOR_NEEDED, File::lock_shared).await);
         install(cluster).await;
         let stage = Self {
             cluster,
@@ -219,7 +219,7 @@ impl Testbed {
         test: impl AsyncFnOnce(&Self, T),
     ) {
         self.operator_needed = None;
-        let alone = OPERATOR_NEEDED.write().await;
+        let alone = lock(self.cluster, OPERATOR_NEEDED, File::lock).await;
         let prepared = prepare(self).await;
         let delete = ["delete", "deployment", "--all", "--cascade=foreground"];
         let args = [&delete[..], &["--namespace", OPERATOR_NAMESPACE]].concat();
@@ -229,7 +229,7 @@ impl Testbed {
         if let Err(panic) = result {
             resume_unwind(panic);
         }
-        self.operator_needed = Some(alone.downgrade());
+        self.operator_needed = Some(alone);
     }
 
     /// Returns the name of the namespace.

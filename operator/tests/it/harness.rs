@@ -18,7 +18,6 @@ use kube::api::{Api, ApiResource, DynamicObject, ListParams, Patch, PatchParams}
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::sync::OnceCell;
 
 const WORKLOADS: [&str; 3] = ["deployment", "statefulset", "daemonset"];
 
@@ -151,10 +150,8 @@ pub struct Stage {
 
 impl Stage {
     pub async fn set(prefix: &str) -> Self {
-        static CRD: OnceCell<()> = OnceCell::const_new();
         let cluster = Cluster::control_plane();
-        CRD.get_or_init(async || install(cluster, &crd()).await)
-            .await;
+        cabloy_tests::locks::once(cluster, "crd", async { install(cluster, &crd()).await }).await;
         let namespace = cluster.namespace(prefix).await;
         let operator = Operator::start(cluster, &namespace, "1.0.0").await;
         Self::new(cluster, namespace, operator).await

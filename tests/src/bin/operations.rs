@@ -1,11 +1,13 @@
 //! Runs everyday operations for a given time: `make operations MINUTES=…`.
 
+use std::num::NonZero;
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use cabloy_testkit::skip::not_run;
-use cabloy_tests::cluster::Cluster;
+use cabloy_tests::cluster::{Cluster, Shape};
 use cabloy_tests::operations::{self, Config, Kind};
+use cabloy_tests::supervisor::check_node;
 use clap::{Parser, ValueEnum as _};
 
 /// Random everyday operations on a real Kubernetes node. The exit code is 1 if a check still fails after the timeout.
@@ -18,6 +20,9 @@ struct Args {
     /// Runs each kind once, in a fixed order, instead of drawing operations for some minutes.
     #[arg(long, conflicts_with = "minutes")]
     each: bool,
+    /// Number of clusters that share the kinds of `--each`, and run side by side.
+    #[arg(long, default_value = "1", requires = "each")]
+    lanes: NonZero<usize>,
     /// Seed of the sequence. The same seed repeats it. Default: random, or 0 with `--each`.
     #[arg(long)]
     seed: Option<u64>,
@@ -35,13 +40,11 @@ async fn main() -> anyhow::Result<ExitCode> {
     let since_1970 = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
-    let cluster = match Cluster::node() {
-        Ok(cluster) => cluster,
-        Err(unavailable) => {
-            not_run("operations", &unavailable);
-            return Ok(ExitCode::SUCCESS);
-        }
-    };
+    if let Err(unavailable) = check_node() {
+        not_run("operations", &unavailable);
+        let is_ci = std::env::var("CI").is_ok_and(|value| value == "true");
+        return Ok(ExitCode::from(u8::from(is_ci)));
+    }
     let config = Config {
         duration: (!args.each).then(|| Duration::from_secs_f64(args.minutes * 60.0)),
         seed: args
@@ -55,7 +58,25 @@ async fn main() -> anyhow::Result<ExitCode> {
         settle: Duration::from_secs(args.settle),
     };
     println!("operations: SEED={}", config.seed);
-    Ok(if operations::run(cluster, &config).await? {
+    // Each lane has its own cluster, because the checks also read the operator's totals.
+    let lanes = (0..args.lanes.get()).map(async |lane| {
+        let cluster = tokio::task::spawn_blocking(move || match lane {
+            0 => Ok(Cluster::node()?),
+            _ => Cluster::start(Shape::Node).map(|cluster| &*Box::leak(Box::new(cluster))),
+        });
+        // Neighbours stay together: a rollback needs the deploy before it.
+        let kinds = config
+            .kinds
+            .chunks(config.kinds.len().div_ceil(args.lanes.get()))
+            .nth(lane);
+        let config = Config {
+            kinds: kinds.unwrap_or_default().to_vec(),
+            ..config.clone()
+        };
+        operations::run(cluster.await??, &config).await
+    });
+    let passed = futures::future::try_join_all(lanes).await?;
+    Ok(if passed.iter().all(|passed| *passed) {
         ExitCode::SUCCESS
     } else {
         ExitCode::FAILURE

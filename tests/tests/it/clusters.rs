@@ -274,6 +274,7 @@ async fn a_killed_test_takes_its_cluster_along() {
     let name = "clusters::a_killed_test_takes_its_cluster_along";
     let mut test = Command::new(std::env::current_exe().expect("this test"))
         .env("HOLD_CLUSTER", "1")
+        .env_remove(cabloy_tests::cluster::TEST_RUN)
         .args(["--exact", name, "--ignored", "--nocapture"])
         .stdout(Stdio::piped())
         .spawn()
