@@ -48,7 +48,9 @@ impl Trims {
                 return None;
             }
             let mut lists = shared.history.measured_lists(loaded, master).await.ok()?;
-            if is_applied(lists.memory) {
+            // Other agents may have an outdated file, or be older than the ledger. They act only to free memory.
+            let may_trim = shared.leading_token().is_some() || lists.memory.is_short();
+            if !may_trim || is_applied(lists.memory) {
                 return None;
             }
             lists.trim(&names, shared.time()).await.ok()?;
