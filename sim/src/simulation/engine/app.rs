@@ -123,7 +123,7 @@ impl Simulation {
                     start.id, start.attempt.number
                 )
             });
-            self.attempt_begins(start)?;
+            self.attempt_begins(pod, start)?;
             self.app_works(pod, start, start.attempt.nonce.clone());
         }
         Ok(Some(answer).filter(|_| !lost))

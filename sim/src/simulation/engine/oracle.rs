@@ -372,11 +372,15 @@ impl Simulation {
             Kind::Schedule => self.schedule_begins(pod, start)?,
             Kind::Startup => self.startup_begins(pod, name, &start.run)?,
         }
-        self.attempt_begins(start)
+        self.attempt_begins(pod, start)
     }
 
     /// Records that an app starts an attempt, by a call or a query.
-    pub(super) fn attempt_begins(&mut self, start: &CallRequest) -> Result<(), Violation> {
+    pub(super) fn attempt_begins(
+        &mut self,
+        pod: PodId,
+        start: &CallRequest,
+    ) -> Result<(), Violation> {
         let CallRequest {
             id, attempt, kind, ..
         } = start;
@@ -386,8 +390,9 @@ impl Simulation {
             return Ok(());
         }
         // With clocks that stop and jump, a paused agent may call when the deadline has passed for everyone else.
+        // Only the caller's clock counts. A runner must refuse the late start of a leader that has slept.
         let sender = self.run_oracle.senders.get(&attempt.nonce);
-        let has_slept = sender.is_some_and(|(pod, _, sent)| self.pods[*pod].resumed > *sent);
+        let has_slept = sender.is_some_and(|(_, _, sent)| self.pods[pod].resumed > *sent);
         let timely = self.plan.clocks != Clocks::Jump && !has_slept;
         let run = self.run_oracle.runs.entry(id.clone()).or_default();
         if run.is_final && timely {
