@@ -134,6 +134,20 @@ fn all_invariants_hold_in_many_worlds_with_runners() {
     run_worlds_with_runners(1_500);
 }
 
+#[test]
+fn a_report_from_before_the_clock_jumped_back_ends_no_new_attempt() {
+    const SEED: u64 = 1_798_407_532_004_429;
+    let (_, found) = run_all(
+        SEED..SEED + 1,
+        None,
+        RuleSets::with_engine(),
+        Check::All,
+        |_| true,
+        |_| {},
+    );
+    assert!(found.is_none(), "{found:?}");
+}
+
 fn with_runners(rules: Rules) -> RuleSets {
     RuleSets {
         engine: Some(rules),

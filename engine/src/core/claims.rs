@@ -81,10 +81,15 @@ impl Core {
             nonce: nonce.clone(),
             deadline,
         };
+        // If the clock has jumped back, a known report of this pod's earlier end must not cover the new attempt.
+        let ended = self.file.ended.get(&uid);
+        let earliest = ended.map_or(now, |until| {
+            saturating_add(*until, Duration::from_millis(1))
+        });
         let run = self.run_mut(&key, &id)?;
         run.mark_claiming(attempt.clone());
         let claimed = ClaimData {
-            at: truncate_to_ms(now),
+            at: truncate_to_ms(now.max(earliest)),
             deadline,
             pod,
             uid,
