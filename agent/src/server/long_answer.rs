@@ -46,6 +46,8 @@ pub(super) async fn long_answer<E: ToString>(
     kind: &'static str,
     write: impl FnOnce() -> Result<String, E>,
 ) -> Response {
+    // A client may send thousands of requests at once. Other clients and the election get their turn between them.
+    tokio::task::yield_now().await;
     let mut reserved = reserve().await;
     let text = match write() {
         Ok(text) => text,
