@@ -35,7 +35,7 @@ async fn install_with_helm(user: &User<'_>, release: &Release) {
 async fn with_install_yaml(user: &User<'_>, test: impl AsyncFnOnce()) {
     let install_and_test = async {
         user.shell(
-            "helm template cabloy-operator ./old --namespace cabloy-system --kube-version 1.30.0 --skip-tests > old.yaml
+            "helm template cabloy-operator ./old --namespace cabloy-system --kube-version 1.33.0 --skip-tests > old.yaml
             kubectl delete deployments --all --cascade=foreground --namespace cabloy-system
             kubectl apply --filename old.yaml
             kubectl rollout status deployment/cabloy-operator --namespace cabloy-system --timeout=2m",
