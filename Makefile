@@ -25,22 +25,24 @@ test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modu
 
 # Chaos, soak, full node scenarios, negative controls, all simulated worlds, the Dockerfile, the upgrade from the last
 # release, and each kind of operation once. Nothing is drawn, so that a failure has to do with the change.
-e2e:
-	@$(each-of) e2e-tests e2e-operations
-# Long simulations get the processor only while all other tests wait.
+# The long simulations get the processor only while all other tests wait.
+e2e: build
+	@tests/run.sh --help > /dev/null # Installs nextest before two runs need it.
+	@nice -n 19 $(each-of) e2e-simulator & simulator=$$!; $(each-of) e2e-tests e2e-operations; status=$$?; \
+		wait $$simulator && exit $$status
+e2e-simulator:
+	$(ignored) --profile nightly -E 'package(cabloy-sim)'
 e2e-tests: build
 	target/debug/cabloy-test-cluster prepare-release
-	nice -n 19 $(ignored) --profile nightly -E 'package(cabloy-sim)' & simulations=$$!; \
-		$(ignored) --profile e2e -E 'not package(cabloy-sim) - test(nightly_)'; status=$$?; \
-		wait $$simulations && exit $$status
+	$(ignored) --profile e2e -E 'not package(cabloy-sim) - test(nightly_)'
 e2e-operations: build
-	target/debug/cabloy-operations --each --lanes 3
+	target/debug/cabloy-operations --each --lanes 2
 
 # All parts below. `make nightly-helm` runs one. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-rollouts vona scale-out files upgrades alpha-2 oldest-kubernetes ipv6 \
 	election engine any-pod chaos moves operations
 NIGHT := $(or $(SEED),$(shell date +%s))
-.PHONY: test-rust test-node e2e-tests e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
+.PHONY: test-rust test-node e2e-simulator e2e-tests e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly:
 	@echo "nightly: SEED=$(NIGHT)"
 	@SEED=$(NIGHT) $(each-of) $(NIGHTLY:%=nightly-%)

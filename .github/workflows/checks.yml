@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [lint, test, e2e-tests, e2e-operations]
+        target: [lint, test, e2e-simulator, e2e-tests, e2e-operations]
     uses: ./.github/workflows/make.yml
     with:
       target: ${{ matrix.target }}
