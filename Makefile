@@ -2,7 +2,7 @@
 .PHONY: try unit test e2e nightly build lint sim fuzz check-model chaos soak moves operations bench demo image dist publish crds release setup
 
 # Runs targets one after another, also after a failure, and ends with a table.
-each-of = MAKE='$(MAKE)' tests/parts.sh
+each-of = env MAKE='$(MAKE)' tests/parts.sh
 ignored = tests/run.sh --run-ignored only
 
 # A sample app with schedules on this computer. Needs Rust and Node.js. Ctrl-C ends it.
@@ -35,8 +35,10 @@ e2e-simulator:
 e2e-tests: build
 	target/debug/cabloy-test-cluster prepare-release
 	$(ignored) --profile e2e -E 'not package(cabloy-sim) - test(nightly_)'
+# A lane is a cluster, and needs two cores. On fewer, it only takes the time that the simulations would use.
+LANES ?= $(shell [ "$$(getconf _NPROCESSORS_ONLN)" -ge 4 ] && echo 2 || echo 1)
 e2e-operations: build
-	target/debug/cabloy-operations --each --lanes 2
+	target/debug/cabloy-operations --each --lanes $(LANES)
 
 # All parts below. `make nightly-helm` runs one. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-rollouts vona scale-out files upgrades alpha-2 oldest-kubernetes ipv6 \
