@@ -188,6 +188,11 @@ mount --make-rshared /
 for folder in run var/lib var/log; do
     mount --bind "$root/$folder" "/$folder"
 done
+# Images and containers are gigabytes of small files. On a disk, writing and deleting them takes minutes.
+if [ "$(awk '/^MemAvailable:/ { print int($2 / 1048576) }' /proc/meminfo)" -ge 12 ]; then
+    mkdir -p /var/lib/containerd
+    mount -t tmpfs containerd /var/lib/containerd
+fi
 ip link set lo up
 ip link add node type bridge
 ip link set node up

@@ -124,9 +124,15 @@ pub fn down(dir: &Path) -> anyhow::Result<()> {
             drop(order);
             // The supervisor holds its lock, so it is alive, and the process ID still belongs to it.
             signal(record.pid, Signal::TERM);
-            try_until_blocking("the end of the supervisor", Duration::from_mins(1), || {
-                !path.exists()
+            try_until_blocking("the end of the cluster", Duration::from_mins(1), || {
+                processes(&record.id).is_empty()
             })?;
+            // The supervisor still deletes files, which takes as long as the disk needs. Then it releases its lock.
+            if let Ok(lock) = File::open(&path) {
+                lock.lock()?;
+            }
+            let _order = lock_all(&run)?;
+            sweep(&path)?;
         }
     }
     Ok(())
