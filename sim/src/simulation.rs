@@ -116,7 +116,7 @@ pub(crate) enum Due {
 }
 
 /// An event with its time. Events at the same time keep the order in which they were scheduled.
-struct QueuedEvent(Time, u64, Due);
+struct QueuedEvent(Time, u64, Box<Due>);
 
 impl PartialEq for QueuedEvent {
     fn eq(&self, other: &Self) -> bool {
@@ -518,7 +518,7 @@ impl Simulation {
             return Ok(());
         };
         self.now = self.now.max(at);
-        self.process_event(due)?;
+        self.process_event(*due)?;
         self.advance_script()
     }
 
@@ -528,7 +528,8 @@ impl Simulation {
 
     pub(crate) fn plan_at(&mut self, at: Time, due: Due) {
         self.planned += 1;
-        self.queue.push(Reverse(QueuedEvent(at, self.planned, due)));
+        self.queue
+            .push(Reverse(QueuedEvent(at, self.planned, Box::new(due))));
     }
 
     pub(crate) fn log_event(&mut self, what: impl FnOnce() -> String) {
