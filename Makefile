@@ -102,9 +102,9 @@ sim:
 	@cargo build --workspace --locked --bin cabloy-sim
 	@target/debug/cabloy-sim --seeds $(SEEDS) --from $(FROM) $(if $(ENGINE)$(ANY_POD),--engine) $(if $(ANY_POD),--spread)
 
-# Our own parsers under libFuzzer, each for five minutes. TARGETS='cron ledger' selects some of fuzz/seeds.
+# Our own parsers under libFuzzer, each for five minutes. TARGETS='cron ledger' selects some of tests/fuzz/seeds.
 fuzz:
-	@fuzz/run.sh $(or $(FUZZ_MINUTES),5) $(TARGETS)
+	@tests/fuzz/run.sh $(or $(FUZZ_MINUTES),5) $(TARGETS)
 
 # Every state of three masters and up to three agents, within bounds. LARGER=1, 2, … widens the bounds; then each of the 18
 # scenarios goes as far as it can in SECONDS.
@@ -176,7 +176,7 @@ crds:
 	cp target/cabloyclusters.yaml crds/cabloyclusters.yaml
 	cp target/cabloyclusters.yaml charts/cabloy-operator/files/cabloyclusters.yaml
 
-# Records the samples and public names of a release in releases/, from its real programs. COMMIT=… names it.
+# Records the samples and public names of a release in tests/releases/, from its real programs. COMMIT=… names it.
 COMMIT ?= HEAD
 release: setup
 	cargo build --workspace --locked --bins

@@ -46,7 +46,7 @@ jobs:
           path: |
             /tmp/cache/cabloy/*
             !/tmp/cache/cabloy/images
-          key: tools-${{ env.CACHE }}-${{ hashFiles('Makefile', 'releases/README.md', 'tests/lint/run.sh', 'tests/*/go.sum', 'tests/**/package-lock.json') }}
+          key: tools-${{ env.CACHE }}-${{ hashFiles('Makefile', 'tests/releases/README.md', 'tests/lint/run.sh', 'tests/*/go.sum', 'tests/**/package-lock.json') }}
       - run: make "$TARGET"
         env:
           TARGET: ${{ inputs.target }}

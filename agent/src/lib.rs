@@ -6,6 +6,7 @@
 //! * [`election`] elects the leader with the [`masters`]. The crate `cabloy-redlock` contains the protocol.
 //! * [`redis`] connects to any Redis server.
 //! * [`leader`] runs schedules and startup tasks. The crate `cabloy-engine` decides which run is next.
+//! * `calls` makes the calls of a leader or runner. [`recovery`] queries those of a previous process.
 //! * [`history`] keeps past runs, and [`notifications`] tells people of failures.
 //! * [`targets`] has the ways to start a run in the app: bean, HTTP, queue and broadcast.
 //! * [`app`] is the app beside the agent: its HTTP client, health checks and warm-up.
@@ -24,6 +25,7 @@
 pub mod agent;
 pub mod app;
 pub mod bullmq;
+mod calls;
 pub mod clock;
 pub mod config;
 pub mod election;
@@ -37,6 +39,7 @@ pub mod native_schedules;
 pub mod notifications;
 pub mod probe;
 pub mod queues;
+pub mod recovery;
 pub mod redis;
 pub mod redis_load;
 pub mod runner;

@@ -1,14 +1,14 @@
 //! Tells people of failures. The leader does this, because the operator cannot read Secrets and may be away.
 //!
-//! * `subjects` finds what is wrong now, and `news` compares that with what a receiver has heard. Both do no I/O.
+//! * `subjects` finds what is wrong now, and `deduplication` compares that with what a receiver has heard. Both do no I/O.
 //! * `text` writes the message, `formats` speaks to each service, and `post` sends the request.
 //! * `delivery` decides when a receiver is due, and keeps its state in the ledger.
 //!
 //! A message is sent before its state is saved. So it arrives at least once, and no run waits for it.
 
+mod deduplication;
 mod delivery;
 mod formats;
-mod news;
 mod post;
 mod subjects;
 mod text;

@@ -1,6 +1,6 @@
 //! Calls the app for the leader, for schedules with `runOn: AnyPod`.
 //!
-//! Executes the decisions of [`cabloy_engine::spread::Runner`]. It also carries the messages of this agent's engine.
+//! Executes the decisions of [`cabloy_engine::any_pod::Runner`]. It also carries the messages of this agent's engine.
 //!
 //! * `links`: Pub/Sub on the masters
 
@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::Schedule;
-use cabloy_engine::safeguards::Rules;
-use cabloy_engine::spread::{
+use cabloy_engine::any_pod::{
     ANSWER_LIFETIME, Envelope, Message, Runner, RunnerAction, RunnerContext, TICKET_LIFETIME,
 };
+use cabloy_engine::safeguards::Rules;
 use cabloy_engine::startup::RuntimeEnvironment;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
@@ -21,8 +21,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use self::links::Links;
+use crate::calls::{CallClock, CallRunner, FinishedCall};
 use crate::clock::{Clock as _, Instant, SystemClock};
-use crate::leader::calls::{CallClock, CallRunner, FinishedCall};
 use crate::masters::memory::MemoryMaster;
 use crate::state::AgentState;
 

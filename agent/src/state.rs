@@ -35,8 +35,8 @@ use crate::redis::role_connections::RoleConnections;
 use crate::targets::dispatch::{CallLimit, Transports};
 use crate::telemetry::metrics::{Metrics, Snapshot};
 use crate::telemetry::traces::Traces;
+use cabloy_engine::any_pod::{Envelope, Member, Message};
 use cabloy_engine::runs::{OutcomeKind, Run};
-use cabloy_engine::spread::{Envelope, Member, Message};
 use cabloy_engine::startup::{RuntimeEnvironment, is_outdated};
 
 /// Identity of the agent. It does not change while the process runs.

@@ -1,12 +1,12 @@
 //! The dashboard: a web page for the user of this computer.
 //!
-//! * [`guard`] decides who may see it. [`source`] reads the state and carries out requests.
+//! * [`access`] decides who may see it. [`source`] reads the state and carries out requests.
 //! * [`routes`] answers requests, with the state in [`cache`] and the common parts in [`frame`].
 //! * [`view`] and [`past`] fill the templates, in the language of [`words`].
 
+mod access;
 mod cache;
 mod frame;
-mod guard;
 mod past;
 mod queues;
 mod routes;
@@ -22,8 +22,8 @@ use anyhow::Context as _;
 use clap::Args;
 use tokio::net::TcpListener;
 
+use self::access::Access;
 use self::cache::Shared;
-use self::guard::Guard;
 use self::source::Source;
 use crate::cluster::ClusterArgs;
 use crate::failure::Failure;
@@ -75,7 +75,7 @@ impl Dashboard {
             listener.with_context(|| format!("the web page cannot use {}", addresses[0]))?;
         let port = listener.local_addr()?.port();
         let shared = Arc::new(Shared {
-            guard: Guard::new(port),
+            access: Access::new(port),
             source,
             apps: Mutex::default(),
         });
@@ -84,7 +84,7 @@ impl Dashboard {
 
     /// Returns the address for the user, with the key.
     pub fn address(&self) -> String {
-        self.shared.guard.address()
+        self.shared.access.address()
     }
 
     /// Answers requests.

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 pub use self::resource::{Former, task_text};
 #[cfg(feature = "crd")]
 pub(crate) use self::resource::{add_to_schema, upgrade, verdict};
-use crate::agent_status::{AgentStatus, ScheduleStatus};
-use crate::problem::{ConditionType, ProblemKind};
+use crate::model::problem::{ConditionType, ProblemKind};
+use crate::reports::agent_status::{AgentStatus, ScheduleStatus};
 
 /// Returns whether an agent is of 0.1.0-alpha.2 or earlier.
 #[must_use]
@@ -72,7 +72,7 @@ pub(crate) fn missed_tick(report: &ScheduleStatus, suspect: Timestamp) -> Option
 pub(crate) fn report(
     next_tick: Option<&str>,
     paused: Option<bool>,
-    last: Option<crate::agent_status::TickResult>,
+    last: Option<crate::reports::agent_status::TickResult>,
 ) -> ScheduleStatus {
     ScheduleStatus {
         next: next_tick.and_then(|next| next.parse().ok()),
@@ -370,8 +370,8 @@ mod resource {
     use serde_json::{Value, json};
 
     use super::{GENERATION, NO_CALL_LIMIT, RENAMES, Rename, SCOPE, is_format_1, select};
-    use crate::agent_status::Verdict;
-    use crate::names::{AGENT_PORT, DEFAULT_CONNECTION};
+    use crate::model::names::{AGENT_PORT, DEFAULT_CONNECTION};
+    use crate::reports::agent_status::Verdict;
 
     /// Start of the description of each former field.
     const DEPRECATED: &str = "Deprecated:";
@@ -632,7 +632,7 @@ mod resource {
 mod tests {
     use super::*;
     use crate::CabloyClusterSpec;
-    use crate::agent_config::AgentFile;
+    use crate::files::agent_config::AgentFile;
 
     fn spec(app: &Value, more: &Value) -> serde_json::Result<CabloyClusterSpec> {
         let mut spec = json!({"app": app, "workloads": [], "redis": {"host": "redis"}});
@@ -728,7 +728,7 @@ mod tests {
                 "app": {"name": "b", "generation": "v4", "port": 1, "health": {"tcp": {}}},
                 "revisions": {"a": {"number": 1}, "b": {"number": 2}, "c": {"number": 3}},
             });
-            let file: AgentFile = crate::format::read(&file.to_string()).unwrap();
+            let file: AgentFile = crate::files::format::read(&file.to_string()).unwrap();
             file.revisions
                 .into_values()
                 .map(|it| it.outdated)

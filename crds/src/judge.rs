@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::agent_status::{MAX_RESULTS, ScheduleStatus, TickResult, Verdict};
 use crate::former;
-use crate::problem::ProblemKind;
+use crate::model::problem::ProblemKind;
+use crate::reports::agent_status::{MAX_RESULTS, ScheduleStatus, TickResult, Verdict};
 
 /// Maximum delay of a tick that is not overdue. It covers a change of the leader, and small differences of clocks.
 pub const TOLERANCE: SignedDuration = SignedDuration::from_secs(30);

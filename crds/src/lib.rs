@@ -5,33 +5,20 @@
 //!
 //! Kubernetes types require the feature `crd`. The agent builds without it.
 
-pub mod agent_config;
-pub mod agent_status;
-pub mod condition;
-pub mod cron;
-pub mod digest;
-pub mod duration;
-pub mod enums;
-pub mod format;
+mod files;
 pub mod former;
-pub mod history;
-pub mod json_text;
 pub mod judge;
-pub mod master_sets;
-pub mod names;
-pub mod object_names;
-pub mod one_line;
-pub mod problem;
-pub mod queue_report;
-pub mod redis_client;
-pub mod redis_load;
-pub mod request_path;
+mod model;
+mod reports;
 #[cfg(feature = "crd")]
 pub mod resource;
-pub mod retry;
-pub mod role_move;
-pub mod shards;
-pub mod workdays;
+mod syntax;
 
+pub use files::{agent_config, format, master_sets};
+pub use model::{
+    condition, enums, names, object_names, problem, redis_client, retry, role_move, shards,
+};
+pub use reports::{agent_status, history, queue_report, redis_load};
 #[cfg(feature = "crd")]
 pub use resource::{CabloyCluster, CabloyClusterSpec, CabloyClusterStatus};
+pub use syntax::{cron, digest, duration, json_text, one_line, request_path, workdays};

@@ -14,7 +14,8 @@
 mod agent;
 mod app;
 mod calendar;
-mod incidents;
+mod history;
+mod notifications;
 mod queues;
 mod redis;
 mod schedule;
@@ -26,8 +27,9 @@ mod workload;
 pub use agent::{Agent, AgentUpdate, Election, Tracing};
 pub use app::{App, ConfigSource, Drain};
 pub use calendar::Calendar;
-pub use incidents::{History, Notifications, Receiver};
+pub use history::History;
 use kube::{CustomResource, KubeSchema};
+pub use notifications::{Notifications, Receiver};
 pub use queues::{QueueHistory, Queues};
 pub use redis::{
     Connection, ConnectionSecret, DataMove, Node, Redis, Role, SecretKeys, Sentinel, Tls,
@@ -47,10 +49,10 @@ pub use target::{
 };
 pub use workload::{Workload, WorkloadKind};
 
-pub use crate::enums::{
+use crate::former::{self, Former};
+pub use crate::model::enums::{
     BackoffKind, CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, StartupRun,
 };
-use crate::former::{self, Former};
 
 /// Specification of the `CabloyCluster`.
 #[derive(CustomResource, KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

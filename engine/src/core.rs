@@ -8,8 +8,8 @@
 //! * `claims`: claims of attempts, and the calls that follow
 //! * `saves`: states of schedules, which also record successes
 //! * `schedules` and `startups`: load schedules and startup tasks from the agent's file and the ledger
-//! * `room`: the limit of concurrent calls
-//! * `assignment` and `roster`: attempts on other pods, and the choice of a pod
+//! * `concurrency_limit`: the limit of concurrent calls
+//! * `assignment` and `runner_selection`: attempts on other pods, and the choice of a pod
 //! * `removed`: open runs of schedules that the file no longer contains
 //! * `polling`: runs of other agents, and records that nothing needs any more
 //!
@@ -18,11 +18,11 @@
 
 mod assignment;
 mod claims;
+mod concurrency_limit;
 mod events;
 mod polling;
 mod removed;
-mod room;
-mod roster;
+mod runner_selection;
 mod saves;
 mod schedules;
 mod startups;
@@ -42,17 +42,17 @@ use jiff::Timestamp;
 use rustc_hash::FxHashMap;
 
 use self::claims::Claims;
+use self::concurrency_limit::{ConcurrencyLimit, Lane};
 pub use self::events::{Action, CallRequest, EngineUpdate, Event, Kind, Success};
 use self::removed::RemovedRuns;
-use self::room::{Lane, Room};
-use self::roster::Roster;
+use self::runner_selection::Roster;
 use self::saves::PendingSaves;
 use self::startups::Startup;
 use self::timers::{Timers, WakeKey};
+use crate::any_pod::{self, Member};
 use crate::runs::{Outcome, Run, saturating_add};
 use crate::safeguards::{Rule, Rules};
 use crate::schedule::{ActiveSchedule, schedule_of};
-use crate::spread::{self, Member};
 use crate::startup::{RuntimeEnvironment, StartupPlan};
 
 /// Id of a write to the ledger. The core chooses it.
@@ -100,7 +100,7 @@ pub struct Core {
     running: bool,
     claims_stopped: bool,
     timers: Timers,
-    room: Room,
+    concurrency: ConcurrencyLimit,
     /// Whether a running schedule has `runOn: AnyPod`.
     is_spreading: bool,
     roster: Roster,
@@ -140,7 +140,7 @@ impl Core {
             running: false,
             claims_stopped: false,
             timers: Timers::default(),
-            room: Room::default(),
+            concurrency: ConcurrencyLimit::default(),
             is_spreading: false,
             roster: Roster::default(),
             waiting_for_pods: Lane::default(),
@@ -207,7 +207,7 @@ impl Core {
             Event::CallFinished { id, nonce, outcome } => {
                 self.on_call_finished(&id, &nonce, outcome, context.now);
                 // The room is free only now. Otherwise this schedule would overtake those that wait.
-                self.room.release(&nonce);
+                self.concurrency.release(&nonce);
             }
             Event::CallSucceeded(success) => self.on_success(success, context),
             Event::Message(message) => self.on_message(*message, context.now),
@@ -244,7 +244,7 @@ impl Core {
         // A runner that answers roll calls records its result itself, so the operator need not watch its pod.
         let present = self.roster.processes();
         let is_present = move |run: &&Run| {
-            let ticket = run.attempt().and_then(|it| spread::ticket(&it.nonce));
+            let ticket = run.attempt().and_then(|it| any_pod::ticket(&it.nonce));
             ticket.is_some_and(|(process, _)| present.contains(process))
         };
         self.schedule_runs()
@@ -276,7 +276,7 @@ impl Core {
             return;
         }
         let limit = self.file.app.max_concurrent_calls;
-        while let Some(name) = self.room.next_turn(limit, context.now) {
+        while let Some(name) = self.concurrency.next_turn(limit, context.now) {
             self.step_schedule(&name, context.now);
         }
         self.step_runners(context.now);
@@ -285,12 +285,15 @@ impl Core {
                 WakeKey::Schedule(_) | WakeKey::Startup(_) => self.step_key(&key, context.now),
                 WakeKey::Poll => self.poll(context.now),
                 WakeKey::Sweep => self.sweep(context),
-                WakeKey::Room | WakeKey::Roll | WakeKey::Claims | WakeKey::Saves => {}
+                WakeKey::ConcurrencyLimit | WakeKey::Roll | WakeKey::Claims | WakeKey::Saves => {}
             }
         }
         // A deadline may have freed the room of a runner.
         self.step_runners(context.now);
-        self.timers.set(WakeKey::Room, self.room.wake(context.now));
+        self.timers.set(
+            WakeKey::ConcurrencyLimit,
+            self.concurrency.wake(context.now),
+        );
     }
 
     fn on_files(&mut self, file: Arc<AgentFile>, context: StepContext<'_>) {

@@ -6,12 +6,13 @@
 //! * [`core`]: the work of one term, as a state machine: `step(context, event) -> actions`
 //! * [`gate`]: the startup tasks of a pod, and when the pod becomes ready
 //! * [`schedule`], [`startup`] and [`runs`]: the next step of one schedule, startup task or run
-//! * [`spread`]: runs on other pods than the leader's
+//! * [`any_pod`]: runs on other pods than the leader's
 //! * [`history`]: the rows that describe finished runs
 //! * [`result_write`]: records results, even after the term has ended
 //! * [`recovery`]: recovers calls that a former process of the agent has started
 //! * [`safeguards`]: the safety rules, which a simulator can remove one by one
 
+pub mod any_pod;
 pub mod core;
 mod former;
 pub mod gate;
@@ -21,5 +22,4 @@ pub mod result_write;
 pub mod runs;
 pub mod safeguards;
 pub mod schedule;
-pub mod spread;
 pub mod startup;

@@ -323,7 +323,7 @@ impl ActiveSchedule {
         self.cancel_on_request();
         // Finished runs are closed first, so that no tick is skipped because of them.
         self.close_finished_runs(now, &mut actions);
-        // A late run that did not reach the app has used no favour.
+        // One tick may wait for a late run. If that run did not reach the app, a later tick may wait too.
         if self.ticks().any(|(_, open)| open.was_turned_away()) {
             self.spared = None;
         }

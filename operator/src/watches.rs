@@ -3,7 +3,7 @@
 //! The operator adds a label to pod templates. `ReplicaSets`, `ControllerRevisions` and pods inherit it, so the
 //! operator watches only those with the label.
 
-mod alone;
+mod list_items;
 mod packed_store;
 mod prune;
 
@@ -29,7 +29,7 @@ use kube::{
 use serde::Serialize;
 use tokio::sync::watch::error::RecvError;
 
-use self::alone::{Alone, Watched};
+use self::list_items::{Alone, Watched};
 pub use self::packed_store::PackedStore;
 pub use self::prune::{DEPLOYMENT_REVISION, EMPTIED_LIST, ROLLOUT_REVISION};
 use cabloy_crds::object_names::{CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY};

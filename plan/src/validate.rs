@@ -5,21 +5,22 @@
 mod annotations;
 mod calendars;
 mod connection;
-mod doubts;
 mod guard;
 mod headers;
-mod incidents;
+mod history;
+mod notifications;
 mod queues;
 mod redis_load;
 mod request_size;
 mod role_data;
 mod roles;
 mod schedules;
+mod shards;
 pub(crate) mod size;
-mod spread;
 mod takeover;
 mod targets;
 mod warm_up;
+mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -199,7 +200,7 @@ pub fn validate(
     calendars::warn_of_missing_years(&mut validated, now);
     validated
         .warnings
-        .extend(doubts::of_schedules(&validated, now));
+        .extend(warnings::of_schedules(&validated, now));
     validated.warnings.extend(size::warnings(&validated));
     Ok(validated)
 }
@@ -230,7 +231,7 @@ fn resolve(
     let mut warnings = Vec::new();
     check_name(identity, &mut refusals);
     check_port(app, &mut refusals);
-    spread::check(spec, &mut refusals);
+    shards::check(spec, &mut refusals);
     let app_name = app.name(&identity.name);
     let workloads = workloads.iter().map(resolve_workload).collect();
 
@@ -261,7 +262,7 @@ fn resolve(
     };
     let notifications = notifications.as_ref();
     let notifications =
-        notifications.map(|it| incidents::notifications(it, schedules, &mut refusals));
+        notifications.map(|it| notifications::resolve(it, schedules, &mut refusals));
     let calendars = calendars::resolve(calendars, &mut refusals);
     let (schedules, mut startups) =
         schedules::resolve(&context, &calendars, schedules, startups, &mut refusals);
@@ -295,7 +296,7 @@ fn resolve(
         startups,
         queues,
         redis_load,
-        history: incidents::history(history.as_ref()),
+        history: history::resolve(history.as_ref()),
         notifications,
         tasks: tasks.collect(),
         on_redis_change: rollout

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Checks the copies of the version, the dependencies of Rust, and all files in other languages except those in exempt.txt.
+# Checks the copies of the version, the imports and dependencies of Rust, and all files in other languages except
+# those in exempt.txt.
 set -eu
 cd "$(dirname "$0")/../.."
 lint=tests/lint
@@ -23,7 +24,7 @@ new() {
 }
 # Leaves out the files of tests, which need no types.
 without_tests() {
-    grep -vE '^testkit/|(^|/)tests?/' || true
+    grep -vE '(^|/)tests?/' || true
 }
 work=$(mktemp -d)
 trap 'rm -rf "$work" $lint/tsconfig.files.json' EXIT

@@ -17,11 +17,11 @@ test('monitoring is off by default', () => {
 });
 
 // `helm upgrade --reuse-values` renders the new templates with the values.yaml of the installed chart.
-for (const release of read('releases/index.txt').match(/^[0-9a-f]{7}/gm)) {
+for (const release of read('tests/releases/index.txt').match(/^[0-9a-f]{7}/gm)) {
   test(`the values of release ${release} work, and get the same defaults`, () => {
     const chart = temporary(release);
     cpSync(CHART, chart, { recursive: true });
-    write(`${release}/values.yaml`, read(`releases/${release}/values.json`));
+    write(`${release}/values.yaml`, read(`tests/releases/${release}/values.json`));
     assert.deepEqual(monitoringKinds(render({}, { chart })), []);
     const upgraded = render(monitoring(), { chart });
     for (const kind of KINDS) assert.deepEqual(upgraded[kind], usual[kind]);
@@ -91,7 +91,7 @@ test('the PodMonitor selects the agents in the watched namespaces', () => {
   assert.deepEqual(watching.PodMonitor.spec.namespaceSelector, { matchNames: ['prod', 'staging'] });
 
   // The operator of a release has written this pod template.
-  const pod = JSON.parse(read('releases/f8ae3f4/objects.json')).workload.spec.template;
+  const pod = JSON.parse(read('tests/releases/f8ae3f4/objects.json')).workload.spec.template;
   assert.ok(selector.matchExpressions.every(it => it.operator === 'Exists' && it.key in pod.metadata.labels));
   const ports = pod.spec.initContainers.flatMap(it => it.ports ?? []);
   assert.equal(ports.find(it => it.name === podMetricsEndpoints[0].port)?.containerPort, 7070);

@@ -1,4 +1,4 @@
-//! The frozen samples and public names of each release, in `releases/<commit>`. `releases/README.md` describes the files.
+//! The frozen samples and public names of each release, in `tests/releases/<commit>`. `tests/releases/README.md` describes the files.
 
 pub mod hashes;
 pub mod names;
@@ -44,7 +44,7 @@ impl Sample {
     #[must_use]
     pub fn of(name: &str) -> Self {
         Self {
-            folder: checkout().join("releases").join(commit_of(name)),
+            folder: checkout().join("tests/releases").join(commit_of(name)),
         }
     }
 

@@ -9,16 +9,16 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use cabloy_engine::any_pod::Message;
 use cabloy_engine::core::{Action, Config, Core, Event, OpId, StepContext};
 use cabloy_engine::safeguards::Rules;
-use cabloy_engine::spread::Message;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::calls::{CallClock, CallRunner, FinishedCall};
 use super::report::Reporter;
+use crate::calls::{CallClock, CallRunner, FinishedCall};
 use crate::config::files::LoadedConfig;
 use crate::election::Term;
 use crate::election::ledger::{FinishError, Ledger, Put, PutError, ReadError, Record};

@@ -13,9 +13,9 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::calls;
 use crate::config::files::{LoadedConfig, is_of_agent_file};
 use crate::config::reload::ConfigState;
-use crate::leader::calls;
 use crate::state::{AgentState, Identity};
 use crate::targets::dispatch;
 use crate::telemetry::traces::RunEnd;

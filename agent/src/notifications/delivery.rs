@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::LEDGER_TIMEOUT;
+use super::deduplication::{Heard, news};
 use super::formats::{self, Cause};
-use super::news::{Heard, news};
 use super::post::{Address, PostError};
 use super::subjects::{Item, Kind, Subject};
 use super::text::Style;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::names::KEY_PREFIX;
-use cabloy_engine::spread::{Envelope, Message};
+use cabloy_engine::any_pod::{Envelope, Message};
 use cabloy_redlock::ErrorKind;
 use futures::StreamExt as _;
 use tokio::sync::{broadcast, mpsc};

@@ -1,7 +1,7 @@
 //! What all pages share: language, query, frame and error pages.
 
+use super::access::cookies;
 use super::cache::{Known, Shared};
-use super::guard::cookies;
 use super::view::{MessagePage, Page, Tab};
 use super::words::{EN, Words};
 use crate::app::App;

@@ -64,11 +64,11 @@ async fn check(State(shared): State<Arc<Shared>>, request: Request, next: Next) 
     let mut fields = fields(uri.query().unwrap_or_default());
     let key = fields
         .remove("key")
-        .filter(|_| shared.guard.check_host(headers).is_ok());
+        .filter(|_| shared.access.check_host(headers).is_ok());
     let language = fields.remove("lang");
-    let is_in = shared.guard.check(method, headers).is_ok();
+    let is_in = shared.access.check(method, headers).is_ok();
     let cookie = match (key, language) {
-        (Some(key), _) => shared.guard.accept(&key),
+        (Some(key), _) => shared.access.accept(&key),
         (None, Some(language)) if is_in => Words::by_key(&language).map(|words| {
             format!(
                 "{LANGUAGE}={}; Path=/; SameSite=Lax; Max-Age=31536000",

@@ -1,5 +1,5 @@
 use super::*;
-use crate::agent_status::{DelayedTick, MissedTicks};
+use crate::reports::agent_status::{DelayedTick, MissedTicks};
 
 const DAY: i64 = 86_400;
 

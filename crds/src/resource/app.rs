@@ -5,9 +5,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Header, SecretRef};
-use crate::duration::Duration;
-use crate::enums::Framework;
-use crate::names::{DEFAULT_APP_PORT, DEFAULT_VONA_PORT};
+use crate::model::enums::Framework;
+use crate::model::names::{DEFAULT_APP_PORT, DEFAULT_VONA_PORT};
+use crate::syntax::duration::Duration;
 
 /// The app that the workloads run.
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

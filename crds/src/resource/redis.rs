@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::schema::{host_schema, secret_key_schema, secret_name_schema, username_schema};
 use super::{SecretKeyRef, SecretRef};
-use crate::names::DEFAULT_CONNECTION;
+use crate::model::names::DEFAULT_CONNECTION;
 
 /// Redis servers of the app, and which role uses which server.
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -6,10 +6,10 @@ use serde_json::Value;
 
 use super::schema::tenants_schema;
 use super::target::{StartupTarget, Target};
-use crate::duration::{Duration, between};
-use crate::enums::{CatchUpPolicy, Gate, OnTimeout, Overlap, RunOn, StartupRun};
-use crate::retry::RetrySpec;
-use crate::shards;
+use crate::model::enums::{CatchUpPolicy, Gate, OnTimeout, Overlap, RunOn, StartupRun};
+use crate::model::retry::RetrySpec;
+use crate::model::shards;
+use crate::syntax::duration::{Duration, between};
 
 /// A call to the app at fixed times. Write exactly one of `cron` and `every`.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]

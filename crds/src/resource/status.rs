@@ -4,9 +4,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::agent_status::{StartupState, TickResult, Verdict};
 use crate::judge::{Health, Judgement, Stored};
-use crate::problem::ProblemKind;
+use crate::model::problem::ProblemKind;
+use crate::reports::agent_status::{StartupState, TickResult, Verdict};
 
 /// Observed state of the `CabloyCluster`.
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::SecretKeyRef;
 use super::schema::{any_schema, name_schema, subdomain_schema};
-use crate::duration::{Duration, between};
-use crate::enums::{BackoffKind, Method};
-use crate::json_text::JsonText;
+use crate::model::enums::{BackoffKind, Method};
+use crate::syntax::duration::{Duration, between};
+use crate::syntax::json_text::JsonText;
 
 /// Target of a schedule. Write exactly one field.
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

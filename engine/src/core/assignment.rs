@@ -1,4 +1,4 @@
-//! The leader's part of [`crate::spread`]: roll calls, and attempts that runners make.
+//! The leader's part of [`crate::any_pod`]: roll calls, and attempts that runners make.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,13 +9,13 @@ use cabloy_crds::agent_status::AwaitedPod;
 use jiff::Timestamp;
 
 use super::claims::CLOCK_DRIFT_DIVISOR;
-use super::room::CallKind;
-use super::roster::{Demand, Offer, Place};
+use super::concurrency_limit::CallKind;
+use super::runner_selection::{Demand, Offer, Place};
 use super::{Action, Core, EngineUpdate, WakeKey};
+use crate::any_pod::{self, Envelope, Message, ROLL_INTERVAL, Start, TICKET_LIFETIME};
 use crate::runs::{Attempt, Outcome, Run, elapsed, saturating_add};
 use crate::safeguards::Rule;
 use crate::schedule::parse_id;
-use crate::spread::{self, Envelope, Message, ROLL_INTERVAL, Start, TICKET_LIFETIME};
 
 /// Maximum time from a claim to its start on a runner.
 const START_WITHIN: Duration = Duration::from_secs(5);
@@ -103,13 +103,13 @@ impl Core {
 
     fn place(&self, schedule: &Schedule, avoid: Option<&str>, now: Timestamp) -> Place<'_> {
         let limit = self.file.app.max_concurrent_calls;
-        let has_room = self.room.has_room(CallKind::App, limit, now);
+        let has_room = self.concurrency.has_room(CallKind::App, limit, now);
         let demand = Demand {
             workloads: &schedule.workloads,
             avoid,
             limit: limit as usize,
             leader: &self.config.member,
-            leader_calls: has_room.then(|| self.room.calls(CallKind::App)),
+            leader_calls: has_room.then(|| self.concurrency.calls(CallKind::App)),
         };
         self.roster.place(demand, now)
     }
@@ -160,7 +160,7 @@ impl Core {
             .claim(key, id, number, timeout, offer, now)
             .filter(|_| is_local)
         {
-            self.room.lane(CallKind::App).occupy(nonce, now);
+            self.concurrency.lane(CallKind::App).occupy(nonce, now);
         }
         false
     }
@@ -175,7 +175,7 @@ impl Core {
         let runs = runs.map(|(_, run)| run);
         let open = runs.filter(|run| run.runs_elsewhere() || run.claim_in_flight().is_some());
         let attempts = open.filter_map(Run::attempt).filter(|it| now < it.deadline);
-        let tickets = attempts.filter_map(|it| spread::ticket(&it.nonce));
+        let tickets = attempts.filter_map(|it| any_pod::ticket(&it.nonce));
         self.roster
             .set_open(name, tickets.map(|(process, _)| process));
     }
@@ -195,7 +195,7 @@ impl Core {
         let (Some(attempt), Some((claimed, _))) = (run.attempt().cloned(), run.origin()) else {
             return;
         };
-        let spread::Member { pod, uid, .. } = offer.answer.member;
+        let any_pod::Member { pod, uid, .. } = offer.answer.member;
         run.start_elsewhere(AwaitedPod {
             pod,
             uid,
@@ -245,7 +245,7 @@ impl Core {
         let open =
             open.filter_map(|run| Some((run.id.clone(), run.attempt()?.clone(), run.origin()?.0)));
         let open: Vec<_> = open
-            .filter(|(_, it, _)| spread::ticket(&it.nonce).is_some())
+            .filter(|(_, it, _)| any_pod::ticket(&it.nonce).is_some())
             .collect();
         for (id, attempt, claimed) in open {
             let Some((name, _)) = parse_id(&id) else {
@@ -289,7 +289,7 @@ impl Core {
     }
 
     fn send_to_runner(&mut self, nonce: &str, message: Message) {
-        if let Some((process, _)) = spread::ticket(nonce) {
+        if let Some((process, _)) = any_pod::ticket(nonce) {
             let to = Some(process.to_owned());
             self.actions.push(Action::Send(Envelope { to, message }));
         }

@@ -9,14 +9,14 @@ use cabloy_redlock::ledger::{Put, PutError};
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 
-use super::roster::Offer;
+use super::runner_selection::Offer;
 use super::startups::Startup;
 use super::timers::pause_after;
 use super::{Action, CallRequest, Core, EngineUpdate, Kind, OpId, WakeKey};
+use crate::any_pod;
 use crate::runs::{Attempt, ClaimData, Run, elapsed, saturating_add, truncate_to_ms};
 use crate::safeguards::Rule;
 use crate::schedule::parse_id;
-use crate::spread;
 
 /// Two agents' clocks drift apart by at most this part of a time span. Leases use the same limit.
 pub(super) const CLOCK_DRIFT_DIVISOR: u32 = 100;
@@ -70,7 +70,7 @@ impl Core {
         let (member, nonce) = match runner.as_ref().map(|it| &it.answer) {
             Some(it) => (
                 &it.member,
-                spread::nonce(&it.member.process, it.ticket, &unique),
+                any_pod::nonce(&it.member.process, it.ticket, &unique),
             ),
             None => (&self.config.member, unique),
         };
@@ -152,7 +152,7 @@ impl Core {
                 let is_called = matches!(self.actions[earlier..], [Action::Call(_)]);
                 self.step_key(&key, now);
                 if !is_called {
-                    self.room.release(&nonce);
+                    self.concurrency.release(&nonce);
                 }
             }
         } else {

@@ -11,9 +11,9 @@ use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;
 
 use super::OpId;
+use crate::any_pod::{self, Envelope, Message};
 use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
 use crate::schedule::parse_id;
-use crate::spread::{self, Envelope, Message};
 
 /// Event that the driver reports.
 #[derive(Clone, Debug, PartialEq)]
@@ -154,7 +154,7 @@ impl CallRequest {
     /// saves states, so the results of runners need a write of their own.
     #[must_use]
     pub fn is_saved_with_state(&self, result: OutcomeKind) -> bool {
-        let is_leaders = spread::ticket(&self.attempt.nonce).is_none();
+        let is_leaders = any_pod::ticket(&self.attempt.nonce).is_none();
         result == OutcomeKind::Done && self.kind == Kind::Schedule && is_leaders
     }
 

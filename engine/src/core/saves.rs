@@ -82,7 +82,7 @@ impl Core {
             outcome,
         } = &*success;
         self.on_call_finished(id, &attempt.nonce, Some(outcome.clone()), context.now);
-        self.room.release(&attempt.nonce);
+        self.concurrency.release(&attempt.nonce);
         let runs = schedule_of(id).and_then(|name| self.saves.unsaved.get_mut(name));
         let run = runs.and_then(|runs| runs.iter_mut().rfind(|it| it.id == *id));
         match run.filter(|_| context.may_claim && !self.claims_stopped) {

@@ -8,15 +8,15 @@ use cabloy_crds::agent_status::TickResult;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 
+use super::concurrency_limit::CallKind;
 use super::polling::PollUrgency;
-use super::room::CallKind;
 use super::{Action, Core, EngineUpdate, StepContext, WakeKey};
+use crate::any_pod;
 use crate::runs::{ClaimData, Run};
 use crate::safeguards::Rule;
 use crate::schedule::{
     self, ActiveSchedule, RunKey, ScheduleState, Settings, Timetables, parse_id, run_id,
 };
-use crate::spread;
 
 impl Core {
     pub(super) fn step_schedule(&mut self, name: &Arc<str>, now: Timestamp) {
@@ -82,12 +82,12 @@ impl Core {
         };
         let (timeout, kind) = (active.timeout(), CallKind::of(&active.schedule().target));
         let limit = self.file.app.max_concurrent_calls;
-        if !self.room.has_room(kind, limit, now) {
-            return self.room.lane(kind).wait(name);
+        if !self.concurrency.has_room(kind, limit, now) {
+            return self.concurrency.lane(kind).wait(name);
         }
         let (key, id) = (WakeKey::Schedule(Arc::clone(name)), run_id(name, run_key));
         if let Some(nonce) = self.claim(key, id, attempt, timeout, None, now) {
-            self.room.lane(kind).occupy(nonce, now);
+            self.concurrency.lane(kind).occupy(nonce, now);
         }
     }
 
@@ -134,7 +134,7 @@ impl Core {
             return;
         };
         let claimed = origin.map_or(Timestamp::MIN, |(at, _)| at);
-        if spread::ticket(&attempt.nonce).is_none()
+        if any_pod::ticket(&attempt.nonce).is_none()
             || self.cancel_on_runner(&id, &attempt, claimed, now)
         {
             self.actions.push(Action::Cancel { id, attempt });

@@ -16,7 +16,7 @@ pub(super) enum WakeKey {
     Startup(Arc<str>),
     Poll,
     Sweep,
-    Room,
+    ConcurrencyLimit,
     Roll,
     Claims,
     Saves,

@@ -1,6 +1,6 @@
 //! Removes the fields of watched objects that reconciliations do not need.
 
-use super::alone::Watched;
+use super::list_items::Watched;
 use cabloy_crds::names::{AGENT_CONTAINER, PRELOAD_FILE};
 use cabloy_crds::object_names::{
     BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RESTARTED_AT, WORKLOAD_INPUTS,

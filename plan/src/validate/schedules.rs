@@ -11,7 +11,7 @@ use cabloy_crds::{
 };
 
 use super::{
-    ValidationError, spread,
+    ValidationError, shards,
     targets::{self, TargetContext},
 };
 
@@ -32,7 +32,7 @@ pub(super) fn resolve(
         .iter()
         .filter_map(|one| Some((one, schedule(context, calendars, one, refusals)?)))
         .collect();
-    let schedules = spread::expand_all(&whole, refusals);
+    let schedules = shards::expand_all(&whole, refusals);
     let startups = startups
         .iter()
         .filter_map(|one| startup(context, one, refusals))
@@ -64,7 +64,7 @@ fn schedule(
         pause_on_failure,
         tenants,
         takes_over,
-        // `spread` expands them.
+        // `shards` expands them.
         shards: _,
         run_on,
         workloads,

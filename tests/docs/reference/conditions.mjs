@@ -1,5 +1,5 @@
 // Renders the conditions with their problems. No program prints them, so this reads their declarations. A test in
-// `crds/src/problem.rs` compares the result with the compiled list.
+// `crds/src/model/problem.rs` compares the result with the compiled list.
 import { captures, read } from '../manual.mjs';
 import { code, table } from './table.mjs';
 
@@ -7,8 +7,8 @@ const SEVERITIES = { 'Not ready': 'Error|Transient', Warnings: 'Warning', Hints:
 
 /** Returns a table with one row for each condition. */
 export function conditions() {
-  const types = read('crds/src/condition.rs');
-  const [declarations] = captures(read('crds/src/problem.rs'), /^problems! \{([^]*?)^\}/gm);
+  const types = read('crds/src/model/condition.rs');
+  const [declarations] = captures(read('crds/src/model/problem.rs'), /^problems! \{([^]*?)^\}/gm);
   const rows = [...declarations.matchAll(/^ {4}(\w+) \{([^]*?)^ {4}\}/gm)].map(([, name, problems]) => {
     const [comment] = captures(types, new RegExp(`((?: +///.*\\n)+) +${name},`, 'g'));
     const lists = Object.values(SEVERITIES).map(it => captures(problems, new RegExp(`(\\w+): (?:${it}),`, 'g')));

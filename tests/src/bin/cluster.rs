@@ -52,7 +52,7 @@ enum Task {
     Prepare,
     /// Build the programs of the last release, or of the version in `CABLOY_LAST_RELEASE`, for the long tests.
     PrepareRelease,
-    /// Record the samples and the public names of a release in releases/<commit>. Its version must be new.
+    /// Record the samples and the public names of a release in tests/releases/<commit>. Its version must be new.
     RecordRelease { commit: String },
     /// Print what this machine lacks to run a Kubernetes node.
     Doctor,

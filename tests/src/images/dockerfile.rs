@@ -25,13 +25,13 @@ const SOURCES: [&str; 19] = [
     "cli",
     "crds",
     "engine",
-    "fuzz/Cargo.toml",
+    "tests/fuzz/Cargo.toml",
     "operator",
     "packaging/notices.sh",
     "plan",
     "redlock",
-    "sim/Cargo.toml",
-    "testkit/Cargo.toml",
+    "tests/sim/Cargo.toml",
+    "tests/testkit/Cargo.toml",
     "tests/Cargo.toml",
 ];
 

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::api_error::refusal;
 
 /// Result of the check, with the message of the API server.
-pub(super) enum Verdict {
+pub(super) enum Admission {
     Admitted,
     /// The change is the cause of a refusal.
     Refused(String),
@@ -28,24 +28,24 @@ pub(super) async fn check(
     identity: &ClusterRef,
     live: &LiveWorkload,
     template: &Value,
-) -> kube::Result<Verdict> {
+) -> kube::Result<Admission> {
     let api = Api::namespaced_with(
         client.clone(),
         &identity.namespace,
         &ApiResource::erase::<Pod>(&()),
     );
     let Some(message) = refused(&api, live, template).await? else {
-        return Ok(Verdict::Admitted);
+        return Ok(Admission::Admitted);
     };
     // Old pods free their share of a quota. The API server checks it last, so all other checks have passed.
     if is_quota_used_up(&message) {
-        return Ok(Verdict::Unknown(message));
+        return Ok(Admission::Unknown(message));
     }
     // The operator may lack the right, or a policy may admit only pods of Kubernetes' own controllers.
     Ok(
         match refused(&api, live, &live.0["spec"]["template"]).await? {
-            Some(present) if !is_quota_used_up(&present) => Verdict::Unknown(message),
-            _ => Verdict::Refused(message),
+            Some(present) if !is_quota_used_up(&present) => Admission::Unknown(message),
+            _ => Admission::Refused(message),
         },
     )
 }

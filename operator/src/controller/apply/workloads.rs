@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 
 use super::{
     Error, WorkloadOutcome,
-    dry_run::{self, Verdict},
+    dry_run::{self, Admission},
     ownership::owns_exactly,
 };
 use crate::{
@@ -103,9 +103,9 @@ impl Write<'_> {
                     .await
                     .map_err(failed)?
                 {
-                    Verdict::Admitted => None,
-                    Verdict::Unknown(message) => Some(message),
-                    Verdict::Refused(message) => {
+                    Admission::Admitted => None,
+                    Admission::Unknown(message) => Some(message),
+                    Admission::Refused(message) => {
                         return Ok((
                             WorkloadOutcome::NotApplied(Blocked::PodsRefused(message)),
                             0,

@@ -1,0 +1,151 @@
+//! Decides who may see a page. The dashboard acts with the rights of its user, so no other site and no other user of
+//! this computer may reach it.
+
+use axum::http::{HeaderMap, Method, header};
+
+/// Reason why a request is refused. Each gets the same answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Refused;
+
+/// Key of one start of the dashboard.
+pub struct Access {
+    key: String,
+    port: u16,
+}
+
+impl Access {
+    /// Creates a random key.
+    pub fn new(port: u16) -> Self {
+        let key = format!("{:032x}", rand::random::<u128>());
+        Self { key, port }
+    }
+
+    /// Returns the address with the key, for the user.
+    pub fn address(&self) -> String {
+        format!("http://127.0.0.1:{}/?key={}", self.port, self.key)
+    }
+
+    /// Returns the cookie for a browser that has sent `key`.
+    pub fn accept(&self, key: &str) -> Option<String> {
+        let cookie = self.cookie_name();
+        is_same(key, &self.key).then(|| format!("{cookie}={key}; Path=/; HttpOnly; SameSite=Lax"))
+    }
+
+    /// Checks a request.
+    pub fn check(&self, method: &Method, headers: &HeaderMap) -> Result<(), Refused> {
+        self.check_host(headers)?;
+        let name = self.cookie_name();
+        let key = cookies(headers).find_map(|(cookie, key)| (cookie == name).then_some(key));
+        if !key.is_some_and(|key| is_same(key, &self.key)) {
+            return Err(Refused);
+        }
+        let host = text(headers, &header::HOST).unwrap_or_default();
+        let is_own = text(headers, &header::ORIGIN) == Some(&format!("http://{host}"));
+        let is_read = *method == Method::GET || *method == Method::HEAD;
+        if is_read || is_own {
+            Ok(())
+        } else {
+            Err(Refused)
+        }
+    }
+
+    /// Checks the name under which the browser knows this server. Another site can direct its own name to 127.0.0.1.
+    pub fn check_host(&self, headers: &HeaderMap) -> Result<(), Refused> {
+        let port = self.port;
+        let own = [format!("127.0.0.1:{port}"), format!("localhost:{port}")];
+        let host = text(headers, &header::HOST);
+        if own.iter().any(|own| Some(own.as_str()) == host) {
+            Ok(())
+        } else {
+            Err(Refused)
+        }
+    }
+
+    /// Returns the name of the cookie. Browsers share cookies among all ports.
+    fn cookie_name(&self) -> String {
+        format!("cabloy-{}", self.port)
+    }
+}
+
+/// Returns the cookies of a request.
+pub fn cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
+    let all = headers.get_all(header::COOKIE).into_iter();
+    let all = all.filter_map(|header| header.to_str().ok());
+    all.flat_map(|text| text.split(';'))
+        .filter_map(|cookie| cookie.trim().split_once('='))
+}
+
+fn text<'a>(headers: &'a HeaderMap, name: &header::HeaderName) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
+}
+
+/// Compares two keys. The time does not depend on the first difference.
+fn is_same(one: &str, other: &str) -> bool {
+    let difference = one
+        .bytes()
+        .zip(other.bytes())
+        .fold(0, |all, (a, b)| all | (a ^ b));
+    one.len() == other.len() && difference == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn headers(pairs: &[(&'static str, &str)]) -> HeaderMap {
+        let pairs = pairs.iter().map(|(name, value)| {
+            (
+                header::HeaderName::from_static(name),
+                value.parse().unwrap(),
+            )
+        });
+        pairs.collect()
+    }
+
+    #[test]
+    fn only_the_holder_of_the_key_gets_in_and_only_by_this_name() {
+        let access = Access::new(7099);
+        assert_eq!(access.accept("guessed"), None);
+        let cookie = access.accept(&access.key).unwrap();
+        let cookie = cookie.split(';').next().unwrap();
+        let get = |host: &str, cookie: &str| {
+            access.check(
+                &Method::GET,
+                &headers(&[("host", host), ("cookie", cookie)]),
+            )
+        };
+        assert_eq!(get("127.0.0.1:7099", cookie), Ok(()));
+        assert_eq!(get("localhost:7099", &format!("a=b; {cookie}")), Ok(()));
+        for (host, cookie) in [
+            ("evil.example:7099", cookie),
+            ("127.0.0.1:7098", cookie),
+            ("127.0.0.1", cookie),
+            ("127.0.0.1:7099", "cabloy-7099="),
+            ("127.0.0.1:7099", "a=b"),
+        ] {
+            assert_eq!(get(host, cookie), Err(Refused), "{host} {cookie}");
+        }
+    }
+
+    #[test]
+    fn a_change_must_come_from_an_own_page() {
+        let access = Access::new(7099);
+        let cookie = access.accept(&access.key).unwrap();
+        let post = |origin: Option<&str>| {
+            let mut all = headers(&[("host", "127.0.0.1:7099"), ("cookie", &cookie)]);
+            if let Some(origin) = origin {
+                all.insert("origin", origin.parse().unwrap());
+            }
+            access.check(&Method::POST, &all)
+        };
+        assert_eq!(post(Some("http://127.0.0.1:7099")), Ok(()));
+        for origin in [
+            None,
+            Some("null"),
+            Some("http://localhost:7099"),
+            Some("https://evil.example"),
+        ] {
+            assert_eq!(post(origin), Err(Refused), "{origin:?}");
+        }
+    }
+}

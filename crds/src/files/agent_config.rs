@@ -1,0 +1,568 @@
+//! Files that the operator writes for agents and apps.
+//!
+//! The files need no interpretation: defaults are filled in, durations are in milliseconds, and secrets are replaced by
+//! the paths of their files.
+//!
+//! Agents of earlier versions read these files too. They ignore unknown fields.
+
+mod history;
+mod notifications;
+mod target;
+mod tracing;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+pub use history::RunHistory;
+use jiff::Timestamp;
+pub use notifications::{Notifications, Receiver};
+use serde::{Deserialize, Serialize};
+pub use target::{
+    Backoff, BeanTarget, BroadcastTarget, Header, HttpTarget, JobOptions, QueueTarget, Target,
+    Tenants, WarmUpTarget,
+};
+pub use tracing::Tracing;
+
+use crate::files::format::Format;
+use crate::model::enums::RunOn;
+use crate::model::enums::{CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, StartupRun};
+pub use crate::model::redis_client::{
+    ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
+};
+pub use crate::model::retry::Retry;
+use crate::model::role_move::RoleMove;
+use crate::syntax::workdays::Workdays;
+
+/// `agent.json`: configuration of the agents. It changes only if somebody edits the resource or a workload.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct AgentFile {
+    /// Format of the file.
+    #[serde(default)]
+    pub format: Format,
+    /// `<namespace>/<cluster>`: name of the election, and part of its keys in Redis.
+    pub cluster: String,
+    /// App beside the agent.
+    pub app: App,
+    /// Settings of the election.
+    pub election: Election,
+    /// Destination of traces. Without it, nothing is traced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tracing: Option<Tracing>,
+    /// Limits of the history.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub history: RunHistory,
+    /// Messages to people. Without it, none are sent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notifications: Option<Notifications>,
+    /// State that must survive even if Redis loses all data.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub floor: PersistedState,
+    /// Schedules that the leader runs.
+    #[serde(default)]
+    pub schedules: Vec<Schedule>,
+    /// Tasks that run when a revision or a pod starts.
+    #[serde(default)]
+    pub startups: Vec<Startup>,
+    /// Terminated pods for whose attempts leaders wait, by UID. Attempts claimed up to this time have ended.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub ended: BTreeMap<String, Timestamp>,
+    /// Moves of data to other Redis servers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub moves: Vec<RoleMove>,
+    /// Guard of the native schedules during rollouts. Without it, they are not guarded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guard: Option<Guard>,
+    /// Location of the app's queues. Without it, they are not watched.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queues: Option<Queues>,
+    /// Keys of each role. Without it, the load of the Redis servers is not watched.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub redis_load: Option<crate::reports::redis_load::RedisLoad>,
+    /// Location of the native schedules that schedules take over. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub takeover: Option<Takeover>,
+    /// Existing revisions of the app, by the hash in the labels of their pods.
+    ///
+    /// The label is `pod-template-hash`, or `controller-revision-hash` for `StatefulSets` and `DaemonSets`.
+    #[serde(default)]
+    pub revisions: BTreeMap<String, Revision>,
+    /// Names of schedules that the file contains, but the agent cannot use. Their state must stay in the ledger.
+    #[serde(skip)]
+    pub unusable_schedules: BTreeSet<String>,
+}
+
+/// `leader.json`: fields of [`AgentFile`] that only the leader needs. They change while the app runs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LeaderFile {
+    /// Format of the file.
+    #[serde(default)]
+    pub format: Format,
+    /// See [`AgentFile::floor`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub floor: PersistedState,
+    /// See [`AgentFile::ended`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub ended: BTreeMap<String, Timestamp>,
+    /// See [`AgentFile::moves`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub moves: Vec<RoleMove>,
+}
+
+impl AgentFile {
+    /// Returns the headers of the app and of all targets.
+    pub fn headers(&self) -> impl Iterator<Item = &Header> {
+        headers(&self.app, &self.schedules, &self.startups)
+    }
+
+    /// Splits the configuration into the two files.
+    #[must_use]
+    pub fn split(mut self) -> (Self, LeaderFile) {
+        let leader = LeaderFile {
+            format: Format,
+            floor: std::mem::take(&mut self.floor),
+            ended: std::mem::take(&mut self.ended),
+            moves: std::mem::take(&mut self.moves),
+        };
+        (self, leader)
+    }
+
+    /// Returns the configuration with the fields of `leader.json`.
+    #[must_use]
+    pub fn join(
+        self,
+        LeaderFile {
+            format: _,
+            floor,
+            ended,
+            moves,
+        }: LeaderFile,
+    ) -> Self {
+        Self {
+            floor,
+            ended,
+            moves,
+            ..self
+        }
+    }
+}
+
+/// Returns the headers of an app and of all its targets.
+pub fn headers<'a>(
+    app: &'a App,
+    schedules: &'a [Schedule],
+    startups: &'a [Startup],
+) -> impl Iterator<Item = &'a Header> {
+    let targets = schedules.iter().map(|it| &it.target);
+    let targets = targets.chain(startups.iter().map(|it| &it.target));
+    app.headers.iter().chain(targets.flat_map(Target::headers))
+}
+
+/// App that the agent calls.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct App {
+    /// Name of the app, which is part of its Redis keys.
+    pub name: String,
+    /// Framework of the app. It determines how the agent reads responses: in `CabloyJS` 4, status 200 can mean a
+    /// failure.
+    pub framework: Framework,
+    /// Host of the app. Default: 127.0.0.1, because the app is in the agent's pod. In docker-compose, it is another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<String>,
+    /// Port of the app.
+    pub port: u16,
+    /// Port on which the app may listen instead, if the resource names none and `port` is a guess.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fallback_port: Option<u16>,
+    /// Health check of the app.
+    pub health: Health,
+    /// Maximum number of calls that run at the same time. The default is omitted.
+    #[serde(
+        default = "default_max_concurrent_calls",
+        skip_serializing_if = "is_default_max_concurrent_calls"
+    )]
+    pub max_concurrent_calls: u32,
+    /// Whether status 409 means that the run is in progress, also for routes that are not idempotent.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub conflict_means_running: bool,
+    /// Headers of all requests to the app.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub headers: Vec<Header>,
+}
+
+/// Maximum number of calls that run at the same time, if the resource does not set it.
+pub const MAX_CONCURRENT_CALLS: u32 = 50;
+
+fn default_max_concurrent_calls() -> u32 {
+    MAX_CONCURRENT_CALLS
+}
+
+#[expect(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde passes a reference"
+)]
+fn is_default_max_concurrent_calls(limit: &u32) -> bool {
+    *limit == MAX_CONCURRENT_CALLS
+}
+
+/// Health check of the app.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Health {
+    /// The app is healthy if it accepts a connection.
+    Tcp {},
+    /// The app is healthy if it answers this request with status 2xx.
+    Http {
+        /// Method of the request.
+        method: Method,
+        /// Path of the request.
+        path: String,
+    },
+}
+
+/// Settings of the election.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Election {
+    /// Duration of a lease in milliseconds. The leader renews it after each third of this time.
+    pub ttl_ms: u64,
+    /// Sets of masters, oldest first. The ledger moves to the newest set. Default: the servers of role `redlock`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sets: Vec<MasterSet>,
+    /// Whether masters without data must not start yet, because some agents may still use the former masters.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub awaits_agents: bool,
+}
+
+/// Masters that elect the leader and hold the ledger.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MasterSet {
+    /// Number of the set, which is part of its keys. Newer sets have higher numbers.
+    pub epoch: u64,
+    /// Redis servers of the set.
+    pub masters: Vec<RedisClient>,
+}
+
+/// State that the operator keeps, so that it survives the loss of all Redis data.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PersistedState {
+    /// Highest known fencing token. New tokens are higher.
+    #[serde(default)]
+    pub token: u64,
+    /// Finished revisions of each startup task.
+    #[serde(default)]
+    pub startups: BTreeMap<String, Vec<String>>,
+}
+
+/// Guard of the native schedules, which `BullMQ` repeats.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Guard {
+    /// Role of the Redis server with the app's queues.
+    pub role: String,
+    /// Prefix of the queues' keys.
+    pub prefix: String,
+    /// Name of the schedules' queues, without the tenant at its start.
+    pub queue: String,
+    /// Location of the app's startup flags.
+    pub startups: StartupFlags,
+    /// Number of retained jobs in each queue. Without it, the guard removes none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub history: Option<History>,
+}
+
+/// Queues of the app, which agents count.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Queues {
+    /// Role of the Redis server with the queues.
+    pub role: String,
+    /// Prefix of the queues' keys.
+    pub prefix: String,
+    /// Number of retained jobs in each queue. Without it, the leader removes none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub history: Option<History>,
+    /// Whether the resource does not ask for the counts. Then it is no fault if Redis does not allow them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub optional: bool,
+}
+
+/// Location of native schedules that can be taken over.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Takeover {
+    /// Role of the Redis server with the app's queues.
+    pub role: String,
+    /// Prefix of the queues' keys.
+    pub prefix: String,
+    /// Name of the schedules' queues, without the tenant at its start.
+    pub queue: String,
+}
+
+/// Location of the startup flags.
+///
+/// `CabloyJS` sets a flag for each startup that has just run, so that it does not run again for a while (`debounce`).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StartupFlags {
+    /// Role of the Redis server with the flags.
+    pub role: String,
+    /// Pattern of the keys, for `SCAN`.
+    pub keys: String,
+}
+
+/// Number of retained jobs of a queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct History {
+    /// Number of retained completed jobs. Without it, all are retained.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub completed: Option<u32>,
+    /// Number of retained failed jobs. Without it, all are retained.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed: Option<u32>,
+}
+
+/// Revision of the app: the pods of one `ReplicaSet` or `ControllerRevision`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Revision {
+    /// Whether the workload has a newer revision.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub outdated: bool,
+    /// Port of the app in these pods, if their manifest decides that. Default: that of [`App`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub port: Option<u16>,
+    /// Startup tasks of the revision, with the revision of each task.
+    #[serde(default)]
+    pub startups: BTreeMap<String, String>,
+}
+
+/// Schedule. It has either `cron` or `every_ms`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Schedule {
+    /// Unique name of the schedule in the cluster.
+    pub name: String,
+    /// Cron expression in the syntax of [`crate::cron::parse`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cron: Option<String>,
+    /// Interval in milliseconds, counted from the Unix epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub every_ms: Option<u64>,
+    /// Time zone of the cron expression.
+    pub time_zone: String,
+    /// Working days of the cron expression. Without them, it ticks on all days.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workdays: Option<Workdays>,
+    /// What happens to a tick if the previous run has not finished.
+    pub overlap: Overlap,
+    /// Maximum delay of a tick in milliseconds. The delay of a tick is always the same.
+    pub jitter_ms: u64,
+    /// Timeout of an attempt in milliseconds. No other attempt starts earlier, unless there is a result.
+    pub timeout_ms: u64,
+    /// What happens to a run without a result before its deadline.
+    pub on_timeout: OnTimeout,
+    /// Retry policy for failed runs.
+    pub retry: Retry,
+    /// Whether ticks are suspended.
+    pub suspend: bool,
+    /// Missed ticks that run later.
+    ///
+    /// Agents of an earlier version do not know this field and the following ones, so defaults are omitted.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub catch_up: CatchUp,
+    /// Whether a failed run pauses the schedule. An edit or a manual run resumes it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub pause_on_failure: bool,
+    /// Requested manual runs. Each of them runs once.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub triggers: Vec<Trigger>,
+    /// Requested backfills. Each of them runs once.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub backfills: Vec<Backfill>,
+    /// Id of a request to set the state back to the present if it is ahead of the clock. Each id counts once.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub rewind: Option<String>,
+    /// Request to cancel open runs.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub cancel: Option<Cancel>,
+    /// Purpose of the schedule, for people.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub description: Option<String>,
+    /// Native schedule that this schedule replaces, as `<module>.<schedule>`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub takes_over: Option<String>,
+    /// Pod that calls its app.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub run_on: RunOn,
+    /// Workloads whose pods may do that with `AnyPod`. Empty: all that may lead.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub workloads: Vec<String>,
+    /// Target that each run calls.
+    pub target: Target,
+}
+
+impl Schedule {
+    /// Returns whether other pods than the leader's may run the schedule.
+    #[must_use]
+    pub fn is_spread(&self) -> bool {
+        self.run_on == RunOn::AnyPod && self.target.role().is_none()
+    }
+}
+
+/// Returns whether a field has its default and can be omitted.
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// Missed ticks that run later.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CatchUp {
+    /// Maximum age of a missed tick in milliseconds.
+    pub window_ms: u64,
+    /// Which of these ticks run.
+    pub policy: CatchUpPolicy,
+}
+
+impl Default for CatchUp {
+    fn default() -> Self {
+        Self {
+            window_ms: 60_000,
+            policy: CatchUpPolicy::default(),
+        }
+    }
+}
+
+/// Requested manual run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Trigger {
+    /// Unique id in the schedule. The same id does not run again.
+    pub id: String,
+}
+
+/// Request to cancel the runs of a schedule that were open at a time. Later runs continue, so it may stay in the file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Cancel {
+    /// Runs that began up to this time are cancelled.
+    pub at: Timestamp,
+    /// Person who asks for it, as the request says.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
+}
+
+impl Cancel {
+    /// Returns the message of a run that this request has cancelled.
+    #[must_use]
+    pub fn message(&self) -> String {
+        match &self.by {
+            Some(person) => format!("cancelled by {person}"),
+            None => "cancelled on request".to_owned(),
+        }
+    }
+}
+
+/// Period whose ticks run again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Backfill {
+    /// Unique id in the schedule. The same id does not run again.
+    pub id: String,
+    /// Start of the period, inclusive.
+    pub from: Timestamp,
+    /// End of the period, exclusive.
+    pub to: Timestamp,
+}
+
+/// Startup task.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Startup {
+    /// Unique name of the task in the cluster.
+    pub name: String,
+    /// Whether the task runs once per revision or once per pod.
+    pub run: StartupRun,
+    /// Tasks that must be done first.
+    #[serde(default)]
+    pub after: Vec<String>,
+    /// What waits for this task.
+    pub gate: Gate,
+    /// Timeout of an attempt in milliseconds.
+    pub timeout_ms: u64,
+    /// Retry policy for failed attempts.
+    pub retry: Retry,
+    /// Target that the task calls.
+    pub target: Target,
+    /// Reason why this agent cannot run the task. Its pod waits until another agent has done it.
+    #[serde(skip)]
+    pub unusable: Option<String>,
+}
+
+/// `boot.json`: tells the preload script how to configure the app.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BootFile {
+    /// Format of the file.
+    #[serde(default)]
+    pub format: Format,
+    /// Name of the app. An app with another name does not start with this configuration.
+    pub app: String,
+    /// Framework of the app. It determines the format of the configuration.
+    pub framework: Framework,
+    /// Roles with a file `<role>.json`.
+    pub roles: Vec<String>,
+    /// Folders with additional configuration. The configuration of the roles takes precedence.
+    #[serde(default)]
+    pub config_from: Vec<String>,
+    /// Whether a Vona app merges the provided configuration into its own.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub config_merge: bool,
+    /// Whether a `CabloyJS` 4 app repeats a startup with `debounce` after it failed or its process died.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub guards_startups: bool,
+    /// Whether database 0 is only the default. Then the preload warns if the app's own setting names another.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub assumes_database: bool,
+    /// Native schedules, as `<module>.<schedule>`, that the app must not run, because schedules of the resource replace
+    /// them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub takes_over: BTreeSet<String>,
+}
+
+/// Returns whether `id` is a valid id for a manual run.
+#[must_use]
+pub fn is_manual_id(id: &str) -> bool {
+    (1..=63).contains(&id.len())
+        && id
+            .chars()
+            .all(|char| char.is_ascii_alphanumeric() || "-._".contains(char))
+}
+
+/// Returns `value` as formatted JSON with a final newline.
+///
+/// # Errors
+/// `value` cannot be converted to JSON. This does not happen for the types of this module.
+pub fn to_text<T: Serialize + ?Sized>(value: &T) -> serde_json::Result<String> {
+    serde_json::to_string_pretty(value).map(|text| text + "\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_are_words() {
+        for id in ["a", "2026-11-23", "A.b_c", &"x".repeat(63)] {
+            assert!(is_manual_id(id), "{id}");
+        }
+        for id in ["", "a/b", "a b", "a~b", "ü", &"x".repeat(64)] {
+            assert!(!is_manual_id(id), "{id}");
+        }
+    }
+}

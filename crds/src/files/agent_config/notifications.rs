@@ -1,0 +1,37 @@
+//! Receivers of messages.
+
+use serde::{Deserialize, Serialize};
+
+use super::is_default;
+use crate::model::enums::{Language, ReceiverType};
+
+/// Messages that the leader sends.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Notifications {
+    /// Name of the Secret with the addresses. Absent outside Kubernetes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<String>,
+    /// Language of the messages.
+    #[serde(default)]
+    pub language: Language,
+    /// Receivers of the messages.
+    pub receivers: Vec<Receiver>,
+}
+
+/// Receiver of messages. Its address is in the file `<name>.url`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Receiver {
+    /// Unique name of the receiver.
+    pub name: String,
+    /// Service that receives the messages.
+    #[serde(rename = "type")]
+    pub kind: ReceiverType,
+    /// Schedules that are reported to the receiver. Empty: all of them, and all other problems.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub schedules: Vec<String>,
+    /// Whether messages contain text of the app. Default: true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub details: Option<bool>,
+}

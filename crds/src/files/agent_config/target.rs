@@ -1,0 +1,260 @@
+//! What schedules and startup tasks call.
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::enums::{BackoffKind, Method, TenantSet};
+use crate::model::redis_client::OrFile;
+use crate::syntax::json_text::JsonText;
+
+/// Target of a schedule or a startup task.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Target {
+    /// HTTP request to the app on 127.0.0.1.
+    Http(HttpTarget),
+    /// Bean of the app, called through the integration module.
+    Bean(BeanTarget),
+    /// Job for a queue of the app.
+    Queue(QueueTarget),
+    /// Broadcast to all processes of the app.
+    Broadcast(BroadcastTarget),
+    /// First request to each worker process of the app, which makes it start its work.
+    WarmUp(WarmUpTarget),
+}
+
+impl Target {
+    /// Returns whether the agent can safely repeat a call after an unknown result.
+    ///
+    /// The integration module remembers runs by their key, and an HTTP target can declare that it does. A queue accepts
+    /// each job id only once, and a second warm-up has no effect. But the app would receive a repeated broadcast twice.
+    #[must_use]
+    pub fn is_idempotent(&self) -> bool {
+        match self {
+            Self::Http(http) => http.idempotent,
+            Self::Bean(_) | Self::Queue(_) | Self::WarmUp(_) => true,
+            Self::Broadcast(_) => false,
+        }
+    }
+
+    /// Returns the headers that the target adds to those of the app.
+    #[must_use]
+    pub fn headers(&self) -> &[Header] {
+        match self {
+            Self::Http(http) => &http.headers,
+            Self::Bean(_) | Self::Queue(_) | Self::Broadcast(_) | Self::WarmUp(_) => &[],
+        }
+    }
+
+    /// Returns the role whose Redis server transmits the call, or `None` if the agent calls the app directly.
+    #[must_use]
+    pub fn role(&self) -> Option<&str> {
+        match self {
+            Self::Http(_) | Self::Bean(_) | Self::WarmUp(_) => None,
+            Self::Queue(queue) => Some(&queue.role),
+            Self::Broadcast(broadcast) => Some(&broadcast.role),
+        }
+    }
+}
+
+/// HTTP request to the app on 127.0.0.1.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct HttpTarget {
+    /// Path of the request, with its query.
+    pub path: String,
+    /// Method of the request.
+    pub method: Method,
+    /// JSON body of the request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub body: Option<JsonText>,
+    /// Whether the app remembers runs by their key, and can report the result of a run without starting it again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub idempotent: bool,
+    /// Headers of the request. They replace headers of the app with the same name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub headers: Vec<Header>,
+}
+
+/// Header of requests to the app.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Header {
+    /// Name of the header.
+    pub name: String,
+    /// Value, or the file that has it. The agent reads the file for each request.
+    pub value: OrFile<String>,
+}
+
+impl Header {
+    /// Headers that frame a request or identify its run, in addition to all `ce-` headers.
+    const RESERVED: [&'static str; 17] = [
+        "attempt",
+        "connection",
+        "content-length",
+        "deadline",
+        "expect",
+        "fencing-scope",
+        "fencing-token",
+        "idempotency-key",
+        "keep-alive",
+        "only-if-known",
+        "te",
+        "traceparent",
+        "transfer-encoding",
+        "upgrade",
+        "webhook-id",
+        "webhook-signature",
+        "webhook-timestamp",
+    ];
+
+    /// Returns the file with the value, if it is a secret.
+    #[must_use]
+    pub fn file(&self) -> Option<&str> {
+        match &self.value {
+            OrFile::Value(_) => None,
+            OrFile::File(secret) => Some(&secret.file),
+        }
+    }
+
+    /// Returns the invalid headers of a list: the position of each, and what to write instead.
+    pub fn invalid(list: &[Self]) -> impl Iterator<Item = (usize, &'static str)> {
+        list.iter().enumerate().filter_map(|(index, header)| {
+            let name = header.name.to_ascii_lowercase();
+            let is_token = |it: char| it.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(it);
+            let mut earlier = list[..index].iter();
+            let fix = if name.is_empty() || !name.chars().all(is_token) {
+                "write the name of a header without a colon, such as Authorization"
+            } else if name.starts_with("ce-") || Self::RESERVED.contains(&name.as_str()) {
+                "the agent sets this header itself: remove it"
+            } else if earlier.any(|it| it.name.eq_ignore_ascii_case(&name)) {
+                "this header is listed twice: remove one of them"
+            } else if matches!(&header.value, OrFile::Value(it) if it.trim().chars().any(char::is_control)) {
+                "write a value of one line"
+            } else {
+                return None;
+            };
+            Some((index, fix))
+        })
+    }
+}
+
+/// Bean of the app, which the integration module runs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BeanTarget {
+    /// Route of the integration module.
+    pub path: String,
+    /// `CabloyJS` module with the bean.
+    pub module: String,
+    /// Name of the bean with its scene, such as `schedule.nightly`.
+    pub name: String,
+    /// Data for the bean.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<JsonText>,
+    /// Tenants for which the bean runs.
+    #[serde(default)]
+    pub tenants: Tenants,
+}
+
+/// Tenants of the app.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Tenants {
+    /// Predefined set of tenants.
+    Set(TenantSet),
+    /// Subdomains of the tenants. The default tenant has an empty one.
+    Listed(Vec<String>),
+}
+
+impl Default for Tenants {
+    fn default() -> Self {
+        Self::Set(TenantSet::default())
+    }
+}
+
+/// First request to each worker process of the app, for each tenant.
+///
+/// A process of `CabloyJS` 4 takes no jobs of a tenant before this request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct WarmUpTarget {
+    /// Subdomains of the tenants. The default tenant has an empty one.
+    pub tenants: Vec<String>,
+}
+
+/// Job for a queue of the app. A `BullMQ` worker of the app runs it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct QueueTarget {
+    /// Role of the Redis server with the queue.
+    pub role: String,
+    /// Prefix of the queues' keys.
+    pub prefix: String,
+    /// Name of the queue in Redis, without the prefix.
+    pub queue: String,
+    /// `CabloyJS` module with the queue.
+    pub module: String,
+    /// Name of the queue in the module.
+    pub queue_name: String,
+    /// Name of the sub-queue. Its jobs run one after the other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queue_name_sub: Option<String>,
+    /// Name of the job. Default: its id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub job_name: Option<String>,
+    /// Subdomain of the tenant. Empty for the default tenant.
+    pub subdomain: String,
+    /// Data for the job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<JsonText>,
+    /// Options for `BullMQ`.
+    #[serde(default)]
+    pub options: JobOptions,
+}
+
+/// Options of a job for `BullMQ`, which has its own defaults.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct JobOptions {
+    /// Maximum number of attempts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attempts: Option<u32>,
+    /// Delay between attempts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backoff: Option<Backoff>,
+    /// Whether `BullMQ` removes the completed job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remove_on_complete: Option<bool>,
+    /// Whether `BullMQ` removes the job after its last attempt has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remove_on_fail: Option<bool>,
+}
+
+/// Delay between two attempts of a job.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Backoff {
+    /// Whether the delay is fixed, or doubles after each attempt.
+    #[serde(rename = "type")]
+    pub kind: BackoffKind,
+    /// Delay before the first retry in milliseconds.
+    pub delay: u64,
+}
+
+/// Broadcast to all processes of the app, through Redis Pub/Sub.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BroadcastTarget {
+    /// Role of the Redis server that transmits the broadcast.
+    pub role: String,
+    /// Channel of the app.
+    pub channel: String,
+    /// `CabloyJS` module with the broadcast.
+    pub module: String,
+    /// Name of the broadcast in the module.
+    pub broadcast_name: String,
+    /// Subdomain of the tenant. Empty for the default tenant.
+    pub subdomain: String,
+    /// Data of the broadcast.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<JsonText>,
+}

@@ -1,0 +1,11 @@
+//! Concepts that resource, files and reports share.
+
+pub mod condition;
+pub mod enums;
+pub mod names;
+pub mod object_names;
+pub mod problem;
+pub mod redis_client;
+pub mod retry;
+pub mod role_move;
+pub mod shards;

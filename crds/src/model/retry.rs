@@ -1,0 +1,107 @@
+//! Retries of failed runs: the defaults, and the delay before each attempt.
+//!
+//! `engine/src/runs.rs` decides whether a run is retried.
+
+#[cfg(feature = "crd")]
+use kube::KubeSchema;
+use serde::{Deserialize, Serialize};
+
+#[cfg(feature = "crd")]
+use crate::syntax::duration::{Duration, between};
+
+/// Maximum delay for a `Retry-After`, in milliseconds.
+const MAX_RETRY_AFTER_MS: u64 = 24 * 3_600_000;
+
+/// Returns the delay for a `Retry-After`, both in milliseconds. More than a year is a time stamp in place of seconds,
+/// and is ignored.
+#[must_use]
+pub fn granted_delay_ms(asked_ms: u64) -> Option<u64> {
+    (asked_ms <= 365 * MAX_RETRY_AFTER_MS).then_some(asked_ms.min(MAX_RETRY_AFTER_MS))
+}
+
+/// Retries after a failure.
+#[cfg(feature = "crd")]
+#[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RetrySpec {
+    /// Maximum number of retries after the first attempt. Default 0 for schedules, 5 for startup tasks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 100))]
+    pub limit: Option<i32>,
+    /// Delay before the first retry. Default 1s.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[x_kube(validation = between("0s", "24h"))]
+    pub initial_delay: Option<Duration>,
+    /// Factor by which the delay grows after each retry. Default 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1.0, max = 10.0))]
+    pub factor: Option<f64>,
+    /// Maximum delay between retries. Default 1m.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[x_kube(validation = between("0s", "24h"))]
+    pub max_delay: Option<Duration>,
+}
+
+/// Retry policy with exponential backoff.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Retry {
+    /// Maximum number of retries.
+    pub limit: u32,
+    /// Delay before the first retry in milliseconds.
+    pub initial_delay_ms: u64,
+    /// Factor by which the delay grows after each retry.
+    pub factor: f64,
+    /// Maximum delay in milliseconds.
+    pub max_delay_ms: u64,
+}
+
+impl Retry {
+    /// Default of schedules.
+    pub const SCHEDULE: Self = Self {
+        limit: 0,
+        initial_delay_ms: 1_000,
+        factor: 2.0,
+        max_delay_ms: 60_000,
+    };
+
+    /// Default of startup tasks. Pods of a new revision may not become ready until a task is done.
+    pub const STARTUP: Self = Self {
+        limit: 5,
+        ..Self::SCHEDULE
+    };
+
+    /// Returns the delay before `attempt` in milliseconds. The first retry is attempt 2.
+    #[must_use]
+    pub fn delay_ms(&self, attempt: u32) -> u64 {
+        let retries = i32::try_from(attempt.saturating_sub(2)).unwrap_or(i32::MAX);
+        // The float saturates at infinity, and the cast at `u64::MAX`. `max_delay_ms` then limits both.
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            clippy::cast_precision_loss,
+            reason = "delays are cut down to max_delay_ms"
+        )]
+        let delay = (self.initial_delay_ms as f64 * self.factor.powi(retries)) as u64;
+        delay.min(self.max_delay_ms)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retries_wait_longer_each_time_up_to_the_longest() {
+        let retry = Retry {
+            limit: 9,
+            initial_delay_ms: 1_000,
+            factor: 2.0,
+            max_delay_ms: 5_000,
+        };
+        assert_eq!(
+            [2, 3, 4, 5, 4_000_000_000].map(|attempt| retry.delay_ms(attempt)),
+            [1_000, 2_000, 4_000, 5_000, 5_000]
+        );
+    }
+}

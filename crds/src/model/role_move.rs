@@ -1,0 +1,105 @@
+//! Moves of a role's data to another Redis server.
+//!
+//! The operator adds a move to `leader.json` when somebody edits the server of a role. Agents carry it out and report
+//! the progress in `/status`.
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::redis_client::RedisClient;
+
+/// Move of a role's data from the server before an edit to the server after it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RoleMove {
+    /// Unix time of the edit. No two moves of a role have the same one.
+    pub id: u64,
+    /// Role whose server was edited.
+    pub role: String,
+    /// Data that moves.
+    pub data: MovedData,
+    /// Server before the edit.
+    pub from: RedisClient,
+    /// Server after the edit.
+    pub to: RedisClient,
+    /// Whether pods still use the server before the edit. Jobs move only when none does.
+    #[serde(default)]
+    pub rolling: bool,
+    /// Whether no pod was ever ready with the server before the edit, for example because its name was misspelled. Then
+    /// the operator ends the move at an error, unless an agent has found jobs there. Agents ignore this field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unused: bool,
+}
+
+/// Data that moves with a role.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum MovedData {
+    /// Jobs of `BullMQ` that have not completed, and repeatable jobs that the app added at run time.
+    Jobs {
+        /// Prefix of the queues' keys.
+        prefix: String,
+    },
+    /// Keys with their remaining time to live. They are copied during the rollout and once more after it.
+    Keys {
+        /// Patterns of the keys, for `SCAN`.
+        patterns: Vec<String>,
+    },
+    /// Messages of a Pub/Sub channel, in both directions while pods use different servers.
+    Messages {
+        /// Channel of the app.
+        channel: String,
+    },
+}
+
+/// Progress of a [`RoleMove`] from the view of the agent that carries it out.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RoleMoveProgress {
+    /// See [`RoleMove::id`].
+    pub id: u64,
+    /// See [`RoleMove::role`].
+    pub role: String,
+    /// Whether all data has moved, and nothing uses the old server any more.
+    pub done: bool,
+    /// Number of moved jobs, keys or messages.
+    pub moved: u64,
+    /// Number of jobs or keys that are still on the old server.
+    pub left: u64,
+    /// Reason why the move does not make progress, such as an unreachable server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    /// Absent if the agent is of a release that does not search the old server before it says `done`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub details: Option<MoveDetails>,
+}
+
+impl RoleMoveProgress {
+    /// Returns whether the move may end. Agents without a final search leave failed and repeatable jobs behind.
+    #[must_use]
+    pub fn is_verified(&self, data: &MovedData) -> bool {
+        self.done && (self.details.is_some() || !matches!(data, MovedData::Jobs { .. }))
+    }
+}
+
+/// What a move did beside moving, and what it waits for.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct MoveDetails {
+    /// Number of completed jobs that stay on the old server, as the last search found them.
+    pub completed: u64,
+    /// Number of native schedules that stay on the old server, as the last search found them.
+    pub native_schedules: u64,
+    /// Number of jobs that were dropped because the new server had the same job.
+    pub duplicates: u64,
+    /// Number of jobs that got a new ID because theirs was taken on the new server.
+    pub renamed: u64,
+    /// Estimate of the time until all jobs have moved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seconds_left: Option<u64>,
+    /// Work on the old server that has to end first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub awaited: Option<String>,
+    /// Check that the new server does not allow.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
+}

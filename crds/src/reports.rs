@@ -1,0 +1,6 @@
+//! Answers of the agents.
+
+pub mod agent_status;
+pub mod history;
+pub mod queue_report;
+pub mod redis_load;

@@ -1,0 +1,510 @@
+//! Status of an agent, which the operator reads from `/status`.
+//!
+//! Agent and operator may have different versions. So readers must ignore unknown fields, and a release adds only
+//! optional fields, never values of an enum. Redis stores some of these types, and an older leader discards a state that
+//! it cannot read.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::model::problem::ProblemKind;
+use crate::model::role_move::RoleMoveProgress;
+
+/// Response of `/status`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct AgentStatus {
+    /// Version of the agent.
+    pub version: String,
+    /// `<namespace>/<cluster>`. Absent until the agent has read its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<String>,
+    /// Name of the pod. Outside Kubernetes, a flag sets it.
+    pub pod: String,
+    /// Whether `/readyz` reports success.
+    pub ready: bool,
+    /// Whether the pod is draining. Its agent is not a candidate.
+    pub draining: bool,
+    /// Revision of the app in the pod.
+    pub revision: RevisionStatus,
+    /// Configuration that the agent uses.
+    pub config: ConfigStatus,
+    /// Health of the app.
+    pub app: AppStatus,
+    /// Signing of calls to the app.
+    #[serde(default)]
+    pub signing: SigningStatus,
+    /// Problems that need attention.
+    #[serde(default)]
+    pub problems: Vec<Problem>,
+    /// Further problems. Operators of 0.1.0-alpha.2 would refuse the whole status if `problems` had their kinds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub more_problems: Vec<Problem>,
+    /// [`FEATURES`] that the agent has.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub features: BTreeSet<String>,
+    /// Receivers of messages. Only the leader reports them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub receivers: Vec<ReceiverStatus>,
+    /// Election from the view of this agent. Absent without files or without masters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub election: Option<ElectionStatus>,
+    /// Schedules. Only the leader reports them.
+    #[serde(default)]
+    pub schedules: Vec<ScheduleStatus>,
+    /// Runs that finished after their schedule was renamed or removed, newest first. Only the leader reports them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed_runs: Vec<RemovedRun>,
+    /// Startup tasks of the pod's revision.
+    #[serde(default)]
+    pub startups: Vec<StartupStatus>,
+    /// Pods for whose attempts the leader waits, because they may still run.
+    #[serde(default)]
+    pub awaits: BTreeSet<AwaitedPod>,
+    /// Number of queues that the leader has counted in its last round.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub counted_queues: Option<usize>,
+    /// Load of the Redis servers of all roles. Only the leader reports it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub redis_servers: Vec<crate::reports::redis_load::ServerLoad>,
+    /// Guard of the native schedules. Only the leader reports it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guard: Option<GuardStatus>,
+    /// Moves of data to other Redis servers. Only agents of the newest revision report them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub moves: Vec<RoleMoveProgress>,
+}
+
+/// Fields of `agent.json` that agents of earlier releases ignore.
+pub const FEATURES: [&str; 6] = [
+    "cancel",
+    "headers",
+    "history",
+    "notifications",
+    "queues",
+    "runOn",
+];
+
+/// Last delivery to a receiver of messages.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ReceiverStatus {
+    /// Name of the receiver.
+    pub name: String,
+    /// Service that receives the messages.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// Time of the last message that the receiver accepted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delivered_at: Option<Timestamp>,
+    /// Reason why the last message was not delivered, or why the heartbeat pauses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+/// State of the guard of native schedules.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct GuardStatus {
+    /// Whether pods of an older revision run, or ran a moment ago. The guard restores schedules that they delete.
+    pub rolling: bool,
+    /// Number of schedule queues. Each tenant has one.
+    pub queues: usize,
+    /// Number of schedules in these queues.
+    pub schedules: usize,
+    /// Number of restored schedules, as recorded in the guard's state.
+    pub put_back: u64,
+    /// Number of old jobs that this leader has removed.
+    #[serde(default)]
+    pub trimmed: u64,
+    /// Last restored schedules, newest first. At most 10.
+    #[serde(default)]
+    pub last: Vec<PutBackStatus>,
+}
+
+/// Native schedule that was deleted and restored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PutBackStatus {
+    /// Queue of the schedule.
+    pub queue: String,
+    /// Key of the repeatable job.
+    pub key: String,
+    /// Time of the restoration.
+    pub at: Timestamp,
+    /// Next tick of the schedule.
+    pub next: Timestamp,
+}
+
+/// Pod that has started an attempt without a result yet.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct AwaitedPod {
+    /// Name of the pod.
+    pub pod: String,
+    /// UID of the pod.
+    pub uid: String,
+    /// Time at which the pod claimed the attempt, by the masters' clocks.
+    pub since: Timestamp,
+}
+
+/// Revision of the app in a pod.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RevisionStatus {
+    /// Hash in the labels of the pod. Empty outside Kubernetes.
+    pub hash: String,
+}
+
+/// Configuration that an agent uses.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ConfigStatus {
+    /// Hash of the loaded files. Absent until files are loaded.
+    ///
+    /// It is the first 16 hexadecimal digits of a SHA-256 over `agent.json`, followed by these parts for each role,
+    /// sorted by name: a zero byte, the name, a zero byte, and its `client.json`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hash: Option<String>,
+    /// Time at which the files were loaded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loaded_at: Option<Timestamp>,
+    /// Reason why the present files, or parts of them, are not loaded. The agent continues to use the previous ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    /// Redis servers of each role, as `host:port/db`.
+    #[serde(default)]
+    pub roles: BTreeMap<String, Vec<String>>,
+    /// Time at which kubelet last updated the passwords in the pod. Absent without passwords.
+    ///
+    /// Processes that started earlier may still use older passwords.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secrets_at: Option<Timestamp>,
+}
+
+/// Health of the app beside an agent.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct AppStatus {
+    /// Whether the app passes its health check.
+    pub healthy: bool,
+    /// Error of the last failed check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// Kind of failure of the last check. Absent if it succeeded, or if there was none yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<AppFailure>,
+}
+
+/// Kind of a failed health check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AppFailure {
+    /// Nothing listens on the app's port.
+    Down,
+    /// The app did not answer in time, or its answer could not be read.
+    NoAnswer,
+    /// The status code was not 2xx.
+    BadAnswer,
+}
+
+/// Signing of calls to the app.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SigningStatus {
+    /// Number of signing keys. With 0 keys, calls are not signed.
+    #[serde(default)]
+    pub keys: usize,
+}
+
+/// Problem that needs attention.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Problem {
+    /// Kind of the problem.
+    pub reason: ProblemKind,
+    /// Description of the problem. It never contains secrets.
+    pub message: String,
+    /// Location of the problem: a file, a field of a file, or the address of a server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+}
+
+/// Election from the view of one agent.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ElectionStatus {
+    /// Whether this agent is a candidate: its app is healthy, its pod is not draining, and its workload may lead.
+    pub standing: bool,
+    /// Whether this agent leads.
+    pub leading: bool,
+    /// Fencing token of the agent's own term, or of the last known leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<u64>,
+    /// Start of the agent's term. Absent if it does not lead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since: Option<Timestamp>,
+    /// Pod that leads, if known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader: Option<String>,
+    /// Masters that vote.
+    pub masters: Vec<MasterStatus>,
+    /// Epoch of the set of these masters in `agent.json`.
+    #[serde(default)]
+    pub epoch: u64,
+    /// Newest set of masters, if the ledger has not moved there yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<NextMasters>,
+    /// Whether masters without data must not start yet. See
+    /// [`Election::awaits_agents`](crate::files::agent_config::Election::awaits_agents).
+    #[serde(default)]
+    pub awaits_agents: bool,
+}
+
+/// Masters to which the ledger is to move.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct NextMasters {
+    /// Epoch of their set in `agent.json`.
+    pub epoch: u64,
+    /// State of the masters. The ledger moves when all of them are available.
+    pub masters: Vec<MasterStatus>,
+    /// Whether the ledger cannot move by itself, because the former masters have elected no leader for some leases.
+    pub stuck: bool,
+}
+
+/// State of a master.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MasterStatus {
+    /// Address as `host:port`.
+    pub address: String,
+    /// Whether the master is available.
+    pub reachable: bool,
+    /// Problem of the master.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<Problem>,
+}
+
+/// State of a schedule on the leader.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ScheduleStatus {
+    /// Name of the schedule.
+    pub name: String,
+    /// Time at which a leader first saw the schedule.
+    pub created: Timestamp,
+    /// Next tick. Absent while the schedule is suspended, disabled or paused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<Timestamp>,
+    /// Tick that runs now. If several run, it is the first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub running: Option<Timestamp>,
+    /// All present runs, including manual ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub runs: Vec<RunStatus>,
+    /// Number of ticks that wait for a run to finish.
+    #[serde(default)]
+    pub waiting: u64,
+    /// Whether the schedule is paused after a failure. An edit or a manual run resumes it.
+    #[serde(default)]
+    pub paused: bool,
+    /// Results of the last runs, newest first. At most [`MAX_RESULTS`].
+    pub results: Vec<TickResult>,
+    /// Time at which the last successful run finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_success: Option<Timestamp>,
+    /// Number of successful runs, including manual ones.
+    pub done: u64,
+    /// Number of runs that failed after all attempts, or had no result before their deadline.
+    pub failed: u64,
+    /// Number of ticks that were skipped because an earlier one still ran.
+    pub skipped: u64,
+    /// Number of ticks that no leader could run in time.
+    pub missed: u64,
+    /// Missed ticks between the last runs, newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missed_ticks: Vec<MissedTicks>,
+    /// Whether the app wants no further ticks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub disabled: bool,
+    /// Time up to which all ticks are handled. No earlier tick runs any more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handled_until: Option<Timestamp>,
+    /// Tick that is due, but has not reached its target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delayed: Option<DelayedTick>,
+    /// Progress of an open run whose first attempt did not succeed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry: Option<String>,
+}
+
+impl ScheduleStatus {
+    /// Returns the newest result that says something about the app.
+    #[must_use]
+    pub fn last_result(&self) -> Option<&TickResult> {
+        self.results.iter().find(|it| !it.is_cancelled())
+    }
+}
+
+/// Maximum number of results that the leader keeps for a schedule.
+pub const MAX_RESULTS: usize = 10;
+
+/// Ticks that were missed with no result between them.
+///
+/// The counts place them among the results. Times cannot do that, because a clock may have been wrong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MissedTicks {
+    /// Latest of these ticks.
+    pub last: Timestamp,
+    /// Number of these ticks.
+    pub ticks: u64,
+    /// [`ScheduleStatus::done`] when they were missed.
+    pub done: u64,
+    /// [`ScheduleStatus::failed`] when they were missed.
+    pub failed: u64,
+}
+
+/// Tick that is due, but has not reached its target.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DelayedTick {
+    /// Time at which the tick was due.
+    pub due: Timestamp,
+    /// Reason why it waits.
+    pub cause: String,
+}
+
+/// Run that finished after its schedule was renamed or removed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RemovedRun {
+    /// Former name of the schedule.
+    pub schedule: String,
+    /// Result of the run.
+    pub result: TickResult,
+}
+
+/// Run of a schedule that has not finished.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RunStatus {
+    /// Tick of the run. For a manual run, the time at which the leader accepted it.
+    pub tick: Timestamp,
+    /// Id of the trigger that requested the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<String>,
+    /// Id of the backfill that requested the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backfill: Option<String>,
+    /// Number of the present attempt.
+    pub attempt: u32,
+    /// Start of the attempt. Agents of 0.1.0-alpha.2 leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start: Option<Timestamp>,
+    /// Deadline of the attempt. Without a result, no other attempt starts earlier.
+    pub deadline: Timestamp,
+    /// Pod that makes the attempt. Absent if it is the leader's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<String>,
+}
+
+/// Result of a run of a schedule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TickResult {
+    /// Tick of the run. For a manual run, the time at which the leader accepted it.
+    pub tick: Timestamp,
+    /// Id of the trigger that requested the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<String>,
+    /// Id of the backfill that requested the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backfill: Option<String>,
+    /// Whether the run succeeded.
+    pub verdict: Verdict,
+    /// Kind of the failure in `CamelCase`. Empty if the run succeeded.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub reason: String,
+    /// Shortened message of the app.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub message: String,
+    /// Number of attempts.
+    pub attempts: u32,
+    /// Time at which the run finished.
+    pub at: Timestamp,
+    /// Pod of the last attempt, if the schedule has `runOn: AnyPod`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<String>,
+}
+
+impl TickResult {
+    /// Returns whether a person or the overlap policy has cancelled the run. This is neither success nor failure.
+    #[must_use]
+    pub fn is_cancelled(&self) -> bool {
+        self.reason == "Cancelled"
+    }
+
+    /// Returns whether the run failed or has no known result.
+    #[must_use]
+    pub fn has_failed(&self) -> bool {
+        self.verdict != Verdict::Done && !self.is_cancelled()
+    }
+
+    /// Returns whether a person asked for the run.
+    #[must_use]
+    pub fn is_manual(&self) -> bool {
+        self.trigger.is_some() || self.backfill.is_some()
+    }
+}
+
+/// Result of a run. `Done`: it succeeded. `Failed`: all attempts failed. `Unknown`: there is no result, for
+/// example because its deadline passed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+pub enum Verdict {
+    /// The run succeeded.
+    Done,
+    /// All attempts failed.
+    Failed,
+    /// There is no result, for example because the deadline passed.
+    Unknown,
+}
+
+/// State of a startup task for the pod's revision.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StartupStatus {
+    /// Name of the task.
+    pub name: String,
+    /// Revision of the task that this pod waits for. Empty for tasks that run once per pod.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub revision: String,
+    /// Progress of the task.
+    pub state: StartupState,
+    /// Number of the last attempt that this agent knows.
+    pub attempt: u32,
+    /// Deadline of the running attempt. No other attempt starts earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deadline: Option<Timestamp>,
+    /// What the task waits for, or the error of the last attempt.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub message: String,
+}
+
+/// State of a startup task. `Pending`: it waits for a leader, for another task or for its next attempt. `Running`: an
+/// attempt runs. `Done`: it has succeeded. `Failed`: all attempts failed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+pub enum StartupState {
+    /// The task waits for a leader, for a task before it, or for its next attempt.
+    #[default]
+    Pending,
+    /// An attempt runs.
+    Running,
+    /// The task is done.
+    Done,
+    /// All attempts failed.
+    Failed,
+}

@@ -1,0 +1,194 @@
+//! Past runs of a schedule or startup task, as agents store them and serve them under `/history`.
+//!
+//! Agents of other releases read the stored rows. So add only optional fields.
+
+use std::cmp::Reverse;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::reports::agent_status::{MissedTicks, TickResult, Verdict};
+
+/// Start of the name of a startup task's history. The history of a schedule has the schedule's name.
+pub const STARTUP_PREFIX: &str = "startup/";
+
+/// Maximum size of the output of a run, in bytes.
+pub const MAX_OUTPUT: usize = 1024;
+
+/// Response of `/history/<name>`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct History {
+    /// Rows, the newest first.
+    pub rows: Vec<Row>,
+    /// Reason why rows may be missing, such as a master that does not answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
+}
+
+/// Finished run, or missed tick.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Row {
+    /// Name of the shard, in a list of the runs of several shards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shard: Option<String>,
+    /// Tick of the run. For a manual run, the time at which the leader accepted it. A startup task has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tick: Option<Timestamp>,
+    /// Number of missed ticks up to `tick`, if this row stands for several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ticks: Option<u64>,
+    /// Id of the trigger that requested the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<String>,
+    /// Id of the backfill that requested the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backfill: Option<String>,
+    /// Revision of a startup task.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<String>,
+    /// Start of the last attempt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start: Option<Timestamp>,
+    /// Duration of the last attempt. Absent if its end is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub duration_ms: Option<u64>,
+    /// Time at which the run finished, or the tick was missed.
+    pub end: Timestamp,
+    /// Number of attempts.
+    pub attempts: u32,
+    /// Pod that made the last attempt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<String>,
+    /// Result of the run.
+    pub result: Ending,
+    /// Kind of the failure in `CamelCase`. Empty if the run succeeded.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub reason: String,
+    /// Shortened message of the app.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub message: String,
+    /// Start of the app's answer, if `history.output` is set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub output: Option<String>,
+}
+
+/// Result of a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Ending {
+    /// The run succeeded.
+    Done,
+    /// All attempts failed.
+    Failed,
+    /// A person or a later tick cancelled the run.
+    Cancelled,
+    /// The tick did not run.
+    Missed,
+    /// The run has no known result, or one that only newer versions know.
+    #[serde(other)]
+    Unknown,
+}
+
+impl Ending {
+    /// Returns the result of a run with this verdict.
+    #[must_use]
+    pub fn of(verdict: Verdict, is_cancelled: bool) -> Self {
+        match verdict {
+            _ if is_cancelled => Self::Cancelled,
+            Verdict::Done => Self::Done,
+            Verdict::Failed => Self::Failed,
+            Verdict::Unknown => Self::Unknown,
+        }
+    }
+
+    /// Returns whether the work may still be missing. A cancelled run is no failure.
+    #[must_use]
+    pub fn is_failure(self) -> bool {
+        !matches!(self, Self::Done | Self::Cancelled)
+    }
+}
+
+impl Row {
+    /// Creates a row without any details.
+    #[must_use]
+    pub fn new(result: Ending, end: Timestamp) -> Self {
+        Self {
+            shard: None,
+            tick: None,
+            ticks: None,
+            trigger: None,
+            backfill: None,
+            revision: None,
+            start: None,
+            duration_ms: None,
+            end,
+            attempts: 0,
+            pod: None,
+            result,
+            reason: String::new(),
+            message: String::new(),
+            output: None,
+        }
+    }
+
+    /// Creates the row of `ticks` missed ticks up to `last`.
+    #[must_use]
+    pub fn missed(last: Timestamp, ticks: u64) -> Self {
+        Self {
+            tick: Some(last),
+            ticks: (ticks > 1).then_some(ticks),
+            reason: "TicksMissed".to_owned(),
+            message: "no agent could start it in time".to_owned(),
+            ..Self::new(Ending::Missed, last)
+        }
+    }
+
+    /// Returns what identifies the run. Two leaders may each write a row for it, with other details.
+    #[must_use]
+    pub fn run(&self) -> (Option<Timestamp>, Option<&str>) {
+        let id = self.trigger.as_ref().or(self.backfill.as_ref());
+        let id = id.or(self.revision.as_ref()).map(String::as_str);
+        (self.tick.filter(|_| self.trigger.is_none()), id)
+    }
+}
+
+impl From<&TickResult> for Row {
+    fn from(result: &TickResult) -> Self {
+        let TickResult {
+            tick,
+            trigger,
+            backfill,
+            verdict,
+            reason,
+            message,
+            attempts,
+            at,
+            pod,
+        } = result.clone();
+        Self {
+            tick: Some(tick),
+            trigger,
+            backfill,
+            attempts,
+            pod,
+            reason,
+            message,
+            ..Self::new(Ending::of(verdict, result.is_cancelled()), at)
+        }
+    }
+}
+
+impl History {
+    /// Adds the last results in the leader's report that have no row. A leader may have died before it wrote them, or
+    /// may be of a release without a history.
+    pub fn add_reported(&mut self, results: &[TickResult], missed: &[MissedTicks]) {
+        let missed = missed.iter().map(|it| Row::missed(it.last, it.ticks));
+        for row in results.iter().map(Row::from).chain(missed) {
+            if self.rows.iter().all(|known| known.run() != row.run()) {
+                self.rows.push(row);
+            }
+        }
+        self.rows.sort_by_key(|row| Reverse(row.end));
+    }
+}

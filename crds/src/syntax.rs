@@ -1,0 +1,9 @@
+//! Texts that all parts read or write in the same way, such as cron expressions and durations.
+
+pub mod cron;
+pub mod digest;
+pub mod duration;
+pub mod json_text;
+pub mod one_line;
+pub mod request_path;
+pub mod workdays;

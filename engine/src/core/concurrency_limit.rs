@@ -1,0 +1,125 @@
+//! Limits the calls of schedules that are claimed or running.
+//!
+//! If the leader dies, it is unknown whether its claimed attempts have reached the app. So an attempt is claimed only
+//! when its call can start at once. The next leader runs all ticks that were still waiting.
+//!
+//! Calls to the app and calls through Redis have separate room, so that slow ones of one kind do not stop the other
+//! kind. A new attempt takes room of both kinds, because it may not have reached its target yet.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use cabloy_crds::agent_config::Target;
+use jiff::{SignedDuration, Timestamp};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+/// Time after its claim for which an attempt counts as new.
+const NEW: SignedDuration = SignedDuration::from_secs(1);
+
+/// Way of a call.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum CallKind {
+    Redis,
+    App,
+}
+
+impl CallKind {
+    /// All kinds. Calls through Redis are short, so they get free room first.
+    const ALL: [Self; 2] = [Self::Redis, Self::App];
+
+    pub(super) fn of(target: &Target) -> Self {
+        target.role().map_or(Self::App, |_| Self::Redis)
+    }
+}
+
+/// Limit of concurrent calls, with one lane for each [`CallKind`].
+#[derive(Debug, Default)]
+pub(super) struct ConcurrencyLimit {
+    lanes: [Lane; 2],
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Lane {
+    /// Nonces of the attempts that are claimed or running, with the times of their claims.
+    attempts: FxHashMap<String, Timestamp>,
+    /// Schedules that wait for room, in order.
+    queue: VecDeque<Arc<str>>,
+    /// The same schedules, for lookups.
+    queued: FxHashSet<Arc<str>>,
+}
+
+impl ConcurrencyLimit {
+    pub(super) fn lane(&mut self, kind: CallKind) -> &mut Lane {
+        &mut self.lanes[kind as usize]
+    }
+
+    pub(super) fn has_room(&self, kind: CallKind, limit: u32, now: Timestamp) -> bool {
+        let own = self.lanes[kind as usize].attempts.len();
+        own + self.new_of_other(kind, now).count() < limit as usize
+    }
+
+    /// Returns the number of attempts that are claimed or running.
+    pub(super) fn calls(&self, kind: CallKind) -> usize {
+        self.lanes[kind as usize].attempts.len()
+    }
+
+    /// Frees the room of an attempt that has ended or is never called.
+    pub(super) fn release(&mut self, nonce: &str) {
+        for lane in &mut self.lanes {
+            lane.attempts.remove(nonce);
+        }
+    }
+
+    /// Returns the schedule that has waited longest, if there is room for it.
+    pub(super) fn next_turn(&mut self, limit: u32, now: Timestamp) -> Option<Arc<str>> {
+        let kind = self.waiting().find(|it| self.has_room(*it, limit, now))?;
+        let lane = self.lane(kind);
+        let schedule = lane.queue.pop_front()?;
+        lane.queued.remove(&schedule);
+        Some(schedule)
+    }
+
+    /// Returns the next time at which a waiting schedule gets room although no call has ended.
+    pub(super) fn wake(&self, now: Timestamp) -> Option<Timestamp> {
+        let claims = self.waiting().flat_map(|it| self.new_of_other(it, now));
+        claims.min()?.checked_add(NEW).ok()
+    }
+
+    /// Returns the kinds for which schedules wait.
+    fn waiting(&self) -> impl Iterator<Item = CallKind> {
+        let waits = |kind: &CallKind| !self.lanes[*kind as usize].queue.is_empty();
+        CallKind::ALL.into_iter().filter(waits)
+    }
+
+    /// Returns the times at which new attempts of the other kind were claimed.
+    fn new_of_other(&self, kind: CallKind, now: Timestamp) -> impl Iterator<Item = Timestamp> {
+        let claims = self.lanes[1 - kind as usize].attempts.values().copied();
+        claims.filter(move |at| now.duration_since(*at).abs() < NEW)
+    }
+}
+
+impl Lane {
+    pub(super) fn occupy(&mut self, nonce: String, now: Timestamp) {
+        self.attempts.insert(nonce, now);
+    }
+
+    /// Returns the schedules that wait, in order.
+    pub(super) fn waiting(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.queue.iter()
+    }
+
+    /// Ends the wait of a schedule.
+    pub(super) fn remove(&mut self, schedule: &Arc<str>) {
+        self.queued.remove(schedule);
+        if let Some(index) = self.queue.iter().position(|it| it == schedule) {
+            self.queue.remove(index);
+        }
+    }
+
+    /// Lets a schedule wait for its turn.
+    pub(super) fn wait(&mut self, schedule: &Arc<str>) {
+        if self.queued.insert(Arc::clone(schedule)) {
+            self.queue.push_back(Arc::clone(schedule));
+        }
+    }
+}

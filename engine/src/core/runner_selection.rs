@@ -1,0 +1,220 @@
+//! The runners that answer the leader's roll calls, and the choice of one for an attempt.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use crate::any_pod::{ANSWER_LIFETIME, Answer, Member, ROLL_INTERVAL};
+use crate::runs::saturating_add;
+
+/// Time for which the first roll call delays claims. Otherwise a new leader would take all due runs itself.
+const FIRST_ANSWERS: Duration = Duration::from_millis(100);
+
+/// Stands for the leader among the processes. It has no offer, but takes its turn like a runner.
+const LEADER: &str = "";
+
+/// A runner's last answer.
+#[derive(Clone, Debug)]
+pub(super) struct Offer {
+    pub(super) answer: Answer,
+    /// Time at which it arrived. Its ticket was issued before.
+    pub(super) received: Timestamp,
+    is_withdrawn: bool,
+}
+
+/// Where an attempt can run.
+#[derive(Debug)]
+pub(super) enum Place<'a> {
+    Leader,
+    Runner(&'a Offer),
+    /// No pod has room now, or answers may still arrive.
+    Later,
+    /// No pod may run the schedule.
+    Nowhere,
+}
+
+/// What the choice of a place depends on.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Demand<'a> {
+    pub(super) workloads: &'a [String],
+    /// Pod of the previous attempt.
+    pub(super) avoid: Option<&'a str>,
+    /// Maximum number of calls in each pod.
+    pub(super) limit: usize,
+    pub(super) leader: &'a Member,
+    /// Number of the leader's own calls, if it has room for another.
+    pub(super) leader_calls: Option<usize>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Roster {
+    /// Offers by the UID of their pod.
+    offers: BTreeMap<String, Offer>,
+    /// Times of the first and the last of the roll calls that followed each other without a gap.
+    rolls: Option<(Timestamp, Timestamp)>,
+    /// Processes of the open attempts on runners, by schedule.
+    open: HashMap<Arc<str>, Vec<String>>,
+    /// Number of these attempts, by process.
+    calls: HashMap<String, usize>,
+    /// Number of the last choice of each process.
+    chosen: HashMap<String, u64>,
+    choices: u64,
+}
+
+/// Returns the time between two times, even if a clock was set back.
+fn between(one: Timestamp, other: Timestamp) -> Duration {
+    one.duration_since(other).unsigned_abs()
+}
+
+impl Roster {
+    /// Returns whether a roll call is due, and counts it as made.
+    pub(super) fn take_roll(&mut self, now: Timestamp) -> bool {
+        let first = match self.rolls {
+            Some((_, last)) if between(last, now) < ROLL_INTERVAL => return false,
+            Some((first, last)) if last < now && between(last, now) < ANSWER_LIFETIME => first,
+            _ => now,
+        };
+        self.rolls = Some((first, now));
+        self.offers
+            .retain(|_, it| between(it.answer.roll, now) < ANSWER_LIFETIME);
+        let mut chosen = std::mem::take(&mut self.chosen);
+        let present = self.processes();
+        chosen.retain(|process, _| process == LEADER || present.contains(process.as_str()));
+        self.chosen = chosen;
+        true
+    }
+
+    /// Returns the processes that have answered one of the last roll calls.
+    pub(super) fn processes(&self) -> HashSet<&str> {
+        self.offers
+            .values()
+            .map(|it| &*it.answer.member.process)
+            .collect()
+    }
+
+    pub(super) fn last_roll(&self) -> Option<Timestamp> {
+        self.rolls.map(|(_, last)| last)
+    }
+
+    /// Returns the time of the next roll call, or the end of the wait for the first answers.
+    pub(super) fn wake(&self, now: Timestamp) -> Option<Timestamp> {
+        let (first, last) = self.rolls?;
+        let waited = Some(saturating_add(first, FIRST_ANSWERS)).filter(|at| now < *at);
+        waited.or(Some(saturating_add(last, ROLL_INTERVAL)))
+    }
+
+    pub(super) fn add(&mut self, answer: Answer, received: Timestamp) {
+        let uid = answer.member.uid.clone();
+        if self
+            .offers
+            .get(&uid)
+            .is_none_or(|known| known.answer.roll < answer.roll)
+        {
+            let is_withdrawn = false;
+            self.offers.insert(
+                uid,
+                Offer {
+                    answer,
+                    received,
+                    is_withdrawn,
+                },
+            );
+        }
+    }
+
+    pub(super) fn withdraw(&mut self, uid: &str) {
+        if let Some(offer) = self.offers.get_mut(uid) {
+            offer.is_withdrawn = true;
+        }
+    }
+
+    /// Returns the offers that count at `now`.
+    pub(super) fn offers(&self, now: Timestamp) -> impl Iterator<Item = &Offer> {
+        let offers = self.offers.values();
+        offers.filter(move |it| !it.is_withdrawn && between(it.answer.roll, now) < ANSWER_LIFETIME)
+    }
+
+    /// Chooses among the pods with room. It prefers those whose runs succeed, then another than that of the previous
+    /// attempt, then the one with the fewest calls, and then the one that has waited longest.
+    pub(super) fn place(&self, demand: Demand<'_>, now: Timestamp) -> Place<'_> {
+        let polled = match self.rolls {
+            Some((first, last)) if between(last, now) < ANSWER_LIFETIME => between(first, now),
+            _ => Duration::ZERO,
+        };
+        if polled < FIRST_ANSWERS {
+            return Place::Later;
+        }
+        let rank = |is_failing: bool, pod: &str, calls: usize, process: &str| {
+            (
+                is_failing,
+                demand.avoid == Some(pod),
+                calls,
+                self.chosen.get(process),
+            )
+        };
+        let offers = || {
+            self.offers(now)
+                .filter(|it| it.answer.member.serves(demand.workloads))
+        };
+        let runners = offers().filter_map(|offer| {
+            let Member { process, pod, .. } = &offer.answer.member;
+            let calls = self.calls.get(process).copied().unwrap_or_default();
+            let rank = rank(offer.answer.is_failing, pod, calls, process);
+            (calls < demand.limit).then_some((rank, Place::Runner(offer)))
+        });
+        let leader_serves = demand.leader.serves(demand.workloads);
+        let leader = demand.leader_calls.filter(|_| leader_serves);
+        let leader = leader.map(|calls| {
+            (
+                rank(false, &demand.leader.pod, calls, LEADER),
+                Place::Leader,
+            )
+        });
+        match runners.chain(leader).min_by_key(|(rank, _)| *rank) {
+            Some((_, place)) => place,
+            None if leader_serves || offers().next().is_some() || polled < ANSWER_LIFETIME => {
+                Place::Later
+            }
+            None => Place::Nowhere,
+        }
+    }
+
+    /// Records that a runner, or else the leader, gets an attempt of a schedule.
+    pub(super) fn choose(&mut self, schedule: &Arc<str>, process: Option<&str>) {
+        self.choices += 1;
+        self.chosen
+            .insert(process.unwrap_or(LEADER).to_owned(), self.choices);
+        if let Some(process) = process {
+            self.occupy(schedule, process);
+        }
+    }
+
+    /// Replaces the open attempts of a schedule on runners. They include those that former leaders have claimed.
+    pub(super) fn set_open<'a>(
+        &mut self,
+        schedule: &Arc<str>,
+        processes: impl Iterator<Item = &'a str>,
+    ) {
+        for process in self.open.remove(schedule).unwrap_or_default() {
+            if let Some(calls) = self.calls.remove(&process).filter(|calls| *calls > 1) {
+                self.calls.insert(process, calls - 1);
+            }
+        }
+        processes.for_each(|process| self.occupy(schedule, process));
+    }
+
+    /// Returns whether an attempt is open on a runner.
+    pub(super) fn has_open(&self) -> bool {
+        !self.open.is_empty()
+    }
+
+    fn occupy(&mut self, schedule: &Arc<str>, process: &str) {
+        self.open
+            .entry(Arc::clone(schedule))
+            .or_default()
+            .push(process.to_owned());
+        *self.calls.entry(process.to_owned()).or_default() += 1;
+    }
+}

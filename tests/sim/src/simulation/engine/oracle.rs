@@ -1,0 +1,813 @@
+//! Records what really ran in every app, and checks the invariants of the engine.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cabloy_crds::agent_config::{AgentFile, Schedule};
+use cabloy_crds::agent_status::{ScheduleStatus, TickResult, Verdict};
+use cabloy_crds::enums::{CatchUpPolicy, Gate, Overlap, StartupRun};
+use cabloy_engine::any_pod;
+use cabloy_engine::core::{CallRequest, Kind};
+use cabloy_engine::runs::{Outcome, OutcomeKind};
+use cabloy_engine::schedule::{RunKey, parse_id, run_id};
+use cabloy_engine::startup::record_id;
+use cabloy_redlock::ledger::Put;
+use cabloy_redlock::record::RunResult;
+use jiff::Timestamp;
+
+use super::workload::{hash, task_revision};
+use crate::clock::{MS, Time};
+use crate::invariants::{Invariant, Violation, broken};
+use crate::profile::Clocks;
+use crate::simulation::{PodId, Simulation, nanos};
+
+/// Ticks up to this late run under every catch-up policy (`schedule/catch_up.rs`).
+const ON_TIME_TOLERANCE: Time = 10_000 * MS;
+
+#[derive(Debug, Default)]
+pub(crate) struct RunOracle {
+    runs: BTreeMap<String, Run>,
+    /// Latest time that the median of the nodes' clocks has shown.
+    high: i128,
+    /// The process that has claimed the calls with a token.
+    callers: BTreeMap<u64, (PodId, u32)>,
+    /// Nonces of claims, and the number of losses when they were sent.
+    sent: BTreeMap<String, u64>,
+    /// Nonces of claims, with the agent that sent them and the time.
+    senders: BTreeMap<String, (PodId, u32, Time)>,
+    /// Nonce of the last attempt that was claimed for a runner, by run.
+    assigned: BTreeMap<String, String>,
+    losses: u64,
+    /// True if a pod's gate is open.
+    open: BTreeMap<PodId, bool>,
+    /// First sight of each schedule, as the last leader reports it.
+    created: BTreeMap<String, Timestamp>,
+    /// Startup tasks with a recorded result.
+    done: BTreeSet<String>,
+    /// Start of the time without faults.
+    calm_since: Option<Timestamp>,
+    /// State of the `OncePerPod` tasks in the present process, by pod and run.
+    own: BTreeMap<(PodId, String), InstanceTaskState>,
+    /// All timetables that each schedule has had.
+    timetables: BTreeMap<String, Vec<Timetable>>,
+}
+
+/// State of a startup task with `OncePerPod`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum InstanceTaskState {
+    /// The agent waits for an answer.
+    Runs,
+    Failed,
+    Done,
+}
+
+/// Interval of a schedule, since an edit.
+#[derive(Debug)]
+struct Timetable {
+    /// Time of the edit, by the masters' clocks.
+    since: i128,
+    /// Interval in milliseconds. `None` while the schedule is suspended.
+    every: Option<u64>,
+    /// There were no faults, so all agents got the edit at once.
+    calm: bool,
+}
+
+/// The true history of a run.
+#[derive(Debug, Default)]
+struct Run {
+    attempts: Vec<Attempt>,
+    /// A final result is recorded.
+    is_final: bool,
+    /// The verdict that a leader reported.
+    over: Option<Verdict>,
+    edited: Edits,
+}
+
+/// Edits of the schedule during a run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Edits {
+    /// No relevant edit.
+    #[default]
+    None,
+    /// An attempt was claimed while there were no faults. No edit yet.
+    Claimed,
+    /// The schedule was edited after the claim.
+    Kept,
+    /// The schedule was removed.
+    TakenOut,
+}
+
+#[derive(Debug)]
+struct Attempt {
+    number: u32,
+    nonce: String,
+    deadline: Timestamp,
+    /// The app runs it.
+    runs: bool,
+    ended: Option<OutcomeKind>,
+    /// It started while there were no faults.
+    calm: bool,
+}
+
+/// Converts nanoseconds since 1970.
+pub(crate) fn time(nanos: i128) -> Timestamp {
+    Timestamp::from_nanosecond(nanos).unwrap_or(Timestamp::UNIX_EPOCH)
+}
+
+impl RunOracle {
+    pub(crate) fn new(file: &AgentFile) -> Self {
+        let first = |it: &Schedule| {
+            (
+                it.name.clone(),
+                vec![Timetable {
+                    since: 0,
+                    every: it.every_ms,
+                    calm: false,
+                }],
+            )
+        };
+        Self {
+            timetables: file.schedules.iter().map(first).collect(),
+            ..Self::default()
+        }
+    }
+
+    fn high(&self) -> Timestamp {
+        time(self.high)
+    }
+
+    /// Forgets all runs, because no majority is intact. The invariants do not apply to them any more.
+    pub(crate) fn lose(&mut self) {
+        self.losses += 1;
+        self.runs.clear();
+    }
+
+    /// Resets the pod's state for a new process of the agent: its gate is shut.
+    pub(super) fn process_ends(&mut self, pod: PodId) {
+        self.open.remove(&pod);
+        self.own.retain(|(of, _), _| *of != pod);
+    }
+
+    /// Marks attempts whose results need no report.
+    pub(super) fn are_unreported(&mut self, nonces: &BTreeSet<String>) {
+        let attempts = self.runs.values_mut().flat_map(|run| &mut run.attempts);
+        attempts
+            .filter(|it| nonces.contains(&it.nonce))
+            .for_each(|it| it.calm = false);
+    }
+
+    /// Records the end of a call for a task with `OncePerPod`.
+    pub(super) fn own_ends(&mut self, pod: PodId, run: String, done: bool) {
+        self.own.insert(
+            (pod, run),
+            if done {
+                InstanceTaskState::Done
+            } else {
+                InstanceTaskState::Failed
+            },
+        );
+    }
+
+    /// Returns the runs of a schedule's ticks.
+    fn ticks_of(&mut self, name: &str) -> impl Iterator<Item = &mut Run> {
+        let of =
+            move |id: &str| matches!(parse_id(id), Some((of, Some(RunKey::Tick(_)))) if of == name);
+        self.runs
+            .iter_mut()
+            .filter(move |(id, _)| of(id))
+            .map(|(_, run)| run)
+    }
+
+    /// Records that a schedule was removed. Its runs get no report.
+    pub(super) fn taken_out(&mut self, name: &str) {
+        self.ticks_of(name)
+            .for_each(|run| run.edited = Edits::TakenOut);
+    }
+
+    /// Records a new interval of a schedule, or `None`.
+    pub(super) fn edited(&mut self, name: &str, since: i128, every: Option<u64>) {
+        let calm = self.calm_since.is_some();
+        self.timetables
+            .entry(name.to_owned())
+            .or_default()
+            .push(Timetable { since, every, calm });
+        if calm {
+            let goes_on = |run: &&mut Run| run.edited == Edits::Claimed && run.over.is_none();
+            self.ticks_of(name)
+                .filter(goes_on)
+                .for_each(|run| run.edited = Edits::Kept);
+        }
+    }
+
+    pub(super) fn ends(&mut self, run: &str, nonce: &str, kind: OutcomeKind) {
+        let attempts = self
+            .runs
+            .get_mut(run)
+            .into_iter()
+            .flat_map(|run| &mut run.attempts);
+        for attempt in attempts.filter(|it| it.nonce == nonce) {
+            (attempt.runs, attempt.ended) = (false, Some(kind));
+        }
+    }
+
+    pub(super) fn shows(&mut self, status: &ScheduleStatus) {
+        self.created.insert(status.name.clone(), status.created);
+    }
+
+    /// Returns the tasks and revisions that are recorded as done.
+    pub(super) fn startups_done(&self) -> Vec<(String, String)> {
+        let parts = self
+            .done
+            .iter()
+            .filter_map(|id| id.strip_prefix("u/")?.split_once('/'));
+        parts
+            .map(|(task, revision)| (task.to_owned(), revision.to_owned()))
+            .collect()
+    }
+
+    /// Records a leader's report that a startup task is done. After a loss, such a report may be about lost data.
+    pub(super) fn reports_done(&mut self, id: String) {
+        if self.losses == 0 {
+            self.runs.entry(id).or_default().over = Some(Verdict::Done);
+        }
+    }
+
+    /// Returns whether a leader has reported the result of a run.
+    pub(crate) fn is_reported(&self, id: &str) -> bool {
+        self.runs.get(id).is_some_and(|run| run.over.is_some())
+    }
+
+    pub(super) fn all_is_well(&mut self) {
+        self.calm_since = Some(self.high());
+    }
+
+    /// Returns the time from which no tick of a schedule may be missing.
+    fn settled_since(&self, name: &str, slack: i128) -> Timestamp {
+        match self.timetables.get(name).map(Vec::as_slice) {
+            Some([.., _, last]) if last.calm => time(last.since + slack),
+            // There may have been no leader at the edit, and for some time after it.
+            Some([.., _, _]) => self.calm_since.unwrap_or(Timestamp::MAX),
+            // The caller uses the first sight of the schedule instead.
+            _ => Timestamp::MIN,
+        }
+    }
+
+    /// Returns whether an app has ever done the task.
+    fn was_done(&self, id: &str) -> bool {
+        let done = |attempt: &Attempt| attempt.ended == Some(OutcomeKind::Done);
+        self.done.contains(id)
+            || self
+                .runs
+                .get(id)
+                .is_some_and(|run| run.attempts.iter().any(done))
+    }
+}
+
+impl Simulation {
+    /// Returns the true median of the nodes' clocks.
+    pub(crate) fn now_by_median(&mut self) -> i128 {
+        let mut clocks: Vec<_> = self
+            .ledger_set()
+            .map(|node| i128::from(self.shows(node).as_nanos()))
+            .collect();
+        clocks.sort_unstable();
+        let now = clocks[clocks.len() / 2];
+        self.run_oracle.high = self.run_oracle.high.max(now);
+        now
+    }
+
+    /// Returns how far an agent's time of day may be ahead of the median: the drift between two replies.
+    pub(super) fn slack(&self) -> i128 {
+        let ttl = i128::from(nanos(self.longest_ttl));
+        let part = match self.plan.clocks {
+            Clocks::Kept => ttl / 50,
+            Clocks::Loose => ttl / 5,
+            // An agent notices a jump with the next reply.
+            Clocks::Jump => ttl * 3 / 2,
+        };
+        part + i128::from(5 * MS)
+    }
+
+    /// Prepares the oracle for a clock that is set back. The leader uses the old time until the next reply, for one
+    /// lease at most.
+    pub(crate) fn clocks_go_back(&mut self) {
+        let lease = i128::from(nanos(self.longest_ttl));
+        self.run_oracle.high = self
+            .run_oracle
+            .high
+            .max(self.now_by_median() + lease * 3 / 2);
+    }
+
+    fn is_past(&mut self, time: Timestamp) -> bool {
+        self.now_by_median();
+        self.run_oracle.high + self.slack() >= time.as_nanosecond()
+    }
+
+    /// Checks the claims that an agent sends: each tick must be due by the masters' clocks.
+    pub(super) fn claims(&mut self, pod: PodId, puts: &[Put]) -> Result<(), Violation> {
+        for put in puts {
+            let Some((_, Some(run_key))) = parse_id(&put.id) else {
+                if put.attempt > 0 {
+                    self.note_sent(pod, put);
+                }
+                continue;
+            };
+            if let Some(tick) = run_key.tick()
+                && !self.is_past(tick)
+            {
+                let now = self.run_oracle.high();
+                return broken(
+                    Invariant::NotAhead,
+                    format!("a{pod} claims {tick} when it is {now} by the masters"),
+                );
+            }
+            if self.run_oracle.calm_since.is_some() {
+                let run = self.run_oracle.runs.entry(put.id.clone()).or_default();
+                if run.edited == Edits::None {
+                    run.edited = Edits::Claimed;
+                }
+            }
+            self.note_sent(pod, put);
+        }
+        Ok(())
+    }
+
+    fn note_sent(&mut self, pod: PodId, put: &Put) {
+        self.log_event(|| format!("a{pod} claims {} #{} as {}", put.id, put.attempt, put.nonce));
+        let losses = self.run_oracle.losses;
+        self.run_oracle.sent.insert(put.nonce.clone(), losses);
+        self.run_oracle
+            .senders
+            .insert(put.nonce.clone(), (pod, self.pods[pod].process, self.now));
+        if put.id.starts_with("s/") && any_pod::ticket(&put.nonce).is_some() {
+            self.run_oracle
+                .assigned
+                .insert(put.id.clone(), put.nonce.clone());
+        }
+    }
+
+    /// Checks a call under a token, and records its attempt.
+    pub(super) fn begins(
+        &mut self,
+        pod: PodId,
+        start: &CallRequest,
+        token: u64,
+    ) -> Result<(), Violation> {
+        let CallRequest { kind, name, .. } = start;
+        let nonce = &start.attempt.nonce;
+        let claimer = self
+            .run_oracle
+            .senders
+            .get(nonce)
+            .filter(|_| any_pod::ticket(nonce).is_some());
+        let caller = claimer.map_or((pod, self.pods[pod].process), |(pod, process, _)| {
+            (*pod, *process)
+        });
+        if *self.run_oracle.callers.entry(token).or_insert(caller) != caller {
+            return broken(
+                Invariant::OneCaller,
+                format!("a{pod} calls under {token}, as another process has before"),
+            );
+        }
+        match kind {
+            Kind::Schedule => self.schedule_begins(pod, start)?,
+            Kind::Startup => self.startup_begins(pod, name, &start.run)?,
+        }
+        self.attempt_begins(pod, start)
+    }
+
+    /// Records that an app starts an attempt, by a call or a query.
+    pub(super) fn attempt_begins(
+        &mut self,
+        pod: PodId,
+        start: &CallRequest,
+    ) -> Result<(), Violation> {
+        let CallRequest {
+            id, attempt, kind, ..
+        } = start;
+        let what = format!("{id} #{}", attempt.number);
+        // The invariants do not apply to claims from before a loss.
+        if self.run_oracle.sent.get(&attempt.nonce) != Some(&self.run_oracle.losses) {
+            return Ok(());
+        }
+        // With clocks that stop and jump, a paused agent may call when the deadline has passed for everyone else.
+        // Only the caller's clock counts. A runner must refuse the late start of a leader that has slept.
+        let sender = self.run_oracle.senders.get(&attempt.nonce);
+        let has_slept = sender.is_some_and(|(_, _, sent)| self.pods[pod].resumed > *sent);
+        let timely = self.plan.clocks != Clocks::Jump && !has_slept;
+        let run = self.run_oracle.runs.entry(id.clone()).or_default();
+        if run.is_final && timely {
+            return broken(
+                Invariant::FinishedStaysFinished,
+                format!("{what} starts after a final result"),
+            );
+        }
+        if let Some(verdict) = run.over.filter(|_| *kind == Kind::Startup && timely) {
+            return broken(
+                Invariant::FinishedStaysFinished,
+                format!("{what} starts, but was reported as {verdict:?}"),
+            );
+        }
+        if run.attempts.iter().any(|it| it.number == attempt.number) {
+            return broken(
+                Invariant::AttemptOnce,
+                format!("{what} starts for the second time"),
+            );
+        }
+        let other = run
+            .attempts
+            .iter()
+            .find(|it| it.runs && timely)
+            .map(|it| (it.number, it.deadline));
+        if let Some((other, deadline)) = other
+            && !self.is_past(deadline)
+        {
+            return broken(
+                Invariant::OneAttempt,
+                format!("{what} starts beside attempt {other}, which has until {deadline}"),
+            );
+        }
+        let calm = self.run_oracle.calm_since.is_some();
+        if let Some(run) = self.run_oracle.runs.get_mut(id) {
+            let (number, nonce) = (attempt.number, attempt.nonce.clone());
+            run.attempts.push(Attempt {
+                number,
+                nonce,
+                deadline: attempt.deadline,
+                runs: true,
+                ended: None,
+                calm,
+            });
+        }
+        Ok(())
+    }
+
+    fn schedule_begins(&mut self, pod: PodId, start: &CallRequest) -> Result<(), Violation> {
+        if !self.run_oracle.open.get(&pod).is_some_and(|open| *open) {
+            return broken(
+                Invariant::GateFirst,
+                format!("app {pod} runs {} before its gate is open", start.id),
+            );
+        }
+        let Some((name, Some(RunKey::Tick(tick)))) = parse_id(&start.id) else {
+            return Ok(());
+        };
+        let Some(schedule) = self.schedule(name).cloned() else {
+            return Ok(());
+        };
+        self.begins_in_time(&schedule, tick, start)?;
+        self.is_in_force(name, tick, start)?;
+        if matches!(schedule.overlap, Overlap::AllowAll | Overlap::CancelOther)
+            || self.plan.clocks == Clocks::Jump
+        {
+            return Ok(());
+        }
+        let runs = self
+            .run_oracle
+            .runs
+            .iter()
+            .filter(|(id, run)| **id != start.id && run.edited != Edits::TakenOut);
+        let others = runs.filter(
+            |(id, _)| matches!(parse_id(id), Some((of, Some(RunKey::Tick(_)))) if of == name),
+        );
+        let busy = others
+            .flat_map(|(id, run)| run.attempts.iter().map(move |it| (id, it)))
+            .filter(|(_, it)| it.runs);
+        let busy: Vec<_> = busy
+            .map(|(id, attempt)| (id.clone(), attempt.deadline))
+            .collect();
+        for (other, deadline) in busy {
+            if !self.is_past(deadline) {
+                return broken(
+                    Invariant::NoOverlap,
+                    format!(
+                        "{} starts beside {other}, which has until {deadline}",
+                        start.id
+                    ),
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks I5: no tick older than its window starts.
+    fn begins_in_time(
+        &mut self,
+        schedule: &Schedule,
+        tick: Timestamp,
+        start: &CallRequest,
+    ) -> Result<(), Violation> {
+        let waits = matches!(schedule.overlap, Overlap::BufferOne | Overlap::BufferAll);
+        if waits || start.attempt.number > 1 || self.plan.clocks != Clocks::Kept {
+            return Ok(());
+        }
+        let window = match schedule.catch_up.policy {
+            CatchUpPolicy::None => 0,
+            CatchUpPolicy::Latest | CatchUpPolicy::All => schedule.catch_up.window_ms * MS,
+        };
+        // A claim can take until the end of the lease. Clocks drift, and ticks have jitter.
+        let late =
+            window.max(ON_TIME_TOLERANCE) + 2 * nanos(self.longest_ttl) + schedule.jitter_ms * MS;
+        let age = self.now_by_median() - tick.as_nanosecond();
+        if age > i128::from(late) {
+            return broken(
+                Invariant::InWindow,
+                format!("{} starts {} ms late", start.id, age / i128::from(MS)),
+            );
+        }
+        Ok(())
+    }
+
+    /// Checks that a tick belongs to the current timetable, or to one that the leader still had to use. Files arrive
+    /// within one ttl, and no agent is paused for more than three. After a pause of the whole machine, the leader's
+    /// clock is behind by this time until the next reply.
+    fn is_in_force(
+        &self,
+        name: &str,
+        tick: Timestamp,
+        start: &CallRequest,
+    ) -> Result<(), Violation> {
+        let Some(tables) = self.run_oracle.timetables.get(name) else {
+            return Ok(());
+        };
+        if start.attempt.number > 1 || self.plan.clocks == Clocks::Jump {
+            return Ok(());
+        }
+        let (slack, way) = (self.slack(), i128::from(nanos(self.plan.ttl)));
+        let until = |next: &Timetable| next.since + slack + if next.calm { 0 } else { 4 * way };
+        // Only the pause of a machine, which lasts up to three leases, lets a leader's clock fall behind.
+        let behind = if self.plan.clocks == Clocks::Kept {
+            way
+        } else {
+            3 * way
+        };
+        let is_of = |(at, table): (usize, &Timetable)| {
+            let fits = |every: u64| tick.as_nanosecond() % i128::from(every * MS) == 0;
+            table.every.is_some_and(fits)
+                && tick.as_nanosecond() >= table.since - slack - behind
+                && tables
+                    .get(at + 1)
+                    .is_none_or(|next| tick.as_nanosecond() <= until(next))
+        };
+        if tables.iter().enumerate().any(is_of) {
+            return Ok(());
+        }
+        broken(
+            Invariant::Edited,
+            format!(
+                "{} starts, of a timetable that is not in force: {tables:?}",
+                start.id
+            ),
+        )
+    }
+
+    /// Checks the start of a task with `OncePerPod`.
+    pub(super) fn own_begins(&mut self, pod: PodId, start: &CallRequest) -> Result<(), Violation> {
+        let (id, what) = (
+            start.id.clone(),
+            format!("{} #{} of pod {pod}", start.id, start.attempt.number),
+        );
+        let revision = task_revision(self.hosts[pod].revision);
+        if let Some(before) = self.not_done_before(pod, &start.name, &revision) {
+            return broken(
+                Invariant::OwnTasks,
+                format!("{what} starts before {before} is done"),
+            );
+        }
+        match self
+            .run_oracle
+            .own
+            .insert((pod, id), InstanceTaskState::Runs)
+        {
+            Some(other @ (InstanceTaskState::Runs | InstanceTaskState::Done)) => broken(
+                Invariant::OwnTasks,
+                format!("{what} starts beside or after another attempt: {other:?}"),
+            ),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns a task in the `after` of `task` that is not done.
+    fn not_done_before(&self, pod: PodId, task: &str, revision: &str) -> Option<String> {
+        let task = self.hosts[pod]
+            .file
+            .startups
+            .iter()
+            .find(|it| it.name == task)?;
+        let mut before = task.after.iter().map(|before| record_id(before, revision));
+        before.find(|id| self.run_oracle.losses == 0 && !self.run_oracle.was_done(id))
+    }
+
+    fn startup_begins(&mut self, pod: PodId, task: &str, revision: &str) -> Result<(), Violation> {
+        let own = self.hosts[pod].revision;
+        if revision != task_revision(own) {
+            return broken(
+                Invariant::OwnRevision,
+                format!("app {pod} of {} runs {task} of {revision}", hash(own)),
+            );
+        }
+        let file = &self.hosts[pod].file;
+        if file
+            .floor
+            .startups
+            .get(task)
+            .is_some_and(|done| done.iter().any(|it| it == revision))
+        {
+            return broken(
+                Invariant::StartupOnce,
+                format!("app {pod} runs {task}, which its files say is done"),
+            );
+        }
+        match self.not_done_before(pod, task, revision) {
+            Some(id) => broken(
+                Invariant::TaskOrder,
+                format!("app {pod} runs {task} before {id} is done"),
+            ),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks a change of a gate.
+    pub(super) fn gate_shows(
+        &mut self,
+        pod: PodId,
+        was_open: bool,
+        is_open: bool,
+    ) -> Result<(), Violation> {
+        let known = self
+            .run_oracle
+            .open
+            .insert(pod, is_open)
+            .unwrap_or_default();
+        if (was_open || known) && !is_open {
+            return broken(
+                Invariant::GateStays,
+                format!("the gate of pod {pod} closes"),
+            );
+        }
+        if is_open && !known {
+            self.log_event(|| format!("the gate of pod {pod} opens"));
+            let revision = task_revision(self.hosts[pod].revision);
+            let tasks = || {
+                self.hosts[pod]
+                    .file
+                    .startups
+                    .iter()
+                    .filter(|it| it.gate == Gate::Ready)
+            };
+            let own = tasks()
+                .filter(|it| it.run == StartupRun::OncePerPod)
+                .map(|it| format!("i/{}", it.name));
+            let is_done = |id: &String| {
+                self.run_oracle.own.get(&(pod, id.clone())) == Some(&InstanceTaskState::Done)
+            };
+            if let Some(id) = own.into_iter().find(|id| !is_done(id)) {
+                return broken(
+                    Invariant::OwnTasks,
+                    format!("the gate of pod {pod} opens before {id} is done there"),
+                );
+            }
+            let all = tasks()
+                .filter(|it| it.run == StartupRun::OncePerRevision)
+                .map(|it| record_id(&it.name, &revision));
+            if let Some(id) = all
+                .into_iter()
+                .find(|id| self.run_oracle.losses == 0 && !self.run_oracle.was_done(id))
+            {
+                return broken(
+                    Invariant::GateWaits,
+                    format!("the gate of pod {pod} opens before {id} is done"),
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Records the result of an attempt.
+    pub(super) fn recorded(&mut self, id: &str, result: &RunResult) {
+        self.outcome.stats.results += 1;
+        let outcome = result.data.parse::<Outcome>();
+        let done = outcome.is_ok_and(|outcome| outcome.kind == OutcomeKind::Done);
+        if done && id.starts_with("u/") {
+            self.run_oracle.done.insert(id.to_owned());
+            let after = self.random_delay(2000);
+            self.engine_in(after, super::ScheduledEvent::Mirror);
+        }
+        let losses = self.run_oracle.sent.get(&result.nonce) == Some(&self.run_oracle.losses);
+        if result.done && losses {
+            self.run_oracle
+                .runs
+                .entry(id.to_owned())
+                .or_default()
+                .is_final = true;
+        }
+    }
+
+    /// Checks the result that a leader reports for a run.
+    pub(super) fn over(&mut self, schedule: &str, result: &TickResult) -> Result<(), Violation> {
+        let run_key = match (&result.trigger, &result.backfill) {
+            (Some(id), _) => RunKey::Trigger(id.clone()),
+            (None, Some(id)) => RunKey::Backfill {
+                tick: result.tick,
+                id: id.clone(),
+            },
+            (None, None) => RunKey::Tick(result.tick),
+        };
+        let id = run_id(schedule, &run_key);
+        // A leader may give runs to a process for two more seconds after it has died. And if a start is lost and its
+        // leader dies, the next leader may come too late to check it.
+        let has_dead_claimer = |nonce: &String| {
+            let sender = self.run_oracle.senders.get(nonce);
+            sender.is_some_and(|(pod, process, _)| self.pods[*pod].process != *process)
+        };
+        let assigned = self.run_oracle.assigned.get(&id);
+        let may_be_lost =
+            assigned.is_some_and(|it| self.has_dead_runner(it) || has_dead_claimer(it));
+        let run = self.run_oracle.runs.entry(id).or_default();
+        run.over = Some(result.verdict);
+        let calm = !run.attempts.is_empty() && run.attempts.iter().all(|it| it.calm);
+        let done = run
+            .attempts
+            .iter()
+            .any(|it| it.ended == Some(OutcomeKind::Done));
+        // If a run is cancelled for a later tick, the call of another agent continues.
+        if calm && done && result.verdict != Verdict::Done && result.reason != "Cancelled" {
+            let what = format!(
+                "{schedule} at {} was done, and is said to be {:?}",
+                result.tick, result.verdict
+            );
+            return broken(Invariant::TrueVerdict, what);
+        }
+        if self
+            .run_oracle
+            .calm_since
+            .is_some_and(|since| result.tick > since)
+            && run.attempts.is_empty()
+            && !may_be_lost
+            && result.reason != "Cancelled"
+        {
+            let what = format!(
+                "{schedule} at {} is {:?} ({}), and never began",
+                result.tick, result.verdict, result.reason
+            );
+            return broken(Invariant::NoneLost, what);
+        }
+        Ok(())
+    }
+
+    pub(super) fn schedule(&self, name: &str) -> Option<&Schedule> {
+        self.file.schedules.iter().find(|it| it.name == name)
+    }
+
+    /// Checks I5 for schedules that must not lose ticks. Each tick since the first one must have started, or a leader
+    /// must have reported its result.
+    pub(super) fn none_is_lost(&mut self, until: Timestamp) -> Result<(), Violation> {
+        // After a loss, the oracle does not know the earlier ticks. Clocks that jump skip ticks.
+        if self.run_oracle.losses > 0 || self.plan.clocks == Clocks::Jump {
+            return Ok(());
+        }
+        if let Some((id, _)) = self
+            .run_oracle
+            .runs
+            .iter()
+            .find(|(_, run)| run.edited == Edits::Kept && run.over.is_none())
+        {
+            return broken(
+                Invariant::EditKeeps,
+                format!("{id} ran when its schedule was edited, and does not end"),
+            );
+        }
+        for schedule in self.file.schedules.iter().filter(|it| !it.suspend) {
+            let kept = matches!(schedule.overlap, Overlap::BufferAll | Overlap::AllowAll)
+                && schedule.catch_up.policy == CatchUpPolicy::All
+                && schedule.catch_up.window_ms > 1_000_000;
+            let (Some(created), Some(every)) = (
+                self.run_oracle.created.get(&schedule.name),
+                schedule.every_ms,
+            ) else {
+                continue;
+            };
+            if !kept {
+                continue;
+            }
+            let every = i64::try_from(every).unwrap_or(i64::MAX);
+            let since = self
+                .run_oracle
+                .settled_since(&schedule.name, self.slack())
+                .max(*created);
+            let mut tick = (since.as_millisecond() / every + 1) * every;
+            while tick <= until.as_millisecond() {
+                let at = Timestamp::from_millisecond(tick).unwrap_or(Timestamp::MAX);
+                let id = run_id(&schedule.name, &RunKey::Tick(at));
+                let run = self.run_oracle.runs.get(&id);
+                if run.is_none_or(|run| run.attempts.is_empty() && run.over.is_none()) {
+                    return broken(
+                        Invariant::NoneLost,
+                        format!("{id} has not started, and nobody reported it"),
+                    );
+                }
+                tick += every;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,210 @@
+//! Earlier releases. Pods keep their agent until they are restarted, so old programs run beside new ones.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::LazyLock;
+
+use anyhow::Context as _;
+
+use crate::cache::{checkout, made_once, progress};
+use crate::skip::Unavailable;
+
+/// Variable with another version, tag or commit that counts as the last release.
+const VARIABLE: &str = "CABLOY_LAST_RELEASE";
+
+/// Row of the table in `tests/releases/README.md`.
+#[derive(Clone, Debug)]
+pub struct Entry {
+    /// Name of the release, such as `0.1.0-alpha.2`.
+    pub version: String,
+    /// Abbreviated commit, which names the folder of the samples.
+    pub commit: String,
+    /// Version that the programs print, and tag of the images.
+    pub tag: String,
+}
+
+/// Returns all releases, oldest first.
+///
+/// # Panics
+/// `tests/releases/README.md` lists no release.
+#[must_use]
+pub fn entries() -> &'static [Entry] {
+    static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
+        let page = fs::read_to_string(checkout().join("tests/releases/README.md"));
+        page.unwrap_or_default().lines().filter_map(entry).collect()
+    });
+    assert!(
+        !ENTRIES.is_empty(),
+        "tests/releases/README.md lists no release"
+    );
+    &ENTRIES
+}
+
+fn entry(row: &str) -> Option<Entry> {
+    let cells = row.trim_end().strip_prefix('|')?.split_terminator('|');
+    let cells: Vec<_> = cells
+        .map(|cell| cell.trim_matches([' ', '`']).to_owned())
+        .collect();
+    let [version, commit, tag] = cells.try_into().ok()?;
+    let is_version = version.starts_with(|first: char| first.is_ascii_digit());
+    is_version.then_some(Entry {
+        version,
+        commit,
+        tag,
+    })
+}
+
+/// Returns the versions of all releases, oldest first.
+pub fn all() -> impl Iterator<Item = &'static str> {
+    entries().iter().map(|entry| entry.version.as_str())
+}
+
+/// Returns the commit of a version. Any other name stays as it is.
+#[must_use]
+pub fn commit_of(name: &str) -> &str {
+    let entry = entries().iter().find(|entry| entry.version == name);
+    entry.map_or(name, |entry| &entry.commit)
+}
+
+/// Describes a version, tag or commit without building it. An unreleased commit has the version of its `Cargo.toml`.
+///
+/// # Errors
+/// The checkout lacks the commit, as a shallow clone does.
+pub fn describe(name: &str) -> Result<Entry, Unavailable> {
+    let lacks = || {
+        Unavailable::new(format!(
+            "this checkout lacks {name}: run `git fetch --unshallow`"
+        ))
+    };
+    let revision = format!("{}^{{commit}}", commit_of(name));
+    let commit = git(&["rev-parse", "--verify", "--short=7", &revision]).map_err(|_| lacks())?;
+    if let Some(entry) = entries()
+        .iter()
+        .find(|entry| commit.starts_with(&entry.commit))
+    {
+        return Ok(entry.clone());
+    }
+    let manifest = git(&["show", &format!("{commit}:Cargo.toml")]).map_err(|_| lacks())?;
+    let version = manifest
+        .lines()
+        .find_map(|line| line.strip_prefix("version = "));
+    let version = version.ok_or_else(lacks)?.trim_matches('"').to_owned();
+    Ok(Entry {
+        tag: version.clone(),
+        version,
+        commit,
+    })
+}
+
+/// Source code and programs of a release.
+#[derive(Clone, Debug)]
+pub struct Release {
+    /// Name of the release, such as `0.1.0-alpha.2`.
+    pub version: String,
+    /// Version that the programs print, and tag of the images.
+    pub tag: String,
+    /// Abbreviated commit.
+    pub commit: String,
+    /// Folder of the source code.
+    pub source: PathBuf,
+}
+
+impl Release {
+    /// Returns the last release.
+    ///
+    /// # Errors
+    /// See [`Self::of`].
+    pub fn last() -> Result<Self, Unavailable> {
+        let last = || all().last().unwrap_or_default().to_owned();
+        Self::of(&std::env::var(VARIABLE).unwrap_or_else(|_| last()))
+    }
+
+    /// Returns the release of a version, tag or commit. The first call builds it, which takes a minute.
+    ///
+    /// # Errors
+    /// The checkout lacks the commit, as a shallow clone does.
+    ///
+    /// # Panics
+    /// The release does not build.
+    pub fn of(name: &str) -> Result<Self, Unavailable> {
+        let Entry {
+            version,
+            commit,
+            tag,
+        } = describe(name)?;
+        let source = made_once(&format!("release-{commit}"), |folder| {
+            build(&commit, folder)
+        });
+        let source = source.unwrap_or_else(|error| panic!("{name} does not build: {error:#}"));
+        Ok(Self {
+            version,
+            tag,
+            commit,
+            source,
+        })
+    }
+
+    /// Returns the folder of the programs.
+    #[must_use]
+    pub fn programs(&self) -> PathBuf {
+        self.source.join("target/debug")
+    }
+
+    /// Returns the agent.
+    #[must_use]
+    pub fn agent(&self) -> PathBuf {
+        self.programs().join("cabloy-agent")
+    }
+}
+
+fn build(commit: &str, folder: &Path) -> anyhow::Result<()> {
+    progress(&format!("builds release {commit}"));
+    fs::create_dir_all(folder)?;
+    let archive = tempfile::NamedTempFile::new()?;
+    git(&[
+        "archive",
+        "--output",
+        &archive.path().to_string_lossy(),
+        commit,
+    ])?;
+    run(Command::new("tar")
+        .current_dir(folder)
+        .arg("-xmf")
+        .arg(archive.path()))?;
+    let mut cargo = Command::new("cargo");
+    cargo.current_dir(folder);
+    cargo.args([
+        "build",
+        "--locked",
+        "--workspace",
+        "--config=profile.dev.debug=false",
+        "--target-dir=target",
+    ]);
+    cargo.args(["--bin=cabloy-agent", "--bin=cabloy-operator"]);
+    cargo.args(folder.join("cli").exists().then_some("--bin=cabloy"));
+    // The checkout has compiled most dependencies already.
+    cargo.env("CARGO_BUILD_BUILD_DIR", checkout().join("target"));
+    run(cargo.env("CARGO_INCREMENTAL", "0")).map(drop)
+}
+
+fn git(args: &[&str]) -> anyhow::Result<String> {
+    run(Command::new("git").arg("-C").arg(checkout()).args(args))
+}
+
+/// Runs a command, and returns its output without the final newline.
+fn run(command: &mut Command) -> anyhow::Result<String> {
+    let name = Path::new(command.get_program()).display().to_string();
+    let output = command
+        .stdin(Stdio::null())
+        .output()
+        .context(name.clone())?;
+    anyhow::ensure!(
+        output.status.success(),
+        "{name}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    Ok(String::from_utf8_lossy(&output.stdout)
+        .trim_end()
+        .to_owned())
+}
