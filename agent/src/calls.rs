@@ -8,7 +8,6 @@ use crate::election::Term;
 use crate::election::ledger::Ledger;
 use crate::state::AgentState;
 use crate::targets::dispatch;
-use crate::telemetry::traces::RunEnd;
 use cabloy_crds::agent_config::Cancel;
 use cabloy_crds::agent_status::Verdict;
 use cabloy_engine::core::{CallRequest, Event, Kind, Success};
@@ -107,13 +106,8 @@ pub(crate) fn finish_startup(
     let NextStep::Finished(ending) = run.next(&policy, end) else {
         return;
     };
-    shared
-        .traces
-        .record_run(&id, call.token, &RunEnd::of(&ending, since, end));
-    shared.record_startup(
-        &call.name,
-        history::of_startup(&run, &call.run, &ending, end),
-    );
+    shared.traces.record_run(&id, call.token, since, &ending);
+    shared.record_startup(&call.name, history::of_startup(&run, &call.run, &ending));
     let (task, verdict, reason) = (&call.name, ending.verdict, &ending.reason);
     tracing::info!(task, ?verdict, reason, "startup task finished");
     if verdict == Verdict::Done {

@@ -17,8 +17,9 @@ use std::time::{Duration, Instant};
 
 use cabloy_crds::agent_config::{AgentFile, RunHistory};
 use cabloy_crds::agent_status::Problem;
-use cabloy_crds::history::{History, Row, STARTUP_PREFIX};
+use cabloy_crds::history::{History, Row};
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::task_id::TaskId;
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
 use jiff::Timestamp;
@@ -295,7 +296,7 @@ fn names(file: &AgentFile) -> Vec<Arc<str>> {
     let startups = file
         .startups
         .iter()
-        .map(|task| format!("{STARTUP_PREFIX}{}", task.name));
+        .map(|task| TaskId::Startup(&task.name).to_string());
     schedules.cloned().chain(startups).map(Arc::from).collect()
 }
 
@@ -338,7 +339,7 @@ fn combine(texts: BTreeSet<String>, limits: RunHistory, now: Timestamp) -> Vec<R
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::history::Ending;
+    use cabloy_crds::history::Verdict;
 
     use super::*;
 
@@ -346,7 +347,7 @@ mod tests {
         Timestamp::from_second(second).unwrap()
     }
 
-    fn row(tick: i64, end: i64, result: Ending) -> Row {
+    fn row(tick: i64, end: i64, result: Verdict) -> Row {
         Row {
             tick: Some(at(tick)),
             start: Some(at(tick)),
@@ -366,8 +367,8 @@ mod tests {
             max_age_ms: Some(90_000),
             output: false,
         };
-        let mut rows = vec![row(5, 5, Ending::Failed), row(20, 20, Ending::Missed)];
-        rows.extend((30..40).map(|it| row(it, it, Ending::Done)));
+        let mut rows = vec![row(5, 5, Verdict::Failed), row(20, 20, Verdict::Missed)];
+        rows.extend((30..40).map(|it| row(it, it, Verdict::Done)));
         let ticks: Vec<_> = combined(&rows, limits)
             .iter()
             .map(|it| it.end.as_second())
@@ -379,9 +380,9 @@ mod tests {
     fn a_run_that_two_leaders_wrote_appears_once_and_its_output_only_if_wanted() {
         let first = Row {
             output: Some("42".to_owned()),
-            ..row(10, 11, Ending::Done)
+            ..row(10, 11, Verdict::Done)
         };
-        let rows = [row(10, 15, Ending::Done), first.clone()];
+        let rows = [row(10, 15, Verdict::Done), first.clone()];
         let limits = RunHistory::default();
         assert_eq!(
             combined(
@@ -393,7 +394,7 @@ mod tests {
             ),
             [first]
         );
-        assert_eq!(combined(&rows, limits), [row(10, 11, Ending::Done)]);
+        assert_eq!(combined(&rows, limits), [row(10, 11, Verdict::Done)]);
     }
 
     #[test]
@@ -407,13 +408,13 @@ mod tests {
             log.add(
                 RunHistory::default(),
                 name.to_string().into(),
-                &large(Ending::Done),
+                &large(Verdict::Done),
             );
         }
         log.add(
             RunHistory::default(),
             "report".into(),
-            &large(Ending::Failed),
+            &large(Verdict::Failed),
         );
         let state = log.state();
         assert!(

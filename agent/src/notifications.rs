@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::enums::ReceiverType;
+use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::Run;
 use cabloy_engine::startup::RuntimeEnvironment;
 use futures::future::join_all;
@@ -27,7 +28,7 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use self::delivery::{Delivery, RECORD_PREFIX, Round};
+use self::delivery::{Delivery, Round};
 use self::subjects::{Problems, StartupRuns};
 use crate::election::Term;
 use crate::election::ledger::Ledger;
@@ -131,10 +132,7 @@ async fn deliver(
 
 /// Deletes the records of receivers that the file no longer has.
 async fn delete_others(ledger: &Ledger, term: &Term, deliveries: &BTreeMap<String, Delivery>) {
-    let is_other = |id: &&String| {
-        id.strip_prefix(RECORD_PREFIX)
-            .is_some_and(|it| !deliveries.contains_key(it))
-    };
+    let is_other = |id: &&String| matches!(RecordId::parse(id), Some(RecordId::Receiver(name)) if !deliveries.contains_key(name));
     let others: Vec<_> =
         term.with_records(|records, _, _| records.keys().filter(is_other).cloned().collect());
     if !others.is_empty() {
@@ -162,7 +160,10 @@ impl Startups {
         let runs = &mut self.runs;
         term.with_records(|records, _, _| {
             runs.retain(|id, _| records.contains_key(id));
-            for (id, record) in records.iter().filter(|(id, _)| id.starts_with("u/")) {
+            for (id, record) in records
+                .iter()
+                .filter(|(id, _)| matches!(RecordId::parse(id), Some(RecordId::Startup(..))))
+            {
                 runs.entry(id.clone())
                     .or_insert_with(|| Run::from_record(record));
             }

@@ -11,10 +11,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use cabloy_crds::agent_status::{
     AppStatus, AwaitedPod, GuardStatus, Problem, ReceiverStatus, StartupStatus,
 };
-use cabloy_crds::history::{Row, STARTUP_PREFIX};
+use cabloy_crds::history::Row;
 use cabloy_crds::queue_report::QueueCounts;
 use cabloy_crds::redis_load::ServerLoad;
 use cabloy_crds::role_move::{RoleMove, RoleMoveProgress};
+use cabloy_crds::task_id::TaskId;
 use cabloy_engine::core::Core;
 use jiff::Timestamp;
 use tokio::sync::watch;
@@ -385,7 +386,7 @@ impl AgentState {
             pod: Some(self.identity.pod.clone()),
             ..row
         };
-        let name = format!("{STARTUP_PREFIX}{task}");
+        let name = TaskId::Startup(task).to_string();
         if let Some(loaded) = self.loaded() {
             self.history.add(loaded.file.history, name.into(), &row);
         }

@@ -21,8 +21,8 @@ use serde::Serialize;
 
 use crate::command_name;
 use crate::failure::Failure;
+use crate::lookup::{find, select};
 use crate::schedule::{Schedule, Sources};
-use crate::user_request::{find, select};
 
 /// State of an app.
 #[derive(Clone, Debug, PartialEq, Serialize)]

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
-use cabloy_crds::agent_status::TickResult;
-use cabloy_crds::history::STARTUP_PREFIX;
+use cabloy_crds::agent_status::FinishedRun;
+use cabloy_crds::task_id::TaskId;
 use clap::Args;
 use jiff::Timestamp;
 
@@ -85,7 +85,7 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
 /// # Errors
 /// There is no such schedule, or its leader cannot cancel runs.
 pub fn open_until(app: &App, name: &str) -> Result<Option<Timestamp>, Failure> {
-    if name.starts_with(STARTUP_PREFIX) {
+    if let TaskId::Startup(_) = TaskId::parse(name) {
         let message = "a startup task cannot be cancelled: undo its rollout, or delete its pod";
         return Err(Failure::Usage(message.to_owned()));
     }
@@ -107,7 +107,7 @@ pub fn open_until(app: &App, name: &str) -> Result<Option<Timestamp>, Failure> {
 }
 
 /// Returns the new results, once all runs that began up to `at` have ended.
-fn ended<'a>(before: &Schedule, now: &'a Schedule, at: Timestamp) -> Option<Vec<&'a TickResult>> {
+fn ended<'a>(before: &Schedule, now: &'a Schedule, at: Timestamp) -> Option<Vec<&'a FinishedRun>> {
     let was_open = |tick| before.runs.iter().any(|it| it.tick == tick);
     let is_open = now
         .runs

@@ -4,11 +4,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cabloy_crds::CabloyClusterSpec;
 use cabloy_crds::queue_report::QueueReport;
+use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
-    CabloyCluster,
-    agent_status::AgentStatus,
-    history::{History, STARTUP_PREFIX},
-    names::AGENT_PORT,
+    CabloyCluster, agent_status::AgentStatus, history::History, names::AGENT_PORT,
     object_names::CLUSTER_LABEL,
 };
 use cabloy_plan::StoredCluster;
@@ -287,15 +285,9 @@ impl Cluster {
     /// Reads a history from the leader, or from another agent.
     pub async fn history(&self, app: &App, name: &str) -> Result<History, String> {
         // The name becomes a part of a path of the API server.
-        let own = name.strip_prefix(STARTUP_PREFIX).unwrap_or(name);
-        let is_word = |word: &str| {
-            !word.is_empty()
-                && word
-                    .chars()
-                    .all(|it| it.is_ascii_alphanumeric() || it == '-')
-        };
-        // A dot separates a schedule from its shard.
-        if !own.split('.').all(is_word) {
+        let own = TaskId::parse(name).name();
+        if own.is_empty() || own.contains(|char: char| !char.is_ascii_alphanumeric() && char != '-')
+        {
             return Err(format!("{name:?} is no name of a schedule"));
         }
         self.ask_any(app, &format!("history/{name}")).await

@@ -23,14 +23,13 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use cabloy_agent::masters::memory::MemoryMaster;
 use cabloy_agent::telemetry::log_filter;
 use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::history::STARTUP_PREFIX;
+use cabloy_crds::task_id::TaskId;
 use clap::Args;
 use jiff::Timestamp;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, watch};
 use tokio::time::interval;
 
-pub use self::agents::read_history;
 use self::agents::{Agents, Shared};
 use self::laptop::{Laptop, Redis};
 use self::log::{Line, Log, whole_seconds};
@@ -42,7 +41,7 @@ use crate::schedule::Schedule;
 use crate::text::{harmless, local_zone};
 use crate::user_request::{self, UserRequest};
 use crate::web::Dashboard;
-use crate::web::source::{self, LaptopRequest, Source};
+use crate::web::source::{self, LaptopRequest, Source, read_history};
 
 /// Interval at which the agents are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -215,7 +214,7 @@ async fn with_answers(
         let name = if file.schedules.iter().any(|it| it.name == *subject) {
             subject.clone()
         } else if file.startups.iter().any(|it| it.name == *subject) {
-            format!("{STARTUP_PREFIX}{subject}")
+            TaskId::Startup(subject).to_string()
         } else {
             continue;
         };

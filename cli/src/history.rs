@@ -1,17 +1,17 @@
 //! `cabloy history`: lists the past runs of a schedule or a startup task.
 
-use cabloy_crds::history::{Ending, History, Row, STARTUP_PREFIX};
+use cabloy_crds::history::{History, Row, Verdict};
 use cabloy_crds::one_line::one_line;
-use cabloy_crds::shards::schedule_of;
+use cabloy_crds::task_id::TaskId;
 use clap::Args;
 use jiff::{Span, Timestamp, tz::TimeZone};
 
 use crate::app::App;
 use crate::cluster::{Cluster, ClusterArgs};
 use crate::failure::Failure;
+use crate::lookup::find;
 use crate::schedule::Schedule;
 use crate::text::{self, Output};
-use crate::user_request::find;
 
 /// Options of `cabloy history`.
 #[derive(Debug, Args)]
@@ -52,14 +52,15 @@ pub async fn run(args: HistoryArgs) -> Result<(), Failure> {
     let names = app
         .schedules
         .iter()
-        .flat_map(|it| [&it.name, schedule_of(&it.name)]);
+        .flat_map(|it| [&it.name, TaskId::parse(&it.name).name()]);
     let names = names.map(str::to_owned);
     let names: std::collections::BTreeSet<_> = names
-        .chain(tasks.map(|it| format!("{STARTUP_PREFIX}{it}")))
+        .chain(tasks.map(|it| TaskId::Startup(it).to_string()))
         .collect();
-    let known = if names.contains(&format!("{STARTUP_PREFIX}{name}")) && !names.contains(&name) {
+    let startup = TaskId::Startup(&name).to_string();
+    let known = if names.contains(&startup) && !names.contains(&name) {
         Err(Failure::Usage(format!(
-            "{name} is a startup task: write {STARTUP_PREFIX}{name}"
+            "{name} is a startup task: write {startup}"
         )))
     } else {
         find("schedule", names.iter().map(|it| (it.as_str(), ())), &name)
@@ -179,25 +180,25 @@ fn table(rows: &[Row], zone: &TimeZone) -> String {
 fn cells(row: &Row, zone: &TimeZone) -> Vec<String> {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let result = match row.result {
-        Ending::Done => "ok",
-        Ending::Failed => "FAILED",
-        Ending::Unknown => "UNKNOWN",
-        Ending::Missed => "MISSED",
-        Ending::Cancelled => "cancelled",
+        Verdict::Done => "ok",
+        Verdict::Failed => "FAILED",
+        Verdict::Unknown => "UNKNOWN",
+        Verdict::Missed => "MISSED",
+        Verdict::Cancelled => "cancelled",
     };
     let reason = match row.result {
-        Ending::Done => None,
-        Ending::Missed => Some(match row.ticks {
+        Verdict::Done => None,
+        Verdict::Missed => Some(match row.ticks {
             Some(ticks) => {
                 format!("{ticks} ticks up to this one: no agent could start them in time")
             }
             None => row.message.clone(),
         }),
-        Ending::Cancelled => Some(row.message.clone()),
-        Ending::Failed | Ending::Unknown => Some(format!("{}: {}", row.reason, row.message)),
+        Verdict::Cancelled => Some(row.message.clone()),
+        Verdict::Failed | Verdict::Unknown => Some(format!("{}: {}", row.reason, row.message)),
     };
     // The message of a failure has the start of the answer already.
-    let output = row.output.as_ref().filter(|_| row.result == Ending::Done);
+    let output = row.output.as_ref().filter(|_| row.result == Verdict::Done);
     let manual = row.trigger.as_ref().or(row.backfill.as_ref());
     let manual = manual.map(|id| format!("(manual run {id})"));
     let notes = [reason, output.map(|it| format!("answer: {it}")), manual];

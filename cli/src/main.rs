@@ -10,6 +10,7 @@ mod failure;
 mod fixtures;
 mod history;
 mod in_words;
+mod lookup;
 mod manifest;
 mod plan;
 mod queues;

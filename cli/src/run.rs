@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use cabloy_crds::agent_status::{StartupState, Verdict};
+use cabloy_crds::task_id::{TaskId, TaskRevision};
 use clap::Args;
 use jiff::{Timestamp, tz::TimeZone};
 use serde_json::json;
@@ -142,22 +143,22 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
 
 /// Returns the request for a schedule, or for `startup/<task>`.
 fn request(name: String, tick: Option<Timestamp>, id: String) -> Result<UserRequest, Failure> {
-    Ok(match (name.strip_prefix("startup/"), tick) {
-        (Some(_), Some(_)) => {
+    Ok(match (TaskId::parse(&name), tick) {
+        (TaskId::Startup(_), Some(_)) => {
             return Err(Failure::Usage(
                 "a startup task has no ticks: remove --tick".into(),
             ));
         }
-        (Some(task), None) => UserRequest::Startup {
+        (TaskId::Startup(task), None) => UserRequest::Startup {
             task: task.to_owned(),
             id,
         },
-        (None, Some(tick)) => UserRequest::Tick {
+        (_, Some(tick)) => UserRequest::Tick {
             schedule: name,
             tick,
             id,
         },
-        (None, None) => UserRequest::Run { schedule: name, id },
+        (_, None) => UserRequest::Run { schedule: name, id },
     })
 }
 
@@ -222,9 +223,7 @@ fn shard_progress(schedule: &Schedule, id: &str) -> Progress {
     if let Some(result) = results.find(|it| is_it(&it.trigger, &it.backfill)) {
         return match result.verdict {
             Verdict::Done => Progress::Done,
-            Verdict::Failed | Verdict::Unknown => {
-                Progress::Failed(format!("{}: {}", result.reason, result.message))
-            }
+            _ => Progress::Failed(format!("{}: {}", result.reason, result.message)),
         };
     }
     let mut runs = schedule.runs.iter();
@@ -237,7 +236,7 @@ fn shard_progress(schedule: &Schedule, id: &str) -> Progress {
 
 /// The revision of a repeated task ends with the id.
 fn startup_progress(app: &App, task: &str, id: &str) -> Progress {
-    let is_it = |revision: &str| revision.ends_with(&format!("~{id}"));
+    let is_it = |revision: &str| TaskRevision::parse(revision).rerun == Some(id);
     let task = app
         .startups
         .iter()

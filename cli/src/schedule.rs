@@ -2,7 +2,7 @@
 
 use cabloy_crds::{
     agent_config::Schedule as Plan,
-    agent_status::{MAX_RESULTS, MissedTicks, RunStatus, ScheduleStatus, TickResult},
+    agent_status::{FinishedRun, MAX_RESULTS, MissedTicks, RunStatus, ScheduleStatus, Verdict},
     duration::Duration,
     enums::Overlap,
     judge::{Evidence, Health, Judgement, judge},
@@ -49,11 +49,13 @@ pub struct Schedule {
     /// Number of ticks that wait for a run to finish.
     pub waiting: u64,
     /// Last results, newest first.
-    pub results: Vec<TickResult>,
+    pub results: Vec<FinishedRun>,
     /// Missed ticks between these results, newest first.
     pub missed_ticks: Vec<MissedTicks>,
     pub done: u64,
     pub failed: u64,
+    #[serde(skip_serializing_if = "cabloy_crds::is_default")]
+    pub cancelled: u64,
     pub skipped: u64,
     pub missed: u64,
 }
@@ -73,11 +75,18 @@ pub struct Settings {
 /// Entry among the last runs.
 #[derive(Clone, Copy, Debug)]
 pub enum Past<'a> {
-    Run(&'a TickResult),
+    Run(&'a FinishedRun),
     Missed(&'a MissedTicks),
 }
 
 impl Past<'_> {
+    pub fn verdict(self) -> Verdict {
+        match self {
+            Self::Run(run) => run.verdict,
+            Self::Missed(_) => Verdict::Missed,
+        }
+    }
+
     pub fn tick(self) -> Timestamp {
         match self {
             Self::Run(result) => result.tick,
@@ -133,6 +142,7 @@ impl Schedule {
                 ticks: 1,
                 done: facts.done,
                 failed: facts.failed,
+                cancelled: facts.cancelled,
             });
         }
         let is_stopped = [Health::Suspended, Health::Paused, Health::Disabled]
@@ -174,6 +184,7 @@ impl Schedule {
             missed_ticks: facts.missed_ticks,
             done: facts.done,
             failed: facts.failed,
+            cancelled: facts.cancelled,
             skipped: facts.skipped,
             missed: facts.missed,
         }
@@ -183,7 +194,8 @@ impl Schedule {
     pub fn past(&self) -> Vec<Past<'_>> {
         let mut past: Vec<_> = self.results.iter().map(Past::Run).collect();
         for missed in self.missed_ticks.iter().rev() {
-            let runs_since = (self.done + self.failed).saturating_sub(missed.done + missed.failed);
+            let runs_since =
+                (self.done + self.failed + self.cancelled).saturating_sub(missed.runs_before());
             let index = usize::try_from(runs_since).map_or(past.len(), |it| it.min(past.len()));
             past.insert(index, Past::Missed(missed));
         }

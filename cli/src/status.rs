@@ -1,6 +1,6 @@
 //! `cabloy status`: shows which schedule failed, why, and when the next one runs.
 
-use cabloy_crds::history::STARTUP_PREFIX;
+use cabloy_crds::task_id::TaskId;
 use clap::Args;
 use serde_json::json;
 
@@ -8,8 +8,8 @@ use crate::{
     app::App,
     cluster::ClusterArgs,
     failure::Failure,
+    lookup::find,
     text::{self, Output},
-    user_request::find,
 };
 
 /// Maximum number of agents that are asked.
@@ -58,7 +58,7 @@ pub async fn run(args: StatusArgs) -> Result<(), Failure> {
 
 /// Prints one schedule, or the startup task `startup/<name>`.
 fn print_one(app: &App, name: &str, args: &StatusArgs) -> Result<(), Failure> {
-    if let Some(name) = name.strip_prefix(STARTUP_PREFIX) {
+    if let TaskId::Startup(name) = TaskId::parse(name) {
         let task = find(
             "startup task",
             app.startups.iter().map(|it| (it.name.as_str(), it)),

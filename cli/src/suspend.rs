@@ -1,7 +1,8 @@
 //! `cabloy suspend` and `cabloy resume`: stop schedules and start them again, without an edit of the manifest.
 
 use anyhow::anyhow;
-use cabloy_crds::{CabloyCluster, shards};
+use cabloy_crds::CabloyCluster;
+use cabloy_crds::task_id::TaskId;
 use clap::Args;
 
 use crate::{
@@ -90,7 +91,7 @@ pub async fn resume(args: SuspendArgs) -> Result<(), Failure> {
 fn includes(names: &Names, name: &str) -> bool {
     match names {
         Names::All => true,
-        Names::These(names) => names.iter().any(|it| shards::selects(it, name)),
+        Names::These(names) => names.iter().any(|it| TaskId::parse(it).includes(name)),
     }
 }
 

@@ -2,12 +2,12 @@
 
 use std::{fmt::Write as _, io::Write as _, time::Duration};
 
+use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     agent_status::{MAX_RESULTS, ReceiverStatus, StartupState, Verdict},
     judge::Health,
     problem::ProblemKind,
     resource::StartupStatus,
-    shards::schedule_of,
 };
 use clap::ValueEnum;
 use jiff::{Timestamp, tz::TimeZone};
@@ -229,6 +229,7 @@ pub fn status(app: &App, zone: &TimeZone, command: &dyn Fn(&str) -> String) -> S
         let tick = time(run.result.tick, zone).replace('T', " ");
         let result = match run.result.verdict {
             Verdict::Done => "ok".to_owned(),
+            Verdict::Cancelled => "cancelled".to_owned(),
             _ => format!("FAILED {}: {}", run.result.reason, run.result.message),
         };
         let text = format!("{tick}, renamed or removed during the run: {result}");
@@ -315,8 +316,9 @@ fn schedules(schedules: &[Schedule], now: Timestamp) -> String {
     let last = format!("LAST {MAX_RESULTS}");
     let titles = ["SCHEDULE", "RUNS", "LAST", "RESULT", "NEXT", &last];
     let mut rows = vec![titles.map(str::to_owned).to_vec()];
-    let groups =
-        schedules.chunk_by(|one, other| schedule_of(&one.name) == schedule_of(&other.name));
+    let groups = schedules.chunk_by(|one, other| {
+        TaskId::parse(&one.name).name() == TaskId::parse(&other.name).name()
+    });
     rows.extend(groups.filter_map(|shards| row_of_shards(shards, now)));
     table(&rows)
 }
@@ -328,7 +330,7 @@ fn row_of_shards(shards: &[Schedule], now: Timestamp) -> Option<Vec<String>> {
     let worst = shards.iter().find(|it| it.judgement.health == health)?;
     let mut cells = row(worst, now);
     if shards.len() > 1 {
-        schedule_of(&worst.name).clone_into(&mut cells[0]);
+        TaskId::parse(&worst.name).name().clone_into(&mut cells[0]);
         let ok = states().filter(|it| *it == Health::Ok).count();
         let open = shards.iter().filter(|it| it.is_open()).count();
         cells[3] = match (health, open) {
@@ -457,19 +459,17 @@ pub fn startup(task: &StartupStatus) -> Vec<String> {
         StartupState::Done => "ok",
         StartupState::Failed => "FAILED",
     };
-    vec![format!("startup/{}", task.name), state.to_owned()]
+    vec![TaskId::Startup(&task.name).to_string(), state.to_owned()]
 }
 
 /// Returns one character for a run or a missed tick.
 fn mark(past: Past<'_>) -> char {
-    let Past::Run(result) = past else {
-        return '!';
-    };
-    match result.verdict {
+    match past.verdict() {
+        Verdict::Missed => '!',
         Verdict::Done => '.',
         Verdict::Unknown => '?',
-        Verdict::Failed if result.has_failed() => 'x',
-        Verdict::Failed => '-',
+        Verdict::Failed => 'x',
+        Verdict::Cancelled => '-',
     }
 }
 

@@ -5,17 +5,18 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use anyhow::anyhow;
+use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyCluster,
     agent_config::Schedule as Plan,
     object_names::{BACKFILL, CANCEL, PAUSED, RERUN, REWIND, SUSPEND, TRIGGER},
     resource::Schedule,
-    shards::{schedule_of, selects},
 };
 use cabloy_engine::schedule::Timetable;
 use jiff::{Timestamp, ToSpan as _, civil::DateTime, tz::TimeZone};
 use kube::ResourceExt as _;
 
+use crate::lookup::{find, select};
 use crate::{app::validated, failure::Failure, schedule::next_ticks, text};
 
 /// Format of the time in an id.
@@ -184,7 +185,7 @@ pub fn edit(
                 schedule(name)?;
             }
             let mut suspended = suspended(cluster);
-            suspended.retain(|it| !names.iter().any(|name| selects(name, it)));
+            suspended.retain(|it| !names.iter().any(|name| TaskId::parse(name).includes(it)));
             names_edit(cluster, &suspended)
         }
     };
@@ -210,46 +211,6 @@ fn check(cluster: &CabloyCluster, edit: &Edit, now: Timestamp) -> Result<(), Fai
         Some(refusal) => Err(Failure::Usage(refusal.to_string())),
         None => Ok(()),
     }
-}
-
-/// Returns the item called `name`.
-pub fn find<'a, T>(
-    kind: &str,
-    items: impl Iterator<Item = (&'a str, T)>,
-    name: &str,
-) -> Result<T, Failure> {
-    let mut names = Vec::new();
-    for (known, item) in items {
-        if known == name {
-            return Ok(item);
-        }
-        names.push(known);
-    }
-    Err(Failure::Usage(if names.is_empty() {
-        format!("the app has no {kind}")
-    } else {
-        let instead = cabloy_plan::instead(name, names);
-        format!("there is no {kind} {name:?}: {instead}")
-    }))
-}
-
-/// Returns the schedule called `name`, or all its shards. The list is never empty.
-pub fn select<'a, T>(
-    items: impl Iterator<Item = (&'a str, T)>,
-    name: &str,
-) -> Result<Vec<T>, Failure> {
-    let (found, others): (Vec<_>, Vec<_>) = items.partition(|(known, _)| selects(name, known));
-    if found.is_empty() {
-        // Shards are listed only for a person who has asked for one.
-        let is_meant = |known: &str| schedule_of(known) == schedule_of(name);
-        let mut names: Vec<_> = others
-            .iter()
-            .map(|(it, _)| if is_meant(it) { *it } else { schedule_of(it) })
-            .collect();
-        names.dedup();
-        find("schedule", names.into_iter().map(|it| (it, ())), name)?;
-    }
-    Ok(found.into_iter().map(|(_, item)| item).collect())
 }
 
 fn check_tick(schedule: &Plan, tick: Timestamp, now: Timestamp) -> Result<(), Failure> {
@@ -347,7 +308,7 @@ fn suspended(cluster: &CabloyCluster) -> BTreeSet<String> {
     let names = cluster.spec.schedules.iter().flat_map(Schedule::names);
     let written: BTreeSet<_> = parts(cluster, SUSPEND).collect();
     let is_written = |name: &String| {
-        [ALL, name, schedule_of(name)]
+        [ALL, name, TaskId::parse(name).name()]
             .iter()
             .any(|it| written.contains(it))
     };
@@ -369,7 +330,7 @@ fn names_edit(cluster: &CabloyCluster, suspended: &BTreeSet<String>) -> Edit {
     let shards = suspended
         .iter()
         .map(String::as_str)
-        .filter(|it| !whole.contains(schedule_of(it)));
+        .filter(|it| !whole.contains(TaskId::parse(it).name()));
     Edit {
         annotation: SUSPEND,
         value: if is_all {

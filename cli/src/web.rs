@@ -7,6 +7,7 @@
 mod access;
 mod cache;
 mod frame;
+mod parts;
 mod past;
 mod queues;
 mod routes;

@@ -14,6 +14,7 @@ pub use self::resource::{Former, task_text};
 #[cfg(feature = "crd")]
 pub(crate) use self::resource::{add_to_schema, upgrade, verdict};
 use crate::model::problem::{ConditionType, ProblemKind};
+use crate::model::task_id::TaskId;
 use crate::reports::agent_status::{AgentStatus, ScheduleStatus};
 
 /// Returns whether an agent is of 0.1.0-alpha.2 or earlier.
@@ -52,8 +53,8 @@ pub fn reports(leader: &AgentStatus) -> BTreeMap<&str, ScheduleStatus> {
     let mut reports: BTreeMap<_, _> = reports.map(|it| (it.name.as_str(), it.clone())).collect();
     let problems = leader.problems.iter();
     for problem in problems.filter(|it| it.reason == ProblemKind::ScheduleDisabled) {
-        let name = problem.path.as_deref().unwrap_or_default();
-        if let Some(report) = reports.get_mut(name.trim_start_matches("schedules.")) {
+        let task = problem.path.as_deref().and_then(TaskId::from_path);
+        if let Some(report) = task.and_then(|task| reports.get_mut(&*task.to_string())) {
             report.disabled = true;
         }
     }
@@ -72,7 +73,7 @@ pub(crate) fn missed_tick(report: &ScheduleStatus, suspect: Timestamp) -> Option
 pub(crate) fn report(
     next_tick: Option<&str>,
     paused: Option<bool>,
-    last: Option<crate::reports::agent_status::TickResult>,
+    last: Option<crate::reports::agent_status::FinishedRun>,
 ) -> ScheduleStatus {
     ScheduleStatus {
         next: next_tick.and_then(|next| next.parse().ok()),
@@ -370,8 +371,8 @@ mod resource {
     use serde_json::{Value, json};
 
     use super::{GENERATION, NO_CALL_LIMIT, RENAMES, Rename, SCOPE, is_format_1, select};
+    use crate::model::finished_run::ReportedVerdict;
     use crate::model::names::{AGENT_PORT, DEFAULT_CONNECTION};
-    use crate::reports::agent_status::Verdict;
 
     /// Start of the description of each former field.
     const DEPRECATED: &str = "Deprecated:";
@@ -494,10 +495,10 @@ mod resource {
     /// Reads `lastResult` of a schedule's status. Format 1 appended the reason, as in `Failed: ServerError`.
     pub(crate) fn verdict<'de, D: Deserializer<'de>>(
         deserializer: D,
-    ) -> Result<Option<Verdict>, D::Error> {
+    ) -> Result<Option<ReportedVerdict>, D::Error> {
         let text = Option::<String>::deserialize(deserializer)?;
         let word = text.as_deref().and_then(|text| text.split(':').next());
-        word.map(|word| Verdict::deserialize(word.into_deserializer()))
+        word.map(|word| ReportedVerdict::deserialize(word.into_deserializer()))
             .transpose()
     }
 

@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::former;
 use crate::model::problem::ProblemKind;
-use crate::reports::agent_status::{MAX_RESULTS, ScheduleStatus, TickResult, Verdict};
+use crate::reports::agent_status::{FinishedRun, MAX_RESULTS, ScheduleStatus, Verdict};
 
 /// Maximum delay of a tick that is not overdue. It covers a change of the leader, and small differences of clocks.
 pub const TOLERANCE: SignedDuration = SignedDuration::from_secs(30);
@@ -322,7 +322,7 @@ fn off_time(name: &str, report: &ScheduleStatus, now: Timestamp) -> Option<Judge
 /// Returns the latest missed tick, unless a run has succeeded or failed since.
 fn missed_tick(report: &ScheduleStatus, stored: Option<&Stored>) -> Option<Timestamp> {
     if let Some(missed) = report.missed_ticks.first() {
-        let has_failed = report.last_result().is_some_and(TickResult::has_failed);
+        let has_failed = report.last_result().is_some_and(FinishedRun::has_failed);
         let has_failed_since = has_failed && report.failed > missed.failed;
         return (missed.done == report.done && !has_failed_since).then_some(missed.last);
     }
@@ -336,10 +336,10 @@ fn missed_tick(report: &ScheduleStatus, stored: Option<&Stored>) -> Option<Times
 }
 
 /// Returns the judgement of a schedule whose last run did not succeed.
-fn failed(name: &str, last: &TickResult) -> Judgement {
+fn failed(name: &str, last: &FinishedRun) -> Judgement {
     let (health, kind) = match last.verdict {
         Verdict::Unknown => (Health::Unknown, ProblemKind::TickUnknown),
-        Verdict::Done | Verdict::Failed => (Health::Failed, ProblemKind::TickFailed),
+        _ => (Health::Failed, ProblemKind::TickFailed),
     };
     let message = format!("{name} at {}: {}: {}", last.tick, last.reason, last.message);
     Judgement {

@@ -16,9 +16,10 @@ mod syntax;
 
 pub use files::{agent_config, format, master_sets};
 pub use model::{
-    condition, enums, names, object_names, problem, redis_client, retry, role_move, shards,
+    condition, enums, finished_run, names, object_names, problem, redis_client, retry, role_move,
+    task_id,
 };
 pub use reports::{agent_status, history, queue_report, redis_load};
 #[cfg(feature = "crd")]
 pub use resource::{CabloyCluster, CabloyClusterSpec, CabloyClusterStatus};
-pub use syntax::{cron, digest, duration, json_text, one_line, request_path, workdays};
+pub use syntax::{cron, digest, duration, is_default, json_text, one_line, request_path, workdays};

@@ -2,10 +2,11 @@
 
 pub mod condition;
 pub mod enums;
+pub mod finished_run;
 pub mod names;
 pub mod object_names;
 pub mod problem;
 pub mod redis_client;
 pub mod retry;
 pub mod role_move;
-pub mod shards;
+pub mod task_id;

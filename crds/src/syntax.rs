@@ -7,3 +7,8 @@ pub mod json_text;
 pub mod one_line;
 pub mod request_path;
 pub mod workdays;
+
+/// Returns whether a field has its default and can be omitted.
+pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}

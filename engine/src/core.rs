@@ -43,16 +43,18 @@ use rustc_hash::FxHashMap;
 
 use self::claims::Claims;
 use self::concurrency_limit::{ConcurrencyLimit, Lane};
-pub use self::events::{Action, CallRequest, EngineUpdate, Event, Kind, Success};
+pub use self::events::{Action, EngineUpdate, Event, Success};
 use self::removed::RemovedRuns;
 use self::runner_selection::Roster;
 use self::saves::PendingSaves;
 use self::startups::Startup;
 use self::timers::{Timers, WakeKey};
 use crate::any_pod::{self, Member};
+pub use crate::call::{CallRequest, Kind};
+use crate::record_id::RecordId;
 use crate::runs::{Outcome, Run, saturating_add};
 use crate::safeguards::{Rule, Rules};
-use crate::schedule::{ActiveSchedule, schedule_of};
+use crate::schedule::ActiveSchedule;
 use crate::startup::{RuntimeEnvironment, StartupPlan};
 
 /// Id of a write to the ledger. The core chooses it.
@@ -328,7 +330,7 @@ impl Core {
 
     /// Returns the schedule or task of the run `id`, if the files contain it.
     fn key_of(&self, id: &str) -> Option<WakeKey> {
-        if let Some(name) = schedule_of(id) {
+        if let Some(name) = RecordId::schedule_of_run(id) {
             return Some(WakeKey::Schedule(name.into()));
         }
         let (name, _) = self.startups.iter().find(|(_, it)| it.run.id == id)?;

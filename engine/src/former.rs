@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::agent_config::Schedule;
-use cabloy_crds::agent_status::TickResult;
+use cabloy_crds::agent_status::FinishedRun;
 use cabloy_crds::{digest, former};
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
@@ -14,7 +14,7 @@ use serde_json::Value;
 /// Parts of a schedule's state that format 1 stored in another way.
 #[derive(Deserialize)]
 struct State {
-    results: Vec<TickResult>,
+    results: Vec<FinishedRun>,
     /// Only format 1 has this field.
     #[serde(rename = "settled")]
     _settled: Timestamp,
@@ -27,7 +27,7 @@ struct State {
 pub(crate) struct FormerState<T> {
     /// Fields that have not changed.
     pub state: T,
-    pub results: Vec<TickResult>,
+    pub results: Vec<FinishedRun>,
     /// Waiting ticks that only some tenants lack. They count as missed: a run would repeat the work of the others.
     pub missed: Vec<Timestamp>,
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AwaitedPod, StartupStatus};
 use cabloy_crds::enums::StartupRun;
+use cabloy_crds::finished_run::FinishedRun;
 use cabloy_crds::history::Row;
 use cabloy_redlock::Candidacy;
 use cabloy_redlock::record::Record;
@@ -18,9 +19,7 @@ use jiff::Timestamp;
 
 use crate::core::{CallRequest, Kind};
 use crate::history;
-use crate::runs::{
-    Attempt, NextStep, Outcome, OutcomeKind, Run, RunSummary, saturating_add, truncate_to_ms,
-};
+use crate::runs::{Attempt, NextStep, Outcome, OutcomeKind, Run, saturating_add, truncate_to_ms};
 use crate::safeguards::{Rule, Rules};
 use crate::startup::{RuntimeEnvironment, StartupPlan, Task};
 
@@ -163,7 +162,7 @@ impl StartupGate {
         nonce: &str,
         outcome: Option<Outcome>,
         now: Timestamp,
-    ) -> Option<(RunSummary, Row)> {
+    ) -> Option<(FinishedRun, Row)> {
         let run = self.runs.get_mut(id)?;
         match outcome {
             Some(outcome) => run.finish_attempt(nonce, outcome),
@@ -172,7 +171,7 @@ impl StartupGate {
         let task = self.plan.tasks.iter().find(|task| task.id() == id)?;
         match run.next(&task.policy(), now) {
             NextStep::Finished(summary) => {
-                let row = history::of_startup(run, "", &summary, now);
+                let row = history::of_startup(run, "", &summary);
                 Some((summary, row))
             }
             NextStep::Claim(_) | NextStep::Wait(_) | NextStep::ReadLedger | NextStep::InFlight => {

@@ -1,9 +1,10 @@
 //! Rows of the history. The agent stores them beside the ledger, and no decision depends on them.
 
-use cabloy_crds::history::{Ending, Row};
+use cabloy_crds::finished_run::FinishedRun;
+use cabloy_crds::history::{Row, Verdict};
 use jiff::Timestamp;
 
-use crate::runs::{DEADLINE_EXCEEDED, Run, RunSummary, elapsed, truncate_to_ms};
+use crate::runs::{DEADLINE_EXCEEDED, Run, elapsed, truncate_to_ms};
 
 /// Maximum number of missed ticks in a row that each get a row. More share one, so that they push no failures out.
 pub(crate) const MAX_MISSED_ROWS: usize = 10;
@@ -29,18 +30,14 @@ pub(crate) fn with_attempt(row: Row, run: &Run) -> Row {
     }
 }
 
-/// Returns the row of a startup task that has finished at `now`.
+/// Returns the row of a startup task that has finished.
 #[must_use]
-pub fn of_startup(run: &Run, revision: &str, summary: &RunSummary, now: Timestamp) -> Row {
+pub fn of_startup(run: &Run, revision: &str, finished: &FinishedRun) -> Row {
     let row = Row {
         revision: (!revision.is_empty()).then(|| revision.to_owned()),
-        attempts: summary.attempts,
-        reason: summary.reason.clone(),
-        message: summary.message.clone(),
-        ..Row::new(
-            Ending::of(summary.verdict, summary.cancelled),
-            truncate_to_ms(now),
-        )
+        tick: None,
+        end: truncate_to_ms(finished.at),
+        ..finished.into()
     };
     with_attempt(row, run)
 }

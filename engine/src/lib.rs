@@ -7,16 +7,19 @@
 //! * [`gate`]: the startup tasks of a pod, and when the pod becomes ready
 //! * [`schedule`], [`startup`] and [`runs`]: the next step of one schedule, startup task or run
 //! * [`any_pod`]: runs on other pods than the leader's
+//! * [`record_id`]: the names of records in the ledger
 //! * [`history`]: the rows that describe finished runs
 //! * [`result_write`]: records results, even after the term has ended
 //! * [`recovery`]: recovers calls that a former process of the agent has started
 //! * [`safeguards`]: the safety rules, which a simulator can remove one by one
 
 pub mod any_pod;
+mod call;
 pub mod core;
 mod former;
 pub mod gate;
 pub mod history;
+pub mod record_id;
 pub mod recovery;
 pub mod result_write;
 pub mod runs;

@@ -18,9 +18,9 @@ use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 
 use crate::core::{CallRequest, Kind};
+use crate::record_id::RecordId;
 use crate::runs::{Attempt, ClaimData, Run};
 use crate::safeguards::{Rule, Rules};
-use crate::schedule::parse_id;
 use crate::startup::{RuntimeEnvironment, StartupPlan, Task};
 
 /// A process of an agent.
@@ -100,7 +100,7 @@ fn start(
         nonce: record.nonce.clone(),
         deadline,
     };
-    if let Some((name, _)) = parse_id(&record.id) {
+    if let Some((name, _)) = RecordId::parse_run(&record.id) {
         let schedule = file.schedules.iter().find(|it| it.name == name)?;
         return CallRequest::of_schedule(&record.id, schedule, attempt, at);
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::Retry;
 use cabloy_crds::agent_status::{AwaitedPod, Verdict};
 use cabloy_crds::enums::OnTimeout;
+use cabloy_crds::finished_run::{CANCELLED, FinishedRun};
 use cabloy_crds::retry::granted_delay_ms;
 use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;
@@ -103,7 +104,9 @@ impl Outcome {
 
     /// Returns the verdict of a run that ends with this failed attempt.
     fn failure(&self) -> Verdict {
-        if [UNCLEAR_ANSWER, UNREADABLE_RESULT].contains(&self.reason.as_str()) {
+        if self.kind == OutcomeKind::Cancelled {
+            Verdict::Cancelled
+        } else if [UNCLEAR_ANSWER, UNREADABLE_RESULT].contains(&self.reason.as_str()) {
             Verdict::Unknown
         } else {
             Verdict::Failed
@@ -139,7 +142,7 @@ impl Outcome {
     pub fn cancelled(at: Timestamp) -> Self {
         Self {
             kind: OutcomeKind::Cancelled,
-            reason: "Cancelled".to_owned(),
+            reason: CANCELLED.to_owned(),
             message: "a later tick fell due".to_owned(),
             retry_after_ms: None,
             at,
@@ -212,24 +215,7 @@ pub enum NextStep {
     /// Wait for the claim in flight, or for this agent's own call.
     InFlight,
     /// The run is finished.
-    Finished(RunSummary),
-}
-
-/// Result of a finished run.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RunSummary {
-    /// Done, failed or unknown.
-    pub verdict: Verdict,
-    /// Reason of the failure in `CamelCase`. Empty if the run is done.
-    pub reason: String,
-    /// Message of the app, shortened.
-    pub message: String,
-    /// Number of attempts.
-    pub attempts: u32,
-    /// Whether the app wants no further ticks.
-    pub disabled: bool,
-    /// Whether a person or a later tick cancelled the run.
-    pub cancelled: bool,
+    Finished(FinishedRun),
 }
 
 impl Run {
@@ -315,13 +301,12 @@ impl Run {
         };
         let tries = attempt.number.saturating_sub(self.unstarted);
         let again = tries <= policy.retry.limit;
-        let over = |verdict, reason: &str, message: &str| RunSummary {
+        let over = |verdict, reason: &str, message: &str| FinishedRun {
             verdict,
             reason: reason.to_owned(),
             message: message.to_owned(),
             attempts: attempt.number,
-            disabled: false,
-            cancelled: false,
+            ..FinishedRun::done(now)
         };
         match stage {
             // The call ends at its deadline by itself, even if the time of day changes.
@@ -373,29 +358,24 @@ impl Run {
                         NextStep::Claim(attempt.number + 1)
                     }
                 }
-                kind => NextStep::Finished(RunSummary {
-                    disabled: kind == OutcomeKind::Disabled,
-                    cancelled: kind == OutcomeKind::Cancelled,
-                    ..over(outcome.failure(), &outcome.reason, &outcome.message)
-                }),
+                _ => NextStep::Finished(over(outcome.failure(), &outcome.reason, &outcome.message)),
             },
         }
     }
 
     /// Returns the summary of this run if it is cancelled now.
     #[must_use]
-    pub fn cancelled(&self) -> RunSummary {
+    pub fn cancelled(&self, now: Timestamp) -> FinishedRun {
         let Outcome {
             reason, message, ..
-        } = Outcome::cancelled(Timestamp::UNIX_EPOCH);
+        } = Outcome::cancelled(now);
         let attempts = self.attempt().map_or(0, |attempt| attempt.number);
-        RunSummary {
-            verdict: Verdict::Failed,
+        FinishedRun {
+            verdict: Verdict::Cancelled,
             reason,
             message,
             attempts,
-            disabled: false,
-            cancelled: true,
+            ..FinishedRun::done(now)
         }
     }
 
@@ -769,10 +749,10 @@ mod tests {
             panic!("the run has finished")
         };
         assert_eq!(
-            (summary.verdict, &*summary.reason, summary.cancelled),
-            (Verdict::Failed, "Cancelled", true)
+            (summary.verdict, &*summary.reason),
+            (Verdict::Cancelled, "Cancelled")
         );
-        assert_eq!(summary, run.cancelled());
+        assert_eq!(summary, run.cancelled(summary.at));
     }
 
     #[test]

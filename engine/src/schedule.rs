@@ -3,7 +3,6 @@
 //! The caller passes the time and executes the actions of [`ActiveSchedule::step`].
 //!
 //! * `timetable`: calculates ticks
-//! * `run_key`: identifies runs, and names their records
 //! * `state`: the persistent state of a schedule
 //! * `catch_up`: ticks that no agent ran in time
 //! * `overlap`: ticks that are due while another run is open
@@ -15,7 +14,7 @@ mod catch_up;
 mod manual;
 mod overlap;
 mod rewind;
-mod run_key;
+
 mod settings;
 mod state;
 mod status;
@@ -25,7 +24,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::{Cancel, Schedule, Target};
-use cabloy_crds::agent_status::{TickResult, Verdict};
+use cabloy_crds::agent_status::{FinishedRun, Verdict};
 use cabloy_crds::digest;
 use cabloy_crds::enums::{Overlap, RunOn};
 use cabloy_crds::history::Row;
@@ -33,12 +32,11 @@ use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 use litemap::LiteMap;
 
-use crate::runs::{ClaimData, NextStep, Policy, Run, RunSummary, saturating_add, truncate_to_ms};
+use crate::runs::{ClaimData, NextStep, OutcomeKind, Policy, Run, saturating_add, truncate_to_ms};
 use crate::safeguards::{Rule, Rules};
 use crate::{former, history};
 
-pub(crate) use run_key::schedule_of;
-pub use run_key::{RunKey, parse_id, run_id, state_id};
+pub use crate::record_id::RunKey;
 pub(crate) use settings::Settings;
 pub use state::ScheduleState;
 pub(crate) use timetable::Timetables;
@@ -63,7 +61,7 @@ pub enum Action {
     /// The run with this id is finished. Its record can be deleted after the schedule's state is saved.
     DeleteRecord(String),
     /// A run has finished. This is for metrics and logs.
-    Finished(Box<TickResult>),
+    Finished(Box<FinishedRun>),
     /// Ticks were skipped because an earlier run was still open.
     Skipped(u64),
     /// Ticks were missed because no agent could run them in time.
@@ -359,7 +357,7 @@ impl ActiveSchedule {
     }
 
     fn open_run(&mut self, run_key: RunKey, now: Timestamp) {
-        let run = Run::new(run_id(&self.schedule.name, &run_key)).with_rules(self.rules);
+        let run = Run::new(run_key.record_id(&self.schedule.name)).with_rules(self.rules);
         self.open.insert(run_key, Box::new(OpenRun::new(run, now)));
     }
 
@@ -395,10 +393,10 @@ impl ActiveSchedule {
             };
             let mut summary = summary.clone();
             let request = open.cancel_request(&self.schedule);
-            if let Some(request) = request.filter(|_| summary.cancelled) {
+            if let Some(request) = request.filter(|_| summary.is_cancelled()) {
                 summary.message = request.message();
             }
-            let result = self.record_result(run_key, summary, &open, now);
+            let result = self.record_result(run_key, summary, &open);
             self.rows
                 .push(history::with_attempt(Row::from(&result), &open.run));
             actions.push(Action::Finished(Box::new(result)));
@@ -411,23 +409,22 @@ impl ActiveSchedule {
     fn record_result(
         &mut self,
         run_key: &RunKey,
-        summary: RunSummary,
+        summary: FinishedRun,
         open: &OpenRun,
-        now: Timestamp,
-    ) -> TickResult {
-        let (verdict, disabled, cancelled) = (summary.verdict, summary.disabled, summary.cancelled);
+    ) -> FinishedRun {
+        let last_outcome = open.run.outcome().map(|outcome| outcome.kind);
         let origin = open.run.origin().filter(|_| self.schedule.is_spread());
-        let result = TickResult {
+        let result = FinishedRun {
             pod: origin.map(|(_, pod)| pod.to_owned()),
-            ..run_key.result(summary, open.opened_at, now)
+            ..run_key.result(summary, open.opened_at)
         };
         self.state.add(result.clone());
         self.finish_manual_run(run_key);
         self.unsaved = true;
-        if disabled {
+        if last_outcome == Some(OutcomeKind::Disabled) {
             self.state.disabled = Some(digest(&self.schedule));
         }
-        if self.schedule.pause_on_failure && verdict != Verdict::Done && !cancelled {
+        if self.schedule.pause_on_failure && result.has_failed() {
             self.state.paused = Some(digest(&self.schedule));
         }
         if self.state.disabled.is_some() || self.state.paused.is_some() {
@@ -444,16 +441,12 @@ impl ActiveSchedule {
     /// Records that the saved state could not be read. Ticks may be lost, so the schedule needs attention.
     pub fn state_was_unreadable(&mut self, error: &str, now: Timestamp) {
         let now = truncate_to_ms(now);
-        self.state.add(TickResult {
-            tick: now,
-            trigger: None,
-            backfill: None,
+        self.state.add(FinishedRun {
             verdict: Verdict::Unknown,
             reason: "UnreadableState".to_owned(),
             message: format!("its saved state cannot be read, so it starts again: {error}"),
             attempts: 0,
-            at: now,
-            pod: None,
+            ..FinishedRun::done(now)
         });
     }
 
@@ -594,17 +587,17 @@ impl OpenRun {
     }
 
     /// Returns the summary if the run is finished at `now`. A cancelled run is finished when no attempt is running.
-    fn summary(&self, policy: &Policy, now: Timestamp) -> Option<RunSummary> {
+    fn summary(&self, policy: &Policy, now: Timestamp) -> Option<FinishedRun> {
         match self.run.next(policy, now) {
             NextStep::Finished(summary)
                 if self.is_cancelled && summary.verdict == Verdict::Unknown =>
             {
-                Some(self.run.cancelled())
+                Some(self.run.cancelled(now))
             }
             NextStep::Finished(summary) => Some(summary),
-            NextStep::Claim(_) if self.is_cancelled => Some(self.run.cancelled()),
+            NextStep::Claim(_) if self.is_cancelled => Some(self.run.cancelled(now)),
             NextStep::Wait(_) if self.is_cancelled && self.run.running().is_none() => {
-                Some(self.run.cancelled())
+                Some(self.run.cancelled(now))
             }
             NextStep::Claim(_) | NextStep::Wait(_) | NextStep::ReadLedger | NextStep::InFlight => {
                 None

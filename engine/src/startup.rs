@@ -10,6 +10,7 @@ use cabloy_crds::agent_status::{StartupState, StartupStatus};
 use cabloy_crds::enums::{Gate, OnTimeout, StartupRun};
 use jiff::Timestamp;
 
+use crate::record_id::RecordId;
 use crate::runs::{NextStep, Policy, Run};
 use crate::safeguards::{Rule, Rules};
 
@@ -52,8 +53,10 @@ impl Task {
     #[must_use]
     pub fn id(&self) -> String {
         match self.startup.run {
-            StartupRun::OncePerRevision => record_id(&self.startup.name, &self.revision),
-            StartupRun::OncePerPod => format!("i/{}", self.startup.name),
+            StartupRun::OncePerRevision => {
+                RecordId::Startup(&self.startup.name, &self.revision).to_string()
+            }
+            StartupRun::OncePerPod => RecordId::PodStartup(&self.startup.name).to_string(),
         }
     }
 
@@ -117,12 +120,6 @@ impl Task {
             message,
         }
     }
-}
-
-/// Returns the record id of a task that runs once per revision.
-#[must_use]
-pub fn record_id(task: &str, revision: &str) -> String {
-    format!("u/{task}/{revision}")
 }
 
 /// Adds a revision to the file if there is no operator. All tasks that run once per revision belong to it.

@@ -356,7 +356,7 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::agent_status::{ElectionStatus, TickResult, Verdict};
+    use cabloy_crds::agent_status::{ElectionStatus, FinishedRun, Verdict};
     use http_body_util::Full;
     use serde_json::json;
 
@@ -364,7 +364,7 @@ mod tests {
 
     /// Returns an answer with `count` results of a schedule.
     fn answer(leading: bool, count: usize) -> Full<Bytes> {
-        let tick = TickResult {
+        let tick = FinishedRun {
             pod: None,
             tick: jiff::Timestamp::UNIX_EPOCH,
             trigger: None,

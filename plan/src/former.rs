@@ -1,15 +1,13 @@
 //! Forms of release 0.1.0-alpha.1 (format 1), and the lease of 0.1.0-alpha.2. No other file of this crate knows them.
 
 use cabloy_crds::{
+    agent_status::AgentStatus,
     former::{is_before_alpha_3, is_format_1},
     names::BOOT_FILE,
     object_names::CLAIMED_BY,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
-
-use crate::injected_fields::InjectedFields;
-use crate::observed::{ObservedState, PollResult};
 
 /// Default lease up to 0.1.0-alpha.2, in milliseconds.
 const LONG_TTL_MS: u64 = 10_000;
@@ -31,19 +29,21 @@ fn has_format_1(boot: &ConfigMap) -> bool {
 }
 
 /// Finds the injected fields of a pod template by their names. A boot `ConfigMap` of format 1 does not list them.
+/// `by_names` learns whether the `preStop` hook is ours, and finds the fields of the present format.
 pub(crate) fn injected_fields(
     template: &Value,
     boot: Option<&ConfigMap>,
-) -> Option<InjectedFields> {
+    by_names: impl Fn(bool) -> Value,
+) -> Option<Value> {
     let pause = &template["metadata"]["annotations"][PAUSE];
     let mut volumes = template["spec"]["volumes"].as_array().into_iter().flatten();
     let no_token = volumes.find(|it| it["name"] == NO_TOKEN_VOLUME);
     if !boot.map_or(!pause.is_null() || no_token.is_some(), has_format_1) {
         return None;
     }
-    let mut fields = InjectedFields::by_names(template, |_| !pause.is_null());
-    fields.0["metadata"]["annotations"][PAUSE] = pause.clone();
-    fields.0["spec"]["volumes"]
+    let mut fields = by_names(!pause.is_null());
+    fields["metadata"]["annotations"][PAUSE] = pause.clone();
+    fields["spec"]["volumes"]
         .as_array_mut()?
         .extend(no_token.cloned());
     Some(fields)
@@ -51,11 +51,12 @@ pub(crate) fn injected_fields(
 
 /// Returns the former default lease while an agent of that time may run. Such an agent waits only a twentieth of the
 /// lease for Redis, so the short one would stop the schedules of an app whose Redis is distant.
-pub(crate) fn default_ttl_ms(found: &ObservedState) -> Option<u64> {
-    let answers = || found.reports.values().map(PollResult::status);
-    let is_unknown = found.reports.is_empty() || answers().any(|answer| answer.is_none());
-    let present = found.agent_file.as_ref().map(|file| file.election.ttl_ms);
-    let may_run =
-        answers().flatten().any(is_before_alpha_3) || is_unknown && present == Some(LONG_TTL_MS);
+pub(crate) fn default_ttl_ms(
+    answers: &[Option<&AgentStatus>],
+    present: Option<u64>,
+) -> Option<u64> {
+    let is_unknown = answers.is_empty() || answers.contains(&None);
+    let may_run = answers.iter().copied().flatten().any(is_before_alpha_3)
+        || is_unknown && present == Some(LONG_TTL_MS);
     may_run.then_some(LONG_TTL_MS)
 }

@@ -37,7 +37,12 @@ impl InjectedFields {
     pub fn of(live: &LiveWorkload, boot: Option<&ConfigMap>) -> Option<Self> {
         let template = &live.0["spec"]["template"];
         boot.and_then(Self::read)
-            .or_else(|| former::injected_fields(template, boot))
+            .or_else(|| {
+                former::injected_fields(template, boot, |is_ours| {
+                    Self::by_names(template, |_| is_ours).0
+                })
+                .map(Self)
+            })
             .or_else(|| {
                 live.boot()
                     .map(|_| Self::by_names(template, |it| live.has_our_hook(it)))

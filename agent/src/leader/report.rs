@@ -3,15 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{TickResult, Verdict};
+use cabloy_crds::agent_status::{FinishedRun, Verdict};
 use cabloy_engine::core::EngineUpdate;
 use jiff::Timestamp;
 
 use super::log_limit::{LogLimit, Omitted};
 use crate::clock::{Clock as _, SystemClock};
 use crate::state::AgentState;
-use crate::telemetry::metrics::TickLabel;
-use crate::telemetry::traces::RunEnd;
 
 /// Reporter of one term.
 #[derive(Debug)]
@@ -63,14 +61,14 @@ impl Reporter {
                     tracing::info!(%schedule, ticks, "ticks skipped, because an earlier run is open");
                 }
                 let metrics = &self.shared.metrics;
-                metrics.count(&schedule, TickLabel::Skipped, ticks);
+                metrics.count(&schedule, "Skipped", ticks);
             }
             EngineUpdate::Missed { schedule, ticks } => {
                 if self.limit.allows(now, |it| it.missed += ticks) {
                     tracing::warn!(%schedule, ticks, "ticks missed");
                 }
                 let metrics = &self.shared.metrics;
-                metrics.count(&schedule, TickLabel::Missed, ticks);
+                metrics.count(&schedule, Verdict::Missed.as_str(), ticks);
             }
             EngineUpdate::ClaimDropped(id) => {
                 tracing::warn!(
@@ -89,34 +87,31 @@ impl Reporter {
         self.shared.traces.begin(id, lateness, now);
     }
 
-    fn report_run(&mut self, schedule: &str, id: &str, since: Timestamp, result: &TickResult) {
-        let TickResult {
+    fn report_run(&mut self, schedule: &str, id: &str, since: Timestamp, result: &FinishedRun) {
+        let FinishedRun {
             tick,
             trigger,
             backfill,
             verdict,
             reason,
-            message,
+            message: _,
             attempts,
-            at,
+            at: _,
             pod,
         } = result;
-        let end = RunEnd {
-            verdict: *verdict,
-            reason,
-            message,
-            attempts: *attempts,
-            since,
-            at: *at,
-        };
-        self.shared.traces.record_run(id, Some(self.token), &end);
-        self.shared.metrics.count(schedule, (*verdict).into(), 1);
+        self.shared
+            .traces
+            .record_run(id, Some(self.token), since, result);
+        self.shared.metrics.count(schedule, verdict.as_str(), 1);
         let now = SystemClock.now();
         if *verdict == Verdict::Done {
             if self.limit.allows(now, |it| it.done += 1) {
                 tracing::info!(schedule, %tick, trigger, backfill, pod, ?verdict, attempts, "run done");
             }
-        } else if self.limit.allows(now, |it| it.failed += 1) {
+        } else if self
+            .limit
+            .allows(now, |it| it.failed += u64::from(result.has_failed()))
+        {
             tracing::info!(schedule, %tick, trigger, backfill, pod, ?verdict, attempts, reason, "run finished");
         }
     }

@@ -8,6 +8,7 @@ use cabloy_crds::agent_status::Problem;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::core::CallRequest;
 use cabloy_engine::gate::StartupGate;
+use cabloy_engine::record_id::RecordId;
 use jiff::Timestamp;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -18,7 +19,6 @@ use crate::config::files::{LoadedConfig, is_of_agent_file};
 use crate::config::reload::ConfigState;
 use crate::state::{AgentState, Identity};
 use crate::targets::dispatch;
-use crate::telemetry::traces::RunEnd;
 use cabloy_engine::runs::{Outcome, elapsed};
 
 /// Interval between polls of the ledger while tasks of the pod's revision are not known to be done.
@@ -110,8 +110,8 @@ pub async fn watch_gate(
                 tracing::info!(id, outcome = ?outcome.as_ref().map(|it: &Outcome| it.kind), "startup task of this pod finished");
                 let now = shared.time();
                 if let Some((ending, row)) = gate.on_call_finished(&id, &nonce, outcome, now) {
-                    shared.record_startup(id.trim_start_matches("i/"), row);
-                    shared.traces.record_run(&id, None, &RunEnd::of(&ending, now, now));
+                    shared.record_startup(RecordId::parse(&id).map_or(&id, |record| record.name()), row);
+                    shared.traces.record_run(&id, None, now, &ending);
                 }
             }
             (ids, records) = read => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::agent_config::Receiver;
 use cabloy_crds::judge::Health;
-use cabloy_crds::shards;
+use cabloy_crds::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -54,7 +54,7 @@ pub(super) fn news(
     let ended: Vec<_> = ended.collect();
     let is_wanted = |it: &&Subject| {
         let mut wanted = receiver.schedules.iter();
-        receiver.schedules.is_empty() || wanted.any(|name| shards::selects(name, &it.key))
+        receiver.schedules.is_empty() || wanted.any(|name| TaskId::parse(name).includes(&it.key))
     };
     let (mut bad, mut good) = (Vec::new(), Vec::new());
     let mut next = Heard {

@@ -5,6 +5,7 @@ use std::path::Path;
 use cabloy_crds::agent_config::{Notifications, Receiver};
 use cabloy_crds::agent_status::ReceiverStatus;
 use cabloy_crds::enums::ReceiverType;
+use cabloy_engine::record_id::RecordId;
 use cabloy_redlock::record::Data;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -19,9 +20,6 @@ use super::text::Style;
 use crate::election::Term;
 use crate::election::ledger::{Ledger, Put};
 use crate::telemetry::metrics::Metrics;
-
-/// Start of the id of a receiver's record.
-pub(super) const RECORD_PREFIX: &str = "n/";
 
 /// Minimum interval between two messages to a receiver, and delay after its first error.
 const INTERVAL: SignedDuration = SignedDuration::from_mins(1);
@@ -317,7 +315,7 @@ impl Delivery {
     }
 
     fn id(&self) -> String {
-        format!("{RECORD_PREFIX}{}", self.receiver.name)
+        RecordId::Receiver(&self.receiver.name).to_string()
     }
 }
 

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::agent_config::{AgentFile, Schedule};
-use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, TickResult, Verdict};
+use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus, Verdict};
 use cabloy_crds::enums::StartupRun;
-use cabloy_crds::history::STARTUP_PREFIX;
 use cabloy_crds::judge::{Health, Judgement, is_judged};
 use cabloy_crds::problem::{ProblemKind, Severity};
+use cabloy_crds::task_id::TaskId;
+use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::{NextStep, Run};
 use cabloy_engine::startup::Task;
 use jiff::{SignedDuration, Timestamp};
@@ -158,7 +159,7 @@ fn of_schedule(schedule: &Schedule, report: &ScheduleStatus, judgement: &Judgeme
         }
     });
     let last_missed = report.missed_ticks.first().map(|it| it.last);
-    let was_fixed = report.last_result().is_some_and(TickResult::is_manual);
+    let was_fixed = report.last_result().is_some_and(FinishedRun::is_manual);
     Subject {
         key: name.clone(),
         trouble: trouble.map(|(item, cause)| (item, cause.to_owned())),
@@ -171,11 +172,11 @@ fn of_schedule(schedule: &Schedule, report: &ScheduleStatus, judgement: &Judgeme
     }
 }
 
-fn of_result(plain: &Item, result: &TickResult) -> Item {
+fn of_result(plain: &Item, result: &FinishedRun) -> Item {
     let tick = result.trigger.is_none().then_some(result.tick);
     let health = match result.verdict {
         Verdict::Unknown => Health::Unknown,
-        Verdict::Done | Verdict::Failed => Health::Failed,
+        _ => Health::Failed,
     };
     Item {
         state: health.as_str(),
@@ -211,7 +212,7 @@ pub(super) fn of_startups(file: &AgentFile, runs: &StartupRuns, now: Timestamp) 
         .iter()
         .filter(|it| it.run == StartupRun::OncePerRevision);
     let subjects = tasks.map(|startup| {
-        let name = format!("{STARTUP_PREFIX}{}", startup.name);
+        let name = TaskId::Startup(&startup.name).to_string();
         let mut subject = named(Kind::Startup, &name);
         let is_replaced = |revision: &str| {
             let users = file.revisions.values();
@@ -222,10 +223,12 @@ pub(super) fn of_startups(file: &AgentFile, runs: &StartupRuns, now: Timestamp) 
             });
             users.map(|it| it.outdated).min() == Some(true)
         };
-        let prefix = format!("u/{}/", startup.name);
         let own = runs
             .values()
-            .filter_map(|run| Some((run.id.strip_prefix(&prefix)?, run)));
+            .filter_map(|run| match RecordId::parse(&run.id)? {
+                RecordId::Startup(task, revision) if task == startup.name => Some((revision, run)),
+                _ => None,
+            });
         let newest = own
             .filter(|(revision, _)| !is_replaced(revision))
             .max_by_key(|(_, run)| run.origin());
@@ -296,7 +299,7 @@ impl Problems {
                 .startups
                 .iter()
                 .filter(|it| it.run == StartupRun::OncePerRevision);
-            tasks.any(|it| path.strip_prefix("startups.") == Some(&it.name))
+            tasks.any(|it| TaskId::from_path(path) == Some(TaskId::Startup(&it.name)))
         };
         let mut present = BTreeMap::new();
         for it in status.problems.iter().chain(&status.more_problems) {

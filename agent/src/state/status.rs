@@ -14,6 +14,7 @@ use cabloy_crds::former::reported_kind;
 use cabloy_crds::judge::{Evidence, Judgement, judge};
 use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::task_id::TaskId;
 use cabloy_engine::startup::StartupPlan;
 use jiff::Timestamp;
 
@@ -52,7 +53,7 @@ impl AgentState {
         for (status, judgement) in self.judged_schedules() {
             schedule_problems.extend(judgement.problem.map(|kind| {
                 let name = &status.name;
-                let path = Some(format!("schedules.{name}"));
+                let path = Some(TaskId::parse(name).path());
                 problem(reported_kind(kind), judgement.advice(name, ""), path)
             }));
             schedules.push(status);
@@ -237,7 +238,7 @@ fn startup_problems(startups: &[StartupStatus]) -> impl Iterator<Item = Problem>
         problem(
             ProblemKind::StartupFailed,
             format!("{}: {}", it.name, it.message),
-            Some(format!("startups.{}", it.name)),
+            Some(TaskId::Startup(&it.name).path()),
         )
     })
 }

@@ -23,8 +23,8 @@ use super::redis_metrics::RedisMetrics;
 pub struct ScheduleLabels {
     /// Name of the schedule.
     pub schedule: String,
-    /// Result of the tick.
-    pub result: TickLabel,
+    /// Name of a verdict, or `Skipped`.
+    pub result: &'static str,
 }
 
 /// Labels of the state of a schedule.
@@ -36,31 +36,6 @@ struct StateLabels {
 
 /// Labels with names from the configuration.
 type NamedLabels<const N: usize> = [(&'static str, String); N];
-
-/// Result of a tick.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue)]
-pub enum TickLabel {
-    /// The app finished the run.
-    Done,
-    /// All attempts failed.
-    Failed,
-    /// The deadline passed without a result.
-    Unknown,
-    /// The previous run was still in progress.
-    Skipped,
-    /// No agent could run the tick in time.
-    Missed,
-}
-
-impl From<Verdict> for TickLabel {
-    fn from(verdict: Verdict) -> Self {
-        match verdict {
-            Verdict::Done => Self::Done,
-            Verdict::Failed => Self::Failed,
-            Verdict::Unknown => Self::Unknown,
-        }
-    }
-}
 
 /// Label of metrics for each result.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -469,7 +444,7 @@ impl Metrics {
     }
 
     /// Counts finished ticks of `schedule`.
-    pub fn count(&self, schedule: &str, result: TickLabel, ticks: u64) {
+    pub fn count(&self, schedule: &str, result: &'static str, ticks: u64) {
         self.ticks
             .get_or_create(&ScheduleLabels {
                 schedule: schedule.to_owned(),

@@ -17,7 +17,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use cabloy_crds::agent_config::{Target, Tracing};
-use cabloy_crds::agent_status::{Problem, Verdict};
+use cabloy_crds::agent_status::{FinishedRun, Problem};
+use cabloy_engine::record_id::RecordId;
 use jiff::Timestamp;
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue};
@@ -33,53 +34,13 @@ use crate::config::reload::ConfigState;
 use crate::telemetry::metrics::ResultLabel;
 use crate::trace_context::Context;
 use cabloy_crds::digest;
-use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind, RunSummary};
-use cabloy_engine::schedule::parse_id;
+use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind};
 
 /// Maximum number of waiting spans, which take some megabytes. Further ones are dropped.
 const CAPACITY: usize = 2_048;
 
 /// Flag `sampled` of W3C Trace Context. OTLP uses the same value.
 const TRACE_FLAG_SAMPLED: u32 = 1;
-
-/// Result of a run, for the root span of its trace.
-#[derive(Clone, Copy, Debug)]
-pub struct RunEnd<'a> {
-    /// Verdict of the run.
-    pub verdict: Verdict,
-    /// Kind of failure in `CamelCase`. Empty if the run is done.
-    pub reason: &'a str,
-    /// Shortened message of the app.
-    pub message: &'a str,
-    /// Number of attempts.
-    pub attempts: u32,
-    /// Tick of the run. Without a tick, its start.
-    pub since: Timestamp,
-    /// End of the run.
-    pub at: Timestamp,
-}
-
-impl<'a> RunEnd<'a> {
-    /// Creates the result of a run that started at `since` and ended at `at`.
-    #[must_use]
-    pub fn of(ending: &'a RunSummary, since: Timestamp, at: Timestamp) -> Self {
-        let RunSummary {
-            verdict,
-            reason,
-            message,
-            attempts,
-            ..
-        } = ending;
-        Self {
-            verdict: *verdict,
-            reason,
-            message,
-            attempts: *attempts,
-            since,
-            at,
-        }
-    }
-}
 
 /// Identity of a run in its spans.
 #[derive(Debug)]
@@ -198,7 +159,8 @@ impl Traces {
 
     /// Forgets the runs of the ended term, because another agent finishes them. Keeps once-per-pod tasks.
     pub fn end_term(&self) {
-        self.started().retain(|id, _| id.starts_with("i/"));
+        self.started()
+            .retain(|id, _| matches!(RecordId::parse(id), Some(RecordId::PodStartup(_))));
     }
 
     /// Adds the span of a claim.
@@ -300,26 +262,18 @@ impl Traces {
         });
     }
 
-    /// Adds the root span of the finished run `id`.
-    pub fn record_run(&self, id: &str, token: Option<u64>, end: &RunEnd<'_>) {
+    /// Adds the root span of the finished run `id`, which was due or has started at `since`.
+    pub fn record_run(&self, id: &str, token: Option<u64>, since: Timestamp, run: &FinishedRun) {
         let started = self.started().remove(id);
         let Some(subject) = self.subject(id) else {
             return;
         };
         self.add(&subject, || {
-            let RunEnd {
-                verdict,
-                reason,
-                message,
-                attempts,
-                since,
-                at,
-            } = *end;
             let lateness = started.as_ref().and_then(|it| it.lateness);
             let since = started.map_or(since, |it| since.min(it.at));
             let mut attributes = vec![
-                text("cabloy.verdict", verdict_name(verdict)),
-                int("cabloy.attempts", attempts.into()),
+                text("cabloy.verdict", run.verdict.as_str()),
+                int("cabloy.attempts", run.attempts.into()),
             ];
             attributes.extend(token.map(|token| int("cabloy.fencing_token", token)));
             attributes
@@ -328,9 +282,9 @@ impl Traces {
                 name: format!("{} {}", subject.kind, subject.name),
                 kind: SpanKind::Internal,
                 id: root_id(subject.trace()),
-                took: since..at,
+                took: since..run.at,
                 attributes,
-                failure: (verdict != Verdict::Done).then_some((reason, message)),
+                failure: run.has_failed().then_some((&run.reason, &run.message)),
             }
         });
     }
@@ -343,15 +297,11 @@ impl Traces {
             file.tracing.as_ref()?;
             file.cluster.clone()
         };
-        let (kind, name, run) = if let Some(task) = id.strip_prefix("i/") {
-            ("startup", task, self.pod.clone())
-        } else if let Some((task, revision)) =
-            id.strip_prefix("u/").and_then(|it| it.split_once('/'))
-        {
-            ("startup", task, revision.to_owned())
-        } else {
-            let (name, occasion) = parse_id(id)?;
-            ("schedule", name, occasion?.name())
+        let (kind, name, run) = match RecordId::parse(id)? {
+            RecordId::PodStartup(task) => ("startup", task, self.pod.clone()),
+            RecordId::Startup(task, revision) => ("startup", task, revision.to_owned()),
+            RecordId::Run(schedule, run_key) => ("schedule", schedule, run_key.name()),
+            RecordId::State(_) | RecordId::Receiver(_) => return None,
         };
         Some(RunIdentity {
             cluster,
@@ -535,14 +485,6 @@ fn message(system: &str, destination: &str) -> Vec<KeyValue> {
         text("messaging.system", system),
         text("messaging.destination.name", destination),
     ]
-}
-
-fn verdict_name(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Done => "Done",
-        Verdict::Failed => "Failed",
-        Verdict::Unknown => "Unknown",
-    }
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::harness::{SOON, Stage, schedule, startup};
 use cabloy_agent::app::signing::SigningKeys;
-use cabloy_crds::agent_status::{AgentStatus, StartupState, TickResult, Verdict};
+use cabloy_crds::agent_status::{AgentStatus, FinishedRun, StartupState, Verdict};
 use cabloy_testkit::cabloy::{self, APP, Answer, Event, Pod};
 use cabloy_testkit::mariadb::MariaDb;
 use cabloy_testkit::process::child_command;
@@ -216,7 +216,7 @@ fn bean(name: &str, tenants: &Value) -> Value {
 
 /// Returns a result of a schedule. For schedule `all`, it returns one with a retry, because `north` fails in the first
 /// attempt.
-fn result_of(status: &AgentStatus, name: &str) -> Option<TickResult> {
+fn result_of(status: &AgentStatus, name: &str) -> Option<FinishedRun> {
     let results = &status
         .schedules
         .iter()

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::harness::{Agent, SOON, Stage, Start, get, schedule};
-use cabloy_crds::agent_status::{TickResult, Verdict};
+use cabloy_crds::agent_status::{FinishedRun, Verdict};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command, spawn, tail};
 use cabloy_testkit::redis::Redis;
@@ -127,7 +127,7 @@ fn with_key<'a>(stage: &Stage, agent: Start<'a>) -> Start<'a> {
 }
 
 /// Waits for a result of a schedule that `enough` accepts.
-async fn result(agent: &Agent, name: &str, enough: impl Fn(&TickResult) -> bool) -> TickResult {
+async fn result(agent: &Agent, name: &str, enough: impl Fn(&FinishedRun) -> bool) -> FinishedRun {
     let found = |status: &cabloy_crds::agent_status::AgentStatus| {
         let schedule = status
             .schedules
@@ -148,7 +148,7 @@ async fn result(agent: &Agent, name: &str, enough: impl Fn(&TickResult) -> bool)
 }
 
 /// Returns the calls of the run for a result's tick.
-fn calls<'a>(seen: &'a Seen, name: &str, result: &TickResult) -> Vec<&'a Call> {
+fn calls<'a>(seen: &'a Seen, name: &str, result: &FinishedRun) -> Vec<&'a Call> {
     let key = format!("\"prod/shop/{name}@{}\"", result.tick);
     seen.calls.iter().filter(|call| call.key == key).collect()
 }

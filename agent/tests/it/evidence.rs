@@ -1,6 +1,6 @@
 //! Tests that a schedule is never called ok without evidence.
 
-use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, TickResult, Verdict};
+use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus, Verdict};
 use cabloy_crds::judge::{Evidence, Health, Judgement, judge};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::redis::{Redis, clock};
@@ -27,7 +27,7 @@ async fn report(agent: &Agent, what: &str, is: impl Fn(&ScheduleStatus) -> bool)
     agent.until(what, enough).await.schedules.remove(0)
 }
 
-async fn first_result(agent: &Agent) -> TickResult {
+async fn first_result(agent: &Agent) -> FinishedRun {
     let mut report = report(agent, "a result", |it| !it.results.is_empty()).await;
     report.results.pop().unwrap()
 }

@@ -1,6 +1,6 @@
 //! The history of real agents on real Redis.
 
-use cabloy_crds::history::{Ending, History, Row};
+use cabloy_crds::history::{History, Row, Verdict};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;
@@ -22,7 +22,7 @@ async fn history(agent: &Agent, name: &str, enough: impl Fn(&[Row]) -> bool) -> 
 }
 
 fn failure(rows: &[Row]) -> Option<&Row> {
-    rows.iter().find(|it| it.result == Ending::Failed)
+    rows.iter().find(|it| it.result == Verdict::Failed)
 }
 
 async fn until_stored(redis: &Redis) {
@@ -186,9 +186,9 @@ async fn startup_tasks_have_a_history_and_zero_runs_switch_it_off() {
     });
     let agent = stage.agent("a").pod("a").start();
     for (name, revision, result) in [
-        ("migrate", Some("v1"), Ending::Done),
-        ("cache", None, Ending::Done),
-        ("slow", Some("v1"), Ending::Unknown),
+        ("migrate", Some("v1"), Verdict::Done),
+        ("cache", None, Verdict::Done),
+        ("slow", Some("v1"), Verdict::Unknown),
     ] {
         let rows = history(&agent, &format!("startup/{name}"), |rows| !rows.is_empty())
             .await
@@ -240,7 +240,7 @@ fn with_rows(is_weekly: bool) -> Stage {
         let row = Row {
             tick: Some(end),
             output: Some("x".repeat(20_000)),
-            ..Row::new(Ending::Done, end)
+            ..Row::new(Verdict::Done, end)
         };
         let () = stage.redis[0].run(&[
             "LPUSH",

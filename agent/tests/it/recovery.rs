@@ -2,7 +2,7 @@
 //! results of earlier calls, and does not wait for their deadlines.
 
 use crate::harness::{Agent, Answer, Call, Stage, schedule, startup};
-use cabloy_crds::agent_status::{AgentStatus, TickResult, Verdict};
+use cabloy_crds::agent_status::{AgentStatus, FinishedRun, Verdict};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ fn long(name: &str, remembers: bool) -> Value {
     schedule
 }
 
-fn result_of(status: &AgentStatus, name: &str, tick: Timestamp) -> Option<TickResult> {
+fn result_of(status: &AgentStatus, name: &str, tick: Timestamp) -> Option<FinishedRun> {
     let schedule = status.schedules.iter().find(|it| it.name == name)?;
     schedule.results.iter().find(|it| it.tick == tick).cloned()
 }

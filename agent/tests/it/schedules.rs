@@ -230,7 +230,7 @@ async fn ticks_wait_run_together_or_take_each_other_s_place() {
     let given_up = &status["other"].results[0];
     assert_eq!(
         (given_up.verdict, given_up.reason.as_str()),
-        (Verdict::Failed, "Cancelled")
+        (Verdict::Cancelled, "Cancelled")
     );
 
     for path in ["/one", "/buffer", "/all", "/other"] {

@@ -11,7 +11,7 @@ use cabloy_agent::{
     redis::Server,
 };
 use cabloy_crds::agent_config::{Endpoint, HostPort};
-use cabloy_engine::schedule::{ScheduleState, state_id};
+use cabloy_engine::{record_id::RecordId, schedule::ScheduleState};
 use cabloy_redlock::{ledger::Put, record::Data};
 use futures::future::select_all;
 use jiff::{Timestamp, ToSpan as _};
@@ -56,7 +56,7 @@ impl Candidate {
             state.add(serde_json::from_value(result)?);
         }
         let put = |index| Put {
-            id: state_id(&format!("schedule-{index}")),
+            id: RecordId::State(&format!("schedule-{index}")).to_string(),
             attempt: 0,
             nonce: "m".to_owned(),
             data: Data::new(&state),

@@ -25,28 +25,8 @@ use super::log::leads;
 /// Delay until a killed agent starts again.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
-/// Timeout for a history.
-const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
-
 /// Maximum time for which agents may finish their calls at the end.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// Reads a history from the agent at `address`.
-///
-/// # Errors
-/// Returns why the agent does not give it.
-pub async fn read_history(address: Option<SocketAddr>, name: &str) -> Result<History, String> {
-    let address = address.ok_or("no agent leads")?;
-    let read = async {
-        let mut config = kube::Config::new(format!("http://{address}").parse()?);
-        // The client would otherwise need the certificates of this computer.
-        config.root_cert = Some(Vec::new());
-        let request = http::Request::get(format!("/history/{name}")).body(Vec::new())?;
-        let client = kube::Client::try_from(config)?;
-        anyhow::Ok(tokio::time::timeout(HISTORY_TIMEOUT, client.request(request)).await??)
-    };
-    read.await.map_err(|error| error.to_string())
-}
 
 /// What all agents have in common.
 #[derive(Debug)]

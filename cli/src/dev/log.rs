@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{
-    AgentStatus, AppFailure, Problem, ScheduleStatus, StartupState, StartupStatus, TickResult,
+    AgentStatus, AppFailure, FinishedRun, Problem, ScheduleStatus, StartupState, StartupStatus,
     Verdict,
 };
-use cabloy_crds::history::{Ending, Row};
+use cabloy_crds::history::Row;
 use cabloy_crds::judge::{Health, is_judged};
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::problem::ProblemKind;
@@ -148,7 +148,7 @@ impl Log {
         let new = rows
             .iter()
             .rev()
-            .filter(|it| it.end > since && it.result == Ending::Done);
+            .filter(|it| it.end > since && it.result == Verdict::Done);
         let line = |output| Line::good(subject, format!("answer   {}", one_line(output)));
         new.filter_map(|it| it.output.as_deref())
             .map(line)
@@ -225,7 +225,7 @@ impl Log {
         lines
     }
 
-    fn results(&mut self, name: &str, results: &[TickResult]) -> Vec<(String, TickResult)> {
+    fn results(&mut self, name: &str, results: &[FinishedRun]) -> Vec<(String, FinishedRun)> {
         let mut new = Vec::new();
         for result in results {
             let id = result.trigger.clone().or_else(|| result.backfill.clone());
@@ -276,12 +276,12 @@ fn startup(task: &StartupStatus, target: &str) -> Option<Line> {
     }
 }
 
-fn tick(name: &str, result: &TickResult, target: &str) -> Line {
+fn tick(name: &str, result: &FinishedRun, target: &str) -> Line {
     let attempts = match result.attempts {
         0 | 1 => String::new(),
         attempts => format!(", {attempts} attempts"),
     };
-    let TickResult {
+    let FinishedRun {
         reason, message, ..
     } = result;
     let agent = result.pod.as_ref().map(|agent| format!("   by {agent}"));
@@ -295,14 +295,12 @@ fn tick(name: &str, result: &TickResult, target: &str) -> Line {
             };
             Line::good(name, format!("ok       {target}   {when}{attempts}"))
         }
-        Verdict::Failed if result.is_cancelled() => {
-            Line::good(name, format!("ended    {target}   {reason}: {message}"))
-        }
+        Verdict::Cancelled => Line::good(name, format!("ended    {target}   {reason}: {message}")),
         Verdict::Failed => Line::bad(
             name,
             format!("FAILED   {target}   {reason}: {message}{attempts}"),
         ),
-        Verdict::Unknown => Line::bad(
+        Verdict::Unknown | Verdict::Missed => Line::bad(
             name,
             format!("UNKNOWN  {target}   {reason}: {message}{attempts}"),
         ),

@@ -1,10 +1,10 @@
 //! History on the page of a schedule: a plot of durations, and a table. This module does no I/O.
 
-use cabloy_crds::history::{Ending, History, Row};
+use cabloy_crds::history::{History, Row, Verdict};
 use cabloy_crds::one_line::one_line;
 use jiff::tz::TimeZone;
 
-use super::view::{Choice, started_by, times};
+use super::parts::{Choice, looks, started_by, times};
 use super::words::Words;
 use crate::history::duration;
 
@@ -95,17 +95,6 @@ impl PastRuns {
     }
 }
 
-/// Returns the class, the word and the sign for a result.
-fn looks(w: &'static Words, result: Ending) -> (&'static str, &'static str, Option<&'static str>) {
-    match result {
-        Ending::Done => ("done", w.done, None),
-        Ending::Cancelled => ("none", w.cancelled, Some("–")),
-        Ending::Unknown => ("warn", w.unknown, Some("?")),
-        Ending::Missed => ("missed", w.missed, Some("!")),
-        Ending::Failed => ("failed", w.failed, Some("×")),
-    }
-}
-
 fn run(w: &'static Words, row: &Row, due: String, zone: &TimeZone) -> Run {
     let (class, result, _) = looks(w, row.result);
     Run {
@@ -113,9 +102,9 @@ fn run(w: &'static Words, row: &Row, due: String, zone: &TimeZone) -> Run {
         class,
         result,
         message: match row.result {
-            Ending::Missed => w.ticks(row.ticks.unwrap_or(1)),
-            Ending::Cancelled => row.message.clone(),
-            Ending::Done | Ending::Failed | Ending::Unknown => {
+            Verdict::Missed => w.ticks(row.ticks.unwrap_or(1)),
+            Verdict::Cancelled => row.message.clone(),
+            Verdict::Done | Verdict::Failed | Verdict::Unknown => {
                 w.explain(&row.reason, &one_line(&row.message))
             }
         },
@@ -123,7 +112,7 @@ fn run(w: &'static Words, row: &Row, due: String, zone: &TimeZone) -> Run {
         output: row
             .output
             .as_deref()
-            .filter(|_| row.result == Ending::Done)
+            .filter(|_| row.result == Verdict::Done)
             .map(one_line),
         start: row
             .start

@@ -21,6 +21,9 @@ use crate::user_request::{self, Edit, UserRequest};
 /// Maximum number of agents that are asked for one page.
 const MAX_AGENTS: usize = 20;
 
+/// Timeout for a history.
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// Source of the dashboard's data.
 pub enum Source {
     /// Cluster of the user's kubeconfig.
@@ -143,7 +146,7 @@ impl Source {
             Self::Cluster { cluster, .. } => cluster.history(app, name).await,
             Self::Laptop(laptop) => {
                 let leader = *laptop.leader.borrow();
-                crate::dev::read_history(leader, name).await
+                read_history(leader, name).await
             }
         };
         crate::history::complete(app, name, read)
@@ -191,4 +194,21 @@ impl Source {
             }
         }
     }
+}
+
+/// Reads a history from the agent at `address`.
+///
+/// # Errors
+/// Returns why the agent does not give it.
+pub async fn read_history(address: Option<SocketAddr>, name: &str) -> Result<History, String> {
+    let address = address.ok_or("no agent leads")?;
+    let read = async {
+        let mut config = kube::Config::new(format!("http://{address}").parse()?);
+        // The client would otherwise need the certificates of this computer.
+        config.root_cert = Some(Vec::new());
+        let request = http::Request::get(format!("/history/{name}")).body(Vec::new())?;
+        let client = kube::Client::try_from(config)?;
+        anyhow::Ok(tokio::time::timeout(HISTORY_TIMEOUT, client.request(request)).await??)
+    };
+    read.await.map_err(|error| error.to_string())
 }

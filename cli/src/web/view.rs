@@ -7,6 +7,7 @@ use cabloy_crds::resource::StartupStatus;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
+use super::parts::{Choice, looks, started_by, times};
 use super::past::PastRuns;
 use super::words::Words;
 use crate::app::{App, AppState, MoveBar, is_progress};
@@ -40,15 +41,6 @@ pub struct Page {
 pub struct Tab {
     pub name: &'static str,
     pub link: String,
-    pub is_current: bool,
-}
-
-/// Link that chooses a part of a list.
-pub struct Choice {
-    /// Value of the query parameter.
-    pub key: &'static str,
-    pub name: &'static str,
-    pub count: usize,
     pub is_current: bool,
 }
 
@@ -320,6 +312,7 @@ impl SchedulePage {
         let counts = [
             (w.done, schedule.done),
             (w.failed, schedule.failed),
+            (w.cancelled, schedule.cancelled),
             (w.skipped, schedule.skipped),
             (w.missed, schedule.missed),
         ]
@@ -359,7 +352,7 @@ pub fn past_ticks(w: &'static Words, schedule: &Schedule, zone: &TimeZone) -> Ve
     let chosen = ticks.clone().find(is_bad);
     let chosen = chosen.or_else(|| ticks.clone().next()).map(Past::tick);
     let tick = |(past, text): (Past<'_>, String)| {
-        let (class, result) = verdict(w, past);
+        let (class, result, _) = looks(w, past.verdict());
         Tick {
             value: past.tick(),
             is_chosen: chosen == Some(past.tick()),
@@ -476,7 +469,7 @@ fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) 
         None => w.when(&schedule.when),
     };
     let marks = schedule.marks().into_iter();
-    let results: Vec<_> = marks.map(|it| verdict(w, it)).collect();
+    let results: Vec<_> = marks.map(|past| looks(w, past.verdict())).collect();
     let runs = results.chunk_by(|one, other| one == other);
     let runs: Vec<_> = runs.map(|runs| (runs.len(), runs[0].1)).collect();
     let next = schedule.next.first();
@@ -496,26 +489,13 @@ fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) 
             .filter(|next| next.duration_since(now).as_hours() >= 1)
             .map(|next| times(std::iter::once(*next), &own_zone(schedule, zone)).concat()),
         marks: std::iter::repeat_n("", MAX_RESULTS.saturating_sub(results.len()))
-            .chain(results.iter().map(|(class, _)| *class))
+            .chain(results.iter().map(|(class, ..)| *class))
             .collect(),
         series: if runs.is_empty() {
             w.never.to_owned()
         } else {
             w.series(&runs)
         },
-    }
-}
-
-/// Returns the class and the word for a run or a missed tick.
-fn verdict(w: &'static Words, past: Past<'_>) -> (&'static str, &'static str) {
-    let Past::Run(result) = past else {
-        return ("missed", w.missed);
-    };
-    match result.verdict {
-        Verdict::Done => ("done", w.done),
-        Verdict::Unknown => ("warn", w.unknown),
-        Verdict::Failed if result.has_failed() => ("failed", w.failed),
-        Verdict::Failed => ("none", w.cancelled),
     }
 }
 
@@ -534,15 +514,6 @@ fn open_runs(w: &'static Words, app: &App, schedule: &Schedule, zone: &TimeZone)
         by: started_by(run.trigger.as_ref().or(run.backfill.as_ref())),
     });
     runs.collect()
-}
-
-/// Returns the person in the id of a request, which is `<user>.<time>`.
-pub fn started_by(id: Option<&String>) -> Option<String> {
-    id.map(|id| {
-        id.rsplit_once('.')
-            .map_or(id.as_str(), |(user, _)| user)
-            .to_owned()
-    })
 }
 
 /// Returns the links that filter by state. The usual ones are always there, so that they keep their place.
@@ -600,17 +571,6 @@ fn task(w: &'static Words, task: &StartupStatus) -> Task {
         // A task that runs once per pod has no revision.
         can_repeat: task.revision.as_deref().is_some_and(|it| !it.is_empty()),
     }
-}
-
-/// Formats times that stand below each other. They show seconds if one of them has some.
-pub fn times(times: impl Iterator<Item = Timestamp> + Clone, zone: &TimeZone) -> Vec<String> {
-    let format = if times.clone().all(|time| time.as_second() % 60 == 0) {
-        "%Y-%m-%d %H:%M"
-    } else {
-        "%Y-%m-%d %H:%M:%S"
-    };
-    let text = |time: Timestamp| time.to_zoned(zone.clone()).strftime(format).to_string();
-    times.map(text).collect()
 }
 
 #[cfg(test)]

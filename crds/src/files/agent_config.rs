@@ -30,6 +30,7 @@ pub use crate::model::redis_client::{
 };
 pub use crate::model::retry::Retry;
 use crate::model::role_move::RoleMove;
+use crate::syntax::is_default;
 use crate::syntax::workdays::Workdays;
 
 /// `agent.json`: configuration of the agents. It changes only if somebody edits the resource or a workload.
@@ -412,11 +413,6 @@ impl Schedule {
     pub fn is_spread(&self) -> bool {
         self.run_on == RunOn::AnyPod && self.target.role().is_none()
     }
-}
-
-/// Returns whether a field has its default and can be omitted.
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
-    *value == T::default()
 }
 
 /// Missed ticks that run later.

@@ -7,8 +7,8 @@ fn at(second: i64) -> Timestamp {
     Timestamp::from_second(second).unwrap()
 }
 
-fn result(second: i64, verdict: Verdict, reason: &str) -> TickResult {
-    TickResult {
+fn result(second: i64, verdict: Verdict, reason: &str) -> FinishedRun {
+    FinishedRun {
         pod: None,
         tick: at(second),
         trigger: None,
@@ -95,7 +95,7 @@ fn only_a_success_makes_a_schedule_ok() {
 
 #[test]
 fn a_cancelled_run_neither_hides_a_failure_nor_counts_as_success() {
-    let cancelled = || result(5, Verdict::Failed, "Cancelled");
+    let cancelled = || result(5, Verdict::Cancelled, "Cancelled");
     let with = |results| ScheduleStatus {
         results,
         ..nightly()
@@ -113,6 +113,7 @@ fn a_missed_tick_needs_attention_until_the_next_success() {
         next: Some(at(2 * DAY)),
         missed: 1,
         missed_ticks: vec![MissedTicks {
+            cancelled: 0,
             last: at(DAY),
             ticks: 1,
             done: 1,

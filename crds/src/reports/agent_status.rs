@@ -9,8 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+pub use crate::model::finished_run::{FinishedRun, Verdict};
 use crate::model::problem::ProblemKind;
 use crate::model::role_move::RoleMoveProgress;
+use crate::syntax::is_default;
 
 /// Response of `/status`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -310,7 +312,7 @@ pub struct ScheduleStatus {
     #[serde(default)]
     pub paused: bool,
     /// Results of the last runs, newest first. At most [`MAX_RESULTS`].
-    pub results: Vec<TickResult>,
+    pub results: Vec<FinishedRun>,
     /// Time at which the last successful run finished.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_success: Option<Timestamp>,
@@ -318,6 +320,9 @@ pub struct ScheduleStatus {
     pub done: u64,
     /// Number of runs that failed after all attempts, or had no result before their deadline.
     pub failed: u64,
+    /// Number of runs that a person or a later tick has cancelled.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub cancelled: u64,
     /// Number of ticks that were skipped because an earlier one still ran.
     pub skipped: u64,
     /// Number of ticks that no leader could run in time.
@@ -342,7 +347,7 @@ pub struct ScheduleStatus {
 impl ScheduleStatus {
     /// Returns the newest result that says something about the app.
     #[must_use]
-    pub fn last_result(&self) -> Option<&TickResult> {
+    pub fn last_result(&self) -> Option<&FinishedRun> {
         self.results.iter().find(|it| !it.is_cancelled())
     }
 }
@@ -364,6 +369,17 @@ pub struct MissedTicks {
     pub done: u64,
     /// [`ScheduleStatus::failed`] when they were missed.
     pub failed: u64,
+    /// [`ScheduleStatus::cancelled`] when they were missed.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub cancelled: u64,
+}
+
+impl MissedTicks {
+    /// Returns the number of runs that had finished before.
+    #[must_use]
+    pub fn runs_before(&self) -> u64 {
+        self.done + self.failed + self.cancelled
+    }
 }
 
 /// Tick that is due, but has not reached its target.
@@ -383,7 +399,7 @@ pub struct RemovedRun {
     /// Former name of the schedule.
     pub schedule: String,
     /// Result of the run.
-    pub result: TickResult,
+    pub result: FinishedRun,
 }
 
 /// Run of a schedule that has not finished.
@@ -408,68 +424,6 @@ pub struct RunStatus {
     /// Pod that makes the attempt. Absent if it is the leader's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<String>,
-}
-
-/// Result of a run of a schedule.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct TickResult {
-    /// Tick of the run. For a manual run, the time at which the leader accepted it.
-    pub tick: Timestamp,
-    /// Id of the trigger that requested the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub trigger: Option<String>,
-    /// Id of the backfill that requested the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub backfill: Option<String>,
-    /// Whether the run succeeded.
-    pub verdict: Verdict,
-    /// Kind of the failure in `CamelCase`. Empty if the run succeeded.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub reason: String,
-    /// Shortened message of the app.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub message: String,
-    /// Number of attempts.
-    pub attempts: u32,
-    /// Time at which the run finished.
-    pub at: Timestamp,
-    /// Pod of the last attempt, if the schedule has `runOn: AnyPod`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub pod: Option<String>,
-}
-
-impl TickResult {
-    /// Returns whether a person or the overlap policy has cancelled the run. This is neither success nor failure.
-    #[must_use]
-    pub fn is_cancelled(&self) -> bool {
-        self.reason == "Cancelled"
-    }
-
-    /// Returns whether the run failed or has no known result.
-    #[must_use]
-    pub fn has_failed(&self) -> bool {
-        self.verdict != Verdict::Done && !self.is_cancelled()
-    }
-
-    /// Returns whether a person asked for the run.
-    #[must_use]
-    pub fn is_manual(&self) -> bool {
-        self.trigger.is_some() || self.backfill.is_some()
-    }
-}
-
-/// Result of a run. `Done`: it succeeded. `Failed`: all attempts failed. `Unknown`: there is no result, for
-/// example because its deadline passed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
-pub enum Verdict {
-    /// The run succeeded.
-    Done,
-    /// All attempts failed.
-    Failed,
-    /// There is no result, for example because the deadline passed.
-    Unknown,
 }
 
 /// State of a startup task for the pod's revision.

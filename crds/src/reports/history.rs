@@ -7,10 +7,8 @@ use std::cmp::Reverse;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::reports::agent_status::{MissedTicks, TickResult, Verdict};
-
-/// Start of the name of a startup task's history. The history of a schedule has the schedule's name.
-pub const STARTUP_PREFIX: &str = "startup/";
+pub use crate::model::finished_run::Verdict;
+use crate::reports::agent_status::{FinishedRun, MissedTicks};
 
 /// Maximum size of the output of a run, in bytes.
 pub const MAX_OUTPUT: usize = 1024;
@@ -62,7 +60,7 @@ pub struct Row {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<String>,
     /// Result of the run.
-    pub result: Ending,
+    pub result: Verdict,
     /// Kind of the failure in `CamelCase`. Empty if the run succeeded.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub reason: String,
@@ -74,45 +72,10 @@ pub struct Row {
     pub output: Option<String>,
 }
 
-/// Result of a row.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ending {
-    /// The run succeeded.
-    Done,
-    /// All attempts failed.
-    Failed,
-    /// A person or a later tick cancelled the run.
-    Cancelled,
-    /// The tick did not run.
-    Missed,
-    /// The run has no known result, or one that only newer versions know.
-    #[serde(other)]
-    Unknown,
-}
-
-impl Ending {
-    /// Returns the result of a run with this verdict.
-    #[must_use]
-    pub fn of(verdict: Verdict, is_cancelled: bool) -> Self {
-        match verdict {
-            _ if is_cancelled => Self::Cancelled,
-            Verdict::Done => Self::Done,
-            Verdict::Failed => Self::Failed,
-            Verdict::Unknown => Self::Unknown,
-        }
-    }
-
-    /// Returns whether the work may still be missing. A cancelled run is no failure.
-    #[must_use]
-    pub fn is_failure(self) -> bool {
-        !matches!(self, Self::Done | Self::Cancelled)
-    }
-}
-
 impl Row {
     /// Creates a row without any details.
     #[must_use]
-    pub fn new(result: Ending, end: Timestamp) -> Self {
+    pub fn new(result: Verdict, end: Timestamp) -> Self {
         Self {
             shard: None,
             tick: None,
@@ -140,7 +103,7 @@ impl Row {
             ticks: (ticks > 1).then_some(ticks),
             reason: "TicksMissed".to_owned(),
             message: "no agent could start it in time".to_owned(),
-            ..Self::new(Ending::Missed, last)
+            ..Self::new(Verdict::Missed, last)
         }
     }
 
@@ -153,9 +116,9 @@ impl Row {
     }
 }
 
-impl From<&TickResult> for Row {
-    fn from(result: &TickResult) -> Self {
-        let TickResult {
+impl From<&FinishedRun> for Row {
+    fn from(result: &FinishedRun) -> Self {
+        let FinishedRun {
             tick,
             trigger,
             backfill,
@@ -174,7 +137,7 @@ impl From<&TickResult> for Row {
             pod,
             reason,
             message,
-            ..Self::new(Ending::of(verdict, result.is_cancelled()), at)
+            ..Self::new(verdict, at)
         }
     }
 }
@@ -182,7 +145,7 @@ impl From<&TickResult> for Row {
 impl History {
     /// Adds the last results in the leader's report that have no row. A leader may have died before it wrote them, or
     /// may be of a release without a history.
-    pub fn add_reported(&mut self, results: &[TickResult], missed: &[MissedTicks]) {
+    pub fn add_reported(&mut self, results: &[FinishedRun], missed: &[MissedTicks]) {
         let missed = missed.iter().map(|it| Row::missed(it.last, it.ticks));
         for row in results.iter().map(Row::from).chain(missed) {
             if self.rows.iter().all(|known| known.run() != row.run()) {

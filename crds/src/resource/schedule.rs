@@ -8,7 +8,7 @@ use super::schema::tenants_schema;
 use super::target::{StartupTarget, Target};
 use crate::model::enums::{CatchUpPolicy, Gate, OnTimeout, Overlap, RunOn, StartupRun};
 use crate::model::retry::RetrySpec;
-use crate::model::shards;
+use crate::model::task_id::{Shard, TaskId};
 use crate::syntax::duration::{Duration, between};
 
 /// A call to the app at fixed times. Write exactly one of `cron` and `every`.
@@ -114,10 +114,10 @@ impl Schedule {
     /// Returns the names under which agents run the schedule: its own, or those of its shards.
     #[must_use]
     pub fn names(&self) -> Vec<String> {
-        match self.shards {
+        match self.shards.map(i32::unsigned_abs) {
             None => vec![self.name.clone()],
             Some(total) => (0..total)
-                .map(|index| shards::name(&self.name, index, total))
+                .map(|index| TaskId::Shard(&self.name, Shard { index, total }).to_string())
                 .collect(),
         }
     }

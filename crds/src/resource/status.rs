@@ -5,8 +5,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::judge::{Health, Judgement, Stored};
+use crate::model::finished_run::ReportedVerdict;
 use crate::model::problem::ProblemKind;
-use crate::reports::agent_status::{StartupState, TickResult, Verdict};
+use crate::reports::agent_status::{FinishedRun, StartupState};
 
 /// Observed state of the `CabloyCluster`.
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -208,7 +209,7 @@ pub struct ScheduleStatus {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "crate::former::verdict"
     )]
-    pub last_result: Option<Verdict>,
+    pub last_result: Option<ReportedVerdict>,
     /// Error of that run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
@@ -256,20 +257,16 @@ impl ScheduleStatus {
 
     /// Returns the last result, as far as the status contains it.
     #[must_use]
-    pub fn result(&self) -> Option<TickResult> {
+    pub fn result(&self) -> Option<FinishedRun> {
         let tick = self.last_tick.as_ref()?.parse().ok()?;
         let text = self.message.as_deref().unwrap_or_default();
         let (reason, message) = text.split_once(": ").unwrap_or((text, ""));
-        Some(TickResult {
-            pod: None,
-            tick,
-            trigger: None,
-            backfill: None,
-            verdict: self.last_result?,
+        Some(FinishedRun {
+            verdict: self.last_result?.with_reason(reason),
             reason: reason.to_owned(),
             message: message.to_owned(),
             attempts: 0,
-            at: tick,
+            ..FinishedRun::done(tick)
         })
     }
 

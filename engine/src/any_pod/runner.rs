@@ -11,10 +11,10 @@ use cabloy_redlock::clock::Instant;
 use jiff::Timestamp;
 
 use super::{Answer, Envelope, Member, Message, Start, TICKET_LIFETIME, ticket};
-use crate::core::CallRequest;
+use crate::call::CallRequest;
+use crate::record_id::RecordId;
 use crate::runs::{Attempt, Outcome, saturating_add};
 use crate::safeguards::{Rule, Rules};
-use crate::schedule::parse_id;
 
 /// Delay after the first refused attempt of a run. It doubles, because all pods may refuse for a while.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
@@ -203,7 +203,7 @@ impl Runner {
         if was_decided && self.rules.hold(Rule::StartOnce) {
             return None;
         }
-        let name = parse_id(&id).map(|(name, _)| name);
+        let name = RecordId::parse_run(&id).map(|(name, _)| name);
         let mut schedules = context.file.schedules.iter();
         let schedule = schedules.find(|it| Some(&*it.name) == name && it.is_spread());
         let call =

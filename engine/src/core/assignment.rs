@@ -13,9 +13,9 @@ use super::concurrency_limit::CallKind;
 use super::runner_selection::{Demand, Offer, Place};
 use super::{Action, Core, EngineUpdate, WakeKey};
 use crate::any_pod::{self, Envelope, Message, ROLL_INTERVAL, Start, TICKET_LIFETIME};
+use crate::record_id::RecordId;
 use crate::runs::{Attempt, Outcome, Run, elapsed, saturating_add};
 use crate::safeguards::Rule;
-use crate::schedule::parse_id;
 
 /// Maximum time from a claim to its start on a runner.
 const START_WITHIN: Duration = Duration::from_secs(5);
@@ -248,7 +248,7 @@ impl Core {
             .filter(|(_, it, _)| any_pod::ticket(&it.nonce).is_some())
             .collect();
         for (id, attempt, claimed) in open {
-            let Some((name, _)) = parse_id(&id) else {
+            let Some((name, _)) = RecordId::parse_run(&id) else {
                 continue;
             };
             let name: Arc<str> = name.into();

@@ -14,9 +14,9 @@ use super::startups::Startup;
 use super::timers::pause_after;
 use super::{Action, CallRequest, Core, EngineUpdate, Kind, OpId, WakeKey};
 use crate::any_pod;
+use crate::record_id::RecordId;
 use crate::runs::{Attempt, ClaimData, Run, elapsed, saturating_add, truncate_to_ms};
 use crate::safeguards::Rule;
-use crate::schedule::parse_id;
 
 /// Two agents' clocks drift apart by at most this part of a time span. Leases use the same limit.
 pub(super) const CLOCK_DRIFT_DIVISOR: u32 = 100;
@@ -252,11 +252,8 @@ impl Core {
 
     /// Returns the delay of an attempt after its tick was due, if it is the first.
     pub(super) fn lateness(&self, id: &str, attempt: &Attempt, now: Timestamp) -> Option<Duration> {
-        let (name, run_key) = parse_id(id).filter(|_| attempt.number == 1)?;
-        Some(elapsed(
-            self.schedules.get(name)?.due(run_key?.tick()?),
-            now,
-        ))
+        let (name, run_key) = RecordId::parse_run(id).filter(|_| attempt.number == 1)?;
+        Some(elapsed(self.schedules.get(name)?.due(run_key.tick()?), now))
     }
 
     /// Stops waiting for claims in flight, and records that their attempts were not started.

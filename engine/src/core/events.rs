@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::{AgentFile, Schedule, Target};
-use cabloy_crds::agent_status::TickResult;
+use cabloy_crds::agent_status::FinishedRun;
 use cabloy_redlock::ledger::{FinishError, Put, PutError, ReadError};
 use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;
 
 use super::OpId;
 use crate::any_pod::{self, Envelope, Message};
+use crate::call::{CallRequest, Kind};
 use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
-use crate::schedule::parse_id;
 
 /// Event that the driver reports.
 #[derive(Clone, Debug, PartialEq)]
@@ -123,32 +123,6 @@ pub struct Success {
     pub outcome: Outcome,
 }
 
-/// A call of the app. Its claim is stored.
-#[derive(Clone, Debug, PartialEq)]
-pub struct CallRequest {
-    /// Id of the run.
-    pub id: String,
-    /// Whether the run belongs to a schedule or a startup task.
-    pub kind: Kind,
-    /// Name of the schedule or task.
-    pub name: Arc<str>,
-    /// Distinguishes runs of the same name: the tick in RFC 3339, the id of a manual run, or the revision.
-    pub run: String,
-    /// The tick, or the start of the attempt if there is no tick.
-    pub time: Timestamp,
-    /// The attempt, with its deadline.
-    pub attempt: Attempt,
-    /// Time of the attempt's claim.
-    pub claimed: Timestamp,
-    /// Delay of the first attempt after its tick was due.
-    pub lateness: Option<Duration>,
-    /// Whether a former process of the agent has already made this call. Then the app returns what it knows about the
-    /// run, but starts nothing.
-    pub is_query: bool,
-    /// Where the call goes.
-    pub target: Target,
-}
-
 impl CallRequest {
     /// Returns whether the saved state of a schedule records this result of the call (PROTOCOL 6). Only the leader
     /// saves states, so the results of runners need a write of their own.
@@ -157,37 +131,6 @@ impl CallRequest {
         let is_leaders = any_pod::ticket(&self.attempt.nonce).is_none();
         result == OutcomeKind::Done && self.kind == Kind::Schedule && is_leaders
     }
-
-    /// Returns the call for an attempt at the run `id` of `schedule`.
-    pub(crate) fn of_schedule(
-        id: &str,
-        schedule: &Schedule,
-        attempt: Attempt,
-        claimed: Timestamp,
-    ) -> Option<Self> {
-        let run_key = parse_id(id)?.1?;
-        Some(Self {
-            id: id.to_owned(),
-            kind: Kind::Schedule,
-            name: schedule.name.as_str().into(),
-            run: run_key.name(),
-            time: run_key.time(claimed),
-            attempt,
-            claimed,
-            lateness: None,
-            is_query: false,
-            target: schedule.target.clone(),
-        })
-    }
-}
-
-/// What a run belongs to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// A schedule.
-    Schedule,
-    /// A startup task.
-    Startup,
 }
 
 /// Notification for the agent, for its status, metrics and logs.
@@ -227,7 +170,7 @@ pub enum EngineUpdate {
         /// Time at which the run was due. For a triggered run it is the start, and for a run of a backfill the end.
         since: Timestamp,
         /// Result of the run.
-        result: Box<TickResult>,
+        result: Box<FinishedRun>,
     },
     /// A majority has the state that records this success.
     SuccessSaved(Box<Success>),

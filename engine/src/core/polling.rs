@@ -9,10 +9,9 @@ use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;
 
 use super::{Action, Core, StepContext, WakeKey};
+use crate::record_id::RecordId;
 use crate::runs::{Run, deciding_result, saturating_add};
 use crate::safeguards::Rule;
-use crate::schedule::parse_id;
-use crate::startup::record_id;
 
 /// Interval between two reads of the results of other agents' runs.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -154,7 +153,8 @@ impl Core {
     pub(super) fn sweep(&mut self, context: StepContext<'_>) {
         self.removed.forget_old_results(context.now);
         let ids = context.records.keys().map(String::as_str);
-        let ids = ids.filter(|id| parse_id(id).is_none_or(|(name, _)| !self.removed.is_open(name)));
+        let ids =
+            ids.filter(|id| RecordId::parse(id).is_none_or(|id| !self.removed.is_open(id.name())));
         let orphaned = orphaned_records(&self.file, ids);
         let ids: Vec<_> = orphaned
             .intersection(&self.orphaned_records)
@@ -179,12 +179,15 @@ fn orphaned_records<'a>(file: &AgentFile, ids: impl Iterator<Item = &'a str>) ->
         .revisions
         .values()
         .flat_map(|revision| &revision.startups)
-        .map(|(task, revision)| record_id(task, revision))
+        .map(|(task, revision)| RecordId::Startup(task, revision).to_string())
         .collect();
-    let is_orphaned = |id: &&str| match parse_id(id) {
-        Some((name, _)) => !schedules.contains(name) && !file.unusable_schedules.contains(name),
+    let is_orphaned = |id: &&str| match RecordId::parse(id) {
+        Some(RecordId::Run(name, _) | RecordId::State(name)) => {
+            !schedules.contains(name) && !file.unusable_schedules.contains(name)
+        }
         // Outside Kubernetes the file may contain no revisions. Then finished tasks stay finished.
-        None => id.starts_with("u/") && !file.revisions.is_empty() && !tasks.contains(*id),
+        Some(RecordId::Startup(..)) => !file.revisions.is_empty() && !tasks.contains(*id),
+        _ => false,
     };
     ids.filter(is_orphaned).map(str::to_owned).collect()
 }

@@ -12,8 +12,8 @@ use jiff::Timestamp;
 use super::polling::PollUrgency;
 use super::{Core, WakeKey};
 use crate::history;
+use crate::record_id::RecordId;
 use crate::runs::{NextStep, Policy, Run, elapsed};
-use crate::schedule::parse_id;
 
 /// Time for which `/status` shows the result of such a run.
 const SHOWN_FOR: Duration = Duration::from_hours(1);
@@ -74,13 +74,13 @@ impl Core {
         let (mut open, mut wakes) = (Vec::new(), Vec::new());
         for (mut run, opened_at) in self.removed.open.remove(name).unwrap_or_default() {
             run.apply_terminated_pods(&self.file.ended);
-            let Some((_, Some(run_key))) = parse_id(&run.id).filter(|_| !run.is_not_started())
+            let Some((_, run_key)) = RecordId::parse_run(&run.id).filter(|_| !run.is_not_started())
             else {
                 continue;
             };
             match run.next(&LAST_ATTEMPT, now) {
                 NextStep::Finished(summary) => {
-                    let result = run_key.result(summary, opened_at, now);
+                    let result = run_key.result(summary, opened_at);
                     let row = history::with_attempt((&result).into(), &run);
                     self.rows.push((Arc::clone(name), row));
                     self.removed.results.truncate(MAX_RESULTS - 1);

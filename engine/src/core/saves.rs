@@ -15,8 +15,8 @@ use rustc_hash::FxHashMap;
 
 use super::timers::pause_after;
 use super::{Action, Core, EngineUpdate, OpId, StepContext, Success, WakeKey};
+use crate::record_id::RecordId;
 use crate::safeguards::Rule;
-use crate::schedule::{schedule_of, state_id};
 
 /// Minimum time between two saves that are not full. A state that changes after a longer pause is saved at once.
 const SAVE_INTERVAL: Duration = Duration::from_millis(25);
@@ -83,7 +83,7 @@ impl Core {
         } = &*success;
         self.on_call_finished(id, &attempt.nonce, Some(outcome.clone()), context.now);
         self.concurrency.release(&attempt.nonce);
-        let runs = schedule_of(id).and_then(|name| self.saves.unsaved.get_mut(name));
+        let runs = RecordId::schedule_of_run(id).and_then(|name| self.saves.unsaved.get_mut(name));
         let run = runs.and_then(|runs| runs.iter_mut().rfind(|it| it.id == *id));
         match run.filter(|_| context.may_claim && !self.claims_stopped) {
             Some(run) => run.success = Some(success),
@@ -139,7 +139,7 @@ impl Core {
                     .and_then(|it| it.take_unsaved())
             {
                 puts.push(Put {
-                    id: state_id(&name),
+                    id: RecordId::State(&name).to_string(),
                     attempt: 0,
                     nonce: "m".to_owned(),
                     data: Data::new(state),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use cabloy_crds::agent_config::Schedule;
-use cabloy_crds::agent_status::TickResult;
+use cabloy_crds::agent_status::FinishedRun;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 
@@ -12,11 +12,10 @@ use super::concurrency_limit::CallKind;
 use super::polling::PollUrgency;
 use super::{Action, Core, EngineUpdate, StepContext, WakeKey};
 use crate::any_pod;
+use crate::record_id::RecordId;
 use crate::runs::{ClaimData, Run};
 use crate::safeguards::Rule;
-use crate::schedule::{
-    self, ActiveSchedule, RunKey, ScheduleState, Settings, Timetables, parse_id, run_id,
-};
+use crate::schedule::{self, ActiveSchedule, RunKey, ScheduleState, Settings, Timetables};
 
 impl Core {
     pub(super) fn step_schedule(&mut self, name: &Arc<str>, now: Timestamp) {
@@ -49,7 +48,7 @@ impl Core {
         for action in actions {
             match action {
                 schedule::Action::Claim { run_key, attempt } if is_spread => {
-                    has_ended |= self.claim_on_any_pod(name, run_id(name, &run_key), attempt, now);
+                    has_ended |= self.claim_on_any_pod(name, run_key.record_id(name), attempt, now);
                 }
                 schedule::Action::Claim { run_key, attempt } => {
                     self.claim_if_room(name, &run_key, attempt, now);
@@ -85,37 +84,21 @@ impl Core {
         if !self.concurrency.has_room(kind, limit, now) {
             return self.concurrency.lane(kind).wait(name);
         }
-        let (key, id) = (WakeKey::Schedule(Arc::clone(name)), run_id(name, run_key));
+        let (key, id) = (WakeKey::Schedule(Arc::clone(name)), run_key.record_id(name));
         if let Some(nonce) = self.claim(key, id, attempt, timeout, None, now) {
             self.concurrency.lane(kind).occupy(nonce, now);
         }
     }
 
-    pub(super) fn notify_finished(&mut self, schedule: Arc<str>, result: Box<TickResult>) {
-        let TickResult {
-            tick,
-            trigger,
-            backfill,
-            at,
-            ..
-        } = &*result;
-        let due = self
-            .schedules
-            .get(&schedule)
-            .map_or(*tick, |active| active.due(*tick));
-        let (run_key, since) = match (trigger, backfill) {
-            (Some(id), _) => (RunKey::Trigger(id.clone()), *tick),
-            (None, Some(id)) => (
-                RunKey::Backfill {
-                    tick: *tick,
-                    id: id.clone(),
-                },
-                *at,
-            ),
-            (None, None) => (RunKey::Tick(*tick), due),
+    pub(super) fn notify_finished(&mut self, schedule: Arc<str>, result: Box<FinishedRun>) {
+        let run_key = RunKey::of(&result);
+        let since = match (&run_key, self.schedules.get(&schedule)) {
+            (RunKey::Tick(tick), Some(active)) => active.due(*tick),
+            (RunKey::Backfill { .. }, _) => result.at,
+            _ => result.tick,
         };
         self.notify(EngineUpdate::RunFinished {
-            id: run_id(&schedule, &run_key),
+            id: run_key.record_id(&schedule),
             since,
             schedule,
             result,
@@ -268,17 +251,17 @@ type Remembered = (
 fn remembered(context: StepContext<'_>) -> Remembered {
     let (mut states, mut runs) = Remembered::default();
     for record in context.records.values() {
-        match parse_id(&record.id) {
-            Some((name, Some(run_key))) => {
+        match RecordId::parse(&record.id) {
+            Some(RecordId::Run(name, run_key)) => {
                 runs.entry(name.to_owned())
                     .or_default()
                     .insert(run_key, Record::clone(record));
             }
-            Some((name, None)) => {
+            Some(RecordId::State(name)) => {
                 let state = ScheduleState::read(&record.data).map_err(|error| error.to_string());
                 states.insert(name.to_owned(), state);
             }
-            None => {}
+            _ => {}
         }
     }
     (states, runs)

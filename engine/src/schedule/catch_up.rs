@@ -6,8 +6,8 @@ use std::time::Duration;
 use cabloy_crds::enums::CatchUpPolicy;
 use jiff::Timestamp;
 
+use super::RunKey;
 use super::overlap::MAX_WAITING;
-use super::run_key::RunKey;
 use super::{Action, ActiveSchedule};
 use crate::history::{self, MAX_MISSED_ROWS};
 use crate::runs::{elapsed, saturating_add};

@@ -9,8 +9,8 @@ use cabloy_crds::agent_config::Backfill;
 use jiff::Timestamp;
 
 use super::ActiveSchedule;
+use super::RunKey;
 use super::overlap::MAX_CONCURRENT;
-use super::run_key::RunKey;
 use super::state::{backfill_name, rewind_name, trigger_name};
 
 impl ActiveSchedule {

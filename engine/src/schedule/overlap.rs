@@ -5,7 +5,7 @@ use std::time::Duration;
 use cabloy_crds::enums::Overlap;
 use jiff::Timestamp;
 
-use super::run_key::RunKey;
+use super::RunKey;
 use super::{Action, ActiveSchedule, OpenRun};
 use crate::runs::elapsed;
 use crate::safeguards::Rule;

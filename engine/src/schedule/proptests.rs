@@ -11,6 +11,7 @@ use serde_json::json;
 use super::tests::every;
 use super::tests::time_out;
 use super::*;
+use crate::record_id::RecordId;
 
 use crate::runs::{Attempt, Outcome, OutcomeKind};
 
@@ -180,8 +181,8 @@ impl World {
             match action {
                 Action::Claim { run_key, attempt } => self.claim(run_key, attempt),
                 Action::Cancel(id) => {
-                    let (_, run_key) = parse_id(&id).unwrap();
-                    self.end(&run_key.unwrap(), OutcomeKind::Cancelled);
+                    let (_, run_key) = RecordId::parse_run(&id).unwrap();
+                    self.end(&run_key, OutcomeKind::Cancelled);
                 }
                 _ => {}
             }
@@ -210,7 +211,7 @@ impl World {
             "{run_key:?} runs beside {others:?}"
         );
         let nonce = format!("{}#{number}", run_key.name());
-        let run = self.active.run_mut(&run_id("a", &run_key)).unwrap();
+        let run = self.active.run_mut(&run_key.record_id("a")).unwrap();
         run.mark_claiming(Attempt {
             number,
             nonce: nonce.clone(),
@@ -229,7 +230,7 @@ impl World {
             .get(&run_key)
             .map(|record| record.results.clone())
             .unwrap_or_default();
-        let id = run_id("a", &run_key);
+        let id = run_key.record_id("a");
         let record = Record {
             id,
             attempt: number,

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use cabloy_crds::agent_status::{MAX_RESULTS, MissedTicks, TickResult, Verdict};
+use cabloy_crds::agent_status::{FinishedRun, MAX_RESULTS, MissedTicks, Verdict};
+use cabloy_crds::is_default;
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::run_key::RunKey;
+use super::RunKey;
 
 /// Maximum number of saved triggers and backfills that the file no longer contains.
 const MAX_HANDLED_IDS: usize = 50;
@@ -47,7 +48,7 @@ pub struct ScheduleState {
     pub backfilled: BTreeMap<String, Timestamp>,
     /// Latest results, the newest first. [`ScheduleState::latest_results`] adds those in `earlier`.
     #[serde(default, with = "stored_results")]
-    results: VecDeque<TickResult>,
+    results: VecDeque<FinishedRun>,
     /// Plain successes before `results`, the newest first. Each has the milliseconds from its tick to the next tick in
     /// the list, and to its end. A leader of 0.1.0-alpha.2 drops them.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
@@ -61,6 +62,9 @@ pub struct ScheduleState {
     /// Number of runs that failed or have no known result.
     #[serde(default)]
     pub failed: u64,
+    /// Number of cancelled runs. Leaders of earlier releases count them as failed.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub cancelled: u64,
     /// Number of ticks that were skipped because an earlier run was still open.
     #[serde(default)]
     pub skipped: u64,
@@ -111,6 +115,7 @@ impl ScheduleState {
             earlier_success: None,
             done: 0,
             failed: 0,
+            cancelled: 0,
             skipped: 0,
             missed: 0,
             missed_ticks: Vec::new(),
@@ -176,10 +181,11 @@ impl ScheduleState {
     }
 
     /// Adds the result of a run.
-    pub fn add(&mut self, result: TickResult) {
+    pub fn add(&mut self, result: FinishedRun) {
         match result.verdict {
             Verdict::Done => self.done += 1,
-            Verdict::Failed | Verdict::Unknown => self.failed += 1,
+            Verdict::Cancelled => self.cancelled += 1,
+            Verdict::Failed | Verdict::Missed | Verdict::Unknown => self.failed += 1,
         }
         let before = self.last_success();
         self.results.truncate(MAX_RESULTS - 1);
@@ -197,14 +203,14 @@ impl ScheduleState {
         }
         let has_success = self.results.iter().any(|it| it.verdict == Verdict::Done);
         self.earlier_success = before.filter(|_| !has_success);
-        let runs = self.done + self.failed;
+        let runs = self.done + self.failed + self.cancelled;
         self.missed_ticks
-            .retain(|it| runs.saturating_sub(it.done + it.failed) < MAX_RESULTS as u64);
+            .retain(|it| runs.saturating_sub(it.runs_before()) < MAX_RESULTS as u64);
     }
 
     /// Returns the latest results, the newest first.
     #[must_use]
-    pub fn latest_results(&self) -> Vec<TickResult> {
+    pub fn latest_results(&self) -> Vec<FinishedRun> {
         let time = |ms| Timestamp::from_millisecond(ms).ok();
         let oldest = self.results.back().map_or(0, |it| it.tick.as_millisecond());
         let earlier = self.earlier.iter().scan(oldest, |tick, (gap, took)| {
@@ -224,9 +230,9 @@ impl ScheduleState {
     /// Records missed ticks. `last` is the latest of them.
     pub fn miss(&mut self, ticks: u64, last: Timestamp) {
         self.missed += ticks;
-        let (done, failed) = (self.done, self.failed);
+        let (done, failed, cancelled) = (self.done, self.failed, self.cancelled);
         match self.missed_ticks.first_mut() {
-            Some(known) if (known.done, known.failed) == (done, failed) => {
+            Some(known) if known.runs_before() == done + failed + cancelled => {
                 known.ticks += ticks;
                 known.last = last;
             }
@@ -236,6 +242,7 @@ impl ScheduleState {
                     ticks,
                     done,
                     failed,
+                    cancelled,
                 };
                 self.missed_ticks.insert(0, missed);
             }
@@ -244,17 +251,10 @@ impl ScheduleState {
 }
 
 /// Returns the result of a normal tick that has succeeded at its first attempt, on the leader.
-fn plain(tick: Timestamp, at: Timestamp) -> TickResult {
-    TickResult {
+fn plain(tick: Timestamp, at: Timestamp) -> FinishedRun {
+    FinishedRun {
         tick,
-        trigger: None,
-        backfill: None,
-        verdict: Verdict::Done,
-        reason: String::new(),
-        message: String::new(),
-        attempts: 1,
-        at,
-        pod: None,
+        ..FinishedRun::done(at)
     }
 }
 
@@ -262,7 +262,7 @@ fn plain(tick: Timestamp, at: Timestamp) -> TickResult {
 mod stored_results {
     use std::collections::VecDeque;
 
-    use cabloy_crds::agent_status::{TickResult, Verdict};
+    use cabloy_crds::finished_run::{FinishedRun, ReportedVerdict, Verdict};
     use jiff::Timestamp;
     use serde::de::Error as _;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -276,7 +276,7 @@ mod stored_results {
         took: i64,
         /// Verdict other than `Done`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        verdict: Option<Verdict>,
+        verdict: Option<ReportedVerdict>,
         /// Number of attempts other than 1.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempts: Option<u32>,
@@ -293,11 +293,11 @@ mod stored_results {
     }
 
     pub(super) fn serialize<S: Serializer>(
-        results: &VecDeque<TickResult>,
+        results: &VecDeque<FinishedRun>,
         serializer: S,
     ) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(results.iter().cloned().map(|result| {
-            let TickResult {
+            let FinishedRun {
                 tick,
                 trigger,
                 backfill,
@@ -311,7 +311,7 @@ mod stored_results {
             StoredResult {
                 tick: tick.as_millisecond(),
                 took: at.as_millisecond() - tick.as_millisecond(),
-                verdict: (verdict != Verdict::Done).then_some(verdict),
+                verdict: (verdict != Verdict::Done).then_some(verdict.reported()),
                 attempts: (attempts != 1).then_some(attempts),
                 reason,
                 message,
@@ -324,7 +324,7 @@ mod stored_results {
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(
         deserializer: D,
-    ) -> Result<VecDeque<TickResult>, D::Error> {
+    ) -> Result<VecDeque<FinishedRun>, D::Error> {
         let time = |ms| Timestamp::from_millisecond(ms).map_err(D::Error::custom);
         let restore = |stored| {
             let StoredResult {
@@ -338,11 +338,11 @@ mod stored_results {
                 backfill,
                 pod,
             } = stored;
-            Ok(TickResult {
+            Ok(FinishedRun {
                 tick: time(tick)?,
                 trigger,
                 backfill,
-                verdict: verdict.unwrap_or(Verdict::Done),
+                verdict: verdict.map_or(Verdict::Done, |reported| reported.with_reason(&reason)),
                 reason,
                 message,
                 attempts: attempts.unwrap_or(1),
@@ -399,7 +399,7 @@ mod tests {
 
     #[test]
     fn stored_results_are_short_and_complete() {
-        let result = |verdict, attempts, text: &str| TickResult {
+        let result = |verdict, attempts, text: &str| FinishedRun {
             tick: at(5),
             trigger: (!text.is_empty()).then(|| text.to_owned()),
             backfill: None,

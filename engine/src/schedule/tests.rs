@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::catch_up::MAX_COUNTED_MISSES;
 use super::*;
+use crate::record_id::RecordId;
 
 use crate::runs::{Attempt, ClaimData, Outcome, OutcomeKind, saturating_add};
 
@@ -52,7 +53,7 @@ fn claims(active: &mut ActiveSchedule, now: i64) -> Vec<String> {
     for action in active.step(at(now)) {
         if let Action::Claim { run_key, attempt } = action {
             let deadline = saturating_add(at(now), active.timeout());
-            let run = active.run_mut(&run_id("a", &run_key)).unwrap();
+            let run = active.run_mut(&run_key.record_id("a")).unwrap();
             run.mark_claiming(Attempt {
                 number: attempt,
                 nonce: format!("{}#{attempt}", run_key.name()),
@@ -91,7 +92,7 @@ fn outcome(now: i64, kind: OutcomeKind) -> Outcome {
 
 /// Ends the given run.
 fn end_of(active: &mut ActiveSchedule, run_key: &RunKey, now: i64, kind: OutcomeKind) {
-    let run = active.run_mut(&run_id("a", run_key)).unwrap();
+    let run = active.run_mut(&run_key.record_id("a")).unwrap();
     let nonce = run.attempt().unwrap().nonce.clone();
     run.finish_attempt(&nonce, outcome(now, kind));
 }
@@ -117,7 +118,7 @@ fn take_over(
     let state = serde_json::from_value(json!(active.take_unsaved().unwrap())).unwrap();
     let records = records
         .iter()
-        .map(|record| (parse_id(&record.id).unwrap().1.unwrap(), record.clone()))
+        .map(|record| (RecordId::parse_run(&record.id).unwrap().1, record.clone()))
         .collect();
     ActiveSchedule::new(schedule, Some(state), records, at(now))
         .unwrap()
@@ -268,7 +269,7 @@ fn record(tick: i64, deadline: i64, results: Vec<RunResult>) -> Record {
         uid: "u".into(),
     });
     Record {
-        id: run_id("a", &self::tick(tick)),
+        id: self::tick(tick).record_id("a"),
         attempt: 1,
         token: 1,
         seq: 1,
@@ -456,7 +457,7 @@ fn buffered_ticks_run_late_up_to_a_limit() {
 fn a_newer_tick_takes_the_place_of_the_run_that_is_open() {
     let mut active = active(with(Overlap::CancelOther), 500);
     assert_eq!(drive(&mut active, 1_000), [1_000]);
-    let id = run_id("a", &tick(1_000));
+    let id = tick(1_000).record_id("a");
     assert_eq!(active.step(at(2_000)), [Action::Cancel(id.clone())]);
     assert!(active.is_cancelled(&id));
     assert_eq!(
@@ -472,13 +473,14 @@ fn a_newer_tick_takes_the_place_of_the_run_that_is_open() {
     end(&mut active, 3_600, OutcomeKind::Cancelled);
     assert_eq!(drive(&mut active, 3_600), [3_000]);
     let result = &active.status().results[0];
-    assert_eq!((result.verdict, result.attempts), (Verdict::Failed, 1));
+    assert_eq!((result.verdict, result.attempts), (Verdict::Cancelled, 1));
+    assert_eq!((active.status().failed, active.status().cancelled), (0, 1));
     assert_eq!(active.status().skipped, 1);
 
     // The cancellation cannot be recorded, so the deadline counts.
     assert_eq!(
         active.step(at(4_000)),
-        [Action::Cancel(run_id("a", &tick(3_000)))]
+        [Action::Cancel(tick(3_000).record_id("a"))]
     );
     assert_eq!(active.wake(), Some(at(5_000)));
     assert_eq!(drive(&mut active, 23_599), NOTHING);
@@ -514,7 +516,7 @@ fn a_cancelled_run_is_not_retried() {
     let mut active = take_over(retried(), &mut active(retried(), 500), &records, 2_500);
     assert_eq!(
         active.step(at(2_500)),
-        [Action::Cancel(run_id("a", &tick(1_000)))]
+        [Action::Cancel(tick(1_000).record_id("a"))]
     );
     end(&mut active, 2_600, OutcomeKind::Done);
     assert_eq!(active.step(at(2_600)).len(), 2, "done after all");
@@ -529,7 +531,7 @@ fn a_cancelled_run_is_not_retried() {
 fn a_claim_on_its_way_is_decided_before_its_run_is_stopped() {
     let mut active = active(with(Overlap::CancelOther), 500);
     active.step(at(1_000));
-    let id = run_id("a", &tick(1_000));
+    let id = tick(1_000).record_id("a");
     let attempt = Attempt {
         number: 1,
         nonce: "n".into(),
@@ -631,7 +633,7 @@ fn saved_state_is_continued() {
     let records = [1_000, 2_000].map(|ms| (tick(ms), record(ms, 5_000, vec![])));
     let (mut active, actions) =
         ActiveSchedule::new(with(Overlap::Skip), Some(state), records.into(), at(4_500)).unwrap();
-    assert_eq!(actions, [Action::DeleteRecord(run_id("a", &tick(1_000)))]);
+    assert_eq!(actions, [Action::DeleteRecord(tick(1_000).record_id("a"))]);
     assert_eq!(drive(&mut active, 4_500), NOTHING);
     assert!(open(&active).unwrap().runs_elsewhere());
     assert_eq!(
@@ -851,7 +853,7 @@ fn a_trigger_is_run_once_beside_the_ticks() {
 
     // Another leader reads the old record of a finished run.
     let trigger = |id: &str| Record {
-        id: run_id("a", &RunKey::Trigger(id.into())),
+        id: RunKey::Trigger(id.into()).record_id("a"),
         ..record(1_200, 21_200, vec![])
     };
     let records = [record(1_000, 1_500, vec![]), trigger("x"), trigger("y")];
@@ -859,7 +861,7 @@ fn a_trigger_is_run_once_beside_the_ticks() {
     assert_eq!(claims(&mut active, 1_400), NO_NAMES);
     let y = RunKey::Trigger("y".into());
     assert!(
-        active.run_mut(&run_id("a", &y)).is_some() && active.run_mut(&trigger("x").id).is_none()
+        active.run_mut(&y.record_id("a")).is_some() && active.run_mut(&trigger("x").id).is_none()
     );
     end_of(&mut active, &y, 1_450, OutcomeKind::Done);
     assert_eq!(claims(&mut active, 1_450), NO_NAMES);
@@ -931,13 +933,11 @@ fn a_backfill_runs_the_ticks_of_its_time_one_after_another() {
 
     // Another leader continues the backfill, and reads the old record of its first tick.
     let records = [-2_000, -1_000].map(|ms| Record {
-        id: run_id(
-            "a",
-            &RunKey::Backfill {
-                tick: at(ms),
-                id: "b".into(),
-            },
-        ),
+        id: RunKey::Backfill {
+            tick: at(ms),
+            id: "b".into(),
+        }
+        .record_id("a"),
         ..record(ms, 21_000, vec![])
     });
     let records = [&records[..], &[record(1_000, 1_200, vec![])]].concat();
@@ -984,7 +984,7 @@ fn a_person_cancels_the_runs_that_began_up_to_a_time_and_no_later_one() {
     let mut active = active(pausing(), 500);
     assert_eq!(drive(&mut active, 1_000), [1_000]);
     active.update(cancel(pausing(), 1_000), at(1_100)).unwrap();
-    let id = run_id("a", &tick(1_000));
+    let id = tick(1_000).record_id("a");
     assert_eq!(active.step(at(1_100)), [Action::Cancel(id)]);
     end(&mut active, 1_200, OutcomeKind::Cancelled);
     assert_eq!(drive(&mut active, 2_000), [2_000]);

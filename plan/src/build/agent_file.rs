@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cabloy_crds::task_id::TaskRevision;
 use cabloy_crds::{
     agent_config::{AgentFile, App, PersistedState, Revision},
     agent_status::StartupState,
@@ -16,16 +17,13 @@ use cabloy_crds::{
 use super::master_sets::{with_master_sets, without_abandoned};
 use super::{containers, ports};
 use crate::{
-    observed::{ObservedRevision, ObservedState},
+    observed::{ObservedRevision, ObservedState, PollResult},
     validate::{AgentSettings, ResolvedRole, ValidatedCluster, Workload},
     workload::LiveWorkload,
 };
 
 /// Minimum increase of the token that causes a write on its own. Each write reaches every pod.
 const TOKEN_STEP: u64 = 100;
-
-/// Separates the revision of a task from the id of its rerun. Neither of them contains this character.
-const RERUN_SEPARATOR: char = '~';
 
 /// Maximum number of finished revisions that the file lists for each startup task.
 const MAX_FINISHED_REVISIONS: usize = 32;
@@ -49,7 +47,10 @@ pub(super) fn agent_file(
         .and_then(|agent| agent.election.as_ref()?.ttl)
         .is_none()
     {
-        election.ttl_ms = crate::former::default_ttl_ms(found).unwrap_or(election.ttl_ms);
+        let answers: Vec<_> = found.reports.values().map(PollResult::status).collect();
+        let present = before.map(|file| file.election.ttl_ms);
+        election.ttl_ms =
+            crate::former::default_ttl_ms(&answers, present).unwrap_or(election.ttl_ms);
     }
     let (port, revisions) = (common_port(validated, found), revisions(validated, found)?);
     let mut ports = revisions
@@ -136,11 +137,7 @@ fn finished_startups(
             // A finished rerun also counts for the revision without the rerun id. So the task stays finished after the
             // rerun is removed from the resource.
             .flat_map(|status| {
-                let plain = status
-                    .revision
-                    .split(RERUN_SEPARATOR)
-                    .next()
-                    .unwrap_or_default();
+                let plain = TaskRevision::parse(&status.revision).code;
                 [status.revision.clone(), plain.to_owned()]
             })
             .collect();
@@ -212,7 +209,11 @@ fn revisions(
             let rerun = validated.reruns.get(&task.name).filter(|_| newest);
             startups.insert(
                 task.name.clone(),
-                rerun.map_or(text.clone(), |id| format!("{text}{RERUN_SEPARATOR}{id}")),
+                TaskRevision {
+                    code: &text,
+                    rerun: rerun.map(String::as_str),
+                }
+                .to_string(),
             );
         }
         revisions.insert(
@@ -243,7 +244,7 @@ fn is_known(found: &ObservedState, task: &str, revision: &str) -> bool {
             .filter_map(|it| it.startups.get(task));
         finished
             .chain(listed)
-            .any(|it| it.split(RERUN_SEPARATOR).next() == Some(revision))
+            .any(|it| TaskRevision::parse(it).code == revision)
     })
 }
 

@@ -15,13 +15,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     agent_config::{Backfill, Cancel, Schedule, Trigger, is_manual_id},
     cron,
     judge::is_ahead,
     object_names::{ABANDON_MOVE, BACKFILL, CANCEL, RERUN, REWIND, SUSPEND, TRIGGER},
     resource::StartupRun,
-    shards,
 };
 use jiff::Timestamp;
 
@@ -275,7 +275,7 @@ fn abandon_move(part: &str, validated: &mut ValidatedCluster, _: Timestamp) -> R
 
 /// Returns the schedule called `name`, or all its shards. The list is never empty.
 fn find<'a>(name: &str, schedules: &'a mut [Schedule]) -> Result<Vec<&'a mut Schedule>, String> {
-    let is_meant = |it: &Schedule| shards::selects(name, &it.name);
+    let is_meant = |it: &Schedule| TaskId::parse(name).includes(&it.name);
     if schedules.iter().any(is_meant) {
         return Ok(schedules.iter_mut().filter(|it| is_meant(it)).collect());
     }

@@ -1,8 +1,7 @@
 //! Finds the requests for runs that do not fit into the agents' file. Each shard has a copy of its requests.
 
+use cabloy_crds::task_id::TaskId;
 use std::collections::BTreeSet;
-
-use cabloy_crds::shards;
 
 use super::{ValidatedCluster, size::bytes};
 use crate::limits::MAX_FILES;
@@ -36,7 +35,7 @@ pub(super) fn surplus<'a>(
         let copies = validated
             .schedules
             .iter()
-            .filter(|schedule| shards::selects(name, &schedule.name));
+            .filter(|schedule| TaskId::parse(name).includes(&schedule.name));
         let left = space.checked_sub(copies.count() * (values.len() + SYNTAX));
         space = left.unwrap_or(space);
         left.is_none()

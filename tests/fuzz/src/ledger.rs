@@ -36,7 +36,7 @@ pub(crate) fn check(text: &str) -> bool {
 /// Takes the first steps of a leader that finds these records.
 fn lead(records: &Records) {
     let config = Config {
-        member: cabloy_engine::spread::Member::default(),
+        member: cabloy_engine::any_pod::Member::default(),
         token: 1,
         environment: RuntimeEnvironment::Pod("hash".into()),
         nonces: "nonce".into(),

@@ -85,7 +85,7 @@ pub fn ticks(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
 /// Checks the same for each shard of schedule `part`.
 pub fn shards(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
     (0..SHARDS).try_for_each(|index| {
-        let name = cabloy_crds::shards::name("part", index, SHARDS);
+        let name = format!("part.{index}of{SHARDS}");
         let own: Vec<_> = calls
             .iter()
             .filter(|it| it.key.as_ref().is_some_and(|key| key.contains(&name)))

@@ -7,6 +7,7 @@ use cabloy_crds::agent_config::{
     Retry, Schedule, Target, WarmUpTarget, is_manual_id,
 };
 use cabloy_crds::enums::Framework;
+use cabloy_crds::task_id::TaskId;
 use cabloy_engine::schedule::Timetable;
 
 /// Minimum lease. The safety margins would take most of a shorter one.
@@ -95,7 +96,7 @@ pub(super) fn check(file: &AgentFile) -> Vec<(Part, String)> {
         found.extend(check_manual_runs(schedule));
         found.extend(check_call(name, schedule.timeout_ms, &schedule.retry));
         found.extend(check_target(file.app.framework, &schedule.target));
-        let path = format!("schedules.{name}");
+        let path = TaskId::parse(name).path();
         add(Part::Schedule(name.clone()), &path, found);
     }
 
@@ -117,13 +118,13 @@ pub(super) fn check(file: &AgentFile) -> Vec<(Part, String)> {
         ]);
         found.extend(check_call(name, task.timeout_ms, &task.retry));
         found.extend(check_target(file.app.framework, &task.target));
-        let path = format!("startups.{name}");
+        let path = TaskId::Startup(name).path();
         add(Part::Startup(name.clone()), &path, found);
     }
 
     errors.extend(file.schedules.iter().filter_map(|schedule| {
         let (name, error) = (&schedule.name, Timetable::new(schedule).err()?);
-        let message = format!("schedules.{name}: {error}");
+        let message = format!("{}: {error}", TaskId::parse(name).path());
         Some((Part::Schedule(name.clone()), message))
     }));
     errors

@@ -12,6 +12,7 @@ use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::{Gate, Method, StartupRun};
 use cabloy_crds::names::{AGENT_FILE, LEADER_FILE};
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{digest, format};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -131,12 +132,12 @@ fn agent_file(text: &str, errors: &mut Vec<(Part, String)>) -> serde_json::Resul
     file.moves = serde_json::from_value(moves.into())?;
     for schedule in &schedules {
         let name = name(schedule);
-        let field = format!("schedules.{name}");
+        let field = TaskId::parse(&name).path();
         file.schedules
             .extend(part(schedule, Part::Schedule(name), &field, errors));
     }
     for task in &startups {
-        let field = format!("startups.{}", name(task));
+        let field = TaskId::Startup(&name(task)).path();
         let read = part(task, Part::Startup(name(task)), &field, errors);
         file.startups.push(read.unwrap_or_else(|| outline(task)));
     }

@@ -215,6 +215,7 @@ fn missed_ticks_are_reported_also_if_a_later_tick_has_run() {
     let mut world = World::new(1);
     world.reports[0].missed = 4;
     world.reports[0].missed_ticks = vec![MissedTicks {
+        cancelled: 0,
         last: at(1),
         ticks: 4,
         done: 0,

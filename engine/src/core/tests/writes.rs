@@ -39,7 +39,7 @@ impl Term {
     /// Returns the schedules whose success is recorded by nonce.
     fn recorded_by_nonce(&self) -> Vec<&str> {
         let ids = self.others.iter().filter_map(|it| match it {
-            Action::RecordSuccess(success) => schedule_of(&success.id),
+            Action::RecordSuccess(success) => RecordId::schedule_of_run(&success.id),
             _ => None,
         });
         ids.collect::<BTreeSet<_>>().into_iter().collect()

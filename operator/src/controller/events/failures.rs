@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use cabloy_crds::CabloyClusterStatus;
-use cabloy_crds::agent_status::{StartupState, Verdict};
+use cabloy_crds::agent_status::StartupState;
+use cabloy_crds::finished_run::ReportedVerdict;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::resource::{ScheduleStatus, StartupStatus};
 
@@ -123,7 +124,9 @@ impl ReportedFailures {
             });
             if counts.failed > reported.failed {
                 let (kind, last) = match schedule.last_result {
-                    Some(Verdict::Unknown) => (ProblemKind::TickUnknown, "no result in time"),
+                    Some(ReportedVerdict::Unknown) => {
+                        (ProblemKind::TickUnknown, "no result in time")
+                    }
                     _ => (
                         ProblemKind::TickFailed,
                         schedule.message.as_deref().unwrap_or("done"),
@@ -231,9 +234,9 @@ mod tests {
     /// Returns a schedule whose last run is done, has no result, or failed with the message `last`.
     fn schedule(name: &str, failed: i64, missed: i64, last: &str) -> ScheduleStatus {
         let result = match last {
-            "Done" => Verdict::Done,
-            "Unknown" => Verdict::Unknown,
-            _ => Verdict::Failed,
+            "Done" => ReportedVerdict::Done,
+            "Unknown" => ReportedVerdict::Unknown,
+            _ => ReportedVerdict::Failed,
         };
         ScheduleStatus {
             name: name.into(),

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyClusterStatus,
     agent_config::Schedule,
-    agent_status::{self, TickResult},
+    agent_status::{self, FinishedRun},
     former,
     judge::{self, Evidence, Health, Judgement, judge},
     problem::ProblemKind,
     resource::ScheduleStatus,
-    shards::schedule_of,
 };
 use cabloy_plan::{ClusterRef, ObservedState};
 use jiff::Timestamp;
@@ -64,7 +64,8 @@ pub(super) fn update(
         judged.push((name.as_str(), judgement));
     }
     // A schedule counts once, with the worst state of its shards.
-    let schedules = judged.chunk_by(|one, other| schedule_of(one.0) == schedule_of(other.0));
+    let schedules =
+        judged.chunk_by(|one, other| TaskId::parse(one.0).name() == TaskId::parse(other.0).name());
     let worst =
         schedules.filter_map(|all| all.iter().map(|(_, it)| it.health).reduce(Health::with));
     status.schedule_summary = judge::summary(worst);
@@ -100,7 +101,10 @@ fn findings(judged: &[(&str, Judgement)], identity: &ClusterRef, has_leader: boo
             Some(kind @ ProblemKind::NoPod) => Some(finding(kind, &judgement.message)),
             Some(kind) => {
                 let advice = judgement.advice(name, &place);
-                Some(finding(kind, format!("schedules.{name}: {advice}")))
+                Some(finding(
+                    kind,
+                    format!("{}: {advice}", TaskId::parse(name).path()),
+                ))
             }
             None => None,
         });
@@ -135,11 +139,11 @@ fn facts(report: &agent_status::ScheduleStatus) -> ScheduleStatus {
     }
 }
 
-fn last_run(name: &str, last: Option<&TickResult>) -> ScheduleStatus {
+fn last_run(name: &str, last: Option<&FinishedRun>) -> ScheduleStatus {
     ScheduleStatus {
         name: name.to_owned(),
         last_tick: last.map(|result| result.tick.to_string()),
-        last_result: last.map(|result| result.verdict),
+        last_result: last.map(|result| result.verdict.reported()),
         message: last
             .filter(|result| !result.reason.is_empty())
             .map(|result| format!("{}: {}", result.reason, result.message)),

@@ -2,8 +2,8 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use cabloy_crds::{
     agent_status::{
-        self, AgentStatus, ElectionStatus, MasterStatus, NextMasters, Problem, SigningStatus,
-        StartupState, TickResult, Verdict,
+        self, AgentStatus, ElectionStatus, FinishedRun, MasterStatus, NextMasters, Problem,
+        SigningStatus, StartupState, Verdict,
     },
     object_names::BOOT_CONFIG_MAP,
     resource::WorkloadKind,
@@ -207,7 +207,7 @@ fn schedule(verdict: Verdict, tick: &str, failed: u64) -> agent_status::Schedule
         "name": "tick", "created": tick, "next": now(), "results": [],
         "done": 5, "failed": failed, "skipped": 0, "missed": 0,
     });
-    let result = TickResult {
+    let result = FinishedRun {
         pod: None,
         tick,
         trigger: None,
@@ -830,7 +830,7 @@ fn the_list_of_resources_shows_how_many_schedules_fail() {
     assert_eq!(condition(&status, "SchedulesHealthy"), "False:TickFailed");
     assert_eq!(condition(&status, "Ready"), "True:Ready");
     let failed = &status.schedules[1];
-    assert_eq!(failed.last_result, Some(Verdict::Failed));
+    assert_eq!(failed.last_result, Some(Verdict::Failed.reported()));
     assert_eq!(failed.message.as_deref(), Some("ServerError: 500"));
 }
 

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_status::{StartupState, Verdict};
+use cabloy_crds::agent_status::StartupState;
+use cabloy_crds::finished_run::ReportedVerdict;
 use cabloy_testkit::cabloy::{self, APP};
 use cabloy_testkit::require;
 use cabloy_testkit::wait::until;
@@ -177,7 +178,7 @@ async fn a_real_app_has_each_role_where_the_resource_says_and_works_without_a_vi
         let done = |name: &str| {
             schedules
                 .iter()
-                .any(|it| it.name == name && it.last_result == Some(Verdict::Done))
+                .any(|it| it.name == name && it.last_result == Some(ReportedVerdict::Done))
         };
         if done(HERE) && done(EVERYWHERE) {
             Ok(())

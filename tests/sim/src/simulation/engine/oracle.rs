@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_config::{AgentFile, Schedule};
-use cabloy_crds::agent_status::{ScheduleStatus, TickResult, Verdict};
+use cabloy_crds::agent_status::{FinishedRun, ScheduleStatus, Verdict};
 use cabloy_crds::enums::{CatchUpPolicy, Gate, Overlap, StartupRun};
 use cabloy_engine::any_pod;
 use cabloy_engine::core::{CallRequest, Kind};
+use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
-use cabloy_engine::schedule::{RunKey, parse_id, run_id};
-use cabloy_engine::startup::record_id;
+use cabloy_engine::schedule::RunKey;
 use cabloy_redlock::ledger::Put;
 use cabloy_redlock::record::RunResult;
 use jiff::Timestamp;
@@ -169,8 +169,7 @@ impl RunOracle {
 
     /// Returns the runs of a schedule's ticks.
     fn ticks_of(&mut self, name: &str) -> impl Iterator<Item = &mut Run> {
-        let of =
-            move |id: &str| matches!(parse_id(id), Some((of, Some(RunKey::Tick(_)))) if of == name);
+        let of = move |id: &str| matches!(RecordId::parse_run(id), Some((of, RunKey::Tick(_))) if of == name);
         self.runs
             .iter_mut()
             .filter(move |(id, _)| of(id))
@@ -305,7 +304,7 @@ impl Simulation {
     /// Checks the claims that an agent sends: each tick must be due by the masters' clocks.
     pub(super) fn claims(&mut self, pod: PodId, puts: &[Put]) -> Result<(), Violation> {
         for put in puts {
-            let Some((_, Some(run_key))) = parse_id(&put.id) else {
+            let Some((_, run_key)) = RecordId::parse_run(&put.id) else {
                 if put.attempt > 0 {
                     self.note_sent(pod, put);
                 }
@@ -448,7 +447,7 @@ impl Simulation {
                 format!("app {pod} runs {} before its gate is open", start.id),
             );
         }
-        let Some((name, Some(RunKey::Tick(tick)))) = parse_id(&start.id) else {
+        let Some((name, RunKey::Tick(tick))) = RecordId::parse_run(&start.id) else {
             return Ok(());
         };
         let Some(schedule) = self.schedule(name).cloned() else {
@@ -467,7 +466,7 @@ impl Simulation {
             .iter()
             .filter(|(id, run)| **id != start.id && run.edited != Edits::TakenOut);
         let others = runs.filter(
-            |(id, _)| matches!(parse_id(id), Some((of, Some(RunKey::Tick(_)))) if of == name),
+            |(id, _)| matches!(RecordId::parse_run(id), Some((of, RunKey::Tick(_))) if of == name),
         );
         let busy = others
             .flat_map(|(id, run)| run.attempts.iter().map(move |it| (id, it)))
@@ -593,7 +592,10 @@ impl Simulation {
             .startups
             .iter()
             .find(|it| it.name == task)?;
-        let mut before = task.after.iter().map(|before| record_id(before, revision));
+        let mut before = task
+            .after
+            .iter()
+            .map(|before| RecordId::Startup(before, revision).to_string());
         before.find(|id| self.run_oracle.losses == 0 && !self.run_oracle.was_done(id))
     }
 
@@ -668,7 +670,7 @@ impl Simulation {
             }
             let all = tasks()
                 .filter(|it| it.run == StartupRun::OncePerRevision)
-                .map(|it| record_id(&it.name, &revision));
+                .map(|it| RecordId::Startup(&it.name, &revision).to_string());
             if let Some(id) = all
                 .into_iter()
                 .find(|id| self.run_oracle.losses == 0 && !self.run_oracle.was_done(id))
@@ -703,7 +705,7 @@ impl Simulation {
     }
 
     /// Checks the result that a leader reports for a run.
-    pub(super) fn over(&mut self, schedule: &str, result: &TickResult) -> Result<(), Violation> {
+    pub(super) fn over(&mut self, schedule: &str, result: &FinishedRun) -> Result<(), Violation> {
         let run_key = match (&result.trigger, &result.backfill) {
             (Some(id), _) => RunKey::Trigger(id.clone()),
             (None, Some(id)) => RunKey::Backfill {
@@ -712,7 +714,7 @@ impl Simulation {
             },
             (None, None) => RunKey::Tick(result.tick),
         };
-        let id = run_id(schedule, &run_key);
+        let id = run_key.record_id(schedule);
         // A leader may give runs to a process for two more seconds after it has died. And if a start is lost and its
         // leader dies, the next leader may come too late to check it.
         let has_dead_claimer = |nonce: &String| {
@@ -730,7 +732,7 @@ impl Simulation {
             .iter()
             .any(|it| it.ended == Some(OutcomeKind::Done));
         // If a run is cancelled for a later tick, the call of another agent continues.
-        if calm && done && result.verdict != Verdict::Done && result.reason != "Cancelled" {
+        if calm && done && result.has_failed() {
             let what = format!(
                 "{schedule} at {} was done, and is said to be {:?}",
                 result.tick, result.verdict
@@ -797,7 +799,7 @@ impl Simulation {
             let mut tick = (since.as_millisecond() / every + 1) * every;
             while tick <= until.as_millisecond() {
                 let at = Timestamp::from_millisecond(tick).unwrap_or(Timestamp::MAX);
-                let id = run_id(&schedule.name, &RunKey::Tick(at));
+                let id = RunKey::Tick(at).record_id(&schedule.name);
                 let run = self.run_oracle.runs.get(&id);
                 if run.is_none_or(|run| run.attempts.is_empty() && run.over.is_none()) {
                     return broken(

@@ -1,0 +1,50 @@
+//! Parts that several pages share.
+
+use cabloy_crds::finished_run::Verdict;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use super::words::Words;
+
+/// Link that chooses a part of a list.
+pub struct Choice {
+    /// Value of the query parameter.
+    pub key: &'static str,
+    pub name: &'static str,
+    pub count: usize,
+    pub is_current: bool,
+}
+
+/// Returns the person in the id of a request, which is `<user>.<time>`.
+pub fn started_by(id: Option<&String>) -> Option<String> {
+    id.map(|id| {
+        id.rsplit_once('.')
+            .map_or(id.as_str(), |(user, _)| user)
+            .to_owned()
+    })
+}
+
+/// Formats times that stand below each other. They show seconds if one of them has some.
+pub fn times(times: impl Iterator<Item = Timestamp> + Clone, zone: &TimeZone) -> Vec<String> {
+    let format = if times.clone().all(|time| time.as_second() % 60 == 0) {
+        "%Y-%m-%d %H:%M"
+    } else {
+        "%Y-%m-%d %H:%M:%S"
+    };
+    let text = |time: Timestamp| time.to_zoned(zone.clone()).strftime(format).to_string();
+    times.map(text).collect()
+}
+
+/// Returns the class, the word and the sign for a result.
+pub fn looks(
+    w: &'static Words,
+    result: Verdict,
+) -> (&'static str, &'static str, Option<&'static str>) {
+    match result {
+        Verdict::Done => ("done", w.done, None),
+        Verdict::Cancelled => ("none", w.cancelled, Some("–")),
+        Verdict::Unknown => ("warn", w.unknown, Some("?")),
+        Verdict::Missed => ("missed", w.missed, Some("!")),
+        Verdict::Failed => ("failed", w.failed, Some("×")),
+    }
+}

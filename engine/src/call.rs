@@ -1,0 +1,69 @@
+//! Calls of the app, which a leader or a runner makes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use cabloy_crds::agent_config::{Schedule, Target};
+use jiff::Timestamp;
+
+use crate::record_id::RecordId;
+use crate::runs::Attempt;
+
+/// A call of the app. Its claim is stored.
+#[derive(Clone, Debug, PartialEq)]
+pub struct CallRequest {
+    /// Id of the run.
+    pub id: String,
+    /// Whether the run belongs to a schedule or a startup task.
+    pub kind: Kind,
+    /// Name of the schedule or task.
+    pub name: Arc<str>,
+    /// Distinguishes runs of the same name: the tick in RFC 3339, the id of a manual run, or the revision.
+    pub run: String,
+    /// The tick, or the start of the attempt if there is no tick.
+    pub time: Timestamp,
+    /// The attempt, with its deadline.
+    pub attempt: Attempt,
+    /// Time of the attempt's claim.
+    pub claimed: Timestamp,
+    /// Delay of the first attempt after its tick was due.
+    pub lateness: Option<Duration>,
+    /// Whether a former process of the agent has already made this call. Then the app returns what it knows about the
+    /// run, but starts nothing.
+    pub is_query: bool,
+    /// Where the call goes.
+    pub target: Target,
+}
+
+impl CallRequest {
+    /// Returns the call for an attempt at the run `id` of `schedule`.
+    pub(crate) fn of_schedule(
+        id: &str,
+        schedule: &Schedule,
+        attempt: Attempt,
+        claimed: Timestamp,
+    ) -> Option<Self> {
+        let run_key = RecordId::parse_run(id)?.1;
+        Some(Self {
+            id: id.to_owned(),
+            kind: Kind::Schedule,
+            name: schedule.name.as_str().into(),
+            run: run_key.name(),
+            time: run_key.time(claimed),
+            attempt,
+            claimed,
+            lateness: None,
+            is_query: false,
+            target: schedule.target.clone(),
+        })
+    }
+}
+
+/// What a run belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// A schedule.
+    Schedule,
+    /// A startup task.
+    Startup,
+}
