@@ -128,6 +128,8 @@ struct Recorded {
 pub(crate) struct Oracle {
     /// Records that each leader has read, by token.
     terms: BTreeMap<u64, Records>,
+    /// Number of losses before each term, by token.
+    losses_before: BTreeMap<u64, u64>,
     newest_token: u64,
     runs: BTreeMap<String, Run>,
     recorded: Vec<Recorded>,
@@ -195,6 +197,7 @@ impl Oracle {
         }
         self.newest_token = self.newest_token.max(token);
         self.terms.insert(token, records.clone());
+        self.losses_before.insert(token, losses);
         let runs = self.runs.keys().cloned().collect::<Vec<_>>();
         runs.iter().try_for_each(|run| self.claims_are_known(run))?;
         let known = |run: &str, nonce: &str| {
@@ -220,7 +223,10 @@ impl Oracle {
         else {
             return Ok(());
         };
-        for (token, known) in self.terms.range(claim.0 + 1..) {
+        // Tokens may fall with a loss. A leader from before it cannot know the claims after it.
+        let losses = self.losses_before.get(&claim.0);
+        let higher = self.terms.range(claim.0 + 1..);
+        for (token, known) in higher.filter(|(token, _)| self.losses_before.get(token) >= losses) {
             if known.get(id).is_none_or(|known| ballot(known) < *claim) {
                 return broken(
                     Invariant::ClaimsKnown,

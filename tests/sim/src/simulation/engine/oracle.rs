@@ -374,6 +374,15 @@ impl Simulation {
         self.attempt_begins(pod, start)
     }
 
+    /// Returns whether the caller's clock has kept running since the claim. Otherwise it may call when the deadline has
+    /// passed for everyone else. Only the caller's clock counts: a runner must refuse the late start of a leader that
+    /// has slept.
+    fn keeps_time(&self, pod: PodId, start: &CallRequest) -> bool {
+        let sender = self.run_oracle.senders.get(&start.attempt.nonce);
+        let has_slept = sender.is_some_and(|(_, _, sent)| self.pods[pod].resumed > *sent);
+        self.plan.clocks != Clocks::Jump && !has_slept
+    }
+
     /// Records that an app starts an attempt, by a call or a query.
     pub(super) fn attempt_begins(
         &mut self,
@@ -388,11 +397,7 @@ impl Simulation {
         if self.run_oracle.sent.get(&attempt.nonce) != Some(&self.run_oracle.losses) {
             return Ok(());
         }
-        // With clocks that stop and jump, a paused agent may call when the deadline has passed for everyone else.
-        // Only the caller's clock counts. A runner must refuse the late start of a leader that has slept.
-        let sender = self.run_oracle.senders.get(&attempt.nonce);
-        let has_slept = sender.is_some_and(|(_, _, sent)| self.pods[pod].resumed > *sent);
-        let timely = self.plan.clocks != Clocks::Jump && !has_slept;
+        let timely = self.keeps_time(pod, start);
         let run = self.run_oracle.runs.entry(id.clone()).or_default();
         if run.is_final && timely {
             return broken(
@@ -457,6 +462,7 @@ impl Simulation {
         self.is_in_force(name, tick, start)?;
         if matches!(schedule.overlap, Overlap::AllowAll | Overlap::CancelOther)
             || self.plan.clocks == Clocks::Jump
+            || !self.keeps_time(pod, start) && self.is_past(start.attempt.deadline)
         {
             return Ok(());
         }
@@ -706,15 +712,7 @@ impl Simulation {
 
     /// Checks the result that a leader reports for a run.
     pub(super) fn over(&mut self, schedule: &str, result: &FinishedRun) -> Result<(), Violation> {
-        let run_key = match (&result.trigger, &result.backfill) {
-            (Some(id), _) => RunKey::Trigger(id.clone()),
-            (None, Some(id)) => RunKey::Backfill {
-                tick: result.tick,
-                id: id.clone(),
-            },
-            (None, None) => RunKey::Tick(result.tick),
-        };
-        let id = run_key.record_id(schedule);
+        let id = RunKey::of(result).record_id(schedule);
         // A leader may give runs to a process for two more seconds after it has died. And if a start is lost and its
         // leader dies, the next leader may come too late to check it.
         let has_dead_claimer = |nonce: &String| {
@@ -745,7 +743,7 @@ impl Simulation {
             .is_some_and(|since| result.tick > since)
             && run.attempts.is_empty()
             && !may_be_lost
-            && result.reason != "Cancelled"
+            && !result.is_cancelled()
         {
             let what = format!(
                 "{schedule} at {} is {:?} ({}), and never began",
