@@ -128,8 +128,7 @@ struct Recorded {
 pub(crate) struct Oracle {
     /// Records that each leader has read, by token.
     terms: BTreeMap<u64, Records>,
-    /// Number of losses before each term, by token.
-    losses_before: BTreeMap<u64, u64>,
+    elections: u64,
     newest_token: u64,
     runs: BTreeMap<String, Run>,
     recorded: Vec<Recorded>,
@@ -146,12 +145,12 @@ pub(crate) fn ballot(record: &Record) -> Ballot {
 
 impl Oracle {
     pub(crate) fn led(&self) -> bool {
-        !self.terms.is_empty()
+        self.elections > 0
     }
 
     /// Returns the number of terms.
     pub(crate) fn elections(&self) -> u64 {
-        self.terms.len() as u64
+        self.elections
     }
 
     /// Returns the number of recorded results. An agent that starts to read now must find them all.
@@ -197,7 +196,7 @@ impl Oracle {
         }
         self.newest_token = self.newest_token.max(token);
         self.terms.insert(token, records.clone());
-        self.losses_before.insert(token, losses);
+        self.elections += 1;
         let runs = self.runs.keys().cloned().collect::<Vec<_>>();
         runs.iter().try_for_each(|run| self.claims_are_known(run))?;
         let known = |run: &str, nonce: &str| {
@@ -223,10 +222,7 @@ impl Oracle {
         else {
             return Ok(());
         };
-        // Tokens may fall with a loss. A leader from before it cannot know the claims after it.
-        let losses = self.losses_before.get(&claim.0);
-        let higher = self.terms.range(claim.0 + 1..);
-        for (token, known) in higher.filter(|(token, _)| self.losses_before.get(token) >= losses) {
+        for (token, known) in self.terms.range(claim.0 + 1..) {
             if known.get(id).is_none_or(|known| ballot(known) < *claim) {
                 return broken(
                     Invariant::ClaimsKnown,
@@ -424,6 +420,12 @@ impl Oracle {
             recorded.lost |= gone;
         }
         self.loss_unreported |= any && lost;
+    }
+
+    /// Records that all former masters are given up. Tokens continue at `clock_ms`, the time of day on the new ones. So
+    /// nobody can know the terms above it.
+    pub(crate) fn give_up_masters(&mut self, clock_ms: u64) {
+        self.terms.retain(|token, _| *token <= clock_ms);
     }
 
     /// Records that an agent has reported the loss.

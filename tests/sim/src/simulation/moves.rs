@@ -311,6 +311,9 @@ impl Simulation {
         if before.awaits_agents && !awaits_agents && self.leader().is_none() {
             // The newest set starts with what it has. The rest of the ledger is lost.
             let newest = self.sets.values().next_back().cloned().unwrap_or_default();
+            let clocks = newest.clone().map(|node| self.shows(node).as_nanos());
+            self.oracle
+                .give_up_masters(clocks.max().unwrap_or_default() / 1_000_000);
             let models: Vec<_> = self.nodes[newest].iter().map(|node| &node.model).collect();
             self.oracle.lose(false, &models);
             self.run_oracle.lose();
