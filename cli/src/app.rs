@@ -11,7 +11,7 @@ use cabloy_crds::{
     former,
     judge::{Health, is_judged},
     problem::{ConditionType, ProblemKind},
-    resource::{NativeSchedulesStatus, RoleMoveStatus, RoleStatus, StartupStatus},
+    resource::{NativeSchedulesStatus, RequestStatus, RoleMoveStatus, RoleStatus, StartupStatus},
 };
 use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, validate};
 use jiff::{SignedDuration, Timestamp};
@@ -45,6 +45,9 @@ pub struct App {
     /// Runs that finished after their schedule was renamed or removed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub removed_runs: Vec<RemovedRun>,
+    /// Manual runs, backfills and reruns in the annotations.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub requests: Vec<RequestStatus>,
     pub startups: Vec<StartupStatus>,
     pub pods: Vec<Pod>,
     pub roles: Vec<RoleStatus>,
@@ -240,8 +243,8 @@ pub fn app(
         state: AppState::NotReady,
         message: ready.map_or_else(
             || {
-                let doctor = format!("{} doctor", command_name());
-                format!("no operator has reported on this app yet: `{doctor}` with the same options says why")
+                let doctor = format!("`{} doctor` with the same options says why", command_name());
+                format!("no operator has reported on this app yet: {doctor}")
             },
             |ready| ready.message.clone(),
         ),
@@ -249,12 +252,12 @@ pub fn app(
             Some((agent, election)) => Some(Leader {
                 pod: agent.pod.clone(),
                 since: election.since,
-features: Some(agent.features.clone()),
+                features: Some(agent.features.clone()),
             }),
             None => status.leader.as_ref().map(|leader| Leader {
                 pod: leader.pod.clone(),
                 since: leader.since.as_ref().and_then(|since| since.parse().ok()),
-features: None,
+                features: None,
             }),
         },
         read_at: now,
@@ -264,13 +267,14 @@ features: None,
         redis_servers: leading.map_or_else(Vec::new, |(agent, _)| agent.redis_servers.clone()),
         schedules,
         startups: status.startups.clone(),
+        requests: status.requests.clone(),
         removed_runs: leading.map_or_else(Vec::new, |(agent, _)| agent.removed_runs.clone()),
         pods,
         roles: status.roles.clone(),
         moves: status.moves.clone(),
         masters: leading.map_or_else(Vec::new, |(_, election)| election.masters.clone()),
         native_schedules: status.native_schedules.clone(),
-receivers: leading.map_or_else(Vec::new, |(agent, _)| agent.receivers.clone()),
+        receivers: leading.map_or_else(Vec::new, |(agent, _)| agent.receivers.clone()),
         problems,
     };
     if ready.is_some_and(|ready| ready.status == "True") {

@@ -1,7 +1,5 @@
 //! `cabloy cancel`: ends the open runs of a schedule.
 
-use std::time::Duration;
-
 use anyhow::anyhow;
 use cabloy_crds::agent_status::FinishedRun;
 use cabloy_crds::task_id::TaskId;
@@ -10,16 +8,11 @@ use jiff::Timestamp;
 
 use crate::app::App;
 use crate::cluster::ClusterArgs;
+use crate::cluster::{MAX_WAIT, POLL_INTERVAL};
 use crate::failure::Failure;
 use crate::schedule::Schedule;
 use crate::text;
-use crate::user_request::UserRequest;
-
-/// Interval between two reads of the result.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Maximum number of reads. Kubelet may take a minute to update the files of the leader.
-const MAX_POLLS: u32 = 90;
+use crate::user_request;
 
 /// Options of `cabloy cancel`.
 #[derive(Debug, Args)]
@@ -45,11 +38,9 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
     };
     let mut before = app.shards(&name)?;
     before.retain(|it| it.is_open());
-    let (schedule, by) = (name.clone(), cluster.user().await);
-    cluster
-        .request(&UserRequest::Cancel { schedule, at, by })
-        .await?;
-    for _ in 0..MAX_POLLS {
+    let request = user_request::cancel(&name, at, &cluster.user().await);
+    cluster.request(&request).await?;
+    for _ in 0..MAX_WAIT.as_millis() / POLL_INTERVAL.as_millis() {
         tokio::time::sleep(POLL_INTERVAL).await;
         // Another pod may be taking over.
         let Some(app) = read().await.ok().filter(App::is_led) else {

@@ -30,6 +30,12 @@ use crate::{
     user_request::{self, Edit, UserRequest},
 };
 
+/// Interval between two reads of the result of a request.
+pub const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Maximum time until a leader has acted. Kubelet may take a minute to update its files.
+pub const MAX_WAIT: Duration = Duration::from_secs(90);
+
 /// Timeout for an answer of the API server. After a change of network, a connection can stay silent for ever.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -23,6 +23,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use cabloy_agent::masters::memory::MemoryMaster;
 use cabloy_agent::telemetry::log_filter;
 use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::task_id::TaskId;
 use clap::Args;
 use jiff::Timestamp;
@@ -162,39 +163,40 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
     let (mut poll, mut reread) = (interval(POLL_INTERVAL), interval(READ_INTERVAL));
     loop {
         tokio::select! {
-            _ = interrupt.recv() => break,
-            _ = terminate.recv() => break,
-            _ = poll.tick() => {
-                agents.restart().await?;
-                let status = agents.poll().await;
-                leads.send_replace(agents.leader());
-                let lines = log.new_lines(&status, session.file());
-                with_answers(lines, &mut log, agents.leader(), session.file()).await.iter().for_each(print);
-                let app = state::app(session.cluster(), &status, Timestamp::now());
-                log.new_states(&app.schedules).iter().for_each(print);
-                state.send_replace(app);
-            }
-            _ = reread.tick(), if !is_stdin => {
-                // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
-                let now = manifest::text(&file).map_err(|error| error.to_string());
-                if now != applied && now == last_read {
-                    let read = now.as_ref().map_err(|error| vec![format!("it cannot be read: {error}")]);
-                    print(&edit(&name, read.and_then(|text| session.apply(text))));
-                    applied.clone_from(&now);
-                    let known = std::mem::replace(&mut hints, session.hints(&signing_key_file));
-                    hints.iter().filter(|hint| !known.contains(hint)).for_each(print);
+                    _ = interrupt.recv() => break,
+                    _ = terminate.recv() => break,
+                    _ = poll.tick() => {
+                        agents.restart().await?;
+                        let status = agents.poll().await;
+                        session.follow(&status).iter().for_each(print);
+        leads.send_replace(agents.leader());
+                        let lines = log.new_lines(&status, session.file());
+                        with_answers(lines, &mut log, agents.leader(), session.file()).await.iter().for_each(print);
+                        let app = state::app(session.cluster(), &status, Timestamp::now());
+                        log.new_states(&app.schedules).iter().for_each(print);
+                        state.send_replace(app);
+                    }
+                    _ = reread.tick(), if !is_stdin => {
+                        // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
+                        let now = manifest::text(&file).map_err(|error| error.to_string());
+                        if now != applied && now == last_read {
+                            let read = now.as_ref().map_err(|error| vec![format!("it cannot be read: {error}")]);
+                            print(&edit(&name, read.and_then(|text| session.apply(text))));
+                            applied.clone_from(&now);
+                            let known = std::mem::replace(&mut hints, session.hints(&signing_key_file));
+                            hints.iter().filter(|hint| !known.contains(hint)).for_each(print);
+                        }
+                        last_read = now;
+                    }
+                    Some(LaptopRequest { request, answer }) = received.recv() => {
+                        // The browser may have gone.
+                        _ = answer.send(session.request(&request));
+                    }
+                    Some(command) = next(&mut input) => match command.trim() {
+                        "q" => break,
+                        command => run_command(command, &mut session, &mut agents, &mut log, &state.borrow(), print),
+                    },
                 }
-                last_read = now;
-            }
-            Some(LaptopRequest { request, answer }) = received.recv() => {
-                // The browser may have gone.
-                _ = answer.send(session.request(&request));
-            }
-            Some(command) = next(&mut input) => match command.trim() {
-                "q" => break,
-                command => run_command(command, &mut session, &mut agents, &mut log, &state.borrow(), print),
-            },
-        }
     }
     agents.stop().await;
     Ok(())
@@ -260,19 +262,16 @@ fn run_command(
         ["c", name] => {
             let asked = cancel::open_until(app, name).and_then(|at| {
                 let at = at.ok_or_else(|| Failure::Usage(format!("no run of {name} is open")))?;
-                session.request(&UserRequest::Cancel {
-                    schedule: name.to_owned(),
-                    at,
-                    by: "dev".to_owned(),
-                })
+                session.request(&user_request::cancel(name, at, "dev"))
             });
             if let Err(failure) = asked {
                 print(&Line::bad("c", failure.to_string()));
             }
         }
-        ["rewind"] => match session.request(&UserRequest::Rewind {
-            id: user_request::id("dev", Timestamp::now()),
-        }) {
+        ["rewind"] => match session.request(&UserRequest::Add(Request::Rewind(new_id(
+            "dev",
+            Timestamp::now(),
+        )))) {
             Ok(()) => print(&Line::good("rewind", "asked for")),
             Err(failure) => print(&Line::bad("rewind", failure.to_string())),
         },

@@ -230,7 +230,7 @@ fn effects(
 
 /// Returns what the status would show as hints, and the requests that would be ignored.
 fn warnings(planned: &ValidatedCluster, manifest: &Manifest) -> Vec<Row> {
-    let requests = planned.bad_triggers.iter().map(ToString::to_string);
+    let requests = planned.requests.refusals.iter().map(ToString::to_string);
     let warnings = planned.warnings.iter().cloned().chain(requests);
     warnings
         .map(|it| ["Warnings".into(), String::new(), manifest.placed(&it)])

@@ -1,28 +1,22 @@
 //! `cabloy rewind`: lets schedules run again after the clock of Redis was ahead.
 
-use std::time::Duration;
-
 use anyhow::anyhow;
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::request::{Request, new_id};
 use clap::Args;
 use jiff::Timestamp;
 
+use crate::cluster::{MAX_WAIT, POLL_INTERVAL};
 use crate::{
     cluster::{Cluster, ClusterArgs},
     failure::Failure,
     text,
-    user_request::{self, UserRequest},
+    user_request::UserRequest,
 };
-
-/// Interval between two reads of the result.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Maximum number of reads. Kubelet may take a minute to update the files of the leader.
-const MAX_POLLS: u32 = 90;
 
 /// Number of reads after which the request is repeated. The leader learns of a corrected clock only with its next
 /// command to Redis. A request that reaches it earlier has no effect.
-const POLLS_PER_REQUEST: u32 = 10;
+const POLLS_PER_REQUEST: u128 = 10;
 
 /// Options of `cabloy rewind`.
 #[derive(Debug, Args)]
@@ -40,10 +34,12 @@ pub async fn run(args: RewindArgs) -> Result<(), Failure> {
         return Ok(());
     }
     let user = cluster.user().await;
-    for poll in 0..MAX_POLLS {
+    for poll in 0..MAX_WAIT.as_millis() / POLL_INTERVAL.as_millis() {
         if poll % POLLS_PER_REQUEST == 0 {
-            let id = user_request::id(&user, Timestamp::now());
-            cluster.request(&UserRequest::Rewind { id }).await?;
+            let id = new_id(&user, Timestamp::now());
+            cluster
+                .request(&UserRequest::Add(Request::Rewind(id)))
+                .await?;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
         let (left, is_led) = ahead(&cluster).await?;

@@ -1,24 +1,24 @@
 //! `cabloy run`: runs a schedule or a startup task now, and waits for the result.
 
+mod progress;
+
 use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_status::{StartupState, Verdict};
-use cabloy_crds::task_id::{TaskId, TaskRevision};
+use cabloy_crds::request::{Request, new_id};
+use cabloy_crds::task_id::TaskId;
 use clap::Args;
 use jiff::{Timestamp, tz::TimeZone};
 use serde_json::json;
 
+use self::progress::{Follower, Progress};
+use crate::cluster::POLL_INTERVAL;
 use crate::{
-    app::App,
     cluster::ClusterArgs,
     failure::Failure,
     schedule::Schedule,
     text::{self, Output},
     user_request::{self, UserRequest},
 };
-
-/// Interval between two reads of the result.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time after which the command says why the run has not started.
 const EXPLAIN_AFTER: Duration = Duration::from_secs(15);
@@ -34,6 +34,12 @@ pub struct RunArgs {
     /// Run the tick of this time again, such as 2026-12-17T03:00. The app gets the old time
     #[arg(long, value_name = "TIME")]
     tick: Option<String>,
+    /// Run all ticks from this time on again, one after another
+    #[arg(long, value_name = "TIME", requires = "to", conflicts_with = "tick")]
+    from: Option<String>,
+    /// End of that range. A tick at this time does not run
+    #[arg(long, value_name = "TIME", requires = "from")]
+    to: Option<String>,
     /// Do not wait for the result
     #[arg(long)]
     no_wait: bool,
@@ -47,29 +53,29 @@ pub struct RunArgs {
 /// Runs the command.
 pub async fn run(args: RunArgs) -> Result<(), Failure> {
     let zone = text::local_zone();
-    let tick = args
-        .tick
-        .map(|text| {
-            text::parse_time(&text, &zone).ok_or_else(|| {
-                Failure::Usage(format!(
-                    "{text:?} is no time: write one such as 2026-12-17T03:00 or 2026-12-17T03:00:00Z"
-                ))
-            })
-        })
-        .transpose()?;
+    let time = |text: &Option<String>| {
+        let invalid = |text| {
+            Failure::Usage(format!(
+                "{text:?} is no time: write one such as 2026-12-17T03:00 or 2026-12-17T03:00:00Z"
+            ))
+        };
+        let parse = |text| text::parse_time(text, &zone).ok_or_else(|| invalid(text));
+        text.as_deref().map(parse).transpose()
+    };
+    let (tick, range) = (time(&args.tick)?, time(&args.from)?.zip(time(&args.to)?));
     let doctor = args.cluster.command("doctor");
     let cluster = args.cluster.connect().await?;
-    let id = user_request::id(&cluster.user().await, Timestamp::now());
-    let request = request(args.name, tick, id.clone())?;
-    if let UserRequest::Run { schedule, .. } | UserRequest::Tick { schedule, .. } = &request
-        // A user who may only patch the resource can still ask for a run.
-        && let Ok(app) = cluster.read(&cluster.resource().await?, 1).await
-        && let Ok(shards) = app.shards(schedule)
+    let id = new_id(&cluster.user().await, Timestamp::now());
+    let request = request(&args.name, tick, range, id.clone())?;
+    let resource = cluster.resource().await?;
+    // A user who may only patch the resource can still ask for a run.
+    if let Ok(app) = cluster.read(&resource, 1).await
+        && let Ok(shards) = app.shards(&args.name)
         && let Some(warning) = shards.into_iter().find_map(Schedule::open_run_warning)
     {
         eprintln!("{}", text::harmless(&warning));
     }
-    cluster.request(&request).await?;
+    cluster.request(&UserRequest::Add(request.clone())).await?;
     let print = |text: &str| {
         if args.output.is_none() {
             print(&zone, text);
@@ -86,7 +92,7 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
         return print_result("Requested", "");
     }
 
-    let asked = Instant::now();
+    let (asked, mut follower) = (Instant::now(), Follower::new(&request, &resource)?);
     let (mut seen, mut last_read, mut has_explained) = (Progress::Waiting, asked, false);
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -95,11 +101,9 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
             let app = cluster.read(&resource, 1).await?;
             // The operator's summary has no ids of runs. Until another pod leads, nothing else can be read.
             match (&app.summary_only, &request) {
-                (Some(why), UserRequest::Run { .. } | UserRequest::Tick { .. }) => {
-                    Err(Failure::Cluster(format!(
-                        "the run was asked for, but its result cannot be read: {why}"
-                    )))
-                }
+                (Some(why), Request::Trigger(..) | Request::Backfill(..)) => Err(Failure::Cluster(
+                    format!("the run was asked for, but its result cannot be read: {why}"),
+                )),
                 _ => Ok(app),
             }
         };
@@ -109,16 +113,18 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
             Err(failure) => return Err(failure),
         };
         last_read = Instant::now();
-        let progress = progress(&app, &request);
+        let progress = follower.progress(&app);
         if progress != seen {
             match &progress {
                 Progress::Waiting => {}
+                Progress::Range(bar) => print(bar),
                 Progress::Runs { attempt, deadline } => {
                     let until = deadline.map(|it| format!(", until {}", clock(it, &zone)));
                     let until = until.unwrap_or_default();
                     print(&format!("runs, attempt {attempt}{until}"));
                 }
                 Progress::Done => {
+                    follower.bar().inspect(|bar| print(bar));
                     print("ok");
                     return print_result("Done", "");
                 }
@@ -142,24 +148,21 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
 }
 
 /// Returns the request for a schedule, or for `startup/<task>`.
-fn request(name: String, tick: Option<Timestamp>, id: String) -> Result<UserRequest, Failure> {
-    Ok(match (TaskId::parse(&name), tick) {
-        (TaskId::Startup(_), Some(_)) => {
-            return Err(Failure::Usage(
-                "a startup task has no ticks: remove --tick".into(),
-            ));
-        }
-        (TaskId::Startup(task), None) => UserRequest::Startup {
-            task: task.to_owned(),
-            id,
-        },
-        (_, Some(tick)) => UserRequest::Tick {
-            schedule: name,
-            tick,
-            id,
-        },
-        (_, None) => UserRequest::Run { schedule: name, id },
-    })
+fn request(
+    name: &str,
+    tick: Option<Timestamp>,
+    range: Option<(Timestamp, Timestamp)>,
+    id: String,
+) -> Result<Request, Failure> {
+    match (TaskId::parse(name), tick, range) {
+        (TaskId::Startup(task), None, None) => Ok(Request::Rerun(task.into(), id)),
+        (TaskId::Startup(_), ..) => Err(Failure::Usage(
+            "a startup task has no ticks: remove --tick, --from and --to".into(),
+        )),
+        (_, Some(tick), _) => Ok(user_request::tick(name.into(), id, tick)),
+        (_, _, Some((from, to))) => Ok(Request::backfill(name.into(), id, from, to)),
+        _ => Ok(Request::Trigger(name.into(), id)),
+    }
 }
 
 /// Prints a line with the time of this computer.
@@ -169,145 +172,4 @@ fn print(zone: &TimeZone, text: &str) {
 
 fn clock(time: Timestamp, zone: &TimeZone) -> String {
     time.to_zoned(zone.clone()).strftime("%H:%M:%S").to_string()
-}
-
-/// Progress of a requested run.
-#[derive(Debug, PartialEq, Eq)]
-enum Progress {
-    Waiting,
-    Runs {
-        attempt: u32,
-        deadline: Option<Timestamp>,
-    },
-    Done,
-    Failed(String),
-}
-
-fn progress(app: &App, request: &UserRequest) -> Progress {
-    match request {
-        UserRequest::Run { schedule, id } | UserRequest::Tick { schedule, id, .. } => {
-            run_progress(app, schedule, id)
-        }
-        UserRequest::Startup { task, id } => startup_progress(app, task, id),
-        UserRequest::Cancel { .. }
-        | UserRequest::Suspend(_)
-        | UserRequest::Resume(_)
-        | UserRequest::Rewind { .. } => Progress::Done,
-    }
-}
-
-/// Returns the progress of all shards. The run has ended only when each of them has.
-fn run_progress(app: &App, name: &str, id: &str) -> Progress {
-    let Ok(shards) = app.shards(name) else {
-        return Progress::Failed("the schedule was removed".into());
-    };
-    let (mut failures, mut open) = (Vec::new(), None);
-    for shard in shards {
-        match shard_progress(shard, id) {
-            Progress::Done => {}
-            Progress::Failed(why) if shard.name == name => failures.push(why),
-            Progress::Failed(why) => failures.push(format!("{} {why}", shard.name)),
-            Progress::Waiting => open = open.or(Some(Progress::Waiting)),
-            runs @ Progress::Runs { .. } => open = Some(runs),
-        }
-    }
-    let failed = (!failures.is_empty()).then(|| Progress::Failed(failures.join("; ")));
-    open.or(failed).unwrap_or(Progress::Done)
-}
-
-fn shard_progress(schedule: &Schedule, id: &str) -> Progress {
-    let is_it = |trigger: &Option<String>, backfill: &Option<String>| {
-        [trigger, backfill].into_iter().flatten().any(|it| it == id)
-    };
-    let mut results = schedule.results.iter();
-    if let Some(result) = results.find(|it| is_it(&it.trigger, &it.backfill)) {
-        return match result.verdict {
-            Verdict::Done => Progress::Done,
-            _ => Progress::Failed(format!("{}: {}", result.reason, result.message)),
-        };
-    }
-    let mut runs = schedule.runs.iter();
-    runs.find(|it| is_it(&it.trigger, &it.backfill))
-        .map_or(Progress::Waiting, |run| Progress::Runs {
-            attempt: run.attempt,
-            deadline: Some(run.deadline),
-        })
-}
-
-/// The revision of a repeated task ends with the id.
-fn startup_progress(app: &App, task: &str, id: &str) -> Progress {
-    let is_it = |revision: &str| TaskRevision::parse(revision).rerun == Some(id);
-    let task = app
-        .startups
-        .iter()
-        .find(|it| it.name == task && it.revision.as_deref().is_some_and(is_it));
-    let Some(task) = task else {
-        return Progress::Waiting;
-    };
-    match task.state {
-        StartupState::Pending => Progress::Waiting,
-        StartupState::Running => Progress::Runs {
-            attempt: task.attempt.and_then(|it| it.try_into().ok()).unwrap_or(1),
-            deadline: None,
-        },
-        StartupState::Done => Progress::Done,
-        StartupState::Failed => Progress::Failed(task.message.clone().unwrap_or_default()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::fixtures::state;
-
-    #[test]
-    fn a_run_is_followed_by_its_id() {
-        let mut app = state(&json!({}));
-        let request = |id: &str| UserRequest::Run {
-            schedule: "restock".into(),
-            id: id.into(),
-        };
-        let ours = request("zhen.20261217T021500Z");
-        assert_eq!(progress(&app, &request("other")), Progress::Waiting);
-        assert!(matches!(
-            progress(&app, &ours),
-            Progress::Runs { attempt: 1, .. }
-        ));
-
-        let result = &mut app.schedules[1].results[0];
-        result.trigger = Some("zhen.20261217T021500Z".into());
-        assert_eq!(progress(&app, &ours), Progress::Done);
-        let result = &mut app.schedules[1].results[0];
-        (result.verdict, result.reason) = (Verdict::Failed, "ServerError".into());
-        assert_eq!(
-            progress(&app, &ours),
-            Progress::Failed("ServerError: ".into())
-        );
-    }
-
-    #[test]
-    fn a_startup_task_is_followed_by_its_revision() {
-        let mut app = state(&json!({}));
-        app.startups = serde_json::from_value(json!([
-            { "name": "migrate", "revision": "v42~a", "state": "Done" },
-        ]))
-        .unwrap();
-        let request = |id: &str| UserRequest::Startup {
-            task: "migrate".into(),
-            id: id.into(),
-        };
-        assert_eq!(progress(&app, &request("a")), Progress::Done);
-        assert_eq!(progress(&app, &request("b")), Progress::Waiting);
-    }
-
-    #[test]
-    fn a_run_of_all_shards_ends_with_the_last_one_and_fails_with_any() {
-        let of = |third, name| run_progress(&crate::fixtures::sharded(third).1, name, "m");
-        assert!(matches!(of(None, "cleanup"), Progress::Runs { .. }));
-        assert_eq!(
-            of(Some("Done"), "cleanup"),
-            Progress::Failed("cleanup.1of3 ServerError: ".into())
-        );
-        assert_eq!(of(None, "cleanup.0of3"), Progress::Done);
-    }
 }

@@ -2,7 +2,9 @@
 
 use cabloy_crds::{
     agent_config::Schedule as Plan,
-    agent_status::{FinishedRun, MAX_RESULTS, MissedTicks, RunStatus, ScheduleStatus, Verdict},
+    agent_status::{
+        BackfillCounts, FinishedRun, MAX_RESULTS, MissedTicks, RunStatus, ScheduleStatus, Verdict,
+    },
     duration::Duration,
     enums::Overlap,
     judge::{Evidence, Health, Judgement, judge},
@@ -58,6 +60,11 @@ pub struct Schedule {
     pub cancelled: u64,
     pub skipped: u64,
     pub missed: u64,
+    #[serde(skip)]
+    pub backfills: Vec<BackfillCounts>,
+    /// Whether the leader itself has reported this state.
+    #[serde(skip)]
+    pub is_reported: bool,
 }
 
 /// Settings of a schedule, with their defaults.
@@ -118,9 +125,11 @@ impl Schedule {
             stored,
             has_pod,
         } = *sources;
+        let was_suspended = stored.and_then(|stored| Health::named(stored.state.as_ref()?))
+            == Some(Health::Suspended);
         let evidence = Evidence {
             name,
-            is_suspended: plan.map_or(spec.suspend == Some(true), |plan| plan.suspend),
+            is_suspended: plan.map_or(was_suspended, |plan| plan.suspend),
             has_pod,
             report,
             stored: stored.and_then(resource::ScheduleStatus::stored),
@@ -187,6 +196,8 @@ impl Schedule {
             cancelled: facts.cancelled,
             skipped: facts.skipped,
             missed: facts.missed,
+            backfills: facts.requests.unwrap_or_default().backfills,
+            is_reported: report.is_some(),
         }
     }
 

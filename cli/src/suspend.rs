@@ -2,14 +2,18 @@
 
 use anyhow::anyhow;
 use cabloy_crds::CabloyCluster;
+use cabloy_crds::judge::{Health, Judgement};
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::task_id::TaskId;
 use clap::Args;
+use jiff::Timestamp;
+use tokio::time::Instant;
 
 use crate::{
-    cluster::ClusterArgs,
+    cluster::{Cluster, ClusterArgs, MAX_WAIT, POLL_INTERVAL},
     failure::Failure,
     text,
-    user_request::{Names, UserRequest},
+    user_request::{self, Names, UserRequest},
 };
 
 /// Options of both commands.
@@ -48,6 +52,7 @@ impl SuspendArgs {
 pub async fn suspend(args: SuspendArgs) -> Result<(), Failure> {
     let cluster = args.cluster.connect().await?;
     cluster.request(&UserRequest::Suspend(args.names())).await?;
+    await_leader(&cluster, &args, true).await?;
     let names = if args.all {
         "--all".to_owned()
     } else {
@@ -73,6 +78,7 @@ pub async fn resume(args: SuspendArgs) -> Result<(), Failure> {
         )));
     }
     cluster.request(&UserRequest::Resume(args.names())).await?;
+    await_leader(&cluster, &args, false).await?;
     text::print(&format!("{} no longer suspended.\n", args.subject()));
     for name in held {
         text::print(&format!(
@@ -86,6 +92,65 @@ pub async fn resume(args: SuspendArgs) -> Result<(), Failure> {
         ));
     }
     Ok(())
+}
+
+/// Waits until the leader has suspended or resumed the schedules.
+async fn await_leader(
+    cluster: &Cluster,
+    args: &SuspendArgs,
+    suspends: bool,
+) -> Result<(), Failure> {
+    let started = Instant::now();
+    while started.elapsed() < MAX_WAIT {
+        let resource = cluster.resource().await?;
+        // A user who may only read the resource gets the operator's word for it.
+        let app = cluster.read(&resource, 1).await.ok();
+        let app = app.filter(|app| app.summary_only.is_none());
+        let status = resource.status.clone().unwrap_or_default();
+        let has_no_pod = match &app {
+            Some(app) => app.pods.iter().all(|pod| pod.agent_version.is_none()),
+            None => {
+                status.is_written()
+                    && status
+                        .workloads
+                        .iter()
+                        .all(|workload| workload.replicas == Some(0))
+            }
+        };
+        if has_no_pod {
+            text::print("No pod runs, so the request is stored. When one starts: ");
+            return Ok(());
+        }
+        let health = |name: &String| {
+            if let Some(schedule) = app.as_ref().and_then(|app| app.schedule(name).ok()) {
+                return schedule.is_reported.then(|| schedule.judgement.clone());
+            }
+            let stored = status.schedules.iter().find(|stored| stored.name == *name);
+            Some(status.leader.as_ref().and(stored)?.stored()?.judgement)
+        };
+        let held = held_by_manifest(&resource, &args.names());
+        let mut names = user_request::names(&resource, Timestamp::now());
+        names.retain(|name| {
+            includes(&args.names(), name) && !held.contains(&TaskId::parse(name).name())
+        });
+        let has_acted = |judged: Judgement| {
+            (judged.health == Health::Suspended) == suspends
+                && judged.problem != Some(ProblemKind::NotReported)
+        };
+        if names.iter().all(|name| health(name).is_some_and(has_acted)) {
+            return Ok(());
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    let (state, doctor) = (
+        if suspends {
+            "still run"
+        } else {
+            "still be suspended"
+        },
+        args.cluster.command("doctor"),
+    );
+    Err(anyhow!("no leader has acted, so schedules may {state}. The request stays: it needs the operator and a leader; `{doctor}` checks both").into())
 }
 
 fn includes(names: &Names, name: &str) -> bool {

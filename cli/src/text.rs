@@ -7,7 +7,7 @@ use cabloy_crds::{
     agent_status::{MAX_RESULTS, ReceiverStatus, StartupState, Verdict},
     judge::Health,
     problem::ProblemKind,
-    resource::StartupStatus,
+    resource::{RequestStatus, StartupStatus},
 };
 use clap::ValueEnum;
 use jiff::{Timestamp, tz::TimeZone};
@@ -169,12 +169,17 @@ pub fn table(rows: &[Vec<String>]) -> String {
     text
 }
 
-fn move_row(bar: &MoveBar, now: Timestamp) -> Vec<String> {
-    let percent = bar.moved.saturating_mul(100) / bar.all;
+/// Returns a progress bar with its percentage.
+pub fn bar(part: u64, all: u64) -> String {
+    let percent = part.min(all).saturating_mul(100) / all.max(1);
     let filled = "#".repeat(usize::try_from(percent / 5).unwrap_or_default());
+    format!("[{filled:-<20}] {percent}%")
+}
+
+fn move_row(bar: &MoveBar, now: Timestamp) -> Vec<String> {
     vec![
         bar.role.clone(),
-        format!("[{filled:-<20}] {percent}%"),
+        self::bar(bar.moved.unsigned_abs(), bar.all.unsigned_abs()),
         format!("{}/{}", bar.moved, bar.all),
         bar.end.map_or_else(|| "-".to_owned(), |end| span(now, end)),
     ]
@@ -240,6 +245,8 @@ pub fn status(app: &App, zone: &TimeZone, command: &dyn Fn(&str) -> String) -> S
             .iter()
             .map(|it| vec![it.reason.clone(), it.message.clone()]),
     );
+    let abandoned = app.requests.iter().filter_map(RequestStatus::hint);
+    details.extend(abandoned.map(|hint| vec![ProblemKind::RequestAbandoned.to_string(), hint]));
     for pod in app.pods.iter().filter(|pod| !pod.draining) {
         let error = pod.app_error.iter();
         let error = error.map(|error| format!("the app is unhealthy: {error}"));

@@ -2,66 +2,55 @@
 //!
 //! The spec stays as it is, so Flux and Argo CD neither report a difference nor revert the request.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::collections::BTreeSet;
 
 use anyhow::anyhow;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyCluster,
     agent_config::Schedule as Plan,
-    object_names::{BACKFILL, CANCEL, PAUSED, RERUN, REWIND, SUSPEND, TRIGGER},
+    names::WARM_UP,
+    object_names::{PAUSED, SUSPEND},
+    request::{
+        ALL, Backfill, Cancel, MAX_AGE, MAX_PARTS, MAX_PERSON, Request, RequestState, parts,
+    },
     resource::Schedule,
 };
 use cabloy_engine::schedule::Timetable;
-use jiff::{Timestamp, ToSpan as _, civil::DateTime, tz::TimeZone};
+use jiff::{SignedDuration, Timestamp, ToSpan as _};
 use kube::ResourceExt as _;
 
 use crate::lookup::{find, select};
 use crate::{app::validated, failure::Failure, schedule::next_ticks, text};
 
-/// Format of the time in an id.
-const ID_TIME: &str = "%Y%m%dT%H%M%SZ";
-
-/// Maximum length of the user's name in an id. An id has at most 63 characters.
-const MAX_USER: usize = 40;
-
-/// Maximum size of the user's name in a request to cancel runs, in bytes.
-const MAX_PERSON: usize = 128;
-
-/// Maximum number of requests to cancel runs. The operator reads no more.
-const MAX_CANCELS: usize = 100;
-
-/// Time after which the id of a request is removed from its annotation.
-const MAX_AGE: Duration = Duration::from_hours(24);
-
-/// Value of the annotation that suspends all schedules.
-const ALL: &str = "*";
-
 /// What a user asks for. Agents run each id once, so a repeated request does no harm.
 #[derive(Clone, Debug)]
 pub enum UserRequest {
-    /// Runs a schedule once, now.
-    Run { schedule: String, id: String },
-    /// Runs one tick of the past again. The app gets the old tick, so reports are about the right day.
-    Tick {
-        schedule: String,
-        tick: Timestamp,
-        id: String,
-    },
-    /// Runs a startup task again.
-    Startup { task: String, id: String },
-    /// Cancels the runs of a schedule that began up to a time.
-    Cancel {
-        schedule: String,
-        at: Timestamp,
-        by: String,
-    },
+    /// Adds a request to its annotation.
+    Add(Request),
     /// Suspends schedules.
     Suspend(Names),
     /// Ends the suspension of schedules.
     Resume(Names),
-    /// Sets schedules back whose state is ahead of the clock.
-    Rewind { id: String },
+}
+
+/// Length of the backfill that runs one tick.
+const ONE_TICK: SignedDuration = SignedDuration::from_millis(1);
+
+/// Returns the request to run one tick again. The app gets the old tick, so reports are about the right day.
+pub fn tick(schedule: String, id: String, tick: Timestamp) -> Request {
+    let end = tick.checked_add(ONE_TICK).unwrap_or(tick);
+    Request::backfill(schedule, id, tick, end)
+}
+
+/// Returns the request to cancel the runs that began up to `at`.
+pub fn cancel(schedule: &str, at: Timestamp, person: &str) -> UserRequest {
+    let mut by = person.replace(|char: char| char == ',' || char.is_control(), "");
+    by.truncate(by.floor_char_boundary(MAX_PERSON));
+    UserRequest::Add(Request::Cancel(
+        schedule.into(),
+        Cancel { at, by: Some(by) },
+    ))
 }
 
 /// Names of schedules.
@@ -78,19 +67,14 @@ pub struct Edit {
     pub value: Option<String>,
 }
 
-/// Returns the id of a request: `<user>.<time>`.
-pub fn id(user: &str, now: Timestamp) -> String {
-    let name = user.rsplit(['/', ':']).next().unwrap_or_default();
-    let name: String = name
-        .chars()
-        .map(|char| match char {
-            '-' | '_' => char,
-            _ if char.is_ascii_alphanumeric() => char,
-            _ => '-',
-        })
-        .take(MAX_USER)
-        .collect();
-    format!("{name}.{}", now.strftime(ID_TIME))
+impl Edit {
+    pub fn apply(&self, cluster: &mut CabloyCluster) {
+        let annotations = cluster.annotations_mut();
+        match &self.value {
+            Some(value) => annotations.insert(self.annotation.to_owned(), value.clone()),
+            None => annotations.remove(self.annotation),
+        };
+    }
 }
 
 /// Returns the edit that a request needs.
@@ -111,101 +95,155 @@ pub fn edit(
             "the operator changes nothing while annotation {PAUSED} is \"true\": remove it first"
         )));
     }
-    let plan = validated(cluster, now).map_err(|errors| {
-        let errors: Vec<_> = errors.iter().map(ToString::to_string).collect();
-        Failure::No(anyhow!(
-            "the operator refuses the resource, and applies no request until it is valid: {}",
-            errors.join("; ")
-        ))
-    })?;
-    let schedule =
-        |name: &str| select(plan.schedules.iter().map(|it| (it.name.as_str(), it)), name);
-    let edit = match request {
-        UserRequest::Run { schedule: name, id } => {
-            schedule(name).map_err(|failure| {
-                if plan.startups.iter().any(|task| task.name == *name) {
-                    Failure::Usage(format!("{name} is a startup task: write startup/{name}"))
-                } else {
-                    failure
+    let known = names(cluster, now);
+    let shards = |name: &str| {
+        select(
+            known.iter().map(|known| (known.as_str(), known.as_str())),
+            name,
+        )
+    };
+    let (annotation, parts) = match request {
+        UserRequest::Add(request) => {
+            match request {
+                Request::Trigger(name, _)
+                    if shards(name).is_err()
+                        && cluster.spec.startups.iter().any(|task| task.name == *name) =>
+                {
+                    let task = TaskId::Startup(name);
+                    return Err(Failure::Usage(format!(
+                        "{name} is a startup task: write {task}"
+                    )));
                 }
-            })?;
-            append(cluster, TRIGGER, &format!("{name}/{id}"), now)
-        }
-        UserRequest::Tick {
-            schedule: name,
-            tick,
-            id,
-        } => {
-            check_tick(schedule(name)?[0], *tick, now)?;
-            let end = *tick + 1.millisecond();
-            append(cluster, BACKFILL, &format!("{name}/{id}/{tick}/{end}"), now)
-        }
-        UserRequest::Startup { task, id } => {
-            find(
-                "startup task",
-                plan.startups.iter().map(|it| (it.name.as_str(), it)),
-                task,
-            )?;
-            let others = parts(cluster, RERUN).filter(|it| it.split('/').next() != Some(task));
-            let new = format!("{task}/{id}");
-            Edit {
-                annotation: RERUN,
-                value: Some(join(others.chain([new.as_str()]))),
+                Request::Trigger(name, _) | Request::Cancel(name, _) => drop(shards(name)?),
+                Request::Backfill(name, Backfill { from, to, .. }) => {
+                    let plan = plan(cluster, shards(name)?[0], now)?;
+                    if from <= to && to.duration_since(*from) <= ONE_TICK {
+                        check_tick(&plan, *from, now)?;
+                    }
+                }
+                Request::Rerun(name, _) if name != WARM_UP => {
+                    let tasks = cluster.spec.startups.iter();
+                    find("startup task", tasks.map(|task| (&*task.name, ())), name)?;
+                }
+                _ => {}
             }
+            (request.annotation(), append(cluster, request, now))
         }
-        UserRequest::Cancel {
-            schedule: name,
-            at,
-            by,
-        } => {
-            schedule(name)?;
-            cancel_edit(cluster, name, *at, by, now)
-        }
-        UserRequest::Rewind { id } => Edit {
-            annotation: REWIND,
-            value: Some(id.clone()),
-        },
-        UserRequest::Suspend(Names::All) => Edit {
-            annotation: SUSPEND,
-            value: Some(ALL.to_owned()),
-        },
-        UserRequest::Resume(Names::All) => Edit {
-            annotation: SUSPEND,
-            value: None,
-        },
-        UserRequest::Suspend(Names::These(names)) => {
-            let mut suspended = suspended(cluster);
-            for name in names {
-                suspended.extend(schedule(name)?.iter().map(|it| it.name.clone()));
-            }
-            names_edit(cluster, &suspended)
-        }
-        UserRequest::Resume(Names::These(names)) => {
-            for name in names {
-                schedule(name)?;
-            }
-            let mut suspended = suspended(cluster);
-            suspended.retain(|it| !names.iter().any(|name| TaskId::parse(name).includes(it)));
-            names_edit(cluster, &suspended)
+        UserRequest::Suspend(Names::All) => (SUSPEND, vec![ALL.to_owned()]),
+        UserRequest::Resume(Names::All) => (SUSPEND, Vec::new()),
+        UserRequest::Suspend(Names::These(names)) | UserRequest::Resume(Names::These(names)) => {
+            let chosen: Result<Vec<_>, _> = names.iter().map(|name| shards(name)).collect();
+            let suspends = matches!(request, UserRequest::Suspend(_));
+            (
+                SUSPEND,
+                suspensions(cluster, &known, &chosen?.concat(), suspends),
+            )
         }
     };
+    let value = (!parts.is_empty()).then(|| parts.join(","));
+    let edit = Edit { annotation, value };
     check(cluster, &edit, now)?;
     Ok(edit)
+}
+
+/// Returns the schedules and shards that are in force. After an invalid edit, those of the status still are.
+pub fn names(cluster: &CabloyCluster, now: Timestamp) -> Vec<String> {
+    if validated(cluster, now).is_ok() {
+        return cluster
+            .spec
+            .schedules
+            .iter()
+            .flat_map(Schedule::names)
+            .collect();
+    }
+    let stored = cluster.status.iter().flat_map(|status| &status.schedules);
+    stored.map(|schedule| schedule.name.clone()).collect()
+}
+
+/// Returns the settings of one schedule or of its first shard, even if other schedules are invalid.
+pub fn plan(cluster: &CabloyCluster, name: &str, now: Timestamp) -> Result<Plan, Failure> {
+    let (mut alone, name) = (cluster.clone(), TaskId::parse(name).name());
+    let schedules = &mut alone.spec.schedules;
+    schedules.retain(|schedule| schedule.name == name);
+    alone.spec.notifications = None;
+    let planned = validated(&alone, now).map_err(|errors| {
+        anyhow!(
+            "the ticks of {name} are unknown, because the resource is invalid: {}",
+            errors[0]
+        )
+    })?;
+    let plans = planned.schedules.into_iter();
+    find("schedule", plans.map(|plan| (name, plan)), name)
+}
+
+/// Returns the parts of an annotation with a new request, and without those that it replaces or that are old.
+fn append(cluster: &CabloyCluster, new: &Request, now: Timestamp) -> Vec<String> {
+    let is_open = |request: &Request| {
+        let (mut stored, key) = (
+            cluster.status.iter().flat_map(|status| &status.requests),
+            request.key(),
+        );
+        stored
+            .any(|known| Some(&known.request) == key.as_ref() && known.state == RequestState::Open)
+    };
+    let stays = |part: &&str| match (Request::parse(new.annotation(), part), new) {
+        (Ok(Request::Rerun(task, _)), Request::Rerun(name, _)) => task != *name,
+        // The time in a request is the start of its run, and an attempt may last a day.
+        (Ok(Request::Cancel(schedule, old)), Request::Cancel(name, _)) => {
+            schedule != *name && now.duration_since(old.at).abs() < 2 * MAX_AGE
+        }
+        (_, Request::Cancel(..) | Request::Rewind(_)) => false,
+        (Ok(old), _) => {
+            let is_recent = |asked| now.duration_since(asked) <= MAX_AGE;
+            old != *new && (old.asked_at().is_none_or(is_recent) || is_open(&old))
+        }
+        (Err(_), _) => true,
+    };
+    let kept = parts(cluster.annotations(), new.annotation()).filter(stays);
+    let mut parts: Vec<_> = kept.map(str::to_owned).chain([new.to_string()]).collect();
+    if let Request::Cancel(..) = new {
+        parts.drain(..parts.len().saturating_sub(MAX_PARTS));
+    }
+    parts
+}
+
+/// Returns the parts of `cabloy.io/suspend` after `named` are suspended or resumed.
+fn suspensions(
+    cluster: &CabloyCluster,
+    known: &[String],
+    named: &[&str],
+    suspends: bool,
+) -> Vec<String> {
+    let written: Vec<_> = parts(cluster.annotations(), SUSPEND).collect();
+    if suspends && written.contains(&ALL) {
+        return vec![ALL.to_owned()];
+    }
+    let (suspended, running): (Vec<_>, Vec<_>) = known.iter().partition(|name| {
+        let includes = |part: &&str| *part == ALL || TaskId::parse(part).includes(name);
+        if named.contains(&name.as_str()) {
+            suspends
+        } else {
+            written.iter().any(includes)
+        }
+    });
+    // The name of a schedule stays valid when the number of its shards changes.
+    let parts = suspended.into_iter().map(|name| {
+        let task = TaskId::parse(name);
+        let is_whole = !running.iter().any(|other| task.whole().includes(other));
+        if is_whole { task.whole() } else { task }.to_string()
+    });
+    Vec::from_iter(parts.collect::<BTreeSet<_>>())
 }
 
 /// Checks a request as the operator does, before it is sent.
 fn check(cluster: &CabloyCluster, edit: &Edit, now: Timestamp) -> Result<(), Failure> {
     let refusals = |cluster: &CabloyCluster| {
-        let refused = validated(cluster, now).map(|it| it.bad_triggers);
+        let refused = validated(cluster, now).map(|it| it.requests.refusals);
         refused.unwrap_or_default()
     };
     let known = refusals(cluster);
     let mut edited = cluster.clone();
-    let annotations = edited.annotations_mut();
-    match &edit.value {
-        Some(value) => annotations.insert(edit.annotation.to_owned(), value.clone()),
-        None => annotations.remove(edit.annotation),
-    };
+    edit.apply(&mut edited);
     let new = refusals(&edited).into_iter().find(|it| !known.contains(it));
     match new {
         Some(refusal) => Err(Failure::Usage(refusal.to_string())),
@@ -240,109 +278,10 @@ fn check_tick(schedule: &Plan, tick: Timestamp, now: Timestamp) -> Result<(), Fa
     )))
 }
 
-/// Returns the parts of an annotation.
-fn parts<'a>(cluster: &'a CabloyCluster, annotation: &str) -> impl Iterator<Item = &'a str> {
-    let text = cluster.annotations().get(annotation);
-    let parts = text.map(String::as_str).unwrap_or_default().split(',');
-    parts.map(str::trim).filter(|part| !part.is_empty())
-}
-
-fn join<'a>(parts: impl Iterator<Item = &'a str>) -> String {
-    parts.collect::<Vec<_>>().join(",")
-}
-
-/// Appends a part to an annotation, and removes the old ids of this program.
-fn append(cluster: &CabloyCluster, annotation: &'static str, part: &str, now: Timestamp) -> Edit {
-    let kept = parts(cluster, annotation).filter(|it| !is_old(it, now) && *it != part);
-    Edit {
-        annotation,
-        value: Some(join(kept.chain([part]))),
-    }
-}
-
-/// Replaces the request to cancel runs of a schedule, and removes old requests.
-fn cancel_edit(
-    cluster: &CabloyCluster,
-    name: &str,
-    at: Timestamp,
-    by: &str,
-    now: Timestamp,
-) -> Edit {
-    let by: String = by
-        .chars()
-        .filter(|it| *it != ',' && !it.is_control())
-        .collect();
-    let new = format!("{name}/{at}/{}", &by[..by.floor_char_boundary(MAX_PERSON)]);
-    // The time in a request is the start of its run, and an attempt may last a day.
-    let is_recent = |time: &str| {
-        time.parse()
-            .is_ok_and(|time| now.duration_since(time).unsigned_abs() < 2 * MAX_AGE)
-    };
-    let kept = parts(cluster, CANCEL).filter(|part| {
-        let mut fields = part.split('/');
-        fields.next() != Some(name) && fields.next().is_some_and(is_recent)
-    });
-    let mut kept: Vec<_> = kept.collect();
-    kept.drain(..kept.len().saturating_sub(MAX_CANCELS - 1));
-    Edit {
-        annotation: CANCEL,
-        value: Some(join(kept.into_iter().chain([new.as_str()]))),
-    }
-}
-
-/// Returns whether a part has an id of this program that is older than [`MAX_AGE`]. People's own ids never are.
-fn is_old(part: &str, now: Timestamp) -> bool {
-    let time = part
-        .split('/')
-        .nth(1)
-        .and_then(|id| id.rsplit_once('.'))
-        .and_then(|(_, time)| DateTime::strptime(ID_TIME, time).ok())
-        .and_then(|time| time.to_zoned(TimeZone::UTC).ok());
-    time.is_some_and(|time| {
-        Duration::try_from(now.duration_since(time.timestamp())).is_ok_and(|age| age > MAX_AGE)
-    })
-}
-
-/// Returns the schedules and shards that the annotation suspends.
-fn suspended(cluster: &CabloyCluster) -> BTreeSet<String> {
-    let names = cluster.spec.schedules.iter().flat_map(Schedule::names);
-    let written: BTreeSet<_> = parts(cluster, SUSPEND).collect();
-    let is_written = |name: &String| {
-        [ALL, name, TaskId::parse(name).name()]
-            .iter()
-            .any(|it| written.contains(it))
-    };
-    names.filter(is_written).collect()
-}
-
-fn names_edit(cluster: &CabloyCluster, suspended: &BTreeSet<String>) -> Edit {
-    let is_whole = |it: &&Schedule| it.names().iter().all(|name| suspended.contains(name));
-    // The name of a schedule stays valid when the number of its shards changes.
-    let whole: BTreeSet<_> = cluster
-        .spec
-        .schedules
-        .iter()
-        .filter(is_whole)
-        .map(|it| &*it.name)
-        .collect();
-    let is_all =
-        parts(cluster, SUSPEND).any(|it| it == ALL) && whole.len() == cluster.spec.schedules.len();
-    let shards = suspended
-        .iter()
-        .map(String::as_str)
-        .filter(|it| !whole.contains(TaskId::parse(it).name()));
-    Edit {
-        annotation: SUSPEND,
-        value: if is_all {
-            Some(ALL.to_owned())
-        } else {
-            Some(join(whole.iter().copied().chain(shards))).filter(|names| !names.is_empty())
-        },
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use cabloy_crds::object_names::{RERUN, TRIGGER};
+    use cabloy_crds::request::new_id as id;
     use serde_json::{Value, json};
 
     use super::*;
@@ -354,10 +293,10 @@ mod tests {
     }
 
     fn run(schedule: &str) -> UserRequest {
-        UserRequest::Run {
-            schedule: schedule.into(),
-            id: "zhen.20261217T021500Z".into(),
-        }
+        UserRequest::Add(Request::Trigger(
+            schedule.into(),
+            "zhen.20261217T021500Z".into(),
+        ))
     }
 
     fn these(names: &[&str]) -> Names {
@@ -384,10 +323,12 @@ mod tests {
 
     #[test]
     fn a_tick_runs_again_as_a_backfill_of_one_millisecond() {
-        let tick = |time: &str| UserRequest::Tick {
-            schedule: "nightly-report".into(),
-            tick: time.parse().unwrap(),
-            id: "a".into(),
+        let tick = |time: &str| {
+            UserRequest::Add(crate::user_request::tick(
+                "nightly-report".into(),
+                "a".into(),
+                time.parse().unwrap(),
+            ))
         };
         assert_eq!(
             value_after(&json!({}), &tick("2026-12-16T19:00:00Z"))
@@ -406,10 +347,7 @@ mod tests {
 
     #[test]
     fn a_startup_task_has_one_request() {
-        let again = UserRequest::Startup {
-            task: "migrate".into(),
-            id: "b".into(),
-        };
+        let again = UserRequest::Add(Request::Rerun("migrate".into(), "b".into()));
         let annotations = json!({ RERUN: "migrate/a" });
         assert_eq!(
             value_after(&annotations, &again).unwrap().unwrap(),
@@ -462,10 +400,7 @@ mod tests {
         );
         let paused = refusal(json!({ PAUSED: "true" }), &run("restock"));
         assert!(paused.contains("cabloy.io/paused"), "{paused}");
-        let per_pod = UserRequest::Startup {
-            task: "warm-up".into(),
-            id: "a".into(),
-        };
+        let per_pod = UserRequest::Add(Request::Rerun("warm-up".into(), "a".into()));
         let per_pod = refusal(json!({}), &per_pod);
         assert!(per_pod.contains("restart the pods"), "{per_pod}");
     }
@@ -489,11 +424,11 @@ mod tests {
     #[test]
     fn the_first_and_the_last_time_are_no_ticks() {
         for tick in [Timestamp::MIN, Timestamp::MAX] {
-            let request = UserRequest::Tick {
-                schedule: "restock".into(),
+            let request = UserRequest::Add(crate::user_request::tick(
+                "restock".into(),
+                "a".into(),
                 tick,
-                id: "a".into(),
-            };
+            ));
             let failure = edit(&shop(&json!({})), &request, now()).unwrap_err();
             assert!(failure.to_string().contains("had no tick"), "{failure}");
         }
@@ -524,5 +459,28 @@ mod tests {
             refusal.contains("there is no schedule") && refusal.contains("cleanup.0of3"),
             "{refusal}"
         );
+    }
+
+    #[test]
+    fn an_invalid_schedule_blocks_no_request_for_another() {
+        let mut resource = shop(&json!({}));
+        resource.spec.schedules[0].time_zone = Some("Asia/Shangai".into());
+        resource.status =
+            serde_json::from_value(json!({"schedules": [{"name": "restock"}]})).unwrap();
+        assert!(validated(&resource, now()).is_err());
+        let past = Request::backfill("restock".into(), "a".into(), now() - 1.hour(), now());
+        for request in [
+            run("restock"),
+            UserRequest::Suspend(these(&["restock"])),
+            UserRequest::Add(past),
+        ] {
+            assert!(
+                edit(&resource, &request, now())
+                    .unwrap()
+                    .value
+                    .unwrap()
+                    .starts_with("restock")
+            );
+        }
     }
 }

@@ -187,7 +187,12 @@ pub fn judge(evidence: Evidence<'_>, now: Timestamp) -> Judgement {
         report,
         stored,
     } = evidence;
-    if is_suspended {
+    // The wish counts only while no leader says otherwise.
+    let by_leader = |report: &ScheduleStatus| match &report.requests {
+        Some(requests) => requests.suspended,
+        None => is_suspended && report.next.is_none(),
+    };
+    if report.map_or(is_suspended, by_leader) {
         return Judgement::plain(Health::Suspended);
     }
     if !has_pod {

@@ -41,7 +41,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::Value;
 pub use status::{
     CabloyClusterStatus, LeaderStatus, NativeSchedulesStatus, PutBackStatus, RedlockMoveStatus,
-    RoleMoveStatus, RoleStatus, ScheduleProblem, ScheduleStatus, StartupStatus, WorkloadStatus,
+    RequestStatus, RoleMoveStatus, RoleStatus, ScheduleProblem, ScheduleStatus, StartupStatus,
+    WorkloadStatus,
 };
 pub use target::{
     Backoff, BeanTarget, BroadcastTarget, Header, HeaderSource, HttpTarget, JobOptions,

@@ -218,6 +218,11 @@ impl Core {
         }
     }
 
+    /// Records whether the last runs in the leader's own app have failed. Then other pods get runs first.
+    pub fn set_failing(&mut self, is_failing: bool) {
+        self.roster.is_leader_failing = is_failing;
+    }
+
     /// Returns the next time at which something is due.
     #[must_use]
     pub fn wake(&self) -> Option<Timestamp> {
@@ -229,11 +234,10 @@ impl Core {
         mem::take(&mut self.rows)
     }
 
-    /// Returns the status of each schedule in the order of their names, and whether it is suspended.
-    pub fn schedules(&self) -> impl Iterator<Item = (ScheduleStatus, bool)> {
+    /// Returns the status of each schedule in the order of their names.
+    pub fn schedules(&self) -> impl Iterator<Item = ScheduleStatus> {
         let sorted: BTreeMap<_, _> = self.schedules.iter().collect();
-        let all = sorted.into_values();
-        all.map(|active| (active.status(), active.schedule().suspend))
+        sorted.into_values().map(|active| active.status())
     }
 
     /// Returns the runs that finished after their schedule was renamed or removed, the newest first.

@@ -1,7 +1,7 @@
 //! Rows of the history. The agent stores them beside the ledger, and no decision depends on them.
 
 use cabloy_crds::finished_run::FinishedRun;
-use cabloy_crds::history::{Row, Verdict};
+use cabloy_crds::history::Row;
 use jiff::Timestamp;
 
 use crate::runs::{DEADLINE_EXCEEDED, Run, elapsed, truncate_to_ms};

@@ -5,12 +5,14 @@
 //! * `timetable`: calculates ticks
 //! * `state`: the persistent state of a schedule
 //! * `catch_up`: ticks that no agent ran in time
+//! * `edits`: edits, suspensions and pauses
 //! * `overlap`: ticks that are due while another run is open
 //! * `manual`: runs that a person asked for or cancelled
 //! * `rewind`: a state that is ahead of the clock
 //! * `status`: the status that users see
 
 mod catch_up;
+mod edits;
 mod manual;
 mod overlap;
 mod rewind;
@@ -23,22 +25,23 @@ mod timetable;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{Cancel, Schedule, Target};
+use cabloy_crds::agent_config::{Cancel, Schedule};
 use cabloy_crds::agent_status::{FinishedRun, Verdict};
 use cabloy_crds::digest;
-use cabloy_crds::enums::{Overlap, RunOn};
+use cabloy_crds::enums::Overlap;
 use cabloy_crds::history::Row;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 use litemap::LiteMap;
 
+use crate::history;
 use crate::runs::{ClaimData, NextStep, OutcomeKind, Policy, Run, saturating_add, truncate_to_ms};
 use crate::safeguards::{Rule, Rules};
-use crate::{former, history};
 
 pub use crate::record_id::RunKey;
 pub(crate) use settings::Settings;
 pub use state::ScheduleState;
+pub(crate) use state::Stops;
 pub(crate) use timetable::Timetables;
 pub use timetable::{InvalidTimetable, Timetable};
 
@@ -82,6 +85,8 @@ pub struct ActiveSchedule {
     /// Open runs, in the order of their keys. Most schedules have at most one.
     open: LiteMap<RunKey, Box<OpenRun>>,
     next: Option<Timestamp>,
+    /// End of the jitter of a tick that a suspension has held.
+    held_until: Option<Timestamp>,
     /// Start of this leader's work. Ticks that were due earlier are never skipped because of an open run.
     leading_since: Timestamp,
     /// Latest tick that was not skipped, because the open run had started late.
@@ -106,13 +111,16 @@ struct OpenRun {
     stopped: Option<String>,
 }
 
+/// Length of the hash of the working days in a [`rule`].
+const DAYS_HASH: usize = 16;
+
 /// Returns the timetable of a schedule as text.
 fn rule(schedule: &Schedule) -> String {
     match (&schedule.cron, schedule.every_ms) {
         (Some(cron), _) => {
             let workdays = schedule.workdays.as_ref().map(|it| {
                 let text = serde_json::json!(it).to_string();
-                digest::hex(&[text.as_bytes()], 16)
+                digest::hex(&[text.as_bytes()], DAYS_HASH)
             });
             format!(
                 "{cron} {}{}",
@@ -130,33 +138,6 @@ fn policy(schedule: &Schedule) -> Policy {
         retry: schedule.retry.clone(),
         on_timeout: schedule.on_timeout,
     }
-}
-
-/// Returns the settings of a schedule. Requests of people do not change them.
-///
-/// They have no field that 0.1.0-alpha.2 lacks. Otherwise a leader of that release would compute another [`digest`],
-/// and resume a paused schedule.
-fn settings(schedule: &Schedule) -> Schedule {
-    let mut settings = Schedule {
-        triggers: Vec::new(),
-        backfills: Vec::new(),
-        rewind: None,
-        cancel: None,
-        description: None,
-        run_on: RunOn::Leader,
-        workloads: Vec::new(),
-        ..schedule.clone()
-    };
-    if let Target::Http(http) = &mut settings.target {
-        http.headers.clear();
-    }
-    settings
-}
-
-/// Returns a hash of a schedule's settings.
-fn digest(schedule: &Schedule) -> String {
-    let text = serde_json::json!(settings(schedule)).to_string();
-    digest::hex(&[text.as_bytes()], 16)
 }
 
 impl ActiveSchedule {
@@ -193,16 +174,21 @@ impl ActiveSchedule {
         let mut actions = Vec::new();
         let mut open = LiteMap::with_capacity(1);
         for (run_key, record) in records {
-            if state.is_finished(&run_key) && rules.hold(Rule::FinishedStaysFinished) {
+            let claimed = record
+                .data
+                .parse::<ClaimData>()
+                .map_or(now, |claim| claim.at);
+            // A late write can bring a deleted record back, and a younger state does not know that its run has finished.
+            let is_forgotten =
+                claimed < state.created && manual::is_unwanted(&run_key, &schedule, &state);
+            if (state.is_finished(&run_key) || is_forgotten)
+                && rules.hold(Rule::FinishedStaysFinished)
+            {
                 actions.push(Action::DeleteRecord(record.id));
                 continue;
             }
-            let claimed = record.data.parse::<ClaimData>();
             let run = Run::from_record(&record).with_rules(rules);
-            open.insert(
-                run_key,
-                Box::new(OpenRun::new(run, claimed.map_or(now, |claimed| claimed.at))),
-            );
+            open.insert(run_key, Box::new(OpenRun::new(run, claimed)));
         }
         // Ticks that were about to be claimed, but have no record, must still run.
         state.waiting.extend(std::mem::take(&mut state.open));
@@ -238,6 +224,7 @@ impl ActiveSchedule {
         let mut active = Self {
             policy: policy(&schedule),
             next: None,
+            held_until: None,
             leading_since: now,
             spared: None,
             rows: Vec::new(),
@@ -273,43 +260,6 @@ impl ActiveSchedule {
     /// Takes equal settings from a newer file, so that the older one can be freed.
     pub(crate) fn keep(&mut self, schedule: Settings) {
         self.schedule = schedule;
-    }
-
-    /// Applies a new timetable, and the start or end of a suspension. After an edit, a schedule that the app has
-    /// disabled or a failure has paused starts again.
-    fn apply_schedule_change(&mut self, now: Timestamp) {
-        let rule = rule(&self.schedule);
-        let suspended = self.schedule.suspend;
-        let mut starts_again = self.state.rule != rule || self.state.suspended != suspended;
-        (self.state.rule, self.state.suspended) = (rule, suspended);
-        for stopped in [&mut self.state.disabled, &mut self.state.paused] {
-            let is_edited = |known: &mut String| {
-                *known != digest(&self.schedule)
-                    && *known != former::digest(&settings(&self.schedule))
-            };
-            starts_again |= stopped.take_if(is_edited).is_some();
-        }
-        if starts_again && self.rules.hold(Rule::NotBeforeEffective) {
-            self.state.low_water = self.state.low_water.max(now);
-        }
-        self.unsaved |= starts_again;
-        self.update_next_tick();
-    }
-
-    /// Calculates the next tick. There is none while the schedule is suspended, disabled or paused.
-    fn update_next_tick(&mut self) {
-        let idle =
-            self.state.suspended || self.state.disabled.is_some() || self.state.paused.is_some();
-        if idle {
-            // Runs that have started continue. Waiting ticks are dropped.
-            self.unsaved |= !self.state.waiting.is_empty();
-            self.state.waiting.clear();
-        }
-        self.next = if idle {
-            None
-        } else {
-            self.timetable.next_after(self.state.low_water)
-        };
     }
 
     /// Handles everything that is due at `now`.
@@ -419,16 +369,14 @@ impl ActiveSchedule {
             ..run_key.result(summary, open.opened_at)
         };
         self.state.add(result.clone());
-        self.finish_manual_run(run_key);
+        self.finish_manual_run(run_key, result.verdict);
         self.unsaved = true;
-        if last_outcome == Some(OutcomeKind::Disabled) {
-            self.state.disabled = Some(digest(&self.schedule));
-        }
-        if self.schedule.pause_on_failure && result.has_failed() {
-            self.state.paused = Some(digest(&self.schedule));
-        }
-        if self.state.disabled.is_some() || self.state.paused.is_some() {
-            self.update_next_tick();
+        let stops = self.stops().or(Stops {
+            paused: self.schedule.pause_on_failure && result.has_failed(),
+            disabled: last_outcome == Some(OutcomeKind::Disabled),
+        });
+        if stops.any() {
+            self.set_stops(stops);
         }
         result
     }
@@ -473,7 +421,8 @@ impl ActiveSchedule {
                     _ => None,
                 },
             );
-        tick.into_iter().chain(self.save_by).chain(runs).min()
+        let times = [tick, self.save_by, self.held_until];
+        times.into_iter().flatten().chain(runs).min()
     }
 
     /// Returns whether the state must be saved.
@@ -539,18 +488,6 @@ impl ActiveSchedule {
     #[must_use]
     pub fn timeout(&self) -> Duration {
         self.policy.timeout
-    }
-
-    /// Returns whether the app wants no further ticks.
-    #[must_use]
-    pub fn is_disabled(&self) -> bool {
-        self.state.disabled.is_some()
-    }
-
-    /// Returns whether a failure has paused the schedule.
-    #[must_use]
-    pub fn is_paused(&self) -> bool {
-        self.state.paused.is_some()
     }
 }
 

@@ -312,12 +312,16 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     status.redis_servers.clear();
     status.schedules.truncate(MAX_ITEMS);
     for schedule in &mut status.schedules {
-        schedule.runs.truncate(1);
+        // Earlier leaders show the progress of requests only in their runs and results.
+        let (runs, is_earlier) = (&mut schedule.runs, schedule.requests.is_none());
+        runs.sort_by_key(|run| run.trigger.is_none() && run.backfill.is_none());
+        runs.truncate(1);
         schedule.missed_ticks.truncate(1);
         // Cancelled runs say nothing about the app, so the result before them counts.
         let cancelled = schedule.results.iter().take_while(|it| it.is_cancelled());
-        let count = cancelled.count() + 1;
-        schedule.results.truncate(count.min(MAX_RESULTS));
+        let (mut needed, results) = (0..=cancelled.count(), &mut schedule.results);
+        results.truncate(MAX_RESULTS);
+        results.retain(|run| needed.next().is_some() || is_earlier && run.is_manual());
         for result in &mut schedule.results {
             cut(&mut result.message);
             result.pod = None;

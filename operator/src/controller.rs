@@ -27,6 +27,7 @@ use std::time::Duration;
 use cabloy_crds::{CabloyClusterSpec, object_names::PAUSED};
 use cabloy_plan::{
     BuildError, ClusterRef, ReadError, Requests, StoredCluster, ValidatedCluster, ValidationError,
+    build_requests,
 };
 use jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -100,16 +101,9 @@ async fn reconcile_steps(
         Ok(spec) => Ok(spec),
         Err(ReadError::PastLimit(error)) => Err(vec![error]),
         Err(error @ ReadError::Malformed(_)) => {
-            let message = error.to_string();
-            return report::not_reconciled(
-                resource,
-                identity,
-                Hold::Malformed,
-                "Malformed",
-                &message,
-                scope,
-            )
-            .await;
+            let (hold, why) = (Hold::Malformed, error.to_string());
+            return report::not_reconciled(resource, identity, hold, "Malformed", &why, scope)
+                .await;
         }
     };
     let is_paused = pause::is_paused(resource);
@@ -133,19 +127,25 @@ async fn reconcile_steps(
     .await?;
     found.over_removal_limit = workloads_over_removal_limit(scope, identity, &found);
     found.has_former_names = spec.as_ref().is_ok_and(|it| !it.former.hints.is_empty());
+    let before = report::last_status(scope, identity, resource.status.as_ref());
+    let requests = Requests {
+        annotations: resource.annotations(),
+        accepted: &before.unwrap_or_default().accepted_requests,
+    };
     let refuse = async |errors: &[ValidationError]| {
-        report::update_status(
-            resource,
-            identity,
-            &found,
-            &status::Result::Refused(errors),
-            scope,
-        )
-        .await
+        if let Some(files) = block_in_place(|| build_requests(identity, requests, &found)) {
+            let applied = apply::apply(client, &scope.cache, identity, &found, files).await?;
+            scope
+                .shared
+                .metrics
+                .record_writes("objects", applied.writes);
+        }
+        let refused = status::Result::Refused(errors);
+        report::update_status(resource, identity, &found, &refused, scope).await
     };
 
     // 2. validate
-    let validated = match block_in_place(|| validate(resource, &spec?, identity, scope)) {
+    let validated = match block_in_place(|| validate(resource, &spec?, requests, identity, scope)) {
         Ok(validated) => validated,
         Err(errors) => return refuse(&errors).await,
     };
@@ -186,6 +186,7 @@ async fn reconcile_steps(
 fn validate(
     resource: &StoredCluster,
     spec: &CabloyClusterSpec,
+    requests: Requests<'_>,
     identity: &ClusterRef,
     scope: &Context,
 ) -> Result<ValidatedCluster, Vec<ValidationError>> {
@@ -203,10 +204,6 @@ fn validate(
     if !errors.is_empty() {
         return Err(errors);
     }
-    let before = report::last_status(scope, identity, resource.status.as_ref());
-    let requests = Requests {
-        annotations: resource.annotations(),
-        accepted: &before.map(|it| it.accepted_requests).unwrap_or_default(),
-    };
+
     cabloy_plan::validate(identity, spec, requests, Timestamp::now())
 }

@@ -18,7 +18,7 @@ mod secrets;
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
-    agent_config::{AgentFile, LeaderFile, to_text},
+    agent_config::{AgentFile, Schedule, to_text},
     digest::hex,
     names::{AGENT_FILE, CLIENT_FILE, DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES, LEADER_FILE},
 };
@@ -41,7 +41,8 @@ use crate::{
     injected_fields::InjectedFields,
     limits::MAX_FILES,
     observed::ObservedState,
-    validate::{ClusterRef, ValidatedCluster, size},
+    receipts::settle_requests,
+    validate::{ClusterRef, Requests, ValidatedCluster, size},
     workload::{LiveWorkload, WorkloadRef},
 };
 
@@ -111,7 +112,7 @@ pub enum WorkloadPlan {
 }
 
 /// Result of this step: everything to write.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Prepared {
     /// `ConfigMaps` to write.
     pub config_maps: Vec<ConfigMap>,
@@ -159,9 +160,19 @@ pub fn build(
     let mut agent_files = None;
     let mut leader_file_hash = None;
     if let Some(agent) = &validated.agent {
-        let (file, leader_file) =
-            agent_file::agent_file(validated, agent, found, &moves.open)?.split();
-        let (file, leader_file) = texts(validated, &file, &leader_file)?;
+        let (file, leader_file) = texts(agent_file::agent_file(
+            validated,
+            agent,
+            found,
+            &moves.open,
+        )?)?;
+        let total = file.len() + leader_file.len();
+        if total > MAX_FILES {
+            let (field, message) = size::largest_part(validated, total);
+            return Err(BuildError::TooLarge(ValidationError::invalid(
+                field, message,
+            )));
+        }
         // Agents compute the same hash of the files that they have loaded.
         let mut parts = vec![file.as_bytes()];
         parts.extend(
@@ -171,16 +182,7 @@ pub fn build(
         );
         agent_files = Some(hex(&parts, 16));
         leader_file_hash = Some(hex(&[leader_file.as_bytes()], 8));
-        let data = BTreeMap::from([
-            (AGENT_FILE.to_owned(), file),
-            (LEADER_FILE.to_owned(), leader_file),
-        ]);
-        let mut map = config_map(identity, agent_config_map(&identity.name), data);
-        // The sets of masters depend on the previous file. If it has changed since it was read, this write fails.
-        map.metadata
-            .resource_version
-            .clone_from(&found.agent_file_version);
-        config_maps.push(map);
+        config_maps.push(agent_map(identity, (file, leader_file), found));
     }
 
     let boot = boot::boot(validated)?;
@@ -230,24 +232,48 @@ pub fn build(
     })
 }
 
-/// Writes the agents' files. People can read a small file, and a large one has no spaces.
-fn texts(
-    validated: &ValidatedCluster,
-    file: &AgentFile,
-    leader_file: &LeaderFile,
-) -> Result<(String, String), BuildError> {
-    let (mut text, leader_text) = (to_text(file)?, to_text(leader_file)?);
+/// Applies the requests to the agents' present files, because an invalid spec leaves those in force. Returns `None` if
+/// nothing changes.
+#[must_use]
+pub fn build_requests(
+    identity: &ClusterRef,
+    requests: Requests<'_>,
+    found: &ObservedState,
+) -> Option<Prepared> {
+    let mut file = found.agent_file.clone()?;
+    file.schedules.iter_mut().for_each(Schedule::clear_requests);
+    let requests = requests.apply(&mut file.schedules, &file.startups, found.at);
+    settle_requests(&mut file, &requests, identity, found);
+    let changed = Some(file).filter(|file| found.agent_file.as_ref() != Some(file))?;
+    let texts = texts(changed).ok()?;
+    (texts.0.len() + texts.1.len() <= MAX_FILES).then(|| Prepared {
+        agent_files_hash: Some(hex(&[texts.0.as_bytes()], 16)),
+        config_maps: vec![agent_map(identity, texts, found)],
+        ..Prepared::default()
+    })
+}
+
+/// Writes `agent.json` and `leader.json`. People can read a small file, and a large one has no spaces.
+fn texts(file: AgentFile) -> serde_json::Result<(String, String)> {
+    let (file, leader_file) = file.split();
+    let (text, leader_text) = (to_text(&file)?, to_text(&leader_file)?);
     if text.len() > MAX_INDENTED {
-        text = serde_json::to_string(file)?;
-    }
-    let total = text.len() + leader_text.len();
-    if total > MAX_FILES {
-        let (field, message) = size::largest_part(validated, total);
-        return Err(BuildError::TooLarge(ValidationError::invalid(
-            field, message,
-        )));
+        return Ok((
+            serde_json::to_string(&file)?,
+            serde_json::to_string(&leader_file)?,
+        ));
     }
     Ok((text, leader_text))
+}
+
+fn agent_map(identity: &ClusterRef, texts: (String, String), found: &ObservedState) -> ConfigMap {
+    let data = [(AGENT_FILE.into(), texts.0), (LEADER_FILE.into(), texts.1)];
+    let mut map = config_map(identity, agent_config_map(&identity.name), data.into());
+    // Masters and receipts depend on the previous file. If it has changed since it was read, this write fails.
+    map.metadata
+        .resource_version
+        .clone_from(&found.agent_file_version);
+    map
 }
 
 /// Returns the names of the `ConfigMaps` that existing workloads, revisions and pods need.

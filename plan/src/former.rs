@@ -1,13 +1,20 @@
-//! Forms of release 0.1.0-alpha.1 (format 1), and the lease of 0.1.0-alpha.2. No other file of this crate knows them.
+//! Forms and agents of earlier releases. No other file of this crate knows them.
 
 use cabloy_crds::{
-    agent_status::AgentStatus,
+    agent_config::Schedule,
+    agent_status::{AgentStatus, ScheduleStatus},
     former::{is_before_alpha_3, is_format_1},
     names::BOOT_FILE,
     object_names::CLAIMED_BY,
+    request::{Receipt, Request},
 };
+use cabloy_engine::schedule::Timetable;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
+
+/// Maximum time until kubelet has brought a request to the leader, and that has started it.
+const DELIVERY: SignedDuration = SignedDuration::from_mins(5);
 
 /// Default lease up to 0.1.0-alpha.2, in milliseconds.
 const LONG_TTL_MS: u64 = 10_000;
@@ -59,4 +66,40 @@ pub(crate) fn default_ttl_ms(
     let may_run = answers.iter().copied().flatten().any(is_before_alpha_3)
         || is_unknown && present == Some(LONG_TTL_MS);
     may_run.then_some(LONG_TTL_MS)
+}
+
+/// Returns whether the last results show the end of a request. Leaders before 0.2.0 report nothing else.
+pub(crate) fn has_finished(
+    report: &ScheduleStatus,
+    request: &Request,
+    schedule: Option<&Schedule>,
+) -> bool {
+    report.results.iter().any(|run| match request {
+        Request::Trigger(_, id) => run.trigger.as_ref() == Some(id),
+        Request::Backfill(_, backfill) if run.backfill.as_ref() == Some(&backfill.id) => {
+            let timetable = schedule.and_then(|schedule| Timetable::new(schedule).ok());
+            timetable.is_some_and(|table| table.ticks(run.tick, backfill.to).nth(1).is_none())
+        }
+        _ => false,
+    })
+}
+
+/// Returns whether such a leader should have started a request long ago, and shows no work on any.
+pub(crate) fn has_no_trace(
+    report: &ScheduleStatus,
+    request: &Request,
+    receipt: &Receipt,
+    now: Timestamp,
+) -> bool {
+    let since = if receipt.inherited {
+        request.asked_at().unwrap_or_default()
+    } else {
+        receipt.accepted_at.unwrap_or(now)
+    };
+    let id = request.run().map(|(_, id)| id);
+    let (mut runs, mut results) = (report.runs.iter(), report.results.iter());
+    let works = report.retry.is_some()
+        || runs.any(|run| run.trigger.is_some() || run.backfill.is_some())
+        || results.any(|run| run.backfill.as_deref() == id);
+    report.requests.is_none() && !works && now.duration_since(since) > DELIVERY
 }

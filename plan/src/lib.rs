@@ -15,6 +15,7 @@ mod limits;
 mod observed;
 mod pod;
 mod read;
+mod receipts;
 mod releases;
 mod schema;
 mod validate;
@@ -22,7 +23,7 @@ mod workload;
 
 pub use build::{
     Blocked, BuildError, FLAT_KEYS, Prepared, RoleMoves, Settings, WorkloadNotice, WorkloadPlan,
-    build, is_quota_used_up, labels, progress, refusal_hint,
+    build, build_requests, is_quota_used_up, labels, progress, refusal_hint,
 };
 pub use error::{ValidationError, instead};
 pub use injected_fields::InjectedFields;
@@ -30,6 +31,9 @@ pub use limits::is_parsable;
 pub use observed::{ObservedRevision, ObservedState, PollResult};
 pub use pod::AgentPod;
 pub use read::{ReadError, StoredCluster, read_file};
+pub use receipts::settle_requests;
 pub use releases::earlier_release;
-pub use validate::{ClusterRef, Requests, ResolvedRole, ValidatedCluster, validate};
+pub use validate::{
+    CheckedRequests, ClusterRef, Requests, ResolvedRole, ValidatedCluster, validate,
+};
 pub use workload::{DEFAULT_GRACE_PERIOD, LiveWorkload, WorkloadRef, emptied_list};

@@ -22,7 +22,7 @@ mod targets;
 mod warm_up;
 mod warnings;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use cabloy_crds::{
     agent_config,
@@ -40,6 +40,7 @@ use k8s_openapi::{
     api::core::v1::ResourceRequirements, apimachinery::pkg::apis::meta::v1::ObjectMeta,
 };
 
+pub use annotations::{CheckedRequests, Requests};
 pub use connection::Secret;
 pub use role_data::RoleData;
 pub use roles::ResolvedRole;
@@ -58,6 +59,8 @@ pub struct ClusterRef {
     pub uid: String,
     /// Generation of the spec.
     pub generation: i64,
+    /// Time at which the resource was created, or restored.
+    pub created: Option<Timestamp>,
 }
 
 impl ClusterRef {
@@ -68,6 +71,7 @@ impl ClusterRef {
             namespace: metadata.namespace.clone().unwrap_or_default(),
             name: metadata.name.clone().unwrap_or_default(),
             uid: metadata.uid.clone().unwrap_or_default(),
+            created: metadata.creation_timestamp.as_ref().map(|time| time.0),
             generation: metadata.generation.unwrap_or_default(),
         }
     }
@@ -148,14 +152,8 @@ pub struct ValidatedCluster {
     pub needs_leader: bool,
     /// Warnings about valid but unusual settings.
     pub warnings: Vec<String>,
-    /// Invalid requests for manual runs. See [`annotations`].
-    pub bad_triggers: Vec<ValidationError>,
-    /// Requests that are valid or were valid before, as `<annotation>=<part>`. See [`annotations`].
-    pub accepted_requests: BTreeSet<String>,
-    /// Requested reruns of startup tasks: the id, by name of the task. See [`annotations`].
-    pub reruns: BTreeMap<String, String>,
-    /// Moves to abandon: role and id. See [`annotations`].
-    pub abandoned_moves: BTreeSet<(String, u64)>,
+    /// Requests in the annotations. `schedules` has all of them, also those that have ended.
+    pub requests: CheckedRequests,
 }
 
 impl ValidatedCluster {
@@ -175,15 +173,6 @@ impl ValidatedCluster {
     }
 }
 
-/// Requests of people in the annotations of a resource, such as manual runs.
-#[derive(Clone, Copy, Debug)]
-pub struct Requests<'a> {
-    /// Annotations of the resource.
-    pub annotations: &'a BTreeMap<String, String>,
-    /// Requests that were valid before, from the status.
-    pub accepted: &'a [String],
-}
-
 /// Validates a spec that keeps the rules of the schema, fills in defaults, and applies the requests.
 ///
 /// # Errors
@@ -196,7 +185,7 @@ pub fn validate(
 ) -> Result<ValidatedCluster, Vec<ValidationError>> {
     let mut validated = resolve(identity, spec)?;
     headers::check_secrets(&validated).map_err(|it| vec![it])?;
-    annotations::apply(&mut validated, requests.annotations, requests.accepted, now);
+    validated.requests = requests.apply(&mut validated.schedules, &validated.startups, now);
     calendars::warn_of_missing_years(&mut validated, now);
     validated
         .warnings
@@ -308,10 +297,7 @@ fn resolve(
         takeover,
         needs_leader,
         warnings,
-        bad_triggers: Vec::new(),
-        accepted_requests: BTreeSet::new(),
-        reruns: BTreeMap::new(),
-        abandoned_moves: BTreeSet::new(),
+        requests: CheckedRequests::default(),
     })
 }
 

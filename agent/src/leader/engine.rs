@@ -194,6 +194,8 @@ impl Engine {
     }
 
     fn step(&mut self, events: impl IntoIterator<Item = Event>) {
+        let is_failing = self.shared.is_failing(self.term.time());
+        self.core().set_failing(is_failing);
         let actions = self.term.with_records(|records, now, may_claim| {
             let context = StepContext {
                 now,

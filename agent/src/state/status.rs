@@ -156,10 +156,10 @@ impl AgentState {
         };
         let now = self.time();
         let engine = engine.lock().unwrap_or_else(PoisonError::into_inner);
-        let judged = engine.schedules().map(|(status, is_suspended)| {
+        let judged = engine.schedules().map(|status| {
             let evidence = Evidence {
                 name: &status.name,
-                is_suspended,
+                is_suspended: false,
                 has_pod: true,
                 report: Some(&status),
                 stored: None,

@@ -3,12 +3,12 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{ReceiverStatus, Verdict};
+use cabloy_crds::agent_status::ReceiverStatus;
 use cabloy_crds::judge::Judgement;
 use cabloy_crds::queue_report::QueueCounts;
 use cabloy_crds::redis_load::ServerLoad;
 use jiff::Timestamp;
-use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue};
+use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;

@@ -11,7 +11,6 @@ use cabloy_agent::former::ControlPort;
 use cabloy_agent::masters::memory::MemoryMaster;
 use cabloy_agent::state::Identity;
 use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::history::History;
 use cabloy_engine::startup::RuntimeEnvironment;
 use cabloy_operator::read_status;
 use futures::future::join_all;

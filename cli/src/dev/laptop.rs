@@ -96,10 +96,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         .filter(|it| is_wanted(&it.target))
         .cloned()
         .collect();
-    let revision = |name: &String| match validated.reruns.get(name) {
-        Some(id) => format!("{}~{id}", laptop.started),
-        None => laptop.started.clone(),
-    };
+
     let once = startups
         .iter()
         .filter(|it| it.run == StartupRun::OncePerRevision);
@@ -107,7 +104,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         outdated: false,
         port: None,
         startups: once
-            .map(|it| (it.name.clone(), revision(&it.name)))
+            .map(|it| (it.name.clone(), laptop.started.clone()))
             .collect(),
     };
     AgentFile {
@@ -212,7 +209,8 @@ mod tests {
             .unwrap();
         cluster.metadata.namespace = Some("dev".into());
         let mut validated = crate::app::validated(&cluster, jiff::Timestamp::UNIX_EPOCH).unwrap();
-        validated.reruns.insert("migrate".into(), "2".into());
+        let rerun = cabloy_crds::request::Request::Rerun("migrate".into(), "2".into());
+        validated.requests.runs.push((rerun, false));
         let laptop = Laptop {
             secrets_dir: None,
             notify_dir: None,
@@ -221,7 +219,14 @@ mod tests {
             redis: Redis::default(),
             started: "now".into(),
         };
-        agent_file(&validated, &laptop)
+        let mut file = agent_file(&validated, &laptop);
+        cabloy_plan::settle_requests(
+            &mut file,
+            &validated.requests,
+            &validated.identity,
+            &cabloy_plan::ObservedState::default(),
+        );
+        file
     }
 
     fn vona(target: &serde_json::Value) -> String {

@@ -2,16 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::agent_config::{AgentFile, Target};
-use cabloy_plan::{ObservedState, Settings, build};
+use cabloy_crds::request::{Request, RequestState, new_id};
+use cabloy_crds::{agent_status::AgentStatus, resource::RequestStatus};
+use cabloy_plan::{ObservedState, PollResult, Settings, build, settle_requests};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use tempfile::TempDir;
 
 use super::laptop::{self, Laptop};
-use super::log::Line;
+use super::log::{Line, leads};
 use super::secrets;
 use crate::app::validated;
 use crate::failure::Failure;
@@ -33,7 +36,9 @@ pub struct Session {
     /// Number of the last written files.
     version: u64,
     /// Annotations that requests of this session have edited. They replace those of the file.
-    edits: BTreeMap<String, Option<String>>,
+    edits: BTreeMap<&'static str, Edit>,
+    /// Last file, and the last answers of the agents, as an operator would have them.
+    found: ObservedState,
     /// Resource with all annotations.
     cluster: CabloyCluster,
     file: AgentFile,
@@ -56,7 +61,8 @@ impl Session {
     ) -> Result<Self, Vec<String>> {
         let (cluster, warnings) = read(path, text, app.as_deref())?;
         let mut session = Self {
-            file: render(&cluster, &laptop)?.0,
+            file: render(&cluster, &laptop, &ObservedState::default())?.0,
+            found: ObservedState::default(),
             laptop,
             path: path.to_owned(),
             warnings,
@@ -78,8 +84,8 @@ impl Session {
     pub fn apply(&mut self, text: &str) -> Result<Vec<String>, Vec<String>> {
         let before = self.cluster.spec.clone();
         let (mut cluster, warnings) = read(&self.path, text, self.app.as_deref())?;
-        for (annotation, value) in &self.edits {
-            annotate(&mut cluster, annotation, value.clone());
+        for edit in self.edits.values() {
+            edit.apply(&mut cluster);
         }
         self.write(cluster)?;
         self.warnings = warnings;
@@ -91,11 +97,11 @@ impl Session {
 
     /// Returns the request to run a schedule now, or to repeat the startup task of this name.
     pub fn run(&self, name: &str) -> UserRequest {
-        let (name, id) = (name.to_owned(), user_request::id("dev", Timestamp::now()));
+        let (name, id) = (name.to_owned(), new_id("dev", Timestamp::now()));
         if self.file.startups.iter().any(|task| task.name == name) {
-            UserRequest::Startup { task: name, id }
+            UserRequest::Add(Request::Rerun(name, id))
         } else {
-            UserRequest::Run { schedule: name, id }
+            UserRequest::Add(Request::Trigger(name, id))
         }
     }
 
@@ -104,14 +110,42 @@ impl Session {
     /// # Errors
     /// The resource has no such schedule or startup task.
     pub fn request(&mut self, request: &UserRequest) -> Result<(), Failure> {
-        let Edit { annotation, value } =
-            user_request::edit(&self.cluster, request, Timestamp::now())?;
+        let edit = user_request::edit(&self.cluster, request, Timestamp::now())?;
         let mut cluster = self.cluster.clone();
-        annotate(&mut cluster, annotation, value.clone());
+        edit.apply(&mut cluster);
         let written = self.write(cluster);
         written.map_err(|refusal| anyhow::anyhow!(refusal.join("; ")))?;
-        self.edits.insert(annotation.to_owned(), value);
+        self.edits.insert(edit.annotation, edit);
         Ok(())
+    }
+
+    /// Records which requests have ended. Returns a line for each that is abandoned now.
+    pub fn follow(&mut self, agents: &BTreeMap<String, AgentStatus>) -> Vec<Line> {
+        let leader = agents.values().find(|agent| leads(agent));
+        self.found.leader = leader.cloned().map(Arc::new);
+        let answer = self.found.leader.clone().map(PollResult::Answered);
+        self.found.reports = answer
+            .map(|answer| (String::new(), answer))
+            .into_iter()
+            .collect();
+        let before = RequestStatus::of(&self.file.floor.requests);
+        if before.iter().any(|known| known.state == RequestState::Open) {
+            // The next poll tries again.
+            _ = self.write(self.cluster.clone());
+        }
+        let new = self
+            .abandoned()
+            .filter(|(status, _)| !before.contains(status));
+        new.map(|(_, line)| line).collect()
+    }
+
+    fn abandoned(&self) -> impl Iterator<Item = (RequestStatus, Line)> {
+        let all = RequestStatus::of(&self.file.floor.requests).into_iter();
+        all.filter_map(|status| {
+            status
+                .hint()
+                .map(|hint| (status, Line::bad("request", hint)))
+        })
     }
 
     /// Returns the folder of the agents' files.
@@ -141,6 +175,7 @@ impl Session {
                 .iter()
                 .map(|it| Line::bad("warning", it)),
         );
+        hints.extend(self.abandoned().map(|(_, line)| line));
         if self.file.notifications.is_some() && self.laptop.notify_dir.is_none() {
             hints.push(Line::good(
                 "notify",
@@ -174,14 +209,20 @@ impl Session {
     }
 
     fn write(&mut self, cluster: CabloyCluster) -> Result<(), Vec<String>> {
-        let (mut file, roles) = render(&cluster, &self.laptop)?;
+        self.found.at = Timestamp::now();
+        let (mut file, roles) = render(&cluster, &self.laptop, &self.found)?;
         let unwritten = |error| vec![format!("cannot write to a temporary folder: {error}")];
         let dir = self.laptop.secrets_dir.as_deref();
         self.missing_secrets =
             secrets::place(&mut file, dir, self.folder.path()).map_err(unwritten)?;
+        if self.found.agent_file.as_ref() == Some(&file) && cluster.spec == self.cluster.spec {
+            self.cluster = cluster;
+            return Ok(());
+        }
         self.version += 1;
         let redis = &self.laptop.redis;
         laptop::write(self.folder.path(), self.version, &file, &roles, redis).map_err(unwritten)?;
+        self.found.agent_file = Some(file.clone());
         (self.cluster, self.file) = (cluster, file);
         Ok(())
     }
@@ -211,27 +252,18 @@ fn read(
     ))
 }
 
-fn annotate(cluster: &mut CabloyCluster, annotation: &str, value: Option<String>) {
-    let annotations = cluster.annotations_mut();
-    match value {
-        Some(value) => annotations.insert(annotation.to_owned(), value),
-        None => annotations.remove(annotation),
-    };
-}
-
 /// Returns the agents' file, and the names of the roles. Invalid annotations have no effect, as in a cluster.
 fn render(
     cluster: &CabloyCluster,
     laptop: &Laptop,
+    found: &ObservedState,
 ) -> Result<(AgentFile, Vec<String>), Vec<String>> {
     let validated = validated(cluster, Timestamp::now())
         .map_err(|errors| errors.iter().map(ToString::to_string).collect::<Vec<_>>())?;
-    let roles = validated
-        .roles
-        .iter()
-        .map(|role| role.name.clone())
-        .collect();
-    Ok((laptop::agent_file(&validated, laptop), roles))
+    let mut file = laptop::agent_file(&validated, laptop);
+    settle_requests(&mut file, &validated.requests, &validated.identity, found);
+    let roles = validated.roles.into_iter().map(|role| role.name);
+    Ok((file, roles.collect()))
 }
 
 #[cfg(test)]

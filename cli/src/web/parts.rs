@@ -15,13 +15,9 @@ pub struct Choice {
     pub is_current: bool,
 }
 
-/// Returns the person in the id of a request, which is `<user>.<time>`.
+/// Returns the person in the id of a request.
 pub fn started_by(id: Option<&String>) -> Option<String> {
-    id.map(|id| {
-        id.rsplit_once('.')
-            .map_or(id.as_str(), |(user, _)| user)
-            .to_owned()
-    })
+    id.map(|id| cabloy_crds::request::person_of(id).to_owned())
 }
 
 /// Formats times that stand below each other. They show seconds if one of them has some.

@@ -12,11 +12,12 @@ use crate::cancel;
 use crate::text::local_zone;
 use crate::user_request::{self, Names, UserRequest};
 use axum::Router;
-use axum::extract::{Path, Request, State};
+use axum::extract::{Path, State};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use cabloy_crds::request::{Request, new_id};
 use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -59,7 +60,11 @@ fn asset(kind: &'static str, text: &'static str) -> Response {
 }
 
 /// Lets in who has the key, and remembers key and language in cookies. A redirect removes both from the address.
-async fn check(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response {
+async fn check(
+    State(shared): State<Arc<Shared>>,
+    request: axum::extract::Request,
+    next: Next,
+) -> Response {
     let (method, headers, uri) = (request.method(), request.headers(), request.uri());
     let mut fields = fields(uri.query().unwrap_or_default());
     let key = fields
@@ -186,21 +191,14 @@ fn parse(fields: &BTreeMap<String, String>, id: String, user: &str) -> Option<Us
             .map_or(Names::All, |name| Names::These(vec![name]))
     };
     Some(match fields.get("do")?.as_str() {
-        "run" => UserRequest::Run {
-            schedule: name?,
+        "run" => UserRequest::Add(Request::Trigger(name?, id)),
+        "tick" => UserRequest::Add(crate::user_request::tick(
+            name?,
             id,
-        },
-        "tick" => UserRequest::Tick {
-            schedule: name?,
-            tick: fields.get("tick")?.parse().ok()?,
-            id,
-        },
-        "cancel" => UserRequest::Cancel {
-            schedule: name?,
-            at: fields.get("at")?.parse().ok()?,
-            by: user.to_owned(),
-        },
-        "startup" => UserRequest::Startup { task: name?, id },
+            fields.get("tick")?.parse().ok()?,
+        )),
+        "cancel" => user_request::cancel(&name?, fields.get("at")?.parse().ok()?, user),
+        "startup" => UserRequest::Add(Request::Rerun(name?, id)),
         "suspend" => UserRequest::Suspend(names()),
         "resume" => UserRequest::Resume(names()),
         _ => return None,
@@ -228,7 +226,7 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
         None => Vec::new(),
     };
     // Agents run each id once. So a double click, or a form that is sent again, does no harm.
-    let id = user_request::id(view.shared.source.user(), Timestamp::now());
+    let id = new_id(view.shared.source.user(), Timestamp::now());
     let mut fields = view.fields.clone();
     if let Some(tick) = ticks.first() {
         fields.insert("tick".to_owned(), tick.value.to_string());
@@ -274,18 +272,11 @@ async fn post_request(view: View, Path(app): Path<String>, body: String) -> Resp
     let Some(request) = parse(&fields, id, view.shared.source.user()) else {
         return view.message(StatusCode::BAD_REQUEST, view.w.refused, "");
     };
-    let schedule = match &request {
-        UserRequest::Run { schedule, .. }
-        | UserRequest::Tick { schedule, .. }
-        | UserRequest::Cancel { schedule, .. } => Some(schedule.clone()),
-        UserRequest::Suspend(Names::These(names)) | UserRequest::Resume(Names::These(names)) => {
-            names.first().cloned()
-        }
-        UserRequest::Startup { .. }
-        | UserRequest::Rewind { .. }
-        | UserRequest::Suspend(Names::All)
-        | UserRequest::Resume(Names::All) => None,
-    };
+    let is_task = matches!(request, UserRequest::Add(Request::Rerun(..)));
+    let schedule = fields
+        .get("name")
+        .filter(|name| !is_task && !name.is_empty())
+        .cloned();
     if let Err(failure) = view.shared.source.request(&app, request).await {
         return view.failure(&failure);
     }

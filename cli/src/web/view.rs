@@ -1,9 +1,10 @@
 //! Pages of the dashboard. This module does no I/O.
 
 use askama::Template;
-use cabloy_crds::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState, Verdict};
+use cabloy_crds::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
 use cabloy_crds::judge::{Health, is_judged};
-use cabloy_crds::resource::StartupStatus;
+use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::resource::{RequestStatus, StartupStatus};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -408,6 +409,9 @@ fn summary(w: &'static Words, app: &App, is_laptop: bool) -> Summary {
     if app.state == AppState::NotReady && problems.is_empty() {
         problems.push(problem("failed", w.not_ready, app.message.clone()));
     }
+    let abandoned = app.requests.iter().filter_map(RequestStatus::hint);
+    let title = w.reason(ProblemKind::RequestAbandoned.as_str());
+    problems.extend(abandoned.map(|hint| problem("none", title, hint)));
     if let Some(why) = &app.summary_only {
         problems.push(problem("none", w.details_missing, why.clone()));
     }

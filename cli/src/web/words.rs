@@ -730,6 +730,7 @@ impl Words {
             "QueuesNotCounted" => "未统计队列",
             "QueuesUnknown" => "无法统计队列",
             "BadTrigger" => "无效的手动请求",
+            "RequestAbandoned" => "手动请求已放弃",
             "TickFailed" => "执行失败",
             "TickUnknown" => "执行无结果",
             "TicksMissed" => "错过调度",

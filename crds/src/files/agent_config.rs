@@ -28,6 +28,8 @@ use crate::model::enums::{CatchUpPolicy, Framework, Gate, Method, OnTimeout, Ove
 pub use crate::model::redis_client::{
     ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
 };
+use crate::model::request::Receipt;
+pub use crate::model::request::{Backfill, Cancel, Trigger, is_manual_id};
 pub use crate::model::retry::Retry;
 use crate::model::role_move::RoleMove;
 use crate::syntax::is_default;
@@ -256,6 +258,9 @@ pub struct PersistedState {
     /// Finished revisions of each startup task.
     #[serde(default)]
     pub startups: BTreeMap<String, Vec<String>>,
+    /// Requests for runs. Agents do not use them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub requests: Vec<Receipt>,
 }
 
 /// Guard of the native schedules, which `BullMQ` repeats.
@@ -376,6 +381,9 @@ pub struct Schedule {
     /// Agents of an earlier version do not know this field and the following ones, so defaults are omitted.
     #[serde(default, skip_serializing_if = "is_default")]
     pub catch_up: CatchUp,
+    /// Whether only a request suspends the schedule, and not the spec.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub suspended_by_request: bool,
     /// Whether a failed run pauses the schedule. An edit or a manual run resumes it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub pause_on_failure: bool,
@@ -408,6 +416,14 @@ pub struct Schedule {
 }
 
 impl Schedule {
+    /// Removes all that people have asked for in annotations.
+    pub fn clear_requests(&mut self) {
+        self.triggers.clear();
+        self.backfills.clear();
+        (self.rewind, self.cancel) = (None, None);
+        self.suspend &= !std::mem::take(&mut self.suspended_by_request);
+    }
+
     /// Returns whether other pods than the leader's may run the schedule.
     #[must_use]
     pub fn is_spread(&self) -> bool {
@@ -432,48 +448,6 @@ impl Default for CatchUp {
             policy: CatchUpPolicy::default(),
         }
     }
-}
-
-/// Requested manual run.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Trigger {
-    /// Unique id in the schedule. The same id does not run again.
-    pub id: String,
-}
-
-/// Request to cancel the runs of a schedule that were open at a time. Later runs continue, so it may stay in the file.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Cancel {
-    /// Runs that began up to this time are cancelled.
-    pub at: Timestamp,
-    /// Person who asks for it, as the request says.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub by: Option<String>,
-}
-
-impl Cancel {
-    /// Returns the message of a run that this request has cancelled.
-    #[must_use]
-    pub fn message(&self) -> String {
-        match &self.by {
-            Some(person) => format!("cancelled by {person}"),
-            None => "cancelled on request".to_owned(),
-        }
-    }
-}
-
-/// Period whose ticks run again.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Backfill {
-    /// Unique id in the schedule. The same id does not run again.
-    pub id: String,
-    /// Start of the period, inclusive.
-    pub from: Timestamp,
-    /// End of the period, exclusive.
-    pub to: Timestamp,
 }
 
 /// Startup task.
@@ -529,15 +503,6 @@ pub struct BootFile {
     /// them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub takes_over: BTreeSet<String>,
-}
-
-/// Returns whether `id` is a valid id for a manual run.
-#[must_use]
-pub fn is_manual_id(id: &str) -> bool {
-    (1..=63).contains(&id.len())
-        && id
-            .chars()
-            .all(|char| char.is_ascii_alphanumeric() || "-._".contains(char))
 }
 
 /// Returns `value` as formatted JSON with a final newline.

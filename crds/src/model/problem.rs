@@ -234,6 +234,8 @@ problems! {
     SchedulesHealthy {
         /// An annotation has an invalid request, such as for a manual run.
         BadTrigger: Warning,
+        /// A request for a run may have run before, or an edit has changed what it names. It does not run.
+        RequestAbandoned: Hint,
         /// The last run of a schedule failed.
         TickFailed: Warning,
         /// The last run of a schedule has no known result.

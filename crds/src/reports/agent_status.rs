@@ -342,6 +342,38 @@ pub struct ScheduleStatus {
     /// Progress of an open run whose first attempt did not succeed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry: Option<String>,
+    /// What the leader has done about requests. Agents before 0.2.0 leave it out.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub requests: Option<RequestReport>,
+}
+
+/// What a leader has done about the requests for a schedule.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct RequestReport {
+    /// Whether it has suspended the schedule.
+    #[serde(skip_serializing_if = "is_default")]
+    pub suspended: bool,
+    /// Ids of the triggers in its file that have ended.
+    #[serde(skip_serializing_if = "is_default")]
+    pub finished_triggers: Vec<String>,
+    /// Ids of the backfills in its file that have ended.
+    #[serde(skip_serializing_if = "is_default")]
+    pub finished_backfills: Vec<String>,
+    /// Results of the last backfills, the newest first.
+    #[serde(skip_serializing_if = "is_default")]
+    pub backfills: Vec<BackfillCounts>,
+}
+
+/// Finished runs of a backfill.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackfillCounts {
+    /// Id of the backfill.
+    pub id: String,
+    /// Number of all its finished runs.
+    pub finished: usize,
+    /// Number of those that have succeeded.
+    pub done: usize,
 }
 
 impl ScheduleStatus {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::judge::{Health, Judgement, Stored};
 use crate::model::finished_run::ReportedVerdict;
 use crate::model::problem::ProblemKind;
+use crate::model::request::{Receipt, RequestState};
 use crate::reports::agent_status::{FinishedRun, StartupState};
 
 /// Observed state of the `CabloyCluster`.
@@ -47,6 +48,9 @@ pub struct CabloyClusterStatus {
     /// Requests in annotations that were valid once. They are ignored if an edit makes them invalid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accepted_requests: Vec<String>,
+    /// State of the manual runs, backfills and reruns in annotations.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub requests: Vec<RequestStatus>,
     /// State of the startup tasks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub startups: Vec<StartupStatus>,
@@ -313,4 +317,40 @@ pub struct StartupStatus {
     /// Reason why the task waits or has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
+}
+
+/// State of a request for runs.
+#[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct RequestStatus {
+    /// Annotation, name and id, such as `cabloy.io/trigger=nightly/again`.
+    pub request: String,
+    /// `Open`: agents have it. `Finished`: its runs have ended, with any result. `Abandoned`: it may not have run, and
+    /// never will.
+    pub state: RequestState,
+    /// Reason why it was abandoned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+}
+
+impl RequestStatus {
+    /// Returns the states of the requests that are still in their annotations.
+    #[must_use]
+    pub fn of(receipts: &[Receipt]) -> Vec<Self> {
+        let listed = receipts.iter().filter(|receipt| !receipt.withdrawn);
+        let status = |receipt: &Receipt| Self {
+            request: receipt.request.clone(),
+            state: receipt.state,
+            message: receipt.message.clone(),
+        };
+        listed.map(status).collect()
+    }
+
+    /// Explains an abandoned request.
+    #[must_use]
+    pub fn hint(&self) -> Option<String> {
+        let (request, why) = (&self.request, self.message.as_ref()?);
+        Some(format!(
+            "{request} starts no further run, because {why}: check the history, and remove it from the annotation"
+        ))
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Schedule, Target};
+use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::FinishedRun;
 use cabloy_redlock::ledger::{FinishError, Put, PutError, ReadError};
 use cabloy_redlock::record::{Record, RunResult};

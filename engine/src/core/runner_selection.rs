@@ -61,6 +61,7 @@ pub(super) struct Roster {
     /// Number of the last choice of each process.
     chosen: HashMap<String, u64>,
     choices: u64,
+    pub(super) is_leader_failing: bool,
 }
 
 /// Returns the time between two times, even if a clock was set back.
@@ -168,7 +169,7 @@ impl Roster {
         let leader = demand.leader_calls.filter(|_| leader_serves);
         let leader = leader.map(|calls| {
             (
-                rank(false, &demand.leader.pod, calls, LEADER),
+                rank(self.is_leader_failing, &demand.leader.pod, calls, LEADER),
                 Place::Leader,
             )
         });
@@ -216,5 +217,47 @@ impl Roster {
             .or_default()
             .push(process.to_owned());
         *self.calls.entry(process.to_owned()).or_default() += 1;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failing_leader_gets_runs_last() {
+        let (leader, now) = (
+            Member {
+                elect: true,
+                ..Member::default()
+            },
+            Timestamp::UNIX_EPOCH + FIRST_ANSWERS,
+        );
+        let mut roster = Roster::default();
+        roster.take_roll(Timestamp::UNIX_EPOCH);
+        let member = Member {
+            process: "other".into(),
+            ..leader.clone()
+        };
+        roster.add(
+            Answer {
+                member,
+                roll: now,
+                ticket: 1,
+                is_failing: false,
+            },
+            now,
+        );
+        roster.choose(&"a".into(), Some("other"));
+        let demand = Demand {
+            workloads: &[],
+            avoid: None,
+            limit: 9,
+            leader: &leader,
+            leader_calls: Some(0),
+        };
+        assert!(matches!(roster.place(demand, now), Place::Leader));
+        roster.is_leader_failing = true;
+        assert!(matches!(roster.place(demand, now), Place::Runner(_)));
     }
 }

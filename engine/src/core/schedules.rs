@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use cabloy_crds::agent_config::Schedule;
 use cabloy_crds::agent_status::FinishedRun;
+use cabloy_crds::task_id::TaskId;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 
@@ -15,7 +16,7 @@ use crate::any_pod;
 use crate::record_id::RecordId;
 use crate::runs::{ClaimData, Run};
 use crate::safeguards::Rule;
-use crate::schedule::{self, ActiveSchedule, RunKey, ScheduleState, Settings, Timetables};
+use crate::schedule::{self, ActiveSchedule, RunKey, ScheduleState, Settings, Stops, Timetables};
 
 impl Core {
     pub(super) fn step_schedule(&mut self, name: &Arc<str>, now: Timestamp) {
@@ -164,12 +165,41 @@ impl Core {
         }
     }
 
+    /// Returns the schedules that leave the file under one name, each with the reasons why any of its shards has stopped.
+    /// The new shards of such a schedule take that over.
+    fn replaced_shards(&self, wanted: &BTreeSet<&str>, states: &States) -> BTreeMap<String, Stops> {
+        let started = wanted.iter().filter(|name| states.contains_key(**name));
+        let started: BTreeSet<_> = started.map(|name| TaskId::parse(name).name()).collect();
+        // A new leader may be the first to see the edit.
+        let stored = states.iter().filter_map(|(name, state)| {
+            let is_news =
+                self.schedules.is_empty() && !started.contains(TaskId::parse(name).name());
+            is_news.then_some((name.as_str(), state.as_ref().ok()?.stops()))
+        });
+        let active = self
+            .schedules
+            .iter()
+            .map(|(name, active)| (&**name, active.stops()));
+        let mut replaced = BTreeMap::<_, Stops>::new();
+        for (name, stops) in active
+            .chain(stored)
+            .filter(|(name, _)| !wanted.contains(name))
+        {
+            let known = replaced
+                .entry(TaskId::parse(name).name().to_owned())
+                .or_default();
+            *known = known.or(stops);
+        }
+        replaced
+    }
+
     /// Applies the schedules in the agent's file, with their state in the ledger. Returns what no new schedule has used.
     pub(super) fn load_schedules(&mut self, context: StepContext<'_>) -> Remembered {
         let file = Arc::clone(&self.file);
         self.is_spreading = file.schedules.iter().any(Schedule::is_spread);
         let (mut states, mut runs) = remembered(context);
         let wanted: BTreeSet<&str> = file.schedules.iter().map(|it| it.name.as_str()).collect();
+        let replaced = self.replaced_shards(&wanted, &states);
         let gone: Vec<_> = self
             .schedules
             .keys()
@@ -214,6 +244,9 @@ impl Core {
                             records,
                             context.now,
                         );
+                        if let Some(stops) = replaced.get(TaskId::parse(&name).name()) {
+                            active.succeed_other_shards(*stops, context.now);
+                        }
                         if let Some(error) = unreadable {
                             active.state_was_unreadable(&error, context.now);
                             self.notify(EngineUpdate::ScheduleInvalid {
@@ -242,11 +275,11 @@ impl Core {
     }
 }
 
-/// States of schedules or the reasons why they cannot be read, and the records of runs, by schedule name.
-type Remembered = (
-    BTreeMap<String, Result<ScheduleState, String>>,
-    BTreeMap<String, BTreeMap<RunKey, Record>>,
-);
+/// States of schedules or the reasons why they cannot be read, by name.
+type States = BTreeMap<String, Result<ScheduleState, String>>;
+
+/// States of schedules, and the records of their runs.
+type Remembered = (States, BTreeMap<String, BTreeMap<RunKey, Record>>);
 
 fn remembered(context: StepContext<'_>) -> Remembered {
     let (mut states, mut runs) = Remembered::default();

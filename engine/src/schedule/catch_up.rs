@@ -15,7 +15,7 @@ use crate::safeguards::Rule;
 
 /// Maximum delay of a tick that still counts as on time, with every catch-up policy. Normally, a hand-over takes a few
 /// hundred milliseconds, and a crash one lease.
-const ON_TIME_TOLERANCE: Duration = Duration::from_secs(10);
+pub(super) const ON_TIME_TOLERANCE: Duration = Duration::from_secs(10);
 
 /// Time by which a tick runs too early if a simulator removes [`Rule::NotBeforeDue`].
 const LOOKAHEAD: Duration = Duration::from_millis(500);
@@ -115,10 +115,16 @@ impl ActiveSchedule {
     /// Opens runs for waiting ticks, as far as the overlap policy allows.
     pub(super) fn open_waiting_ticks(&mut self, now: Timestamp, actions: &mut Vec<Action>) {
         let mut missed = Vec::new();
-        while self.has_room() {
-            let Some(tick) = self.state.waiting.pop_front() else {
+        self.held_until = None;
+        while let Some(tick) = self.state.waiting.front().copied()
+            && self.has_room()
+            && !self.state.suspended
+        {
+            if tick <= now && !self.is_due(tick, now) {
+                self.held_until = Some(self.timetable.due(tick));
                 break;
-            };
+            }
+            self.state.waiting.pop_front();
             let age = elapsed(self.timetable.due(tick), now);
             let is_late = self.max_wait().is_some_and(|max_wait| age > max_wait);
             if is_late && self.rules.hold(Rule::CatchUpWindow) {

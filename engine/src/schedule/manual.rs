@@ -5,15 +5,49 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Backfill;
+use cabloy_crds::agent_config::{Backfill, Schedule};
+use cabloy_crds::agent_status::{RequestReport, Verdict};
 use jiff::Timestamp;
 
 use super::ActiveSchedule;
 use super::RunKey;
 use super::overlap::MAX_CONCURRENT;
-use super::state::{backfill_name, rewind_name, trigger_name};
+use super::state::{ScheduleState, backfill_name, rewind_name, trigger_name};
+
+/// Maximum number of backfills whose results the state counts.
+const MAX_COUNTED_BACKFILLS: usize = 3;
+
+/// Returns whether this is a manual run that the state may not start.
+pub(super) fn is_unwanted(run_key: &RunKey, schedule: &Schedule, state: &ScheduleState) -> bool {
+    let (mut triggers, mut backfills) = (schedule.triggers.iter(), schedule.backfills.iter());
+    match run_key {
+        RunKey::Tick(_) => false,
+        RunKey::Trigger(id) => {
+            !triggers.any(|asked| asked.id == *id && state.covers(asked.accepted_at))
+        }
+        RunKey::Backfill { id, .. } => {
+            !backfills.any(|asked| asked.id == *id && state.covers(asked.accepted_at))
+        }
+    }
+}
 
 impl ActiveSchedule {
+    pub(super) fn request_report(&self) -> RequestReport {
+        let (schedule, state) = (&self.schedule, &self.state);
+        let triggers = schedule.triggers.iter().map(|asked| asked.id.clone());
+        let backfills = schedule.backfills.iter().map(|asked| asked.id.clone());
+        RequestReport {
+            suspended: state.suspended,
+            finished_triggers: triggers
+                .filter(|id| state.is_handled(&trigger_name(id)))
+                .collect(),
+            finished_backfills: backfills
+                .filter(|id| state.is_handled(&backfill_name(id)))
+                .collect(),
+            backfills: state.backfill_counts.clone(),
+        }
+    }
+
     /// Opens the manual runs that have not run yet. Triggers run at the same time, and the ticks of a backfill one
     /// after another.
     pub(super) fn open_manual_runs(&mut self, now: Timestamp) {
@@ -21,6 +55,7 @@ impl ActiveSchedule {
             let run_key = RunKey::Trigger(trigger.id);
             let running = self.open.keys().filter(|it| it.trigger().is_some()).count();
             if running >= MAX_CONCURRENT
+                || !self.state.covers(trigger.accepted_at)
                 || self.open.contains_key(&run_key)
                 || self.state.is_finished(&run_key)
             {
@@ -30,7 +65,7 @@ impl ActiveSchedule {
             if self.state.paused.take().is_some() {
                 self.state.low_water = self.state.low_water.max(now);
                 self.unsaved = true;
-                self.update_next_tick();
+                self.set_stops(self.stops());
             }
             self.open_run(run_key, now);
         }
@@ -38,7 +73,9 @@ impl ActiveSchedule {
             return;
         }
         for backfill in self.schedule.backfills.clone() {
-            if self.state.is_handled(&backfill_name(&backfill.id)) {
+            if self.state.is_handled(&backfill_name(&backfill.id))
+                || !self.state.covers(backfill.accepted_at)
+            {
                 continue;
             }
             if let Some(tick) = self.next_backfill_tick(&backfill) {
@@ -94,11 +131,19 @@ impl ActiveSchedule {
     }
 
     /// Records that a manual run is finished.
-    pub(super) fn finish_manual_run(&mut self, run_key: &RunKey) {
+    pub(super) fn finish_manual_run(&mut self, run_key: &RunKey, verdict: Verdict) {
         match run_key {
             RunKey::Tick(_) => {}
             RunKey::Trigger(id) => self.mark_handled(trigger_name(id)),
             RunKey::Backfill { tick, id } => {
+                let all = &mut self.state.backfill_counts;
+                let known = all.extract_if(.., |counts| counts.id == *id).next();
+                let mut counts = known.unwrap_or_default();
+                counts.id.clone_from(id);
+                counts.finished += 1;
+                counts.done += usize::from(verdict == Verdict::Done);
+                all.insert(0, counts);
+                all.truncate(MAX_COUNTED_BACKFILLS);
                 let schedule = &self.schedule;
                 self.state.backfill(id, *tick, |id| {
                     schedule.backfills.iter().any(|it| it.id == id)

@@ -49,7 +49,7 @@ impl ActiveSchedule {
     ///
     /// A run that started late, because there was no leader or the app was not available, still gets the normal time
     /// between two ticks. Meanwhile, one tick waits and is not skipped. That tick starts late too. If it got the same
-    /// favour, a slow schedule would never pause again.
+    /// exception, a slow schedule would never pause again.
     fn is_busy(&mut self, tick: Timestamp, before: Timestamp) -> bool {
         let (due, period) = (self.timetable.due(tick), elapsed(before, tick));
         if due <= self.leading_since || !self.ticks().any(|(_, open)| open.has_begun()) {
@@ -104,7 +104,8 @@ impl ActiveSchedule {
             return;
         }
         let open = self.ticks().last().map(|(tick, _)| tick);
-        let newest = self.state.waiting.back().copied().max(open);
+        let waiting = self.state.waiting.back().filter(|_| !self.state.suspended);
+        let newest = waiting.copied().max(open);
         for (run_key, open) in self.open.iter_mut() {
             open.is_cancelled |= run_key.tick().is_some_and(|tick| Some(tick) < newest);
         }

@@ -102,12 +102,16 @@ fn schedules() -> impl Strategy<Value = Schedule> {
                 max_delay_ms: 700,
             },
             triggers: if asked {
-                vec![Trigger { id: "x".into() }]
+                vec![Trigger {
+                    accepted_at: None,
+                    id: "x".into(),
+                }]
             } else {
                 vec![]
             },
             backfills: if asked {
                 vec![Backfill {
+                    accepted_at: None,
                     id: "b".into(),
                     from: at(-3_000),
                     to: at(0),

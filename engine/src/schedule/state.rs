@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use cabloy_crds::agent_status::{FinishedRun, MAX_RESULTS, MissedTicks, Verdict};
+use cabloy_crds::agent_status::{BackfillCounts, FinishedRun, MAX_RESULTS, MissedTicks, Verdict};
 use cabloy_crds::is_default;
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
@@ -40,6 +40,12 @@ pub struct ScheduleState {
     /// Hash of the settings with which a failure paused the schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paused: Option<String>,
+    /// Hash of the job of a paused or disabled schedule. Leaders before 0.2.0 know only the two hashes above.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub stopped_job: Option<String>,
+    /// Results of the last backfills, the newest first.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub backfill_counts: Vec<BackfillCounts>,
     /// Finished triggers (`t/<id>`), backfills (`b/<id>`) and rewinds (`r/<id>`), the oldest first.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     pub handled: VecDeque<String>,
@@ -76,7 +82,39 @@ pub struct ScheduleState {
     pub missed_ticks: Vec<MissedTicks>,
 }
 
+/// Reasons why a schedule has no ticks until a person acts.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Stops {
+    pub paused: bool,
+    pub disabled: bool,
+}
+
+impl Stops {
+    pub(crate) fn any(self) -> bool {
+        self.paused || self.disabled
+    }
+
+    pub(crate) fn or(self, other: Self) -> Self {
+        Self {
+            paused: self.paused || other.paused,
+            disabled: self.disabled || other.disabled,
+        }
+    }
+}
+
 impl ScheduleState {
+    pub(crate) fn stops(&self) -> Stops {
+        Stops {
+            paused: self.paused.is_some(),
+            disabled: self.disabled.is_some(),
+        }
+    }
+
+    /// Returns whether this state would know if a request had run that was accepted at this time.
+    pub(super) fn covers(&self, accepted_at: Option<Timestamp>) -> bool {
+        accepted_at.is_none_or(|at| self.created <= at)
+    }
+
     /// Reads the state that a leader of any release has stored.
     ///
     /// # Errors
@@ -108,6 +146,8 @@ impl ScheduleState {
             suspended,
             disabled: None,
             paused: None,
+            stopped_job: None,
+            backfill_counts: Vec::new(),
             handled: VecDeque::new(),
             backfilled: BTreeMap::new(),
             results: VecDeque::new(),

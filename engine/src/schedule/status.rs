@@ -49,7 +49,7 @@ impl ActiveSchedule {
                 .map(|(tick, _)| tick),
             runs: runs.collect(),
             waiting: waiting.len() as u64,
-            paused: self.is_paused(),
+            paused: self.stops().paused,
             results: self.state.latest_results(),
             last_success: self.state.last_success(),
             done: *done,
@@ -58,9 +58,10 @@ impl ActiveSchedule {
             skipped: *skipped,
             missed: *missed,
             missed_ticks: missed_ticks.clone(),
-            disabled: self.is_disabled(),
+            disabled: self.stops().disabled,
             handled_until: Some(*low_water),
             delayed: self.delayed(),
+            requests: Some(self.request_report()),
             retry: self.open.values().find_map(|open| self.retry(open)),
         }
     }

@@ -1,11 +1,14 @@
 //! Tests of a schedule across several leaders.
 
+mod edits;
+
 use cabloy_crds::agent_config::{Backfill, CatchUp, Retry, Trigger};
 use cabloy_crds::enums::{CatchUpPolicy, OnTimeout, Overlap};
 use cabloy_redlock::record::{Data, RunResult};
 use serde_json::json;
 
 use super::catch_up::MAX_COUNTED_MISSES;
+use super::edits::digest;
 use super::*;
 use crate::record_id::RecordId;
 
@@ -374,9 +377,9 @@ fn a_410_disables_until_an_edit() {
     drive(&mut active, 1_000);
     end(&mut active, 1_100, OutcomeKind::Disabled);
     assert_eq!(drive(&mut active, 1_100), NOTHING);
-    assert!(active.is_disabled() && active.wake().is_none());
+    assert!(active.stops().disabled && active.wake().is_none());
     active.update(every(1_000), at(5_500)).unwrap();
-    assert!(active.is_disabled(), "the same text is no edit");
+    assert!(active.stops().disabled, "the same text is no edit");
     active
         .update(
             Schedule {
@@ -748,10 +751,10 @@ fn a_failure_pauses_until_an_edit_or_a_trigger() {
     assert_eq!(drive(&mut active, 1_000), [1_000]);
     end(&mut active, 1_100, OutcomeKind::Failed);
     assert_eq!(drive(&mut active, 1_100), NOTHING);
-    assert!(active.is_paused() && active.status().paused && active.wake().is_none());
+    assert!(active.stops().paused && active.status().paused && active.wake().is_none());
     let mut active = take_over(pausing(), &mut active, &[], 5_500);
     assert_eq!(drive(&mut active, 5_500), NOTHING, "for another leader too");
-    assert!(active.is_paused());
+    assert!(active.stops().paused);
     active
         .update(
             Schedule {
@@ -761,7 +764,7 @@ fn a_failure_pauses_until_an_edit_or_a_trigger() {
             at(5_600),
         )
         .unwrap();
-    assert!(!active.is_paused());
+    assert!(!active.stops().paused);
     assert_eq!(
         drive(&mut active, 6_000),
         [6_000],
@@ -772,16 +775,16 @@ fn a_failure_pauses_until_an_edit_or_a_trigger() {
         NOTHING,
         "without a result it pauses too"
     );
-    assert!(active.is_paused());
+    assert!(active.stops().paused);
 
     let triggered = Schedule {
         timeout_ms: 900,
         ..triggers(pausing(), &["x"])
     };
     active.update(triggered, at(8_500)).unwrap();
-    assert!(active.is_paused(), "a trigger is no edit");
+    assert!(active.stops().paused, "a trigger is no edit");
     assert_eq!(claims(&mut active, 8_500), ["x"]);
-    assert!(!active.is_paused());
+    assert!(!active.stops().paused);
     assert_eq!(drive(&mut active, 9_000), [9_000]);
 }
 
@@ -798,7 +801,7 @@ fn to_be_cancelled_is_no_failure_that_pauses() {
     drive(&mut active, 2_000);
     end(&mut active, 2_100, OutcomeKind::Cancelled);
     assert_eq!(drive(&mut active, 2_100), [2_000]);
-    assert!(!active.is_paused());
+    assert!(!active.stops().paused);
 }
 
 fn triggers(schedule: Schedule, ids: &[&str]) -> Schedule {
@@ -806,6 +809,7 @@ fn triggers(schedule: Schedule, ids: &[&str]) -> Schedule {
         triggers: ids
             .iter()
             .map(|id| Trigger {
+                accepted_at: None,
                 id: (*id).to_owned(),
             })
             .collect(),
@@ -898,6 +902,7 @@ fn manual_runs_work_while_suspended() {
 fn a_backfill_runs_the_ticks_of_its_time_one_after_another() {
     let asked = || Schedule {
         backfills: vec![Backfill {
+            accepted_at: None,
             id: "b".into(),
             from: at(-2_000),
             to: at(1_000),

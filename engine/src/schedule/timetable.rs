@@ -114,6 +114,13 @@ impl Timetable {
         }
     }
 
+    /// Returns the ticks from `from` until just before `to`.
+    pub fn ticks(&self, from: Timestamp, to: Timestamp) -> impl Iterator<Item = Timestamp> {
+        let first = self.next_after(from.checked_sub(1.nanosecond()).unwrap_or(from));
+        std::iter::successors(first, |tick| self.next_after(*tick))
+            .take_while(move |tick| *tick < to)
+    }
+
     /// Returns a time after which about `count` ticks are due until `now`. There are fewer only if the schedule has no
     /// more.
     #[must_use]

@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, StartupState};
+use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus, StartupState};
 use cabloy_crds::role_move::MoveDetails;
 use cabloy_plan::PollResult;
 use jiff::Timestamp;
@@ -279,9 +279,13 @@ pub(super) fn leading_token(status: &AgentStatus) -> Option<u64> {
 /// Returns the part of an answer whose changes trigger a reconciliation. The rest changes with every tick.
 fn significant_part(status: &AgentStatus) -> AgentStatus {
     let mut part = status.clone();
-    // A schedule is news when the leader first reports on it, and after its first run.
+    // A schedule is news when the leader first reports on it, after its first run, and when a request proceeds.
     for schedule in &mut part.schedules {
+        schedule.results.retain(FinishedRun::is_manual);
         *schedule = ScheduleStatus {
+            created: schedule.created,
+            requests: schedule.requests.take(),
+            results: std::mem::take(&mut schedule.results),
             name: std::mem::take(&mut schedule.name),
             done: schedule.done.min(1),
             next: schedule.next.and(Some(Timestamp::UNIX_EPOCH)),

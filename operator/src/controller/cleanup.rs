@@ -285,6 +285,7 @@ where
                 name: annotations.get(CLUSTER_LABEL)?.clone(),
                 uid: workload.labels().get(CLAIMED_BY)?.clone(),
                 generation: 0,
+                created: None,
             },
             workload: WorkloadRef {
                 kind,

@@ -143,7 +143,8 @@ pub fn compute(
         Result::Applied(validated, applied) => {
             findings.extend(
                 validated
-                    .bad_triggers
+                    .requests
+                    .refusals
                     .iter()
                     .map(|error| finding(ProblemKind::BadTrigger, error.to_string())),
             );
@@ -165,7 +166,7 @@ pub fn compute(
             let (moves, moving) = role_moves::role_moves(validated, open, found);
             status.moves = moves;
             findings.extend(moving);
-            status.accepted_requests = validated.accepted_requests.iter().cloned().collect();
+            status.accepted_requests = validated.requests.accepted.iter().cloned().collect();
             status.roles = roles(validated);
             status.workloads = workloads::statuses(applied);
         }
@@ -192,7 +193,7 @@ pub fn compute(
     agents::add_work(found, &mut status);
     let wanted = match result {
         Result::Applied(validated, _) => Some(&validated.schedules[..]),
-        Result::Refused(_) => None,
+        Result::Refused(_) => found.agent_file.as_ref().map(|file| &file.schedules[..]),
     };
     findings.extend(schedules::update(&mut status, wanted, identity, found, now));
     let has_finding = |type_| findings.iter().any(|it| it.kind.condition() == type_);
@@ -606,6 +607,7 @@ fn headline(status: &CabloyClusterStatus) -> impl PartialEq + '_ {
         status.leader.as_ref().map(|leader| &leader.pod),
         status.redlock_move.as_ref().map(|it| &it.to),
         &status.accepted_requests,
+        &status.requests,
     )
 }
 

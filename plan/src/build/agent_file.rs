@@ -16,6 +16,7 @@ use cabloy_crds::{
 
 use super::master_sets::{with_master_sets, without_abandoned};
 use super::{containers, ports};
+use crate::receipts::settle_requests;
 use crate::{
     observed::{ObservedRevision, ObservedState, PollResult},
     validate::{AgentSettings, ResolvedRole, ValidatedCluster, Workload},
@@ -60,7 +61,7 @@ pub(super) fn agent_file(
     let fallback_port = validated.app.fallback_port.filter(|fallback| {
         ports.any(|port| port != *fallback) && !is_of_other_container(*fallback, validated, found)
     });
-    let file = AgentFile {
+    let mut file = AgentFile {
         format: Format,
         cluster: format!(
             "{}/{}",
@@ -71,7 +72,7 @@ pub(super) fn agent_file(
             fallback_port,
             ..validated.app.clone()
         },
-        election: without_abandoned(election, &validated.abandoned_moves, found),
+        election: without_abandoned(election, &validated.requests.abandoned_moves, found),
         tracing: agent.tracing.clone(),
         queues: validated.queues.clone(),
         redis_load: validated.redis_load.clone(),
@@ -79,6 +80,7 @@ pub(super) fn agent_file(
         notifications: validated.notifications.clone(),
         floor: PersistedState {
             token: floor_before.token,
+            requests: Vec::new(),
             startups: finished_startups(validated, &floor_before, found),
         },
         schedules: validated.schedules.clone(),
@@ -90,17 +92,11 @@ pub(super) fn agent_file(
         revisions,
         unusable_schedules: BTreeSet::new(),
     };
-    let unchanged = before == Some(&file);
-    if unchanged && token < floor_before.token.saturating_add(TOKEN_STEP) {
-        return Ok(file);
+    settle_requests(&mut file, &validated.requests, &validated.identity, found);
+    if before != Some(&file) || token >= floor_before.token.saturating_add(TOKEN_STEP) {
+        file.floor.token = token;
     }
-    Ok(AgentFile {
-        floor: PersistedState {
-            token,
-            ..file.floor
-        },
-        ..file
-    })
+    Ok(file)
 }
 
 fn highest_token(found: &ObservedState) -> u64 {
@@ -206,15 +202,7 @@ fn revisions(
                     }
                 }
             };
-            let rerun = validated.reruns.get(&task.name).filter(|_| newest);
-            startups.insert(
-                task.name.clone(),
-                TaskRevision {
-                    code: &text,
-                    rerun: rerun.map(String::as_str),
-                }
-                .to_string(),
-            );
+            startups.insert(task.name.clone(), text);
         }
         revisions.insert(
             revision.hash.clone(),

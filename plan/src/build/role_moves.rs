@@ -182,7 +182,7 @@ fn has_ended(validated: &ValidatedCluster, found: &ObservedState, role_move: &Ro
         it.is_verified(&role_move.data) || role_move.unused && has_nothing
     };
     matches!(role_move.data, MovedData::Messages { .. })
-        || validated.abandoned_moves.contains(&id)
+        || validated.requests.abandoned_moves.contains(&id)
         || progress(found, role_move).is_some_and(is_over)
 }
 
@@ -568,7 +568,10 @@ mod tests {
         assert_eq!(world.moves("queue"), ["a b"]);
         let mut validated = sound(&world.spec);
         let id = world.found.agent_file.as_ref().unwrap().moves[0].id;
-        validated.abandoned_moves.insert(("queue".into(), id));
+        validated
+            .requests
+            .abandoned_moves
+            .insert(("queue".into(), id));
         let planned = plan(&validated, &world.found);
         assert_eq!(planned.open, []);
         assert_eq!(planned.notices[0].reason, "MoveAbandoned");

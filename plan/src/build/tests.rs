@@ -360,7 +360,10 @@ fn a_task_is_done_for_the_image_and_its_text() {
 fn a_rerun_task_stays_done_after_its_request_is_removed() {
     let again = |found: &ObservedState| {
         let mut validated = sound(&everything());
-        validated.reruns.insert("migrate".into(), "a".into());
+        validated.requests.runs.push((
+            cabloy_crds::request::Request::Rerun("migrate".into(), "a".into()),
+            false,
+        ));
         agent_file(&build(&validated, found, &settings()).unwrap())
     };
     let plain = agent_file(&build(&sound(&everything()), &found(), &settings()).unwrap()).revisions;

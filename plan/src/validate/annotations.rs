@@ -1,35 +1,21 @@
-//! Reads requests of people from annotations of the resource.
-//!
-//! - `cabloy.io/trigger: nightly/2026-11-23` runs schedule `nightly` once.
-//! - `cabloy.io/backfill: nightly/again/2026-11-01T00:00:00Z/2026-11-08T00:00:00Z` runs its ticks of that week.
-//! - `cabloy.io/rerun: migrate/2026-11-23` runs startup task `migrate` again.
-//! - `cabloy.io/suspend: nightly` suspends schedule `nightly`, and `*` suspends all schedules.
-//! - `cabloy.io/cancel: nightly/2026-11-23T03:20:00Z/mei` cancels the runs that began up to that time.
-//! - `cabloy.io/rewind: 2026-11-23` sets schedules back whose state is ahead of the clock.
-//! - `cabloy.io/abandon-move: queue/1767225600` abandons what is left on the old server of role `queue`.
-//!
-//! The name of a schedule means all its shards, and `settle.3of8` means one.
+//! Checks the requests in the annotations of the resource, and applies them to schedules.
 //!
 //! Invalid requests are reported. They do not block valid ones. A request stays in its annotation after its run, so it
 //! is ignored if it was valid once: an edit has changed or removed what it names.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::{
-    agent_config::{Backfill, Cancel, Schedule, Trigger, is_manual_id},
-    cron,
-    judge::is_ahead,
-    object_names::{ABANDON_MOVE, BACKFILL, CANCEL, RERUN, REWIND, SUSPEND, TRIGGER},
-    resource::StartupRun,
+use cabloy_crds::agent_config::{Schedule, Startup};
+use cabloy_crds::object_names::{BACKFILL, SUSPEND, TRIGGER};
+use cabloy_crds::request::{
+    ALL, ANNOTATIONS, Backfill, MAX_PARTS, MAX_PERSON, Request, Trigger, parts,
 };
+use cabloy_crds::{judge::is_ahead, resource::StartupRun, task_id::TaskId};
+use cabloy_engine::schedule::Timetable;
 use jiff::Timestamp;
 
-use super::{ValidatedCluster, ValidationError, request_size};
+use super::{ValidationError, request_size};
 use crate::error::{shortened, some_of};
-
-/// Maximum number of requests for runs in one annotation.
-const MAX_PARTS: usize = 100;
 
 /// Maximum number of different names in `cabloy.io/suspend`. A resource has at most 500 schedules.
 const MAX_SUSPENDED: usize = 1_000;
@@ -37,240 +23,188 @@ const MAX_SUSPENDED: usize = 1_000;
 /// Maximum number of invalid requests that are reported for one annotation.
 const MAX_REFUSALS: usize = 10;
 
-/// Maximum length of the name of the person who cancels a run.
-const MAX_PERSON: usize = 128;
-
 /// Maximum number of ticks in one backfill.
 const MAX_BACKFILL_TICKS: usize = 1_000;
 
-/// Applies the requests to the schedules and startup tasks, and records invalid ones. `accepted` has the requests
-/// that were valid before.
-pub(super) fn apply(
-    validated: &mut ValidatedCluster,
-    annotations: &BTreeMap<String, String>,
-    accepted: &[String],
-    now: Timestamp,
-) {
-    let mut refusals = Vec::new();
-    let runs = [TRIGGER, BACKFILL].into_iter().flat_map(|annotation| {
-        parts(annotations, annotation)
-            .take(MAX_PARTS)
-            .map(move |part| (annotation, part))
-    });
-    let surplus = request_size::surplus(validated, runs.collect(), accepted);
-    for (annotation, take) in [
-        (TRIGGER, trigger as ParsePart),
-        (BACKFILL, backfill),
-        (RERUN, rerun),
-        (SUSPEND, suspend),
-        (CANCEL, cancel),
-        (REWIND, rewind),
-        (ABANDON_MOVE, abandon_move),
-    ] {
-        let limit = if annotation == SUSPEND {
-            MAX_SUSPENDED
-        } else {
-            MAX_PARTS
-        };
-        let before = refusals.len();
-        for (index, part) in parts(annotations, annotation).enumerate() {
-            let shown = shortened(part);
-            if index == limit {
-                refusals.push(ValidationError::invalid(
-                    annotation,
-                    format!("has more than {limit} parts: remove those that are done; {shown:?} and all after it are ignored"),
-                ));
-                break;
-            }
-            let request = format!("{annotation}={part}");
-            let is_surplus = surplus.contains(&(annotation, part));
-            let taken = if is_surplus {
-                Err("the agents' file has no space for a copy in each shard: remove requests that are done".to_owned())
+/// Requests of people in the annotations of a resource, such as manual runs.
+#[derive(Clone, Copy, Debug)]
+pub struct Requests<'a> {
+    /// Annotations of the resource.
+    pub annotations: &'a BTreeMap<String, String>,
+    /// Requests that were valid before, from the status.
+    pub accepted: &'a [String],
+}
+
+/// Requests after their check.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct CheckedRequests {
+    /// Invalid requests.
+    pub refusals: Vec<ValidationError>,
+    /// Requests that are valid or were valid before, as `<annotation>=<part>`.
+    pub accepted: BTreeSet<String>,
+    /// Accepted requests for runs, each with whether it was accepted before.
+    pub runs: Vec<(Request, bool)>,
+    /// Moves to abandon: role and id.
+    pub abandoned_moves: BTreeSet<(String, u64)>,
+}
+
+impl Requests<'_> {
+    /// Checks the requests, and applies the valid ones to the schedules.
+    pub(crate) fn apply(
+        self,
+        schedules: &mut [Schedule],
+        startups: &[Startup],
+        now: Timestamp,
+    ) -> CheckedRequests {
+        let mut checked = CheckedRequests::default();
+        let runs = [TRIGGER, BACKFILL].into_iter().flat_map(|annotation| {
+            let parts = parts(self.annotations, annotation).take(MAX_PARTS);
+            parts.map(move |part| (annotation, part))
+        });
+        let surplus = request_size::surplus(schedules, startups, runs.collect(), self.accepted);
+        for annotation in ANNOTATIONS {
+            let limit = if annotation == SUSPEND {
+                MAX_SUSPENDED
             } else {
-                take(part, validated, now)
+                MAX_PARTS
             };
-            match taken {
-                Err(message) if is_surplus || !accepted.contains(&request) => {
-                    if refusals.len() < before + MAX_REFUSALS {
-                        let message =
-                            format!("{shown:?}: {message}; or remove it from the annotation");
-                        refusals.push(ValidationError::invalid(annotation, message));
+            let mut refusals = Vec::new();
+            for (index, part) in parts(self.annotations, annotation).enumerate() {
+                let shown = shortened(part);
+                if index == limit {
+                    refusals.push(format!("has more than {limit} parts: remove those that are done; {shown:?} and all after it are ignored"));
+                    break;
+                }
+                let text = format!("{annotation}={part}");
+                let was_accepted = self.accepted.contains(&text);
+                let taken = match Request::parse(annotation, part) {
+                    _ if surplus.contains(&(annotation, part)) => Err("the agents' file has no space for a copy in each shard: remove requests that are done".to_owned()),
+                    Ok(request) if let Err(message) = checked.take(&request, schedules, startups, now) && !was_accepted => Err(message),
+                    parsed => parsed,
+                };
+                match taken {
+                    Ok(request) => {
+                        checked.accepted.insert(text);
+                        let is_run = request.run().is_some();
+                        checked
+                            .runs
+                            .extend(is_run.then_some((request, was_accepted)));
+                    }
+                    Err(_) if refusals.len() == MAX_REFUSALS => {}
+                    Err(message) => refusals.push(format!(
+                        "{shown:?}: {message}; or remove it from the annotation"
+                    )),
+                }
+            }
+            let invalid = |message| ValidationError::invalid(annotation, message);
+            checked.refusals.extend(refusals.into_iter().map(invalid));
+        }
+        checked
+    }
+}
+
+impl CheckedRequests {
+    /// Applies one request to what it names, or returns what is invalid.
+    fn take(
+        &mut self,
+        request: &Request,
+        schedules: &mut [Schedule],
+        startups: &[Startup],
+        now: Timestamp,
+    ) -> Result<(), String> {
+        let suspend = |schedule: &mut Schedule| {
+            schedule.suspended_by_request |= !schedule.suspend;
+            schedule.suspend = true;
+        };
+        match request {
+            Request::Trigger(name, id) => {
+                for schedule in find(name, schedules)? {
+                    let (id, accepted_at) = (id.clone(), None);
+                    schedule.triggers.retain(|known| known.id != id);
+                    schedule.triggers.push(Trigger { id, accepted_at });
+                }
+            }
+            Request::Backfill(name, period) => backfill(name, period, find(name, schedules)?, now)?,
+            Request::Rerun(name, _) => self.check_rerun(name, startups)?,
+            Request::Suspend(name) if name == ALL => schedules.iter_mut().for_each(suspend),
+            Request::Suspend(name) => find(name, schedules)?.into_iter().for_each(suspend),
+            Request::Cancel(name, cancel) => {
+                let (at, person) = (cancel.at, cancel.by.as_deref().unwrap_or_default());
+                if is_ahead(at, now) {
+                    return Err(format!("{at} is in the future: write the present time"));
+                }
+                if person.len() > MAX_PERSON || person.chars().any(char::is_control) {
+                    return Err(format!(
+                        "write the person in one line of at most {MAX_PERSON} bytes"
+                    ));
+                }
+                for schedule in find(name, schedules)? {
+                    if schedule.cancel.as_ref().is_none_or(|known| known.at <= at) {
+                        schedule.cancel = Some(cancel.clone());
                     }
                 }
-                Ok(()) | Err(_) => _ = validated.accepted_requests.insert(request),
+            }
+            Request::Rewind(id) => {
+                for schedule in schedules {
+                    schedule.rewind = Some(id.clone());
+                }
+            }
+            Request::AbandonMove(role, id) => _ = self.abandoned_moves.insert((role.clone(), *id)),
+        }
+        Ok(())
+    }
+
+    fn check_rerun(&self, name: &str, startups: &[Startup]) -> Result<(), String> {
+        let Some(task) = startups.iter().find(|task| task.name == name) else {
+            let names: Vec<_> = startups.iter().map(|task| task.name.as_str()).collect();
+            let (name, names) = (shortened(name), some_of(&names));
+            return Err(format!(
+                "there is no startup task {name:?}: write one of {names}"
+            ));
+        };
+        if task.run != StartupRun::OncePerRevision {
+            return Err(format!(
+                "{name} runs at each start of a pod: restart the pods"
+            ));
+        }
+        self.runs.iter().try_for_each(|(known, _)| match known {
+            Request::Rerun(task, id) if task == name => Err(format!(
+                "{name} is listed twice, also with id {id}: remove one of them"
+            )),
+            _ => Ok(()),
+        })
+    }
+}
+
+fn backfill(
+    name: &str,
+    backfill: &Backfill,
+    shards: Vec<&mut Schedule>,
+    now: Timestamp,
+) -> Result<(), String> {
+    let Backfill { id, from, to, .. } = backfill;
+    let timetable = Timetable::new(shards[0]).map_err(|error| error.to_string())?;
+    let has_tick = |index| timetable.ticks(*from, *to).nth(index).is_some();
+    let mut known = shards.iter().flat_map(|shard| &shard.backfills);
+    let refusal = if from >= to {
+        format!("{to} is not after {from}: write the earlier time first")
+    } else if *to > now {
+        format!("{to} is in the future: write a time in the past")
+    } else if !has_tick(0) {
+        format!("{name} has no tick in that time: write another one")
+    } else if has_tick(MAX_BACKFILL_TICKS) {
+        format!("{name} has more than {MAX_BACKFILL_TICKS} ticks in that time: write a shorter one")
+    } else if known.any(|known| known.id == *id && known != backfill) {
+        format!("id {id} is used for another time already: write another id")
+    } else {
+        for shard in shards {
+            if !shard.backfills.contains(backfill) {
+                shard.backfills.push(backfill.clone());
             }
         }
-    }
-    validated.bad_triggers.extend(refusals);
-}
-
-/// Returns the different requests in an annotation.
-fn parts<'a>(
-    annotations: &'a BTreeMap<String, String>,
-    annotation: &str,
-) -> impl Iterator<Item = &'a str> + use<'a> {
-    let mut seen = BTreeSet::new();
-    let text = annotations.get(annotation).map_or("", String::as_str);
-    text.split(',')
-        .map(str::trim)
-        .filter(move |part| !part.is_empty() && seen.insert(*part))
-}
-
-/// Applies one request to the schedule or task that it names, or returns what is invalid.
-type ParsePart = fn(&str, &mut ValidatedCluster, Timestamp) -> Result<(), String>;
-
-fn trigger(part: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result<(), String> {
-    let (name, id) = part
-        .split_once('/')
-        .ok_or("write <schedule>/<id>, such as nightly-report/2026-11-23")?;
-    let schedules = find(name, &mut validated.schedules)?;
-    check_id(id)?;
-    for schedule in schedules {
-        if !schedule.triggers.iter().any(|known| known.id == id) {
-            schedule.triggers.push(Trigger { id: id.to_owned() });
-        }
-    }
-    Ok(())
-}
-
-fn backfill(part: &str, validated: &mut ValidatedCluster, now: Timestamp) -> Result<(), String> {
-    let parts: Vec<&str> = part.split('/').collect();
-    let [name, id, from, to] = parts[..] else {
-        return Err("write <schedule>/<id>/<from>/<to>, such as \
-                    nightly-report/again/2026-11-01T00:00:00Z/2026-11-08T00:00:00Z"
-            .to_owned());
+        return Ok(());
     };
-    let schedules = find(name, &mut validated.schedules)?;
-    check_id(id)?;
-    let backfill = Backfill {
-        id: id.to_owned(),
-        from: time(from)?,
-        to: time(to)?,
-    };
-    if backfill.from >= backfill.to {
-        return Err(format!(
-            "{to} is not after {from}: write the earlier time first"
-        ));
-    }
-    if backfill.to > now {
-        return Err(format!("{to} is in the future: write a time in the past"));
-    }
-    match ticks(schedules[0], &backfill)
-        .take(MAX_BACKFILL_TICKS + 1)
-        .count()
-    {
-        0 => {
-            return Err(format!(
-                "{name} has no tick in that time: write another one"
-            ));
-        }
-        count if count > MAX_BACKFILL_TICKS => {
-            return Err(format!(
-                "{name} has more than {MAX_BACKFILL_TICKS} ticks in that time: write a shorter one"
-            ));
-        }
-        _ => {}
-    }
-    let mut known = schedules.iter().flat_map(|it| &it.backfills);
-    if known.any(|it| it.id == backfill.id && *it != backfill) {
-        return Err(format!(
-            "id {id} is used for another time already: write another id"
-        ));
-    }
-    for schedule in schedules {
-        if !schedule.backfills.contains(&backfill) {
-            schedule.backfills.push(backfill.clone());
-        }
-    }
-    Ok(())
-}
-
-fn rerun(part: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result<(), String> {
-    let (name, id) = part
-        .split_once('/')
-        .ok_or("write <task>/<id>, such as migrate/2026-11-23")?;
-    let task = validated
-        .startups
-        .iter()
-        .find(|task| task.name == name)
-        .ok_or_else(|| {
-            let names: Vec<_> = validated
-                .startups
-                .iter()
-                .map(|task| task.name.as_str())
-                .collect();
-            format!(
-                "there is no startup task {:?}: write one of {}",
-                shortened(name),
-                some_of(&names)
-            )
-        })?;
-    if task.run != StartupRun::OncePerRevision {
-        return Err(format!(
-            "{name} runs at each start of a pod: restart the pods"
-        ));
-    }
-    check_id(id)?;
-    match validated.reruns.insert(name.to_owned(), id.to_owned()) {
-        Some(known) if known != id => Err(format!(
-            "{name} is listed twice, also with id {known}: remove one of them"
-        )),
-        _ => Ok(()),
-    }
-}
-
-fn suspend(name: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result<(), String> {
-    if name == "*" {
-        for schedule in &mut validated.schedules {
-            schedule.suspend = true;
-        }
-    } else {
-        for schedule in find(name, &mut validated.schedules)? {
-            schedule.suspend = true;
-        }
-    }
-    Ok(())
-}
-
-fn cancel(part: &str, validated: &mut ValidatedCluster, now: Timestamp) -> Result<(), String> {
-    let (name, rest) = part.split_once('/').ok_or(
-        "write <schedule>/<the present time>, such as nightly-report/2026-11-23T03:20:00Z",
-    )?;
-    let schedules = find(name, &mut validated.schedules)?;
-    let (at, by) = rest.split_once('/').unwrap_or((rest, ""));
-    let at = time(at)?;
-    if is_ahead(at, now) {
-        return Err(format!("{at} is in the future: write the present time"));
-    }
-    if by.len() > MAX_PERSON || by.chars().any(char::is_control) {
-        return Err(format!(
-            "write the person in one line of at most {MAX_PERSON} bytes"
-        ));
-    }
-    for schedule in schedules {
-        if schedule.cancel.as_ref().is_none_or(|known| known.at <= at) {
-            let by = (!by.is_empty()).then(|| by.to_owned());
-            schedule.cancel = Some(Cancel { at, by });
-        }
-    }
-    Ok(())
-}
-
-fn rewind(id: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result<(), String> {
-    check_id(id)?;
-    for schedule in &mut validated.schedules {
-        schedule.rewind = Some(id.to_owned());
-    }
-    Ok(())
-}
-
-fn abandon_move(part: &str, validated: &mut ValidatedCluster, _: Timestamp) -> Result<(), String> {
-    let id = part
-        .split_once('/')
-        .and_then(|(role, id)| Some((role.to_owned(), id.parse().ok()?)));
-    let id = id.ok_or("write <role>/<id>, as the condition DataMoved names them")?;
-    validated.abandoned_moves.insert(id);
-    Ok(())
+    Err(refusal)
 }
 
 /// Returns the schedule called `name`, or all its shards. The list is never empty.
@@ -287,51 +221,21 @@ fn find<'a>(name: &str, schedules: &'a mut [Schedule]) -> Result<Vec<&'a mut Sch
     ))
 }
 
-fn time(text: &str) -> Result<Timestamp, String> {
-    text.parse().map_err(|_| {
-        let text = shortened(text);
-        format!("{text:?} is not a time: write one in RFC 3339, such as 2026-11-01T00:00:00Z")
-    })
-}
-
-fn check_id(id: &str) -> Result<(), String> {
-    if is_manual_id(id) {
-        return Ok(());
-    }
-    Err(format!(
-        "{id:?} is not a valid id: write at most 63 letters, digits, '-', '.' and '_', such as 2026-11-23"
-    ))
-}
-
-/// Returns the ticks of a backfill, including its start and excluding its end.
-fn ticks(schedule: &Schedule, backfill: &Backfill) -> impl Iterator<Item = Timestamp> {
-    let rule = schedule
-        .cron
-        .as_deref()
-        .and_then(|text| cron::parse(text).ok())
-        .zip(cron::time_zone(&schedule.time_zone).ok());
-    let every = schedule
-        .every_ms
-        .and_then(|every| i64::try_from(every).ok());
-    let next = move |time: Timestamp| match (&rule, every) {
-        (Some((cron, zone)), _) => cron.next_after(time, zone),
-        (None, Some(every)) => cron::next_multiple(every, time),
-        (None, None) => None,
-    };
-    let to = backfill.to;
-    let before = backfill
-        .from
-        .checked_sub(std::time::Duration::from_nanos(1))
-        .unwrap_or(Timestamp::MIN);
-    std::iter::successors(next(before), move |tick| next(*tick)).take_while(move |tick| *tick < to)
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::validate::tests::sound;
+    use crate::validate::tests::{apply, sound};
+    use cabloy_crds::object_names::{CANCEL, RERUN};
+
+    fn ticks(schedule: &Schedule, backfill: &Backfill) -> impl Iterator<Item = Timestamp> {
+        Timetable::new(schedule)
+            .unwrap()
+            .ticks(backfill.from, backfill.to)
+            .collect::<Vec<_>>()
+            .into_iter()
+    }
 
     /// Returns the schedules and the messages about invalid requests.
     fn asked(trigger: &str, backfill: &str) -> (Vec<Schedule>, Vec<String>) {
@@ -351,7 +255,8 @@ mod tests {
         (
             validated.schedules,
             validated
-                .bad_triggers
+                .requests
+                .refusals
                 .iter()
                 .map(ToString::to_string)
                 .collect(),
@@ -397,8 +302,8 @@ mod tests {
                 accepted,
                 Timestamp::UNIX_EPOCH,
             );
-            let accepted: Vec<_> = validated.accepted_requests.into_iter().collect();
-            (accepted, validated.bad_triggers.len())
+            let accepted: Vec<_> = validated.requests.accepted.into_iter().collect();
+            (accepted, validated.requests.refusals.len())
         };
         let (accepted, _) = applied("nightly", &[]);
         assert_eq!(applied("renamed", &accepted), (accepted, 0));
@@ -419,16 +324,17 @@ mod tests {
                 Timestamp::UNIX_EPOCH,
             );
             let refusals: Vec<_> = validated
-                .bad_triggers
+                .requests
+                .refusals
                 .iter()
                 .map(ToString::to_string)
                 .collect();
-            (validated.reruns, refusals.join("; "))
+            (validated.requests.runs, refusals.join("; "))
         };
         assert_eq!(
             asked("migrate/2026-11-23"),
             (
-                [("migrate".into(), "2026-11-23".into())].into(),
+                vec![(Request::Rerun("migrate".into(), "2026-11-23".into()), false)],
                 String::new()
             )
         );
@@ -467,7 +373,7 @@ mod tests {
             );
             let found: Vec<_> = validated.schedules.iter().map(|it| it.suspend).collect();
             assert_eq!(found, suspended, "{text}");
-            assert_eq!(validated.bad_triggers.len(), refused, "{text}");
+            assert_eq!(validated.requests.refusals.len(), refused, "{text}");
         }
     }
 
@@ -559,7 +465,8 @@ mod tests {
         );
         assert!(validated.schedules[7].suspend);
         let messages: Vec<_> = validated
-            .bad_triggers
+            .requests
+            .refusals
             .iter()
             .map(ToString::to_string)
             .collect();
@@ -585,7 +492,7 @@ mod tests {
                 &[],
                 now,
             );
-            match validated.bad_triggers.first() {
+            match validated.requests.refusals.first() {
                 Some(refusal) => refusal.to_string(),
                 None => json!(validated.schedules[0].cancel).to_string(),
             }
@@ -606,5 +513,23 @@ mod tests {
         ] {
             assert!(cancel(value).contains(result), "{value}: {}", cancel(value));
         }
+    }
+
+    #[test]
+    fn a_backfill_of_holidays_has_no_tick() {
+        let schedule = json!({"name": "a", "cron": "0 3 * * *", "calendar": "office", "target": {"http": {"path": "/"}}});
+        let mut validated = sound(
+            &json!({"schedules": [schedule], "calendars": [{"name": "office", "holidays": ["2026-10-01"]}]}),
+        );
+        let request = (
+            BACKFILL.into(),
+            "a/b/2026-10-01T00:00:00Z/2026-10-02T00:00:00Z".into(),
+        );
+        apply(&mut validated, &[request].into(), &[], Timestamp::MAX);
+        assert!(
+            validated.requests.refusals[0]
+                .to_string()
+                .contains("has no tick")
+        );
     }
 }

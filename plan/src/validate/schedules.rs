@@ -116,6 +116,7 @@ fn schedule(
         triggers: Vec::new(),
         backfills: Vec::new(),
         rewind: None,
+        suspended_by_request: false,
         cancel: None,
         description: description
             .as_deref()

@@ -156,7 +156,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::validate::annotations;
+
     use crate::validate::tests::{refused, sound};
 
     fn settle(target: &Value, more: &Value) -> Value {
@@ -271,7 +271,7 @@ mod tests {
         let requests = [("trigger", "settle/now"), ("suspend", "settle.1of2")];
         let requests =
             BTreeMap::from(requests.map(|(key, it)| (format!("cabloy.io/{key}"), it.to_owned())));
-        annotations::apply(&mut validated, &requests, &[], jiff::Timestamp::UNIX_EPOCH);
+        crate::validate::tests::apply(&mut validated, &requests, &[], jiff::Timestamp::UNIX_EPOCH);
         let shards = validated
             .schedules
             .iter()
@@ -306,7 +306,7 @@ mod tests {
             ("cabloy.io/trigger".to_owned(), requests("").join(",")),
             ("cabloy.io/backfill".to_owned(), backfills.join(",")),
         ]);
-        annotations::apply(
+        crate::validate::tests::apply(
             &mut validated,
             &all,
             &accepted,
@@ -314,7 +314,7 @@ mod tests {
         );
         assert!(bytes(&validated.schedules) < MAX_FILES);
         assert!(
-            validated.bad_triggers[0]
+            validated.requests.refusals[0]
                 .to_string()
                 .contains("remove requests that are done")
         );

@@ -15,6 +15,7 @@ pub(crate) fn identity() -> ClusterRef {
         name: "mall".into(),
         uid: "uid-of-mall".into(),
         generation: 7,
+        created: None,
     }
 }
 
@@ -1225,4 +1226,18 @@ fn invalid_headers_and_receivers_are_refused_with_their_field() {
             "{message}: {errors:?}"
         );
     }
+}
+
+/// Applies the requests in these annotations.
+pub(crate) fn apply(
+    validated: &mut ValidatedCluster,
+    annotations: &BTreeMap<String, String>,
+    accepted: &[String],
+    now: Timestamp,
+) {
+    validated.requests = Requests {
+        annotations,
+        accepted,
+    }
+    .apply(&mut validated.schedules, &validated.startups, now);
 }

@@ -14,7 +14,7 @@ pub(crate) fn check(text: &str) -> bool {
     let Ok(validated) = resources::validate(&SPEC, &annotations.collect()) else {
         panic!("an annotation has made the resource invalid");
     };
-    for refusal in validated.bad_triggers.iter().map(ToString::to_string) {
+    for refusal in validated.requests.refusals.iter().map(ToString::to_string) {
         assert!(refusal.len() < 2_000, "{refusal}");
         assert!(!refusal.contains(char::is_control), "{refusal:?}");
     }
@@ -23,5 +23,5 @@ pub(crate) fn check(text: &str) -> bool {
         file.map(|it| it.schedules.len()),
         Some(SPEC.schedules.len())
     );
-    validated.bad_triggers.is_empty()
+    validated.requests.refusals.is_empty()
 }

@@ -35,6 +35,7 @@ pub(crate) fn validate(
     annotations: &BTreeMap<String, String>,
 ) -> Result<ValidatedCluster, Vec<ValidationError>> {
     let identity = ClusterRef {
+        created: None,
         namespace: "prod".into(),
         name: "shop".into(),
         uid: "uid".into(),

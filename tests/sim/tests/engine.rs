@@ -136,9 +136,17 @@ fn all_invariants_hold_in_many_worlds_with_runners() {
 
 #[test]
 fn a_report_from_before_the_clock_jumped_back_ends_no_new_attempt() {
-    const SEED: u64 = 1_798_407_532_004_429;
+    holds_with_seed(1_798_407_532_004_429);
+}
+
+#[test]
+fn a_deleted_record_that_returns_repeats_no_manual_run_of_a_schedule_that_was_removed() {
+    holds_with_seed(1_798_419_500_001_538);
+}
+
+fn holds_with_seed(seed: u64) {
     let (_, found) = run_all(
-        SEED..SEED + 1,
+        seed..seed + 1,
         None,
         RuleSets::with_engine(),
         Check::All,

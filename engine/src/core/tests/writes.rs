@@ -69,7 +69,7 @@ fn a_saved_state_records_a_success_for_the_next_leader() {
     assert!(term.records[&run].results.is_empty());
     let mut next = Term::start(Arc::clone(&term.core.file), term.records, 1_100);
     next.step(Event::GateOpen);
-    let (status, _) = next.core.schedules().next().unwrap();
+    let status = next.core.schedules().next().unwrap();
     assert_eq!((status.done, status.running), (1, None));
     assert_eq!(next.others, [Action::DeleteRecords(vec![run])]);
 }

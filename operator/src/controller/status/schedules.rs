@@ -10,7 +10,7 @@ use cabloy_crds::{
     former,
     judge::{self, Evidence, Health, Judgement, judge},
     problem::ProblemKind,
-    resource::ScheduleStatus,
+    resource::{RequestStatus, ScheduleStatus},
 };
 use cabloy_plan::{ClusterRef, ObservedState};
 use jiff::Timestamp;
@@ -74,7 +74,13 @@ pub(super) fn update(
         let removed = removed.map(|it| last_run(&it.schedule, Some(&it.result)));
         status.removed_runs = removed.collect();
     }
-    findings(&judged, identity, found.leader.is_some())
+    if let Some(file) = &found.agent_file {
+        status.requests = RequestStatus::of(&file.floor.requests);
+    }
+    let mut findings = findings(&judged, identity, found.leader.is_some());
+    let abandoned = status.requests.iter().filter_map(RequestStatus::hint);
+    findings.extend(abandoned.map(|hint| finding(ProblemKind::RequestAbandoned, hint)));
+    findings
 }
 
 /// Returns whether the workloads have a pod. The pods of a new resource count before they have their agent.

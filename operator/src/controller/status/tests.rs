@@ -23,6 +23,7 @@ fn identity() -> ClusterRef {
         name: "mall".into(),
         uid: "uid-of-mall".into(),
         generation: 7,
+        created: None,
     }
 }
 
@@ -901,7 +902,8 @@ fn a_failed_reconciliation_is_shown_with_its_reason_until_one_succeeds() {
 fn invalid_manual_runs_appear_in_the_schedules_condition() {
     let mut validated = sound(&json!({}));
     validated
-        .bad_triggers
+        .requests
+        .refusals
         .push(ValidationError::invalid("cabloy.io/trigger", "no id"));
     let agents = found(vec![leader("web-0")]);
     let applied = rolled_out();
@@ -927,7 +929,7 @@ fn without_agents_the_status_has_no_schedules() {
     assert_eq!((before.schedules.len(), before.startups.len()), (1, 1));
     let mut validated = sound(&json!({ "agent": { "enabled": false } }));
     let error = ValidationError::invalid("cabloy.io/trigger", "there is no agent");
-    validated.bad_triggers.push(error);
+    validated.requests.refusals.push(error);
     let applied = rolled_out();
     let result = Result::Applied(&validated, &applied);
     let none = ObservedState::default();

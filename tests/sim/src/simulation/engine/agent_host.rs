@@ -400,7 +400,7 @@ impl Simulation {
         // No rule depends on the history.
         term.core.take_rows();
         if takes_schedules {
-            for (status, _) in term.core.schedules() {
+            for status in term.core.schedules() {
                 self.run_oracle.shows(&status);
             }
         }

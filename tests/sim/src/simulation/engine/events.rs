@@ -204,7 +204,10 @@ impl Simulation {
                 let id = format!("t{}", self.last_trigger);
                 self.log_event(|| format!("somebody triggers {id} of s{at}"));
                 let triggers = &mut file.schedules[at].triggers;
-                triggers.push(Trigger { id });
+                triggers.push(Trigger {
+                    accepted_at: None,
+                    id,
+                });
                 if triggers.len() > 10 {
                     triggers.remove(0);
                 }

@@ -214,6 +214,7 @@ pub(crate) fn schedule(number: u64, ttl_ms: u64, rng: &mut Rng) -> Schedule {
         on_timeout: rng.one_of(&[OnTimeout::Fail, OnTimeout::Retry]),
         retry: retry(rng.one_of(&[0, 1, 3]), ttl_ms),
         suspend: false,
+        suspended_by_request: false,
         catch_up: CatchUp {
             window_ms: rng.one_of(&[15_000, 3_600_000, 3_600_000]),
             policy,

@@ -1,0 +1,319 @@
+//! Requests of people. Each is a part of an annotation of the resource. No other file splits or joins them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use jiff::{SignedDuration, Timestamp, civil::DateTime, tz::TimeZone};
+use serde::{Deserialize, Serialize};
+
+use super::object_names::{ABANDON_MOVE, BACKFILL, CANCEL, RERUN, REWIND, SUSPEND, TRIGGER};
+use crate::syntax::is_default;
+
+/// Annotations with requests.
+pub const ANNOTATIONS: [&str; 7] = [
+    TRIGGER,
+    BACKFILL,
+    RERUN,
+    SUSPEND,
+    CANCEL,
+    REWIND,
+    ABANDON_MOVE,
+];
+
+/// Name by which a suspension means all schedules.
+pub const ALL: &str = "*";
+
+/// Maximum number of requests in one annotation, other than suspensions.
+pub const MAX_PARTS: usize = 100;
+
+/// Maximum size of the name of the person who cancels a run, in bytes.
+pub const MAX_PERSON: usize = 128;
+
+/// Maximum age of a request of the command that still counts as new.
+pub const MAX_AGE: SignedDuration = SignedDuration::from_hours(24);
+
+/// Format of the time in an id of the command.
+const ID_TIME: &str = "%Y%m%dT%H%M%SZ";
+
+/// Maximum length of the user's name in such an id.
+const MAX_USER: usize = 40;
+
+/// Request of a person. The name of a schedule means all its shards, and `settle.3of8` means one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Request {
+    /// `nightly/<id>` runs a schedule once.
+    Trigger(String, String),
+    /// `nightly/<id>/<from>/<to>` runs its ticks of a period again.
+    Backfill(String, Backfill),
+    /// `migrate/<id>` runs a startup task again.
+    Rerun(String, String),
+    /// `nightly` suspends a schedule, and [`ALL`] each of them.
+    Suspend(String),
+    /// `nightly/<time>/<person>` cancels the runs that began up to that time.
+    Cancel(String, Cancel),
+    /// `<id>` sets schedules back whose state is ahead of the clock.
+    Rewind(String),
+    /// `queue/<id>` abandons what is left on the old server of a role.
+    AbandonMove(String, u64),
+}
+
+impl Request {
+    /// Reads a part of an annotation.
+    ///
+    /// # Errors
+    /// Returns what to write instead.
+    pub fn parse(annotation: &str, part: &str) -> Result<Self, String> {
+        let fields: Vec<_> = part
+            .splitn(if annotation == CANCEL { 3 } else { 5 }, '/')
+            .collect();
+        let form = match (annotation, &fields[..]) {
+            (TRIGGER, &[name, id]) => return Ok(Self::Trigger(name.into(), checked_id(id)?)),
+            (RERUN, &[name, id]) => return Ok(Self::Rerun(name.into(), checked_id(id)?)),
+            (BACKFILL, &[name, id, from, to]) => {
+                return Ok(Self::backfill(
+                    name.into(),
+                    checked_id(id)?,
+                    time(from)?,
+                    time(to)?,
+                ));
+            }
+            (CANCEL, &[name, at, ref person @ ..]) => {
+                let by = Some(person.concat()).filter(|person| !person.is_empty());
+                return Ok(Self::Cancel(name.into(), Cancel { at: time(at)?, by }));
+            }
+            (ABANDON_MOVE, &[role, id]) if let Ok(id) = id.parse() => {
+                return Ok(Self::AbandonMove(role.into(), id));
+            }
+            (SUSPEND, _) => return Ok(Self::Suspend(part.into())),
+            (REWIND, _) => return checked_id(part).map(Self::Rewind),
+            (TRIGGER, _) => "<schedule>/<id>, such as nightly-report/2026-11-23",
+            (RERUN, _) => "<task>/<id>, such as migrate/2026-11-23",
+            (BACKFILL, _) => {
+                "<schedule>/<id>/<from>/<to>, such as nightly-report/again/2026-11-01T00:00:00Z/2026-11-08T00:00:00Z"
+            }
+            (CANCEL, _) => {
+                "<schedule>/<the present time>, such as nightly-report/2026-11-23T03:20:00Z"
+            }
+            _ => "<role>/<id>, as the condition DataMoved names them",
+        };
+        Err(format!("write {form}"))
+    }
+
+    /// Creates the request to run the ticks from `from` until just before `to`.
+    #[must_use]
+    pub fn backfill(schedule: String, id: String, from: Timestamp, to: Timestamp) -> Self {
+        Self::Backfill(
+            schedule,
+            Backfill {
+                id,
+                from,
+                to,
+                accepted_at: None,
+            },
+        )
+    }
+
+    /// Returns the annotation of the request.
+    #[must_use]
+    pub fn annotation(&self) -> &'static str {
+        match self {
+            Self::Trigger(..) => TRIGGER,
+            Self::Backfill(..) => BACKFILL,
+            Self::Rerun(..) => RERUN,
+            Self::Suspend(_) => SUSPEND,
+            Self::Cancel(..) => CANCEL,
+            Self::Rewind(_) => REWIND,
+            Self::AbandonMove(..) => ABANDON_MOVE,
+        }
+    }
+
+    /// Returns name and id of a request that starts runs.
+    #[must_use]
+    pub fn run(&self) -> Option<(&str, &str)> {
+        match self {
+            Self::Trigger(name, id)
+            | Self::Backfill(name, Backfill { id, .. })
+            | Self::Rerun(name, id) => Some((name, id)),
+            Self::Suspend(_) | Self::Cancel(..) | Self::Rewind(_) | Self::AbandonMove(..) => None,
+        }
+    }
+
+    /// Returns the name of the request's [`Receipt`], if it starts runs.
+    #[must_use]
+    pub fn key(&self) -> Option<String> {
+        let (name, id) = self.run()?;
+        Some(format!("{}={name}/{id}", self.annotation()))
+    }
+
+    /// Returns the time at which the command has asked for the run. People's own ids have none.
+    #[must_use]
+    pub fn asked_at(&self) -> Option<Timestamp> {
+        let (_, time) = self.run()?.1.rsplit_once('.')?;
+        let time = DateTime::strptime(ID_TIME, time).ok()?;
+        TimeZone::UTC.to_timestamp(time).ok()
+    }
+}
+
+impl fmt::Display for Request {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Trigger(name, id) | Self::Rerun(name, id) => write!(formatter, "{name}/{id}"),
+            Self::Backfill(name, Backfill { id, from, to, .. }) => {
+                write!(formatter, "{name}/{id}/{from}/{to}")
+            }
+            Self::Cancel(name, Cancel { at, by }) => {
+                write!(formatter, "{name}/{at}/{}", by.as_deref().unwrap_or(""))
+            }
+            Self::Suspend(text) | Self::Rewind(text) => formatter.write_str(text),
+            Self::AbandonMove(role, id) => write!(formatter, "{role}/{id}"),
+        }
+    }
+}
+
+/// Returns the different requests in an annotation.
+pub fn parts<'a>(
+    annotations: &'a BTreeMap<String, String>,
+    annotation: &str,
+) -> impl Iterator<Item = &'a str> + use<'a> {
+    let mut seen = BTreeSet::new();
+    let text = annotations.get(annotation).map_or("", String::as_str);
+    text.split(',')
+        .map(str::trim)
+        .filter(move |part| !part.is_empty() && seen.insert(*part))
+}
+
+/// Returns the id for a request of the command: `<user>.<time>`.
+#[must_use]
+pub fn new_id(user: &str, now: Timestamp) -> String {
+    let name = user.rsplit(['/', ':']).next().unwrap_or_default();
+    let name: String = name
+        .chars()
+        .map(|char| match char {
+            '-' | '_' => char,
+            _ if char.is_ascii_alphanumeric() => char,
+            _ => '-',
+        })
+        .take(MAX_USER)
+        .collect();
+    format!("{name}.{}", now.strftime(ID_TIME))
+}
+
+/// Returns the person in an id of the command, and any other id itself.
+#[must_use]
+pub fn person_of(id: &str) -> &str {
+    id.rsplit_once('.').map_or(id, |(user, _)| user)
+}
+
+fn time(text: &str) -> Result<Timestamp, String> {
+    text.parse().map_err(|_| {
+        format!(
+            "{:?} is not a time: write one in RFC 3339, such as 2026-11-01T00:00:00Z",
+            shortened(text)
+        )
+    })
+}
+
+fn checked_id(id: &str) -> Result<String, String> {
+    is_manual_id(id).then(|| id.to_owned()).ok_or_else(|| format!("{:?} is not a valid id: write at most 63 letters, digits, '-', '.' and '_', such as 2026-11-23", shortened(id)))
+}
+
+fn shortened(text: &str) -> &str {
+    &text[..text.floor_char_boundary(80)]
+}
+
+/// Requested manual run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Trigger {
+    /// Unique id in the schedule. The same id does not run again.
+    pub id: String,
+    /// A state of the schedule that was created later cannot know whether the request ran. Then it does not run.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub accepted_at: Option<Timestamp>,
+}
+
+/// Period whose ticks run again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Backfill {
+    /// Unique id in the schedule. The same id does not run again.
+    pub id: String,
+    /// Start of the period, inclusive.
+    pub from: Timestamp,
+    /// End of the period, exclusive.
+    pub to: Timestamp,
+    /// See [`Trigger::accepted_at`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub accepted_at: Option<Timestamp>,
+}
+
+/// Request to cancel the runs of a schedule that were open at a time. Later runs continue, so it may stay in the file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Cancel {
+    /// Runs that began up to this time are cancelled.
+    pub at: Timestamp,
+    /// Person who asks for it, as the request says.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
+}
+
+impl Cancel {
+    /// Returns the message of a run that this request has cancelled.
+    #[must_use]
+    pub fn message(&self) -> String {
+        match &self.by {
+            Some(person) => format!("cancelled by {person}"),
+            None => "cancelled on request".to_owned(),
+        }
+    }
+}
+
+/// Returns whether `id` is a valid id for a manual run.
+#[must_use]
+pub fn is_manual_id(id: &str) -> bool {
+    (1..=63).contains(&id.len())
+        && id
+            .chars()
+            .all(|char| char.is_ascii_alphanumeric() || "-._".contains(char))
+}
+
+/// What the operator remembers of a request for runs, outside Redis.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Receipt {
+    /// See [`Request::key`].
+    pub request: String,
+    /// State of the request.
+    pub state: RequestState,
+    /// Reason why it was abandoned.
+    pub message: Option<String>,
+    /// UID of the resource. A restored one has another.
+    pub resource: String,
+    /// See [`Trigger::accepted_at`]. Absent until a leader has a state of the schedule.
+    pub accepted_at: Option<Timestamp>,
+    /// Number of shards of the schedule when the request was accepted.
+    pub shards: Option<u32>,
+    /// Shards that have finished an open request.
+    pub finished_shards: BTreeSet<u32>,
+    /// Revisions of a startup task when its rerun was accepted.
+    pub revisions: BTreeSet<String>,
+    /// Whether an operator without receipts has accepted the request.
+    pub inherited: bool,
+    /// Whether its annotation no longer has the request.
+    pub withdrawn: bool,
+}
+
+/// State of a request. `Open`: agents have it. `Finished`: its runs have ended, with any result. `Abandoned`: it may
+/// not have run, and never will.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+pub enum RequestState {
+    /// Agents have the request.
+    #[default]
+    Open,
+    /// Its runs have ended, with any result.
+    Finished,
+    /// It may not have run, and never will.
+    Abandoned,
+}

@@ -1,0 +1,248 @@
+//! Lets each request run once. Its receipt is in the agents' `ConfigMap`, so both change in one write.
+//!
+//! A request is bound to its shards, and a rerun to its revision, when it is accepted. Agents get it only while it is
+//! open. It is abandoned as soon as nobody can know whether it ran.
+
+use cabloy_crds::agent_config::{AgentFile, Schedule};
+use cabloy_crds::agent_status::{ScheduleStatus, StartupState};
+use cabloy_crds::request::{MAX_AGE, Receipt, Request, RequestState};
+use cabloy_crds::task_id::{TaskId, TaskRevision};
+
+use crate::former;
+use crate::observed::{ObservedState, PollResult};
+use crate::validate::{CheckedRequests, ClusterRef};
+
+/// Maximum number of receipts whose requests have left their annotations. A revert in Git can bring one back.
+const MAX_WITHDRAWN: usize = 50;
+
+/// Reason why a request starts no further run.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+enum Abandoned {
+    #[error("it is old, and nothing shows whether it ran")]
+    Unrecorded,
+    #[error("the resource was restored, and it may have run since the backup")]
+    Restored,
+    #[error("Redis has lost the state that showed whether it ran")]
+    StateLost,
+    #[error("an edit has changed or removed what it names")]
+    Edited,
+}
+
+/// Updates the receipts in `file`, and removes the requests that have ended from its schedules.
+pub fn settle_requests(
+    file: &mut AgentFile,
+    requests: &CheckedRequests,
+    identity: &ClusterRef,
+    found: &ObservedState,
+) {
+    let before = found.agent_file.as_ref();
+    let mut known = before.map_or_else(Vec::new, |file| file.floor.requests.clone());
+    for (_, text) in newest_tasks(file) {
+        *text = TaskRevision::parse(text).code.to_owned();
+    }
+    let mut receipts = Vec::new();
+    for (request, was_accepted) in &requests.runs {
+        let key = request.key().unwrap_or_default();
+        let stored = known
+            .extract_if(.., |receipt| receipt.request == key)
+            .next();
+        let mut receipt =
+            stored.unwrap_or_else(|| accept(request, *was_accepted, file, identity, found));
+        receipt.withdrawn = false;
+        if receipt.state == RequestState::Open {
+            let state = match request {
+                _ if receipt.resource != identity.uid => Err(Abandoned::Restored),
+                Request::Rerun(task, id) => follow_rerun(&mut receipt, task, id, file, found),
+                _ => follow_runs(&mut receipt, request, file, found),
+            };
+            set_state(&mut receipt, state);
+        }
+        hand_out(request, &receipt, file);
+        receipts.push(receipt);
+    }
+    known.truncate(MAX_WITHDRAWN);
+    receipts.extend(known.into_iter().map(|receipt| Receipt {
+        withdrawn: true,
+        ..receipt
+    }));
+    file.floor.requests = receipts;
+}
+
+fn set_state(receipt: &mut Receipt, state: Result<RequestState, Abandoned>) {
+    receipt.state = state.unwrap_or(RequestState::Abandoned);
+    receipt.message = state.err().map(|why| why.to_string());
+    if receipt.state != RequestState::Open {
+        receipt.finished_shards.clear();
+    }
+}
+
+/// Creates the receipt of a request that has none.
+fn accept(
+    request: &Request,
+    was_accepted: bool,
+    file: &AgentFile,
+    identity: &ClusterRef,
+    found: &ObservedState,
+) -> Receipt {
+    let before = found.agent_file.as_ref();
+    let inherited = before.filter(|before| has_request(before, request));
+    let first = carriers(inherited.unwrap_or(file), request).next();
+    let mut receipt = Receipt {
+        request: request.key().unwrap_or_default(),
+        resource: identity.uid.clone(),
+        accepted_at: inherited.map(|_| found.at),
+        shards: first.and_then(|schedule| position(&schedule.name).1),
+        inherited: inherited.is_some(),
+        ..Receipt::default()
+    };
+    let is_old = request.asked_at().is_some_and(|asked| {
+        let is_copied = before.is_none() && Some(asked) < identity.created;
+        is_copied || found.at.duration_since(asked) > MAX_AGE
+    });
+    if inherited.is_none() && (was_accepted || is_old) {
+        set_state(&mut receipt, Err(Abandoned::Unrecorded));
+    }
+    receipt
+}
+
+/// Returns the state of a trigger or backfill by the leader's report.
+fn follow_runs(
+    receipt: &mut Receipt,
+    request: &Request,
+    file: &AgentFile,
+    found: &ObservedState,
+) -> Result<RequestState, Abandoned> {
+    let (name, id) = request.run().unwrap_or_default();
+    let (task, shards) = (TaskId::parse(name), receipt.shards);
+    let is_bound = |name: &str| task.includes(name) && position(name).1 == shards;
+    let schedule = carriers(file, request).find(|schedule| is_bound(&schedule.name));
+    let count = shards.filter(|_| task.shard().is_none()).unwrap_or(1) as usize;
+    let reports = found.leader.iter().flat_map(|leader| &leader.schedules);
+    let reports: Vec<_> = reports.filter(|report| is_bound(&report.name)).collect();
+    if receipt.accepted_at.is_none() && reports.len() == count {
+        // The clock of Redis may be ahead.
+        let created = reports.iter().map(|report| report.created);
+        receipt.accepted_at = created.chain([found.at]).max();
+    }
+    let has_finished = |report: &ScheduleStatus| match (&report.requests, request) {
+        (Some(ids), Request::Trigger(..)) => ids.finished_triggers.contains(&id.to_owned()),
+        (Some(ids), _) => ids.finished_backfills.contains(&id.to_owned()),
+        (None, _) => former::has_finished(report, request, schedule),
+    };
+    for report in reports {
+        let (index, _) = position(&report.name);
+        if receipt.finished_shards.contains(&index) || has_finished(report) {
+            receipt.finished_shards.insert(index);
+        } else if receipt.accepted_at.is_some_and(|at| report.created > at) {
+            return Err(Abandoned::StateLost);
+        } else if former::has_no_trace(report, request, receipt, found.at) {
+            return Err(Abandoned::Unrecorded);
+        }
+    }
+    if receipt.finished_shards.len() == count {
+        return Ok(RequestState::Finished);
+    }
+    schedule
+        .and(Some(RequestState::Open))
+        .ok_or(Abandoned::Edited)
+}
+
+/// Binds a rerun to the newest revisions, and returns its state.
+fn follow_rerun(
+    receipt: &mut Receipt,
+    task: &str,
+    id: &str,
+    file: &mut AgentFile,
+    found: &ObservedState,
+) -> Result<RequestState, Abandoned> {
+    let newest = newest_tasks(file).filter(|(name, _)| *name == task);
+    let newest: Vec<_> = newest.map(|(_, code)| code.clone()).collect();
+    if receipt.revisions.is_empty() {
+        receipt.revisions.extend(newest);
+        return Ok(RequestState::Open);
+    }
+    let agents = found.reports.values().filter_map(PollResult::status);
+    let ended = agents.flat_map(|agent| &agent.startups).filter(|status| {
+        status.name == task && [StartupState::Done, StartupState::Failed].contains(&status.state)
+    });
+    let done = file.floor.startups.get(task).into_iter().flatten();
+    let ended = ended.map(|status| &status.revision).chain(done);
+    let (ended, rerun): (Vec<_>, _) = (
+        ended.map(|text| TaskRevision::parse(text)).collect(),
+        Some(id),
+    );
+    let has_ended = |code: &&String| ended.contains(&TaskRevision { code, rerun });
+    match receipt.revisions.iter().find(|code| !has_ended(code)) {
+        None => Ok(RequestState::Finished),
+        Some(code) if newest.contains(code) => Ok(RequestState::Open),
+        Some(_) => Err(Abandoned::Edited),
+    }
+}
+
+/// Leaves a request only with those that may still run it.
+fn hand_out(request: &Request, receipt: &Receipt, file: &mut AgentFile) {
+    let (name, id) = request.run().unwrap_or_default();
+    if let Request::Rerun(..) = request {
+        // A finished rerun stays the revision of its task: it has the result that pods wait for.
+        let tasks = newest_tasks(file).filter(|_| receipt.state != RequestState::Abandoned);
+        for (_, code) in
+            tasks.filter(|(task, code)| *task == name && receipt.revisions.contains(*code))
+        {
+            let rerun = Some(id);
+            *code = TaskRevision { code, rerun }.to_string();
+        }
+        return;
+    }
+    let schedules = file.schedules.iter_mut();
+    for schedule in schedules.filter(|schedule| TaskId::parse(name).includes(&schedule.name)) {
+        let (index, _) = position(&schedule.name);
+        let stays = |other: &str, accepted_at: &mut _| {
+            if other != id {
+                return true;
+            }
+            *accepted_at = receipt.accepted_at;
+            receipt.state == RequestState::Open && !receipt.finished_shards.contains(&index)
+        };
+        let (triggers, backfills) = (&mut schedule.triggers, &mut schedule.backfills);
+        match request {
+            Request::Trigger(..) => triggers.retain_mut(|run| stays(&run.id, &mut run.accepted_at)),
+            _ => backfills.retain_mut(|runs| stays(&runs.id, &mut runs.accepted_at)),
+        }
+    }
+}
+
+/// Returns the index of a shard and the number of all. A schedule without shards has index 0.
+fn position(name: &str) -> (u32, Option<u32>) {
+    let shard = TaskId::parse(name).shard();
+    shard.map_or((0, None), |shard| (shard.index, Some(shard.total)))
+}
+
+/// Returns the schedules that have a trigger or backfill.
+fn carriers<'a>(file: &'a AgentFile, request: &'a Request) -> impl Iterator<Item = &'a Schedule> {
+    let (name, id) = request.run().unwrap_or_default();
+    let having = file.schedules.iter().filter(move |schedule| match request {
+        Request::Trigger(..) => schedule.triggers.iter().any(|trigger| trigger.id == id),
+        Request::Backfill(..) => schedule.backfills.iter().any(|backfill| backfill.id == id),
+        _ => false,
+    });
+    having.filter(move |schedule| TaskId::parse(name).includes(&schedule.name))
+}
+
+fn has_request(file: &AgentFile, request: &Request) -> bool {
+    let Request::Rerun(task, id) = request else {
+        return carriers(file, request).next().is_some();
+    };
+    let revisions = file.revisions.values();
+    let mut texts = revisions.filter_map(|revision| revision.startups.get(task));
+    texts.any(|text| TaskRevision::parse(text).rerun == Some(id))
+}
+
+/// Returns name and revision of each startup task of the newest revisions.
+fn newest_tasks(file: &mut AgentFile) -> impl Iterator<Item = (&String, &mut String)> {
+    let revisions = file.revisions.values_mut();
+    let newest = revisions.filter(|revision| !revision.outdated);
+    newest.flat_map(|revision| &mut revision.startups)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,254 @@
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use cabloy_crds::agent_status::{AgentStatus, FinishedRun, RequestReport};
+use cabloy_crds::object_names::{BACKFILL, RERUN, SUSPEND, TRIGGER};
+use jiff::{Timestamp, ToSpan as _};
+use serde_json::{Value, json};
+
+use super::*;
+use crate::validate::tests::{apply, sound};
+use crate::{ObservedRevision, Prepared, Requests, Settings, build, build_requests};
+use RequestState::{Abandoned, Finished, Open};
+
+const NOBODY: [&str; 0] = [];
+
+/// Operator of a resource with the schedule `pay` and the task `migrate`.
+struct World {
+    spec: Value,
+    annotations: BTreeMap<String, String>,
+    accepted: Vec<String>,
+    identity: ClusterRef,
+    found: ObservedState,
+}
+
+impl World {
+    fn asked(annotation: &str, part: &str) -> Self {
+        let target = json!({"http": {"path": "/"}});
+        Self {
+            spec: json!({"schedules": [{"name": "pay", "cron": "0 3 * * *", "target": target}], "startups": [{"name": "migrate", "target": target}]}),
+            annotations: [(annotation.into(), part.into())].into(),
+            accepted: Vec::new(),
+            identity: ClusterRef::default(),
+            found: ObservedState {
+                at: "2026-12-17T12:00:00Z".parse().unwrap(),
+                ..ObservedState::default()
+            },
+        }
+    }
+
+    fn store(&mut self, prepared: &Prepared) {
+        let mut maps = prepared
+            .config_maps
+            .iter()
+            .filter_map(|map| map.data.as_ref());
+        let data = maps.find(|data| data.contains_key("agent.json")).unwrap();
+        let file: AgentFile = serde_json::from_str(&data["agent.json"]).unwrap();
+        self.found.agent_file =
+            Some(file.join(serde_json::from_str(&data["leader.json"]).unwrap()));
+    }
+
+    /// Reconciles, and returns the schedules that get a request.
+    fn reconcile(&mut self) -> Vec<String> {
+        let mut validated = sound(&self.spec);
+        validated.identity = self.identity.clone();
+        apply(
+            &mut validated,
+            &self.annotations,
+            &self.accepted,
+            self.found.at,
+        );
+        self.accepted = validated.requests.accepted.iter().cloned().collect();
+        self.store(&build(&validated, &self.found, &Settings::default()).unwrap());
+        let schedules = self.file().schedules.iter();
+        schedules
+            .filter(|schedule| schedule.triggers.len() + schedule.backfills.len() > 0)
+            .map(|schedule| schedule.name.clone())
+            .collect()
+    }
+
+    fn file(&mut self) -> &mut AgentFile {
+        self.found.agent_file.as_mut().unwrap()
+    }
+
+    fn state(&mut self) -> RequestState {
+        self.file().floor.requests[0].state
+    }
+
+    fn report(&mut self, schedules: &[ScheduleStatus]) {
+        self.found.leader = Some(Arc::new(AgentStatus {
+            schedules: schedules.to_vec(),
+            ..AgentStatus::default()
+        }));
+    }
+
+    /// Makes this image the newest revision, and returns the revision of its task.
+    fn deploy(&mut self, image: &str) -> String {
+        let revisions = &mut self.found.revisions;
+        let number = revisions.last().map_or(1, |last| last.number + 1);
+        revisions.retain(|revision| revision.hash != image);
+        revisions.push(ObservedRevision {
+            hash: image.into(),
+            number,
+            containers: vec![("app".into(), image.into())],
+            ..ObservedRevision::default()
+        });
+        self.reconcile();
+        self.file().revisions[image].startups["migrate"].clone()
+    }
+}
+
+fn report(name: &str, has_finished: bool) -> ScheduleStatus {
+    let ids = Vec::from_iter(has_finished.then(|| "a".to_owned()));
+    ScheduleStatus {
+        name: name.into(),
+        requests: Some(RequestReport {
+            finished_triggers: ids.clone(),
+            finished_backfills: ids,
+            ..RequestReport::default()
+        }),
+        ..ScheduleStatus::default()
+    }
+}
+
+fn both_kinds() -> [World; 2] {
+    [
+        World::asked(TRIGGER, "pay/a"),
+        World::asked(BACKFILL, "pay/a/2026-12-01T00:00:00Z/2026-12-03T00:00:00Z"),
+    ]
+}
+
+/// Events after which Redis no longer knows a request under the present name of its schedule.
+const LOSSES: [fn(&mut World); 4] = [
+    |world| world.spec["schedules"][0]["shards"] = json!(2),
+    |world| {
+        world.report(&[ScheduleStatus {
+            created: Timestamp::MAX,
+            ..report("pay", false)
+        }]);
+    },
+    |world| {
+        world.spec["schedules"][0]["name"] = json!("other");
+        world.reconcile();
+        world.spec["schedules"][0]["name"] = json!("pay");
+    },
+    |world| (world.identity.uid, world.accepted) = ("restored".into(), Vec::new()),
+];
+
+#[test]
+fn after_a_loss_a_finished_request_stays_finished_and_an_open_one_is_abandoned() {
+    for (index, lose) in LOSSES.iter().enumerate() {
+        for (has_finished, state) in [(true, Finished), (false, Abandoned)] {
+            for mut world in both_kinds() {
+                assert_eq!(world.reconcile(), ["pay"]);
+                world.report(&[report("pay", has_finished)]);
+                assert_eq!(world.reconcile().is_empty(), has_finished);
+                world.found.leader = None;
+                lose(&mut world);
+                assert_eq!(world.reconcile(), NOBODY, "{index}");
+                assert_eq!(world.state(), state, "{index}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_request_ends_with_its_last_shard_and_does_not_return_with_its_annotation() {
+    for mut world in both_kinds() {
+        world.spec["schedules"][0]["shards"] = json!(2);
+        world.report(&[report("pay.0of2", true), report("pay.1of2", false)]);
+        assert_eq!(world.reconcile(), ["pay.1of2"]);
+        assert_eq!(world.state(), Open);
+        assert!(
+            json!(world.file().schedules[1])
+                .to_string()
+                .contains("acceptedAt")
+        );
+        world.report(&[report("pay.0of2", false), report("pay.1of2", true)]);
+        world.reconcile();
+        world.found.leader = None;
+        let annotations = std::mem::take(&mut world.annotations);
+        world.reconcile();
+        world.annotations = annotations;
+        assert_eq!(world.reconcile(), NOBODY);
+        assert_eq!(world.state(), Finished);
+    }
+}
+
+#[test]
+fn a_request_without_a_receipt_runs_only_if_it_is_new() {
+    for (id, created, state) in [
+        ("mei.20261217T115900Z", "2026-01-01T00:00:00Z", Open),
+        ("mei.20260817T115900Z", "2026-01-01T00:00:00Z", Abandoned),
+        ("mei.20261217T115900Z", "2026-12-17T11:59:30Z", Abandoned),
+    ] {
+        let mut world = World::asked(TRIGGER, &format!("pay/{id}"));
+        world.identity.created = created.parse().ok();
+        world.reconcile();
+        assert_eq!(world.state(), state, "{id} {created}");
+        world.found.agent_file = None;
+        assert_eq!(world.reconcile(), NOBODY, "after the loss of the ConfigMap");
+    }
+}
+
+#[test]
+fn after_an_upgrade_the_results_of_an_earlier_leader_decide() {
+    let run = |tick: &str| FinishedRun {
+        backfill: Some("a".into()),
+        ..FinishedRun::done(tick.parse().unwrap())
+    };
+    for (results, state) in [
+        (vec![], Abandoned),
+        (vec![run("2026-12-01T03:00:00Z")], Open),
+        (vec![run("2026-12-02T03:00:00Z")], Finished),
+    ] {
+        let [_, mut world] = both_kinds();
+        world.reconcile();
+        world.file().floor.requests.clear();
+        assert_eq!(world.reconcile(), ["pay"], "it may be half done");
+        world.report(&[ScheduleStatus {
+            results,
+            requests: None,
+            ..report("pay", false)
+        }]);
+        world.reconcile();
+        assert_eq!(world.state(), state);
+    }
+}
+
+#[test]
+fn an_earlier_leader_gets_time_to_read_a_new_request() {
+    let [mut world, _] = both_kinds();
+    world.report(&[ScheduleStatus {
+        requests: None,
+        ..report("pay", false)
+    }]);
+    assert_eq!(world.reconcile(), ["pay"]);
+    world.found.at += 1.hour();
+    assert_eq!(world.reconcile(), NOBODY);
+}
+
+#[test]
+fn a_rollback_after_a_rerun_repeats_no_migration() {
+    let mut world = World::asked(RERUN, "");
+    let (good, bad) = (world.deploy("good"), world.deploy("bad"));
+    world.annotations.insert(RERUN.into(), "migrate/a".into());
+    assert_eq!(world.deploy("bad"), format!("{bad}~a"));
+    assert_eq!(world.deploy("good"), good);
+}
+
+#[test]
+fn requests_reach_the_last_valid_file_while_the_spec_is_invalid() {
+    let mut world = World::asked(SUSPEND, "pay");
+    world.reconcile();
+    let annotations = &[(TRIGGER.into(), "pay/a".into())].into();
+    let requests = Requests {
+        annotations,
+        accepted: &[],
+    };
+    let prepared = build_requests(&world.identity, requests, &world.found).unwrap();
+    world.store(&prepared);
+    let pay = &world.file().schedules[0];
+    assert_eq!((pay.suspend, pay.triggers.len()), (false, 1));
+    assert!(build_requests(&world.identity, requests, &world.found).is_none());
+}
