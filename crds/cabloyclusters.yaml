@@ -2253,6 +2253,32 @@ spec:
                   - name
                   type: object
                 type: array
+              requests:
+                description: State of the manual runs, backfills and reruns in annotations.
+                items:
+                  description: State of a request for runs.
+                  properties:
+                    message:
+                      description: Reason why it was abandoned.
+                      nullable: true
+                      type: string
+                    request:
+                      description: Annotation, name and id, such as `cabloy.io/trigger=nightly/again`.
+                      type: string
+                    state:
+                      description: |-
+                        `Open`: agents have it. `Finished`: its runs have ended, with any result. `Abandoned`: it may not have run, and
+                        never will.
+                      enum:
+                      - Open
+                      - Finished
+                      - Abandoned
+                      type: string
+                  required:
+                  - request
+                  - state
+                  type: object
+                type: array
               roles:
                 description: Redis servers of each role.
                 items:

@@ -1,11 +1,13 @@
 //! Starts the parts of the agent, controls its candidacy, and stops the parts in order.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::AppStatus;
+use cabloy_engine::startup::RuntimeEnvironment;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::{JoinError, JoinHandle};
@@ -28,14 +30,16 @@ use crate::lifecycle::shutdown::{CALL_GRACE_PERIOD, Drainer, SHUTDOWN_TIMEOUT};
 use crate::lifecycle::supervisor::{Supervisor, TaskEnded};
 use crate::masters::memory::MemoryMaster;
 use crate::moves;
+use crate::native_schedules::guard::heartbeat::send_heartbeats;
 use crate::native_schedules::{guard, takeover};
-use crate::notifications::notify;
+use crate::notifications::Notifier;
 use crate::recovery;
 use crate::runner::serve_leader;
 use crate::server::{self, ListenError};
 use crate::state::{AgentState, Identity};
 use crate::telemetry::otlp;
 use crate::{app::health, lifecycle::keep_warm};
+use crate::{duty::Duty, queues::QueueWatch, redis_load::LoadWatch};
 
 /// Options of the agent.
 #[derive(Clone, Debug)]
@@ -58,6 +62,8 @@ pub struct Options {
     pub control_port: ControlPort,
     /// Master in memory, in place of the Redis servers that elect the leader.
     pub memory_master: Option<MemoryMaster>,
+    /// Other intervals for duties of the leader, by name. Only tests set them.
+    pub duty_intervals: BTreeMap<String, Duration>,
 }
 
 /// Reason why an agent cannot start.
@@ -152,22 +158,15 @@ impl Agent {
             secrets: options.secrets_dir,
         };
         let environment = shared.identity.environment.clone();
-        tasks.spawn(
-            "files",
-            reload::watch_files(paths, environment, config, signing, end.clone()),
-        );
+        let files = reload::watch_files(paths, environment, config, signing, end.clone());
+        tasks.spawn("files", files);
         let checks = health::watch_app(app_seen, health, worker, end.clone());
         tasks.spawn("health", checks);
-        tasks.spawn(
-            "warm-up",
-            keep_warm::keep_warm(shared.clone(), worker_seen, end.clone()),
-        );
+        let warm_up = keep_warm::keep_warm(shared.clone(), worker_seen, end.clone());
+        tasks.spawn("warm-up", warm_up);
         let gate_file = options.state_dir.as_deref().map(|dir| dir.join(GATE_FILE));
-        tasks.spawn(
-            "gate",
-            gate::watch_gate(shared.clone(), gate_file, end.clone()),
-        );
-        spawn_reports(&mut tasks, &shared, options.notify_dir, &end);
+        let gate = gate::watch_gate(shared.clone(), gate_file, end.clone());
+        tasks.spawn("gate", gate);
         tasks.spawn(
             "endpoints",
             server::serve_status(status, shared.clone(), end.clone()),
@@ -194,7 +193,13 @@ impl Agent {
                 end.clone(),
             ),
         );
-        spawn_redis_work(&mut tasks, &shared, &end);
+        let work = SideWork {
+            tasks: &mut tasks,
+            shared: &shared,
+            intervals: options.duty_intervals,
+            end: &end,
+        };
+        work.spawn(options.notify_dir);
         if may_have_calls {
             let recovered = recovery::recover_calls(shared.clone(), calls.clone(), end.clone());
             let end = end.clone();
@@ -230,40 +235,59 @@ async fn export_spans(shared: Arc<AgentState>, end: CancellationToken) {
     otlp::export_spans(&shared.traces, otlp::Origin { pod, uid }, end).await;
 }
 
-/// Starts the tasks that report on runs.
-fn spawn_reports(
-    tasks: &mut Supervisor,
-    shared: &Arc<AgentState>,
-    notify_dir: Option<PathBuf>,
-    end: &CancellationToken,
-) {
-    tasks.spawn("traces", export_spans(shared.clone(), end.clone()));
-    tasks.spawn("history", keep_history(shared.clone(), end.clone()));
-    if let Some(dir) = notify_dir {
-        tasks.spawn("notifications", notify(shared.clone(), dir, end.clone()));
-    }
+/// Starts the work beside the runs.
+struct SideWork<'a> {
+    tasks: &'a mut Supervisor,
+    shared: &'a Arc<AgentState>,
+    intervals: BTreeMap<String, Duration>,
+    end: &'a CancellationToken,
 }
 
-/// Starts the tasks that work on the app's own data in Redis.
-fn spawn_redis_work(tasks: &mut Supervisor, shared: &Arc<AgentState>, end: &CancellationToken) {
-    tasks.spawn(
-        "heartbeat",
-        guard::heartbeat::send_heartbeats(shared.clone(), end.clone()),
-    );
-    tasks.spawn("guard", guard::guard_schedules(shared.clone(), end.clone()));
-    tasks.spawn(
-        "queues",
-        crate::queues::watch_queues(shared.clone(), end.clone()),
-    );
-    tasks.spawn(
-        "redis load",
-        crate::redis_load::watch_load(shared.clone(), end.clone()),
-    );
-    tasks.spawn("moves", moves::carry_out_moves(shared.clone(), end.clone()));
-    tasks.spawn(
-        "takeover",
-        takeover::take_over_schedules(shared.clone(), end.clone()),
-    );
+impl SideWork<'_> {
+    fn spawn(mut self, notify_dir: Option<PathBuf>) {
+        let (shared, end) = (self.shared, self.end);
+        let (roles, metrics, environment) =
+            (&shared.roles, &shared.metrics, &shared.identity.environment);
+        self.duty(guard::Guard {
+            roles: roles.clone(),
+            environment: environment.clone(),
+            put_back: metrics.native_put_back.clone(),
+            trimmed: metrics.native_trimmed.clone(),
+        });
+        self.duty(takeover::Remover {
+            roles: roles.clone(),
+            removed: metrics.native_removed.clone(),
+        });
+        self.duty(QueueWatch(roles.clone()));
+        self.duty(LoadWatch::new(shared.duties.clone()));
+        if let Some(dir) = notify_dir {
+            let own = shared.clone();
+            self.duty(Notifier {
+                dir,
+                has_commands: matches!(environment, RuntimeEnvironment::Pod(_)),
+                sent: metrics.notifications.clone(),
+                status: Box::new(move || own.is_running_schedules().then(|| own.status())),
+                deliveries: BTreeMap::new(),
+            });
+        }
+
+        // Followers do this work too.
+        let (tasks, own, stop) = (self.tasks, shared.clone(), end.clone());
+        let history =
+            async move { Box::pin(keep_history(&own.history, &own.leadership(), stop)).await };
+        tasks.spawn("history", history);
+        tasks.spawn("traces", export_spans(shared.clone(), end.clone()));
+        tasks.spawn("heartbeat", send_heartbeats(shared.clone(), end.clone()));
+        tasks.spawn("moves", moves::carry_out_moves(shared.clone(), end.clone()));
+    }
+
+    fn duty<D: Duty>(&mut self, duty: D) {
+        let interval = self.intervals.remove(D::NAME).unwrap_or(D::INTERVAL);
+        let (leadership, reports) = (self.shared.leadership(), self.shared.duties.clone());
+        let work = leadership.drive(duty, interval, reports);
+        let work = self.end.clone().run_until_cancelled_owned(work);
+        self.tasks.spawn(D::NAME, async { _ = work.await });
+    }
 }
 
 /// Waits for the end of all tasks, for a limited time.

@@ -3,10 +3,10 @@
 //! * [`version`] contains the differences between its versions.
 //! * [`schedule`] reads and creates jobs of schedules. No I/O.
 //! * [`counts`] counts jobs, and [`trim`] removes old ones.
-//! * [`queues`] finds the queues of an app, with a [`scan`] of all keys.
+//! * [`finder`] finds the queues of an app, with a [`scan`] of all keys.
 
 pub mod counts;
-pub mod queues;
+pub mod finder;
 pub mod scan;
 pub mod schedule;
 pub mod trim;

@@ -7,8 +7,8 @@ mod status;
 pub(crate) mod term;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -19,6 +19,7 @@ use cabloy_redlock::node_sets::{Actions, NodeList, NodeSets};
 use cabloy_redlock::rule::Rules;
 pub use cabloy_redlock::{AgentId, Candidacy, ErrorKind, Owner, Timing};
 use jiff::Timestamp;
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant as Wakeup, MissedTickBehavior, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -262,7 +263,7 @@ fn node_status(node: &Node, without_state: Option<Instant>, timeout: Duration) -
 }
 
 fn locked(view: &Mutex<ElectorSnapshot>) -> MutexGuard<'_, ElectorSnapshot> {
-    view.lock().unwrap_or_else(PoisonError::into_inner)
+    view.lock()
 }
 
 /// Connections to one set of masters.

@@ -12,7 +12,7 @@ mod trim;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use cabloy_crds::agent_config::{AgentFile, RunHistory};
@@ -23,13 +23,14 @@ use cabloy_crds::task_id::TaskId;
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
 use jiff::Timestamp;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
-pub use self::keep::keep_history;
-use self::lists::{Batch, Lists, MemoryLists};
+pub(crate) use self::keep::keep_history;
+use self::lists::{Batch, Lists};
 use self::retention::{LAST_ROWS, Memory, Retention};
 use crate::config::files::LoadedConfig;
-use crate::masters::memory::MemoryMaster;
+use crate::masters::memory::{MemoryLists, MemoryMaster};
 use crate::redis::Server;
 use crate::redis::error::{NodeError, classify_io};
 use crate::redis::role_connections::RoleConnections;
@@ -126,11 +127,38 @@ impl HistoryLog {
         }
     }
 
-    /// Returns the rows of the history `name` from all masters.
+    /// Returns the rows of the history `name` from all masters. A schedule also has those of its former shards.
     ///
     /// # Errors
     /// Returns a message if no master answers.
     pub async fn read(
+        &self,
+        loaded: &LoadedConfig,
+        name: Arc<str>,
+        now: Timestamp,
+    ) -> Result<History, String> {
+        let mut history = self.read_own(loaded, name.clone(), now).await?;
+        let (present, mut former) = (names(&loaded.file), BTreeSet::new());
+        if let Some(memory) = &self.memory {
+            former.extend(memory.lock().keys().map(|(name, _)| name.clone()));
+        }
+        for master in masters(loaded) {
+            let is_usable = self.memory.is_none() && !self.state().is_silent(&master);
+            // The rows above have named each master that fails.
+            if is_usable && let Ok(mut lists) = self.lists(loaded, &master).await {
+                former.extend(lists.former_names(&present).await.unwrap_or_default());
+            }
+        }
+        for shard in former {
+            if shard != name && TaskId::parse(&name).includes(&shard) && !present.contains(&shard) {
+                history.add_shard(&shard, self.read_own(loaded, shard.clone(), now).await?);
+                cap(&mut history.rows, loaded.file.history);
+            }
+        }
+        Ok(history)
+    }
+
+    async fn read_own(
         &self,
         loaded: &LoadedConfig,
         name: Arc<str>,
@@ -275,7 +303,7 @@ impl HistoryLog {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 
@@ -327,6 +355,12 @@ fn combine(texts: BTreeSet<String>, limits: RunHistory, now: Timestamp) -> Vec<R
     let retention = Retention::new(limits, Memory::Ample);
     let recent = rows.partition_point(|row| row.end.as_millisecond() >= retention.oldest_ms(now));
     rows.truncate(recent.max(retention.spared as usize));
+    cap(&mut rows, limits);
+    rows
+}
+
+/// Keeps the newest failures and the newest other rows.
+fn cap(rows: &mut Vec<Row>, limits: RunHistory) {
     let mut counts = [0, 0];
     rows.retain_mut(|it| {
         it.output.take_if(|_| !limits.output);
@@ -334,7 +368,6 @@ fn combine(texts: BTreeSet<String>, limits: RunHistory, now: Timestamp) -> Vec<R
         *count += 1;
         *count <= limits.runs
     });
-    rows
 }
 
 #[cfg(test)]

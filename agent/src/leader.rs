@@ -2,9 +2,7 @@
 //!
 //! * [`engine`] runs schedules and startup tasks. The crate `cabloy-engine` decides which run is next.
 //! * `report` shows what the engine has done, and `log_limit` keeps that from flooding the log.
-//! * [`leader_task`] runs a task only while this agent leads.
 
 pub mod engine;
-pub mod leader_task;
 mod log_limit;
 mod report;

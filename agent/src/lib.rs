@@ -6,6 +6,7 @@
 //! * [`election`] elects the leader with the [`masters`]. The crate `cabloy-redlock` contains the protocol.
 //! * [`redis`] connects to any Redis server.
 //! * [`leader`] runs schedules and startup tasks. The crate `cabloy-engine` decides which run is next.
+//! * [`duty`] runs the leader's other work in rounds. `http_client` sends messages and traces.
 //! * `calls` makes the calls of a leader or runner. [`recovery`] queries those of a previous process.
 //! * [`history`] keeps past runs, and [`notifications`] tells people of failures.
 //! * [`targets`] has the ways to start a run in the app: bean, HTTP, queue and broadcast.
@@ -28,9 +29,11 @@ pub mod bullmq;
 mod calls;
 pub mod clock;
 pub mod config;
+pub mod duty;
 pub mod election;
 pub mod former;
 pub mod history;
+mod http_client;
 pub mod leader;
 pub mod lifecycle;
 pub mod masters;

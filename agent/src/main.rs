@@ -3,6 +3,7 @@
 use std::net::{Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::Context;
 use cabloy_agent::agent::{Agent, Options};
@@ -92,8 +93,16 @@ struct Run {
     /// Name of the agent outside Kubernetes. Default: host name and process ID
     #[arg(long, env = "CABLOY_AGENT_NAME", conflicts_with = "pod_name")]
     name: Option<String>,
+    /// Interval of a duty of the leader as NAME=MILLISECONDS, for tests
+    #[arg(long, hide = true, value_parser = duty_interval)]
+    duty_interval: Vec<(String, Duration)>,
     #[command(flatten)]
     control_port: ControlPort,
+}
+
+fn duty_interval(text: &str) -> anyhow::Result<(String, Duration)> {
+    let (name, ms) = text.split_once('=').context("write NAME=MILLISECONDS")?;
+    Ok((name.to_owned(), Duration::from_millis(ms.parse()?)))
 }
 
 impl Run {
@@ -141,6 +150,7 @@ impl Run {
             elect,
             workload,
             name,
+            duty_interval,
             control_port,
         } = self;
         let uid = pod_uid
@@ -185,6 +195,7 @@ impl Run {
             listen,
             control_port,
             memory_master: None,
+            duty_intervals: duty_interval.into_iter().collect(),
         }
     }
 }

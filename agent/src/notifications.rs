@@ -14,29 +14,24 @@ mod subjects;
 mod text;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::PathBuf;
 use std::time::Duration;
 
+use cabloy_crds::agent_status::{AgentStatus, Problem, ReceiverStatus};
 use cabloy_crds::enums::ReceiverType;
+use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::Run;
-use cabloy_engine::startup::RuntimeEnvironment;
 use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
-use tokio::sync::Mutex;
 use tokio::time::timeout;
-use tokio_util::sync::CancellationToken;
 
-use self::delivery::{Delivery, Round};
+use self::delivery::{Delivery, Dispatch};
 use self::subjects::{Problems, StartupRuns};
+use crate::duty::{Duty, Next, Report, Round};
 use crate::election::Term;
 use crate::election::ledger::Ledger;
-use crate::leader::leader_task::run_while_leading;
-use crate::state::AgentState;
-
-/// Interval between two searches for news.
-const INTERVAL: Duration = Duration::from_secs(5);
+use crate::telemetry::metrics::SentMessages;
 
 /// Interval between two reads of the startup tasks that are not done.
 const STARTUP_INTERVAL: SignedDuration = SignedDuration::from_secs(15);
@@ -44,78 +39,79 @@ const STARTUP_INTERVAL: SignedDuration = SignedDuration::from_secs(15);
 /// Timeout of an operation of the ledger.
 const LEDGER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Sends messages while this agent leads, until `stop`. `dir` has the files of the receivers.
-pub async fn notify(shared: Arc<AgentState>, dir: PathBuf, stop: CancellationToken) {
-    // It outlives terms. Otherwise each term would repeat its messages while Redis is too full for their state.
-    let deliveries = Mutex::new(BTreeMap::new());
-    let work = |elector: crate::election::Elector, term| {
-        let (shared, dir, deliveries) = (&shared, &dir, &deliveries);
-        async move {
-            lead(
-                shared,
-                dir,
-                &elector.ledger(),
-                &term,
-                &mut *deliveries.lock().await,
-            )
-            .await;
-        }
-    };
-    let over = || shared.show_receivers(Vec::new());
-    run_while_leading(Arc::clone(&shared), stop, work, over).await;
+/// Duty that sends messages.
+pub(crate) struct Notifier {
+    /// Folder with the files of the receivers.
+    pub dir: PathBuf,
+    /// Whether `cabloy` can reach the app.
+    pub has_commands: bool,
+    pub sent: SentMessages,
+    /// Returns the status of the agent, once its engine runs the schedules.
+    pub status: Box<dyn Fn() -> Option<AgentStatus> + Send>,
+    /// These outlive terms. Otherwise each term would repeat its messages while Redis is too full for their state.
+    pub deliveries: BTreeMap<String, Delivery>,
 }
 
-async fn lead(
-    shared: &AgentState,
-    dir: &Path,
-    ledger: &Ledger,
-    term: &Term,
-    deliveries: &mut BTreeMap<String, Delivery>,
-) {
-    let (mut problems, mut startups) = (Problems::since(term.time()), Startups::default());
-    loop {
-        // A pod with a shut gate leads only for a moment, and knows no schedule.
-        let is_due = shared.is_running_schedules();
-        if let Some(loaded) = shared.loaded().filter(|_| is_due) {
-            let notifications = loaded.file.notifications.as_ref();
-            let receivers = notifications.map_or(&[][..], |it| &it.receivers);
-            deliveries.retain(|name, _| receivers.iter().any(|it| it.name == *name));
-            for receiver in receivers {
-                let delivery = deliveries.entry(receiver.name.clone());
-                delivery
-                    .or_insert_with(|| Delivery::new(receiver))
-                    .update(receiver, term);
-            }
-            delete_others(ledger, term, deliveries).await;
-            if let Some(notifications) = notifications {
-                shared.show_receivers(deliveries.values().map(Delivery::status).collect());
-                startups.read(ledger, term).await;
-                let now = term.time();
-                let mut subjects = subjects::of_schedules(&loaded.file, &shared.judged_schedules());
-                subjects.extend(subjects::of_startups(&loaded.file, &startups.runs, now));
-                subjects.extend(problems.subjects(&loaded.file, &shared.status(), now));
-                let round = Round {
-                    cluster: &loaded.file.cluster,
-                    has_commands: matches!(shared.identity.environment, RuntimeEnvironment::Pod(_)),
-                    notifications,
-                    dir,
-                    metrics: &shared.metrics,
-                    subjects: &subjects,
-                    watched_since: problems.watched_since(),
-                    now,
-                };
-                deliver(&round, ledger, term, deliveries).await;
-            }
-            shared.show_receivers(deliveries.values().map(Delivery::status).collect());
+impl Duty for Notifier {
+    const NAME: &str = "notifications";
+    const INTERVAL: Duration = Duration::from_secs(5);
+    type TermState = (Option<Problems>, Startups);
+
+    async fn round(&mut self, state: &mut Self::TermState, round: Round<'_>) -> Report {
+        let (file, term, ledger) = (&round.loaded.file, round.term, &round.elector.ledger());
+        let ((problems, startups), deliveries) = (state, &mut self.deliveries);
+        let receivers = file.notifications.iter().flat_map(|all| &all.receivers);
+        let receivers: Vec<_> = receivers.collect();
+        deliveries.retain(|name, _| receivers.iter().any(|receiver| receiver.name == *name));
+        for receiver in receivers {
+            let delivery = deliveries.entry(receiver.name.clone());
+            delivery
+                .or_insert_with(|| Delivery::new(receiver))
+                .update(receiver, term);
         }
-        let pause = if is_due { INTERVAL } else { INTERVAL / 10 };
-        tokio::time::sleep(pause).await;
+        delete_others(ledger, term, deliveries).await;
+        let Some(notifications) = &file.notifications else {
+            return Report::default();
+        };
+        startups.read(ledger, term).await;
+        let (now, Some(status)) = (term.time(), (self.status)()) else {
+            return Next::Within(Self::INTERVAL / 10).into();
+        };
+        let problems = problems.get_or_insert_with(|| Problems::since(now));
+        let mut subjects = subjects::of_schedules(file, &status, now);
+        subjects.extend(subjects::of_startups(file, &startups.runs, now));
+        subjects.extend(problems.subjects(file, &status, now));
+        let dispatch = Dispatch {
+            cluster: &file.cluster,
+            has_commands: self.has_commands,
+            notifications,
+            dir: &self.dir,
+            sent: &self.sent,
+            subjects: &subjects,
+            watched_since: problems.watched_since(),
+            now,
+        };
+        deliver(&dispatch, ledger, term, deliveries).await;
+        let receivers: Vec<_> = deliveries.values().map(Delivery::status).collect();
+        Report {
+            more_problems: receivers.iter().filter_map(undelivered).collect(),
+            receivers,
+            ..Report::default()
+        }
     }
+}
+
+fn undelivered(receiver: &ReceiverStatus) -> Option<Problem> {
+    Some(Problem {
+        reason: ProblemKind::NotDelivered,
+        message: receiver.error.clone()?,
+        path: Some(format!("receivers.{}", receiver.name)),
+    })
 }
 
 /// Sends to all receivers at the same time, so that a slow one delays no other.
 async fn deliver(
-    round: &Round<'_>,
+    round: &Dispatch<'_>,
     ledger: &Ledger,
     term: &Term,
     deliveries: &mut BTreeMap<String, Delivery>,
@@ -143,7 +139,7 @@ async fn delete_others(ledger: &Ledger, term: &Term, deliveries: &BTreeMap<Strin
 
 /// Runs of the startup tasks of all revisions. The leader is often of another revision than a task that fails.
 #[derive(Default)]
-struct Startups {
+pub(crate) struct Startups {
     runs: StartupRuns,
     read_at: Option<Timestamp>,
 }

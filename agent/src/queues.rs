@@ -10,21 +10,22 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Queues;
+use cabloy_crds::agent_config::{Guard, History, Queues};
 use cabloy_crds::queue_report::{QueueCounts, QueueReport};
 use cabloy_crds::role_move::MovedData;
 use http::StatusCode;
+use jiff::Timestamp;
 use redis::AsyncCommands as _;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use self::backlog::{Note, Queue};
-pub use self::watch::watch_queues;
+pub(crate) use self::watch::QueueWatch;
 use crate::bullmq::counts;
 use crate::config::files::LoadedConfig;
 use crate::redis::dial::Connection;
 use crate::redis::error::NodeError;
-use crate::state::AgentState;
+use crate::redis::role_connections::RoleConnections;
 
 /// Time for which an agent keeps its counts. So requests cannot load Redis.
 const KEPT_FOR: Duration = Duration::from_secs(5);
@@ -32,7 +33,7 @@ const KEPT_FOR: Duration = Duration::from_secs(5);
 /// Maximum number of queues that are counted.
 const MAX_QUEUES: usize = 2_000;
 
-/// Field of the hash that exists once a search has seen all keys. The name of a queue has no colon.
+/// Field of the hash that exists once a search has seen all keys. No name of a queue begins with a colon.
 const SEARCHED: &str = ":searched";
 
 /// Reason why there are no counts.
@@ -50,11 +51,16 @@ pub enum CountError {
     /// The hash has no names yet.
     #[error("the leader has not finished its search for queues yet")]
     NotSearched,
+    /// The app has more queues than the limit.
+    #[error("only {MAX_QUEUES} queues are counted")]
+    TooMany,
 }
 
 /// Counts of all queues at one time.
 #[derive(Debug)]
-struct Census {
+pub(crate) struct Census {
+    /// Whether the app has more queues.
+    is_cut: bool,
     queues: Vec<QueueCounts>,
     /// Reason why there may be more jobs.
     problem: Option<String>,
@@ -67,24 +73,32 @@ pub struct QueueCache(Mutex<Option<(Instant, Counted)>>);
 /// Result of one count. All requests share it, also an error.
 type Counted = Result<Arc<Census>, CountError>;
 
+impl QueueCache {
+    /// Counts the jobs, unless that was done a moment ago.
+    pub(crate) async fn count(
+        &self,
+        roles: &RoleConnections,
+        loaded: Option<Arc<LoadedConfig>>,
+        now: Timestamp,
+    ) -> Counted {
+        let (mut cache, loaded) = (self.0.lock().await, loaded.ok_or(CountError::NotWatched)?);
+        if let Some((_, census)) = cache.as_ref().filter(|(at, _)| at.elapsed() < KEPT_FOR) {
+            return census.clone();
+        }
+        let census = census(roles, &loaded, now).await.map(Arc::new);
+        cache.insert((Instant::now(), census)).1.clone()
+    }
+}
+
 /// Returns the answer to `/queues`: the queues with these names, or all.
 ///
 /// # Errors
 /// Returns a status and a message if the backlog is unknown. A false 0 would make an autoscaler remove all workers.
-pub async fn report(
-    shared: &AgentState,
+pub(crate) fn report(
+    census: Counted,
     names: &[String],
     by_tenant: bool,
 ) -> Result<QueueReport, (StatusCode, String)> {
-    let mut cache = shared.queues.0.lock().await;
-    let fresh = cache.as_ref().filter(|(at, _)| at.elapsed() < KEPT_FOR);
-    let census = if let Some((_, census)) = fresh {
-        census.clone()
-    } else {
-        let census = census(shared).await.map(Arc::new);
-        cache.insert((Instant::now(), census)).1.clone()
-    };
-    drop(cache);
     let unavailable = |message| (StatusCode::SERVICE_UNAVAILABLE, message);
     let census = census.map_err(|error| unavailable(error.to_string()))?;
     let all = census.queues.iter();
@@ -92,6 +106,9 @@ pub async fn report(
         .iter()
         .find(|name| all.clone().all(|it| it.name != **name))
     {
+        if census.is_cut {
+            return Err(unavailable(CountError::TooMany.to_string()));
+        }
         let known: std::collections::BTreeSet<_> = all.map(|it| it.name.as_str()).collect();
         let known = Vec::from_iter(known).join(", ");
         return Err((
@@ -107,9 +124,12 @@ pub async fn report(
     }
 }
 
-async fn census(shared: &AgentState) -> Result<Census, CountError> {
-    let loaded = shared.loaded().ok_or(CountError::NotWatched)?;
-    let mut store = Store::open(shared, &loaded).await?;
+async fn census(
+    roles: &RoleConnections,
+    loaded: &LoadedConfig,
+    now: Timestamp,
+) -> Result<Census, CountError> {
+    let mut store = Store::open(roles, loaded).await?;
     let (queues, is_cut) = store.count().await?;
     let mut moves = loaded.file.moves.iter();
     let is_moving = moves
@@ -118,10 +138,11 @@ async fn census(shared: &AgentState) -> Result<Census, CountError> {
         is_moving.then(|| {
             "jobs are moving to this server, and those on the old one are not counted".to_owned()
         }),
-        is_cut.then(|| format!("only {MAX_QUEUES} queues are counted")),
+        is_cut.then(|| CountError::TooMany.to_string()),
     ];
     Ok(Census {
-        queues: backlog::judge(&queues, loaded.file.app.framework, shared.time()),
+        queues: backlog::judge(&queues, loaded.file.app.framework, now),
+        is_cut,
         problem: problems.into_iter().flatten().next(),
     })
 }
@@ -129,20 +150,32 @@ async fn census(shared: &AgentState) -> Result<Census, CountError> {
 /// Queues of the app on their server.
 struct Store<'a> {
     queues: &'a Queues,
+    guard: Option<&'a Guard>,
     connection: Connection,
 }
 
 impl<'a> Store<'a> {
-    async fn open(shared: &AgentState, loaded: &'a LoadedConfig) -> Result<Self, CountError> {
+    async fn open(roles: &RoleConnections, loaded: &'a LoadedConfig) -> Result<Self, CountError> {
         let queues = loaded.file.queues.as_ref().ok_or(CountError::NotWatched)?;
         let role = &queues.role;
         let server = loaded
             .servers
             .get(role)
             .ok_or_else(|| CountError::NoServer(role.clone()))?;
-        let connection = shared.roles.connection(role, server).await;
+        let connection = roles.connection(role, server).await;
         let connection = connection.map_err(|error| CountError::Redis(role.clone(), error))?;
-        Ok(Self { queues, connection })
+        Ok(Self {
+            queues,
+            guard: loaded.file.guard.as_ref(),
+            connection,
+        })
+    }
+
+    /// Returns the limits for a queue of native schedules, if it has its own.
+    fn native_history(&self, queue: &str) -> Option<History> {
+        self.guard
+            .filter(|guard| queue.ends_with(&guard.queue))?
+            .history
     }
 
     /// Returns the key of the hash with the names. A move of the role leaves it behind, like all keys of agents.
@@ -172,6 +205,10 @@ impl<'a> Store<'a> {
             .into_iter()
             .zip(counted)
             .map(|((name, note), counted)| Queue {
+                kept_failures: self
+                    .native_history(&name)
+                    .or(self.queues.history)
+                    .and_then(|kept| kept.failed),
                 name,
                 note: serde_json::from_str::<Note>(&note).unwrap_or_default(),
                 counted,

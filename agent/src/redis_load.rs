@@ -10,23 +10,17 @@ mod servers;
 mod trend;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::redis_load::{RedisLoad, ServerLoad};
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 
 use self::advice::{Advisor, App};
 use self::memory::Estimate;
 use self::servers::Reading;
-use crate::leader::leader_task::run_while_leading;
+use crate::duty::{Duty, Next, Report, Reports, Round};
 use crate::redis::role_connections::RoleConnections;
-use crate::state::AgentState;
-
-/// Interval between two rounds.
-const INTERVAL: Duration = Duration::from_secs(15);
 
 /// What the leader remembers of a server.
 #[derive(Debug, Default)]
@@ -35,45 +29,55 @@ struct Watched {
     memory: Option<Estimate>,
 }
 
-/// Watches the servers while this agent leads, until `stop`.
-pub async fn watch_load(shared: Arc<AgentState>, stop: CancellationToken) {
-    let over = || shared.show_load(Vec::new(), Vec::new());
-    run_while_leading(Arc::clone(&shared), stop, |_, _| watch(&shared), over).await;
+/// Duty that watches the servers.
+pub(crate) struct LoadWatch {
+    /// Source of the counts of the queues.
+    reports: Reports,
+    started: Instant,
 }
 
-async fn watch(shared: &AgentState) {
-    // A pod with a shut gate leads only for a moment.
-    let _ = shared.gate.subscribe().wait_for(|is_open| *is_open).await;
-    // With connections of its own, a sample delays neither a renewal nor a run.
-    let (connections, started) = (RoleConnections::default(), Instant::now());
-    let (mut known, mut config) = (BTreeMap::<_, Watched>::new(), shared.config.clone());
-    loop {
-        let loaded = config.borrow_and_update().loaded.clone();
-        let (mut loads, mut problems) = (Vec::new(), Vec::new());
-        let mut before = std::mem::take(&mut known);
-        if let Some(loaded) = &loaded
-            && let Some(settings) = &loaded.file.redis_load
-        {
-            let readings = servers::read(loaded, settings, &connections).await;
-            let app = App::new(loaded, &shared.shown_queues().unwrap_or_default());
-            let now = started.elapsed();
-            for reading in readings {
-                // After a role has moved, the past of its server says nothing about the present.
-                let key = (reading.name.clone(), reading.roles.clone());
-                let mut watched = before.remove(&key).unwrap_or_default();
-                let (load, warnings) = watched.update(reading, settings, &app, now).await;
-                known.insert(key, watched);
-                loads.push(load);
-                problems.extend(warnings);
-            }
-        } else {
-            connections.retain(|_| false);
+impl LoadWatch {
+    pub(crate) fn new(reports: Reports) -> Self {
+        let started = Instant::now();
+        Self { reports, started }
+    }
+}
+
+/// Servers that a leader watches.
+#[derive(Default)]
+pub(crate) struct Servers {
+    /// With connections of its own, a sample delays neither a renewal nor a run.
+    connections: RoleConnections,
+    /// After a role has moved, the past of its server says nothing about the present. So the key has the roles too.
+    known: BTreeMap<(String, Vec<String>), Watched>,
+}
+
+impl Duty for LoadWatch {
+    const NAME: &str = "redis-load";
+    const INTERVAL: Duration = Duration::from_secs(15);
+    type TermState = Servers;
+
+    async fn round(&mut self, servers: &mut Self::TermState, round: Round<'_>) -> Report {
+        let Some(settings) = &round.loaded.file.redis_load else {
+            *servers = Servers::default();
+            return Next::AfterEdit.into();
+        };
+        let (mut before, mut report) = (std::mem::take(&mut servers.known), Report::default());
+        let readings = servers::read(round.loaded, settings, &servers.connections).await;
+        let queues = self.reports.merged().queues.unwrap_or_default();
+        let (app, now) = (App::new(round.loaded, &queues), self.started.elapsed());
+        for reading in readings {
+            let key = (
+                reading.name.clone(),
+                reading.roles.iter().cloned().collect(),
+            );
+            let mut watched = before.remove(&key).unwrap_or_default();
+            let (load, warnings) = watched.update(reading, settings, &app, now).await;
+            servers.known.insert(key, watched);
+            report.redis_servers.push(load);
+            report.more_problems.extend(warnings);
         }
-        shared.show_load(loads, problems);
-        tokio::select! {
-            Ok(()) = config.changed() => {}
-            () = tokio::time::sleep(INTERVAL) => {}
-        }
+        report
     }
 }
 

@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use self::connections::Client;
 pub(crate) use self::connections::serve;
 use self::long_answer::long_answer;
+use crate::queues::{QueueCache, report};
 use crate::state::AgentState;
 
 /// Limits the reads of the history, which load the masters.
@@ -64,7 +65,10 @@ pub async fn serve_status(listener: TcpListener, shared: Arc<AgentState>, stop: 
         .route("/status", get(status))
         .route("/leader", get(leader))
         .route("/history/{*name}", get(history))
-        .route("/queues", get(queues))
+        .route(
+            "/queues",
+            get(queues).layer(Extension(Arc::<QueueCache>::default())),
+        )
         .route("/metrics", get(metrics))
         .with_state(shared);
     serve(listener, router, stop).await;
@@ -91,7 +95,7 @@ fn not_ready(status: &AgentStatus) -> String {
 }
 
 async fn leader(State(shared): State<Arc<AgentState>>) -> Response {
-    match shared.leading_token() {
+    match shared.leadership().token() {
         Some(token) => format!("{token}\n").into_response(),
         None => (StatusCode::SERVICE_UNAVAILABLE, "this pod does not lead\n").into_response(),
     }
@@ -137,6 +141,7 @@ async fn history(
 async fn queues(
     State(shared): State<Arc<AgentState>>,
     Extension(client): Extension<Client>,
+    Extension(cache): Extension<Arc<QueueCache>>,
     RawQuery(query): RawQuery,
 ) -> Response {
     let (mut names, mut by_tenant) = (Vec::new(), false);
@@ -151,7 +156,8 @@ async fn queues(
             }
         }
     }
-    match crate::queues::report(&shared, &names, by_tenant).await {
+    let counted = cache.count(&shared.roles, shared.loaded(), shared.time());
+    match report(counted.await, &names, by_tenant) {
         Ok(report) => {
             long_answer(client, "application/json", || {
                 serde_json::to_string(&report)

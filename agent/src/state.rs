@@ -6,18 +6,15 @@ mod status;
 mod step_down;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
-use cabloy_crds::agent_status::{
-    AppStatus, AwaitedPod, GuardStatus, Problem, ReceiverStatus, StartupStatus,
-};
+use cabloy_crds::agent_status::{AppStatus, AwaitedPod, Problem, StartupStatus};
 use cabloy_crds::history::Row;
-use cabloy_crds::queue_report::QueueCounts;
-use cabloy_crds::redis_load::ServerLoad;
 use cabloy_crds::role_move::{RoleMove, RoleMoveProgress};
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::core::Core;
 use jiff::Timestamp;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -28,10 +25,10 @@ use crate::app::signing::SigningKeys;
 use crate::clock::{Clock, Instant, SystemClock, steady_time};
 use crate::config::files::LoadedConfig;
 use crate::config::reload::ConfigState;
+use crate::duty::{Leadership, Reports};
 use crate::election::ledger::Ledger;
-use crate::election::{Candidacy, Elector, Role};
+use crate::election::{Candidacy, Elector};
 use crate::history::HistoryLog;
-use crate::queues::QueueCache;
 use crate::redis::role_connections::RoleConnections;
 use crate::targets::dispatch::{CallLimit, Transports};
 use crate::telemetry::metrics::{Metrics, Snapshot};
@@ -83,15 +80,15 @@ pub struct AgentState {
     /// Elector. `None` until the configuration names masters.
     pub elector: watch::Sender<Option<Elector>>,
     /// Connections to the Redis servers of the app's roles.
-    pub roles: RoleConnections,
+    pub roles: Arc<RoleConnections>,
     /// Idle connections to the app.
     connections: Arc<ConnectionPool>,
     /// Limit of simultaneous calls to the app.
     app_limit: CallLimit,
     /// Limit of simultaneous calls through Redis.
     redis_limit: CallLimit,
-    /// Last counts of the app's queues.
-    pub queues: QueueCache,
+    /// Last report of each duty of a leader.
+    pub(crate) duties: Reports,
     /// Messages of the engine for runners.
     pub to_runners: Mailbox<Envelope>,
     /// Messages of runners for the engine.
@@ -115,21 +112,8 @@ struct StatusBoard {
     /// Awaited pods by startup task.
     awaits: BTreeMap<String, BTreeSet<AwaitedPod>>,
     failures: FailureStreak,
-    guard: Option<GuardStatus>,
-    /// Reason why native schedules are not guarded.
-    guard_problem: Option<Problem>,
-    /// Reason why native schedules cannot be taken over.
-    takeover_problem: Option<Problem>,
     /// Reason why worker processes of the app may take no jobs.
     warm_up_problem: Option<Problem>,
-    /// Queues of the app, while this agent leads and can count them.
-    queues: Option<Vec<QueueCounts>>,
-    queue_problems: Vec<Problem>,
-    /// Redis servers of all roles, while this agent leads.
-    redis_servers: Vec<ServerLoad>,
-    load_problems: Vec<Problem>,
-    /// Receivers of messages, while this agent leads.
-    receivers: Vec<ReceiverStatus>,
     /// Moves that this agent carries out, by role and ID.
     moves: BTreeMap<(String, u64), RoleMoveProgress>,
 }
@@ -168,11 +152,11 @@ impl AgentState {
             startup_runs: watch::Sender::default(),
             finished_startups: watch::Sender::default(),
             elector: watch::Sender::default(),
-            roles: RoleConnections::default(),
+            roles: Arc::default(),
             connections: Arc::default(),
             app_limit: CallLimit::default(),
             redis_limit: CallLimit::default(),
-            queues: QueueCache::default(),
+            duties: Reports::default(),
             to_runners: Mailbox::new(),
             to_engine: Mailbox::new(),
             history,
@@ -307,7 +291,7 @@ impl AgentState {
     }
 
     fn calls(&self) -> MutexGuard<'_, BTreeMap<String, CancellationToken>> {
-        self.calls.lock().unwrap_or_else(PoisonError::into_inner)
+        self.calls.lock()
     }
 
     /// Records that startup tasks are done.
@@ -323,18 +307,6 @@ impl AgentState {
     pub fn show_term(&self, term: Option<ShownTerm>) {
         self.board().term = term;
         self.traces.end_term();
-    }
-
-    /// Shows why native schedules are not taken over. `None` means no problem.
-    pub fn set_takeover_problem(&self, problem: Option<Problem>) {
-        self.board().takeover_problem = problem;
-    }
-
-    /// Shows the status of the guard, or why native schedules are not guarded.
-    pub fn show_guard(&self, status: Option<GuardStatus>, problem: Option<Problem>) {
-        let mut board = self.board();
-        board.guard = status;
-        board.guard_problem = problem;
     }
 
     /// Shows the pods whose attempts block the startup task `id`.
@@ -355,29 +327,6 @@ impl AgentState {
     /// Shows why worker processes of the app may take no jobs. `None` means no problem.
     pub fn set_warm_up_problem(&self, problem: Option<Problem>) {
         self.board().warm_up_problem = problem;
-    }
-
-    /// Shows the queues of the app, and their problems.
-    pub fn show_queues(&self, queues: Option<Vec<QueueCounts>>, problems: Vec<Problem>) {
-        let mut board = self.board();
-        (board.queues, board.queue_problems) = (queues, problems);
-    }
-
-    /// Returns the queues of the app, while this agent leads and can count them.
-    #[must_use]
-    pub fn shown_queues(&self) -> Option<Vec<QueueCounts>> {
-        self.board().queues.clone()
-    }
-
-    /// Shows the load of the Redis servers, and the advice.
-    pub fn show_load(&self, servers: Vec<ServerLoad>, problems: Vec<Problem>) {
-        let mut board = self.board();
-        (board.redis_servers, board.load_problems) = (servers, problems);
-    }
-
-    /// Shows the last delivery to each receiver of messages.
-    pub fn show_receivers(&self, receivers: Vec<ReceiverStatus>) {
-        self.board().receivers = receivers;
     }
 
     /// Adds a row to the history of a startup task that this agent has run.
@@ -404,8 +353,7 @@ impl AgentState {
     }
 
     fn board(&self) -> MutexGuard<'_, StatusBoard> {
-        // Only plain writes happen under the lock, so a panic cannot leave an inconsistent state.
-        self.board.lock().unwrap_or_else(PoisonError::into_inner)
+        self.board.lock()
     }
 
     /// Returns the answer of `/readyz`: whether the gate is open. It never depends on Redis or on the leader.
@@ -414,13 +362,12 @@ impl AgentState {
         *self.gate.borrow()
     }
 
-    /// Returns the fencing token if this agent holds a valid lease and its pod is ready.
-    #[must_use]
-    pub fn leading_token(&self) -> Option<u64> {
-        let elector = self.elector().filter(|_| self.is_ready())?;
-        match &*elector.watch().borrow() {
-            Role::Leader(term) if term.may_claim() => Some(term.token()),
-            Role::Leader(_) | Role::Follower { .. } => None,
+    /// Returns a view of whether this agent leads.
+    pub(crate) fn leadership(&self) -> Leadership {
+        Leadership {
+            config: self.config.clone(),
+            elector: self.elector.subscribe(),
+            gate: self.gate.subscribe(),
         }
     }
 
@@ -428,12 +375,7 @@ impl AgentState {
     #[must_use]
     pub fn is_running_schedules(&self) -> bool {
         let term = self.board().term.clone();
-        term.is_some_and(|it| {
-            it.engine
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .runs_schedules()
-        })
+        term.is_some_and(|it| it.engine.lock().runs_schedules())
     }
 
     /// Returns the text of `/metrics`.
@@ -444,24 +386,17 @@ impl AgentState {
         let status = self.elector().map(|it| it.status()).unwrap_or_default();
         let (applied, rejected) = (self.config.borrow().applied, self.config.borrow().rejected);
         let schedules = self.judged_schedules().into_iter();
-        let receivers = self.board().receivers.clone();
-        let queues = self.shown_queues().unwrap_or_default();
-        let redis_servers = self.board().redis_servers.clone();
+        let duties = self.duties.merged();
         let (term, now) = (self.board().term.clone(), self.time());
-        let runners = term.map(|it| {
-            it.engine
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .runners(now)
-        });
+        let runners = term.map(|it| it.engine.lock().runners(now));
         self.metrics.encode(&Snapshot {
             runners: runners.unwrap_or_default(),
-            queues,
-            redis_servers,
+            queues: duties.queues.unwrap_or_default().to_vec(),
+            redis_servers: duties.redis_servers,
             schedules: schedules
                 .map(|(it, is)| (it.name, is, it.last_success))
                 .collect(),
-            receivers,
+            receivers: duties.receivers,
             leading: status.leading,
             token: status.promised,
             lease: status.lease_remaining.unwrap_or_default().as_secs_f64(),

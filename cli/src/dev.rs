@@ -134,7 +134,7 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
     let dashboard = Dashboard::bind(source, args.dashboard).await?;
     anstream::println!(
         "{name}   {}, {}   lock: {}",
-        count(session.file().schedules.len(), "schedule"),
+        count(session.cluster().spec.schedules.len(), "schedule"),
         count(session.file().startups.len(), "startup task"),
         args.redis.as_ref().map_or("in memory", |_| "in Redis"),
     );

@@ -65,22 +65,23 @@ pub async fn run(args: HistoryArgs) -> Result<(), Failure> {
     } else {
         find("schedule", names.iter().map(|it| (it.as_str(), ())), &name)
     };
-    let read = match app.shards(&name) {
-        Ok(shards) if shards.len() > 1 => of_shards(&cluster, &app, &shards).await,
-        _ => cluster.history(&app, &name).await,
-    };
+    let read = cluster.history(&app, &name).await;
     // A schedule that was renamed or removed keeps its history.
     if !read.as_ref().is_ok_and(|it| !it.rows.is_empty()) {
         known?;
     }
-    let mut history = match read {
-        Err(why) if app.ignored("history").is_none() => {
-            return Err(Failure::Cluster(format!(
-                "the history cannot be read: {why}"
-            )));
-        }
-        read => complete(&app, &name, read),
+    let completed = |name: &str, read| match read {
+        Err(why) if app.ignored("history").is_none() => Err(Failure::Cluster(format!(
+            "the history cannot be read: {why}"
+        ))),
+        read => Ok(complete(&app, name, read)),
     };
+    let mut history = completed(&name, read)?;
+    for Schedule { name: shard, .. } in app.shards(&name).unwrap_or_default() {
+        if *shard != name {
+            history.add_shard(shard, completed(shard, cluster.history(&app, shard).await)?);
+        }
+    }
     history
         .rows
         .retain(|it| since <= Some(it.end) && (!failed || it.result.is_failure()));
@@ -92,25 +93,6 @@ pub async fn run(args: HistoryArgs) -> Result<(), Failure> {
         eprintln!("warning: runs may be missing: {}", text::harmless(&problem));
     }
     Ok(())
-}
-
-/// Returns the rows of all shards in one history.
-async fn of_shards(cluster: &Cluster, app: &App, shards: &[&Schedule]) -> Result<History, String> {
-    let mut all = History::default();
-    for Schedule { name, .. } in shards {
-        let read = match cluster.history(app, name).await {
-            Err(why) if app.ignored("history").is_none() => return Err(why),
-            read => read,
-        };
-        let History { rows, problem } = complete(app, name, read);
-        all.rows.extend(rows.into_iter().map(|row| Row {
-            shard: Some(name.clone()),
-            ..row
-        }));
-        all.problem = all.problem.or(problem);
-    }
-    all.rows.sort_by_key(|row| std::cmp::Reverse(row.end));
-    Ok(all)
 }
 
 /// Adds what the leader knows to the history that an agent has given, or has not.
@@ -168,8 +150,8 @@ fn table(rows: &[Row], zone: &TimeZone) -> String {
     ];
     let mut lines = vec![titles.map(str::to_owned).to_vec()];
     lines.extend(rows.iter().map(|it| cells(it, zone)));
-    if rows[0].shard.is_some() {
-        let shards = rows.iter().filter_map(|it| it.shard.as_deref());
+    if rows.iter().any(|row| row.shard.is_some()) {
+        let shards = rows.iter().map(|row| row.shard.as_deref().unwrap_or("-"));
         for (line, shard) in lines.iter_mut().zip(std::iter::once("SHARD").chain(shards)) {
             line.insert(1, shard.to_owned());
         }

@@ -1,169 +1,48 @@
 //! Says a cron expression in words.
 
 use cabloy_crds::cron::{self, Fields, SpecialDay};
+use cabloy_crds::texts::Texts;
 
 /// Maximum number of times of day that are listed.
 const MAX_TIMES: usize = 6;
 
-/// Phrases of one language. `{}` stands for a value.
-pub struct Phrases {
-    /// Whether the largest unit comes first.
-    is_descending: bool,
-    between_parts: &'static str,
-    between_items: &'static str,
-    between_days: &'static str,
-    to: &'static str,
-    at: &'static str,
-    /// For seconds and minutes: each one, a step, and a list.
-    units: [[&'static str; 3]; 2],
-    each_hour: &'static str,
-    hours: &'static str,
-    each_day: &'static str,
-    days: &'static str,
-    on: &'static str,
-    last: &'static str,
-    last_weekday: &'static str,
-    nearest: &'static str,
-    /// The first to the fifth, and the last.
-    positions: [&'static str; 6],
-    weekdays: [&'static str; 7],
-    in_months: &'static str,
-    months: [&'static str; 12],
-    workdays: &'static str,
-}
-
-pub static EN: Phrases = Phrases {
-    is_descending: false,
-    between_parts: ", ",
-    between_items: " and ",
-    between_days: " and also ",
-    to: " to ",
-    at: "at {}",
-    units: [
-        ["every second", "every {} seconds", "at second {}"],
-        ["every minute", "every {} minutes", "at minute {}"],
-    ],
-    each_hour: "every hour",
-    hours: "in hour {}",
-    each_day: "every day",
-    days: "on day {} of the month",
-    on: "on {}",
-    last: "on the last day of the month",
-    last_weekday: "on the last weekday of the month",
-    nearest: "on the weekday nearest to day {}",
-    positions: [
-        "on the first {}",
-        "on the second {}",
-        "on the third {}",
-        "on the fourth {}",
-        "on the fifth {}",
-        "on the last {}",
-    ],
-    weekdays: [
-        "Sunday",
-        "Monday",
-        "Tuesday",
-        "Wednesday",
-        "Thursday",
-        "Friday",
-        "Saturday",
-    ],
-    in_months: "in {}",
-    months: [
-        "January",
-        "February",
-        "March",
-        "April",
-        "May",
-        "June",
-        "July",
-        "August",
-        "September",
-        "October",
-        "November",
-        "December",
-    ],
-    workdays: "only on working days",
-};
-
-pub static ZH: Phrases = Phrases {
-    is_descending: true,
-    between_parts: "，",
-    between_items: "、",
-    between_days: "以及",
-    to: "至",
-    at: "{}",
-    units: [
-        ["每秒", "每 {} 秒", "第 {} 秒"],
-        ["每分钟", "每 {} 分钟", "第 {} 分"],
-    ],
-    each_hour: "每小时",
-    hours: "{} 时",
-    each_day: "每天",
-    days: "每月 {} 日",
-    on: "每{}",
-    last: "每月最后一天",
-    last_weekday: "每月最后一个非周末日",
-    nearest: "每月离 {} 日最近的非周末日",
-    positions: [
-        "每月第一个{}",
-        "每月第二个{}",
-        "每月第三个{}",
-        "每月第四个{}",
-        "每月第五个{}",
-        "每月最后一个{}",
-    ],
-    weekdays: ["周日", "周一", "周二", "周三", "周四", "周五", "周六"],
-    in_months: "仅{}",
-    months: [
-        "一月",
-        "二月",
-        "三月",
-        "四月",
-        "五月",
-        "六月",
-        "七月",
-        "八月",
-        "九月",
-        "十月",
-        "十一月",
-        "十二月",
-    ],
-    workdays: "仅工作日",
-};
-
 /// Returns a valid expression in words, such as `at 09:00, on Monday to Friday`.
-pub fn in_words(expression: &str, has_calendar: bool, phrases: &Phrases) -> Option<String> {
+pub fn in_words(expression: &str, has_calendar: bool, texts: &Texts) -> Option<String> {
+    let phrases = Phrases(texts);
     let fields = cron::parse(expression).ok()?.fields();
     let times = phrases.times(&fields);
     let days = phrases
         .days(&fields)
-        .or_else(|| (times.is_some() && !has_calendar).then(|| phrases.each_day.to_owned()));
+        .or_else(|| (times.is_some() && !has_calendar).then(|| texts.each_day.to_owned()));
     let mut parts = times.map_or_else(|| phrases.repeats(&fields), |times| vec![times]);
     parts.extend(days);
     if fields.months.len() < 12 {
         let months = phrases.list(&fields.months, |month| {
-            phrases.months[usize::from(month - 1)].to_owned()
+            texts.months[usize::from(month - 1)].to_owned()
         });
-        parts.push(phrases.in_months.replace("{}", &months));
+        parts.push(texts.in_months.replace("{}", &months));
     }
-    if phrases.is_descending {
+    if texts.is_descending {
         parts.reverse();
     }
-    parts.extend(has_calendar.then(|| phrases.workdays.to_owned()));
-    Some(parts.join(phrases.between_parts))
+    parts.extend(has_calendar.then(|| texts.workdays.to_owned()));
+    Some(parts.join(texts.between_parts))
 }
 
-impl Phrases {
+struct Phrases<'a>(&'a Texts);
+
+impl Phrases<'_> {
     /// Lists values, with ranges for three or more in a row.
     fn list(&self, values: &[u16], name: impl Fn(u16) -> String) -> String {
         let items = values
             .chunk_by(|one, next| one + 1 == *next)
             .flat_map(|run| match run {
-                [first, _, .., last] => vec![format!("{}{}{}", name(*first), self.to, name(*last))],
+                [first, _, .., last] => {
+                    vec![format!("{}{}{}", name(*first), self.0.to, name(*last))]
+                }
                 few => few.iter().copied().map(&name).collect(),
             });
-        items.collect::<Vec<_>>().join(self.between_items)
+        items.collect::<Vec<_>>().join(self.0.between_items)
     }
 
     fn numbers(&self, phrase: &str, values: &[u16]) -> String {
@@ -188,7 +67,8 @@ impl Phrases {
             .take(MAX_TIMES + 1)
             .map(|(hour, minute)| format!("{hour:02}:{minute:02}{second}"))
             .collect();
-        (times.len() <= MAX_TIMES).then(|| self.at.replace("{}", &times.join(self.between_items)))
+        (times.len() <= MAX_TIMES)
+            .then(|| self.0.at.replace("{}", &times.join(self.0.between_items)))
     }
 
     /// Describes seconds, minutes and hours one after the other.
@@ -197,7 +77,7 @@ impl Phrases {
         // After "every 5 seconds", "every minute" says nothing.
         let mut repeats = false;
         for (index, values) in [&fields.seconds, &fields.minutes].into_iter().enumerate() {
-            let [each, every, listed] = self.units[index];
+            let [each, every, listed] = self.0.units[index];
             let step = values.get(1).copied().filter(|step| {
                 60 % step == 0 && values.iter().copied().eq((0..60).step_by((*step).into()))
             });
@@ -213,35 +93,36 @@ impl Phrases {
         }
         match fields.hours.len() {
             24 if repeats => {}
-            24 => parts.push(self.each_hour.to_owned()),
-            _ => parts.push(self.numbers(self.hours, &fields.hours)),
+            24 => parts.push(self.0.each_hour.to_owned()),
+            _ => parts.push(self.numbers(self.0.hours, &fields.hours)),
         }
         parts
     }
 
     fn days(&self, fields: &Fields) -> Option<String> {
-        let weekday = |day: u16| self.weekdays[usize::from(day % 7)].to_owned();
+        let weekday = |day: u16| self.0.weekdays[usize::from(day % 7)].to_owned();
         let days = fields.days.iter().filter(|it| !it.is_empty());
         let weekdays = fields.weekdays.iter().filter(|it| !it.is_empty());
         let special = fields.special_days.iter().map(|day| match *day {
-            SpecialDay::Last => self.last.to_owned(),
-            SpecialDay::LastWeekday => self.last_weekday.to_owned(),
-            SpecialDay::Nearest(day) => self.numbers(self.nearest, &[day]),
-            SpecialDay::LastOf(day) => self.positions[5].replace("{}", &weekday(day)),
+            SpecialDay::Last => self.0.last.to_owned(),
+            SpecialDay::LastWeekday => self.0.last_weekday.to_owned(),
+            SpecialDay::Nearest(day) => self.numbers(self.0.nearest, &[day]),
+            SpecialDay::LastOf(day) => self.0.positions[5].replace("{}", &weekday(day)),
             SpecialDay::Nth(position, day) => {
-                self.positions[usize::from(position.clamp(1, 5) - 1)].replace("{}", &weekday(day))
+                self.0.positions[usize::from(position.clamp(1, 5) - 1)].replace("{}", &weekday(day))
             }
         });
-        let days = days.map(|days| self.numbers(self.days, days));
-        let weekdays = weekdays.map(|days| self.on.replace("{}", &self.list(days, weekday)));
+        let days = days.map(|days| self.numbers(self.0.days, days));
+        let weekdays = weekdays.map(|days| self.0.on.replace("{}", &self.list(days, weekday)));
         let all: Vec<_> = days.chain(weekdays).chain(special).collect();
-        (!all.is_empty()).then(|| all.join(self.between_days))
+        (!all.is_empty()).then(|| all.join(self.0.between_days))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cabloy_crds::texts::{EN, ZH};
 
     #[test]
     fn expressions_are_said_in_both_languages() {

@@ -30,7 +30,7 @@ use crate::{
     app::validated,
     cluster::{Cluster, ClusterArgs, failure, with_spec},
     failure::Failure,
-    in_words::{self, in_words},
+    in_words::in_words,
     manifest::{self, Manifest},
     schedule::next_ticks,
     spec_diff::differences,
@@ -281,7 +281,7 @@ fn coming(schedule: &Schedule, now: Timestamp) -> String {
         ticks.join(", ")
     };
     let words = match (&schedule.cron, schedule.every_ms) {
-        (Some(cron), _) => in_words(cron, schedule.workdays.is_some(), &in_words::EN),
+        (Some(cron), _) => in_words(cron, schedule.workdays.is_some(), &cabloy_crds::texts::EN),
         (None, every) => {
             every.map(|it| format!("every {}", cabloy_crds::duration::Duration::from_millis(it)))
         }

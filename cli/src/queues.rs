@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-use cabloy_crds::queue_report::{QueueCounts, QueueReport};
+use cabloy_crds::queue_report::{QueueCounts, QueueLimit, QueueReport};
+use cabloy_crds::texts::{EN, Texts};
 use clap::Args;
 use jiff::{SignedDuration, Timestamp};
 
@@ -65,6 +66,24 @@ pub fn oldest(queue: &QueueCounts) -> String {
     )
 }
 
+/// Returns the number of failures of the last hour, with `+` if some may have been removed.
+pub fn failed(queue: &QueueCounts) -> String {
+    number(queue.failed_last_hour) + if queue.more_failed { "+" } else { "" }
+}
+
+/// Returns what holds jobs back, other than a lack of workers.
+pub fn limits(queue: &QueueCounts, texts: &Texts) -> Vec<String> {
+    let mut notes = Vec::from_iter(queue.limit.map(|limit| match limit {
+        QueueLimit::RateLimit => texts.rate_limit.to_owned(),
+        QueueLimit::PossibleRateLimit => texts.possible_rate_limit.to_owned(),
+        QueueLimit::Concurrency => texts.concurrency_limit.to_owned(),
+    }));
+    if queue.waiting_children > 0 {
+        notes.push([texts.parents_wait, &number(queue.waiting_children)].join(texts.colon));
+    }
+    notes
+}
+
 fn table(report: &QueueReport, now: Timestamp) -> String {
     let titles = [
         "QUEUE",
@@ -92,6 +111,7 @@ fn table(report: &QueueReport, now: Timestamp) -> String {
             it.paused.then(|| "paused".to_owned()),
             it.serial
                 .then(|| "one at a time: more pods do not help".to_owned()),
+            Some(limits(it, &EN).join("; ").to_lowercase()).filter(|note| !note.is_empty()),
         ];
         if let Some(failure) = &it.last_failure {
             let _ = writeln!(
@@ -102,15 +122,8 @@ fn table(report: &QueueReport, now: Timestamp) -> String {
             );
         }
         let mut row = vec![name, number(it.waiting), oldest(it)];
-        row.extend(
-            [
-                it.active,
-                it.delayed,
-                it.failed_last_hour,
-                it.completed + it.failed,
-            ]
-            .map(number),
-        );
+        row.extend([number(it.active), number(it.delayed), failed(it)]);
+        row.push(number(it.completed + it.failed));
         row.push(notes.into_iter().flatten().collect::<Vec<_>>().join("; "));
         rows.push(row);
     }

@@ -11,6 +11,7 @@ use cabloy_crds::{
     one_line::one_line,
     problem::ProblemKind,
     resource::{self, Target},
+    schedule_view::Judged,
 };
 use cabloy_engine::schedule::Timetable;
 use jiff::Timestamp;
@@ -109,6 +110,16 @@ pub struct Sources<'a> {
     pub report: Option<&'a ScheduleStatus>,
     pub stored: Option<&'a resource::ScheduleStatus>,
     pub has_pod: bool,
+}
+
+impl Judged for Schedule {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn health(&self) -> Health {
+        self.judgement.health
+    }
 }
 
 impl Schedule {

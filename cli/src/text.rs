@@ -2,6 +2,7 @@
 
 use std::{fmt::Write as _, io::Write as _, time::Duration};
 
+use cabloy_crds::schedule_view::ScheduleView;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     agent_status::{MAX_RESULTS, ReceiverStatus, StartupState, Verdict},
@@ -323,30 +324,23 @@ fn schedules(schedules: &[Schedule], now: Timestamp) -> String {
     let last = format!("LAST {MAX_RESULTS}");
     let titles = ["SCHEDULE", "RUNS", "LAST", "RESULT", "NEXT", &last];
     let mut rows = vec![titles.map(str::to_owned).to_vec()];
-    let groups = schedules.chunk_by(|one, other| {
-        TaskId::parse(&one.name).name() == TaskId::parse(&other.name).name()
-    });
-    rows.extend(groups.filter_map(|shards| row_of_shards(shards, now)));
+    rows.extend(ScheduleView::all(schedules).map(|view| row_of_shards(&view, now)));
     table(&rows)
 }
 
 /// Returns one row for all shards of a schedule. It counts those that are ok, and shows the worst one.
-fn row_of_shards(shards: &[Schedule], now: Timestamp) -> Option<Vec<String>> {
-    let states = || shards.iter().map(|it| it.judgement.health);
-    let health = states().reduce(Health::with)?;
-    let worst = shards.iter().find(|it| it.judgement.health == health)?;
-    let mut cells = row(worst, now);
-    if shards.len() > 1 {
-        TaskId::parse(&worst.name).name().clone_into(&mut cells[0]);
-        let ok = states().filter(|it| *it == Health::Ok).count();
-        let open = shards.iter().filter(|it| it.is_open()).count();
-        cells[3] = match (health, open) {
+fn row_of_shards(view: &ScheduleView<'_, Schedule>, now: Timestamp) -> Vec<String> {
+    let mut cells = row(view.worst, now);
+    if let Some((ok, all)) = view.count(Health::Ok) {
+        view.name.clone_into(&mut cells[0]);
+        let open = view.shards.iter().filter(|it| it.is_open()).count();
+        cells[3] = match (view.worst.judgement.health, open) {
             (Health::Ok, 0) => format!("{ok}/{ok} ok"),
             (Health::Ok, _) => format!("{ok}/{ok} ok, {open} open"),
-            _ => format!("{ok}/{} ok, {}", shards.len(), cells[3]),
+            _ => format!("{ok}/{all} ok, {}", cells[3]),
         };
     }
-    Some(cells)
+    cells
 }
 
 /// Returns the output of `cabloy status NAME` for a schedule with shards.

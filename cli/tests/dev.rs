@@ -451,3 +451,31 @@ fn headers_history_cancel_and_messages_work_on_a_laptop() {
     silent.wait_for(&["no message is sent without --notify-dir"], 0);
     silent.wait_for(&["header A has no value: set CABLOY_SECRET_SHOP_JOBS_A"], 0);
 }
+
+#[test]
+fn an_edit_of_shards_keeps_pause_and_history_and_repeats_no_manual_run() {
+    let file = |shards: &str| {
+        let more = format!(
+            "    - {{name: payout, cron: '0 3 1 1 *', {shards} target: {{http: {{path: /payout}}}}}}
+    - {{name: settle, every: 1s, pauseOnFailure: true, {shards} target: {{http: {{path: /fail}}}}}}
+    - {{name: clock, every: 1s, {shards} target: {{http: {{path: /clock}}}}}}\n"
+        );
+        SHOP.replace("  startups:\n", &format!("{more}  startups:\n"))
+    };
+    let mut dev = Dev::with(&file(""), &["dev", "shop.yaml"]);
+    let _app = dev.start_app();
+    dev.wait_for(&["settle", "PAUSED"], 0);
+    writeln!(dev.input, "r payout").unwrap();
+    let mut seen = dev.wait_for(&["payout", "on request"], 0);
+
+    fs::write(dev.path("shop.yaml"), file("shards: 2,")).unwrap();
+    for _ in 0..4 {
+        seen = dev.wait_for(&["clock.1of2", "ok"], seen);
+    }
+    let log = dev.log();
+    for call in ["/payout?shard", "/fail?shard"] {
+        assert!(!log.contains(call), "{log}");
+    }
+    let page = Browser::open(&dev).get("/shop/schedules/payout");
+    assert!(page.contains("<small>by dev</small>"), "{page}");
+}

@@ -19,7 +19,7 @@ pub const TOLERANCE: SignedDuration = SignedDuration::from_secs(30);
 pub const STORED_AGE: SignedDuration = SignedDuration::from_secs(45);
 
 /// State of a schedule, as people see it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 pub enum Health {
     /// The last run succeeded.
     Ok,
@@ -46,13 +46,6 @@ pub enum Health {
 }
 
 impl Health {
-    /// Returns the state of a schedule with two shards in these states. It is ok only if both are.
-    #[must_use]
-    pub fn with(self, other: Self) -> Self {
-        // The other states are listed with the worst first.
-        std::cmp::min_by_key(self, other, |it| (*it == Self::Ok, *it))
-    }
-
     /// All states, with their name in the status and in metrics, and their words for people.
     const NAMES: [(Self, &'static str, &'static str); 11] = [
         (Self::Ok, "Ok", "ok"),
@@ -203,6 +196,15 @@ pub fn judge(evidence: Evidence<'_>, now: Timestamp) -> Judgement {
         (Some(report), stored) => by_report(name, report, stored.as_ref(), now),
         (None, Some(stored)) => by_stored(name, stored, now),
         (None, None) => not_reported(name),
+    }
+}
+
+/// Decides the state of a schedule by the leader's report alone.
+#[must_use]
+pub fn judge_own(report: &ScheduleStatus, now: Timestamp) -> Judgement {
+    match &report.requests {
+        Some(requests) if requests.suspended => Judgement::plain(Health::Suspended),
+        _ => by_report(&report.name, report, None, now),
     }
 }
 

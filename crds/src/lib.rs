@@ -12,7 +12,9 @@ mod model;
 mod reports;
 #[cfg(feature = "crd")]
 pub mod resource;
+pub mod schedule_view;
 mod syntax;
+pub mod texts;
 
 pub use files::{agent_config, format, master_sets};
 pub use model::{

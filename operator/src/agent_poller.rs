@@ -8,7 +8,7 @@ mod poll_queue;
 use std::{
     collections::BTreeMap,
     net::SocketAddr,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -24,6 +24,7 @@ use hyper::{Request, StatusCode, body::Bytes};
 use hyper_util::rt::TokioIo;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{ResourceExt as _, runtime::reflector::Store};
+use parking_lot::{Mutex, MutexGuard};
 use rand::RngExt as _;
 use tokio::{
     net::TcpStream,
@@ -74,8 +75,7 @@ pub struct AgentPoller {
 
 impl AgentPoller {
     fn queue(&self) -> MutexGuard<'_, PollQueue> {
-        // Release builds abort on panic, so the lock cannot be poisoned.
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 
     /// Returns the last results of the polled agents in `pods`, by UID of the pod.

@@ -2,12 +2,13 @@
 
 use std::{
     collections::{BTreeMap, HashSet},
-    sync::{Mutex, PoisonError, atomic::AtomicU64},
+    sync::atomic::AtomicU64,
     time::Duration,
 };
 
 use cabloy_plan::StoredCluster;
 use kube::ResourceExt as _;
+use parking_lot::Mutex;
 use prometheus_client::{
     encoding::{EncodeLabelSet, text::encode},
     metrics::{counter::Counter, family::Family, gauge::Gauge, histogram::Histogram},
@@ -130,7 +131,7 @@ impl Metrics {
 
     /// Records the numbers of all and of ready resources. `namespace` is `None` if the operator watches all namespaces.
     pub fn set_resource_counts(&self, namespace: Option<&str>, resources: usize, ready: usize) {
-        let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.counts.lock();
         counts.insert(namespace.map(str::to_owned), (resources, ready));
         let sum = |sum: (usize, usize), one: &(usize, usize)| (sum.0 + one.0, sum.1 + one.1);
         let (resources, ready) = counts.values().fold((0, 0), sum);
@@ -161,8 +162,8 @@ impl Metrics {
             })
         });
         let states: HashSet<_> = states.collect();
-        let shown = self.shown_states.lock();
-        let mut shown = shown.unwrap_or_else(PoisonError::into_inner);
+        let mut shown = self.shown_states.lock();
+
         let shown = shown.entry(namespace.map(str::to_owned)).or_default();
         for new in states.difference(shown) {
             self.states.get_or_create(new).set(1);

@@ -4,7 +4,6 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
-    sync::{Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
@@ -23,6 +22,7 @@ use kube::{
     Api, Client, Resource, ResourceExt as _,
     api::{ObjectMeta, PostParams},
 };
+use parking_lot::Mutex;
 use rand::Rng as _;
 use secrecy::{ExposeSecret as _, SecretString};
 
@@ -63,7 +63,7 @@ pub struct Attempts(Mutex<HashMap<String, (Instant, SecretOutcome)>>);
 impl Attempts {
     /// Returns the result of the last attempt, or `None` if another attempt is due.
     fn last(&self, uid: &str, need: Need, now: Instant) -> Option<SecretOutcome> {
-        let attempts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let attempts = self.0.lock();
         let Some((at, outcome)) = attempts.get(uid) else {
             return (need == Need::None).then_some(SecretOutcome::AlreadyExists);
         };
@@ -77,7 +77,7 @@ impl Attempts {
             SecretOutcome::Created => SecretOutcome::AlreadyExists,
             known => known.clone(),
         };
-        let mut attempts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut attempts = self.0.lock();
         attempts.insert(uid.to_owned(), (now, known));
     }
 }

@@ -1,6 +1,6 @@
 // Builds random queues on two servers through the public API of BullMQ, and checks them after the move from the first
-// server to the second one. agent/tests/it/moves/property.rs runs it, and writes a line when the move is done.
-//   node moves.mjs '{"seed": 1, "framework": "vona", "ports": [6379, 6380], "hasWorkers": false}'
+// server to the second one. agent/tests/it/moves/property.rs runs it, and writes its agent's port when the move is done.
+//   node moves.mjs '{"seed": 1, "major": 5, "ports": [6379, 6380], "hasWorkers": false}'
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
@@ -8,13 +8,14 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 
-const { seed, framework, ports: [OLD, NEW], hasWorkers } = JSON.parse(process.argv[2]);
+const { seed, major, ports: [OLD, NEW], hasWorkers } = JSON.parse(process.argv[2]);
 const require = createRequire(path.join(process.env.NODE_PATH, 'from-here.js'));
-const isV5 = framework === 'vona';
-const { FlowProducer, Queue, Worker } = (isV5 ? require : createRequire(require.resolve('egg-born-backend/package.json')))('bullmq');
+const isV5 = major >= 5;
+const { FlowProducer, Queue, Worker } = (isV5 ? require : createRequire(require.resolve('egg-born-backend/package.json')))(major === 6 ? 'bullmq-6' : 'bullmq');
 
 const PREFIX = 'bull_shop:queue';
 const NATIVE = isV5 ? '-||a-schedule.queue.schedule' : '-||a-base||schedule';
+const WAITING = { 2: ['wait', 'paused'], 5: ['wait', 'paused', 'prioritized'], 6: ['wait', 'prioritized'] }[major];
 const HOUR = 3600000;
 const TOKEN = 'builder';
 
@@ -127,7 +128,7 @@ async function work(queueName) {
 
 /** Returns the names of the jobs that wait, in the order in which workers take them. */
 async function order(queue) {
-  const lists = await Promise.all((isV5 ? ['wait', 'paused', 'prioritized'] : ['wait', 'paused']).map(list => queue.getJobs([list], 0, -1, true)));
+  const lists = await Promise.all(WAITING.map(list => queue.getJobs([list], 0, -1, true)));
   // BullMQ 2 has one list for all priorities. A child waits for its parent to move.
   const jobs = lists.flat().filter(it => it && expected.has(it.name) && !it.parentKey && !(it.opts.lifo || it.opts.delay));
   const byPriority = jobs.sort((one, other) => (one.opts.priority ?? 0) - (other.opts.priority ?? 0));
@@ -140,7 +141,7 @@ async function build() {
   await times(1 + below(3), async number => {
     const repeat = { name: `timer-${number}`, queueName: oneOf(names), isOften: below(3) > 0 };
     const timetable = repeat.isOften ? { every: 200 + below(300) } : { pattern: '0 3 1 1 *' };
-    const isScheduler = isV5 && below(3) > 0;
+    const isScheduler = major === 6 || isV5 && below(3) > 0;
     for (const queues of below(4) ? [old] : [old, fresh]) await addRepeat(queues[repeat.queueName], repeat.name, timetable, isScheduler);
     repeats.push(repeat);
   });
@@ -157,14 +158,14 @@ async function build() {
     const [queueName, opts] = [oneOf(names), oneOf(shared)()];
     twins.push([(await add(old, queueName, opts)).name, (await add(fresh, queueName, { ...opts, delay: HOUR })).name]);
   });
-  for (const name of names) if (below(4) === 0) paused.push(name);
+  for (const name of names) if (below(4) === 0 || major === 6 && name === names[0]) paused.push(name);
   for (const name of paused) await old[name].pause();
 
   for (const port of [OLD, NEW]) {
     for (const prefix of ['bull_shop2:queue', 'bull_shop:queue2']) {
       const other = new Queue(names[0], options(port, prefix));
       await other.add('other', {});
-      await other.add('other', {}, { repeat: { every: HOUR } });
+      await addRepeat(other, 'other', { every: HOUR }, major === 6);
       await other.close();
     }
   }
@@ -193,7 +194,53 @@ function startWorkers() {
   for (const name of names) new Worker(name, noted, { ...options(NEW), concurrency: 100 }).on('error', error => wrong.push(error.message));
 }
 
-async function check(orders) {
+/** Adds queues whose jobs a limit holds back. Returns them with the number of jobs that more workers could not exceed. */
+async function addLimitedQueues() {
+  const limits = [{ name: isV5 ? 'rate' : 'rate:colon', limiter: { max: 2, duration: HOUR }, backlog: isV5 ? 1 : 0 }];
+  if (isV5) limits.push({ name: 'global-rate', set: queue => queue.setGlobalRateLimit(2, HOUR), backlog: 1 });
+  if (isV5) limits.push({ name: 'concurrency', set: queue => queue.setGlobalConcurrency(2), backlog: 2, staysActive: true });
+  return Promise.all(limits.map(async ({ name, limiter, set, backlog, staysActive }) => {
+    const queue = new Queue(name, options(NEW));
+    await set?.(queue);
+    await times(6, () => queue.add('limited', {}));
+    let started = 0;
+    const run = async () => { started++; if (staysActive) await sleep(HOUR); };
+    new Worker(name, run, { ...options(NEW), limiter, concurrency: 6 });
+    await until(() => `two jobs of ${name}`, () => started === 2);
+    return { queue, backlog };
+  }));
+}
+
+/** Compares the agent's counts with those of BullMQ. Returns the failed jobs that trimming has left. */
+async function checkCountsAndTrimming(agentPort, failed) {
+  const isInOpenFlow = async it => it.parentKey || (await it.getDependenciesCount()).unprocessed > 0;
+  const limited = await addLimitedQueues();
+  let difference;
+  const compare = async () => {
+    const report = await (await fetch(`http://127.0.0.1:${agentPort}/queues?tenants=true`)).json();
+    for (const { queue, backlog } of [...limited, ...names.map(name => ({ queue: fresh[name] }))]) {
+      const ours = report.queues.find(row => (row.tenant ? `${row.tenant}||${row.name.replace('.', '||')}` : row.name) === queue.name);
+      const count = async types => new Set((await queue.getJobs(types)).filter(Boolean).map(it => it.id)).size;
+      // Due jobs count as waiting, although no worker has promoted them.
+      assert.deepEqual(
+        [queue.name, ours.waiting + ours.delayed, ours.active, ours.waitingChildren ?? 0, ours.failed, ours.paused],
+        [queue.name, await count([...WAITING, 'delayed']), await count(['active']), await count(['waiting-children']), await count(['failed']), await queue.isPaused()]);
+      assert.equal(ours.backlog, backlog ?? (ours.paused ? 0 : ours.waiting + ours.active), `the backlog of ${queue.name}`);
+      assert.equal(ours.moreFailed ?? false, ours.failed > 0);
+      for (const it of (await queue.getFailed()).slice(1)) assert.ok(await isInOpenFlow(it), `${it.name} is kept`);
+    }
+    return true;
+  };
+  await until(() => `equal counts: ${difference}`, () => compare().catch(error => { difference = error.message; return sleep(500); }));
+  const left = [];
+  for (const it of failed) {
+    if (await it.isFailed()) left.push(it);
+    else expected.get(it.name).runs = 0;
+  }
+  return left;
+}
+
+async function check(orders, agentPort) {
   const all = async types => (await Promise.all(names.map(name => fresh[name].getJobs(types)))).flat().filter(it => it && expected.has(it.name));
   const dropped = new Set(twins.map(([one]) => one));
   for (const [index, name] of names.entries()) {
@@ -202,11 +249,15 @@ async function check(orders) {
     const before = orders[index].filter(it => !dropped.has(it));
     assert.deepEqual((await order(fresh[name])).filter(it => before.includes(it)), before, `the order of ${name}`);
   }
-  assert.deepEqual(await fresh[NATIVE].getRepeatableJobs(), []);
-  const failed = await all(['failed']);
+  assert.deepEqual(await fresh[NATIVE][major === 6 ? 'getJobSchedulers' : 'getRepeatableJobs'](), []);
+  let failed = await all(['failed']);
   assert.deepEqual(failed.map(it => it.name).sort(), [...expected].filter(([, it]) => it.hasFailed).map(([name]) => name).sort());
 
-  if (!hasWorkers) startWorkers();
+  await tell({ moved: true });
+  if (!hasWorkers) {
+    failed = await checkCountsAndTrimming(agentPort, failed);
+    startWorkers();
+  }
   for (const name of paused) await fresh[name].resume();
   for (const it of failed) await it.retry();
   for (const it of await all(['delayed'])) if (it.opts.delay === HOUR || it.attemptsMade > 0) await it.promote();
@@ -233,8 +284,8 @@ try {
   const orders = await build();
   if (hasWorkers) startWorkers();
   await tell({ stay });
-  await once(process.stdin.on('end', () => process.exit(0)), 'data');
-  await tell(await check(orders));
+  const [agentPort] = await once(process.stdin.on('end', () => process.exit(0)), 'data');
+  await tell(await check(orders, Number(agentPort)));
 } catch (error) {
   const counts = await Promise.all(names.map(name => fresh[name].getJobCounts()));
   await tell({ error: `${error.stack.slice(0, 3000)} ${JSON.stringify({ counts, paused, wrong })}` });

@@ -30,6 +30,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work" $lint/tsconfig.files.json' EXIT
 
 node packaging/copy-version.mjs --check
+node $lint/import-circles.mjs crds/src plan/src operator/src redlock/src engine/src agent/src cli/src
 
 # The check for advisories needs the network.
 cargo deny --locked --log-level error check bans licenses sources

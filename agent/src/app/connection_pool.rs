@@ -3,13 +3,14 @@
 //! The app may close an idle connection just when the agent sends a request. The kernel then reports that the app has not
 //! read the request, and the caller uses another connection.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
@@ -53,7 +54,7 @@ struct IdleConnections {
 
 impl ConnectionPool {
     fn idle(&self) -> MutexGuard<'_, IdleConnections> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Returns an open connection to the port, if there is one.

@@ -1,4 +1,4 @@
--- Counts the jobs of queues of BullMQ 2 to 5. It only reads, so it also works on a full server. One queue is read at
+-- Counts the jobs of queues of BullMQ 2 to 6. It only reads, so it also works on a full server. One queue is read at
 -- one moment, so a job that changes its state is counted once.
 -- ARGV: the start of the keys of each queue. Returns one JSON object for each.
 local clock = redis.call('TIME')
@@ -26,6 +26,25 @@ local function due_at(root, id)
     local is_json, options = pcall(cjson.decode, job[2] or '{}')
     local delay = is_json and type(options) == 'table' and tonumber(options.delay) or 0
     return tonumber(job[1]) and tonumber(job[1]) + delay
+end
+
+--- Adds the limits that hold waiting jobs back. The key `limiter` counts the jobs of the present period.
+local function add_limits(queue, root)
+    local meta = read({}, 'HMGET', root .. 'meta', 'concurrency', 'max')
+    local concurrency, max = tonumber(meta[1]), tonumber(meta[2])
+    if concurrency and concurrency >= 0 and concurrency < queue.waiting + queue.active then
+        queue.concurrency, queue.limit = math.ceil(concurrency), 'Concurrency'
+    end
+    if read(0, 'EXISTS', root .. 'limiter') == 0 then
+        return
+    end
+    -- Redis lacks a maximum that only the workers have. They have reached it if they leave all jobs waiting.
+    local started = max and tonumber(redis.pcall('GET', root .. 'limiter'))
+    if started and started >= max or not started and queue.active == 0 then
+        queue.limit = 'RateLimit'
+    elseif not started then
+        queue.limit = queue.limit or 'PossibleRateLimit'
+    end
 end
 
 local function count(root)
@@ -67,6 +86,10 @@ local function count(root)
     -- The job of a dead worker stays active, but its lock expires.
     local newest = queue.active > 0 and read(false, 'LINDEX', root .. 'active', 0)
     queue.hasWorker = newest and read(0, 'EXISTS', root .. newest .. ':lock') == 1
+    if queue.waiting > 0 and not queue.paused then
+        add_limits(queue, root)
+    end
+    queue.waitingChildren = read(0, 'ZCARD', root .. 'waiting-children')
     queue.completed = read(0, 'ZCARD', root .. 'completed')
     queue.failed = read(0, 'ZCARD', root .. 'failed')
     queue.failedLastHour = queue.failed > 0 and read(0, 'ZCOUNT', root .. 'failed', whole(now - 3600000), '+inf') or 0

@@ -30,6 +30,8 @@ pub struct Counted {
     pub next: String,
     /// Whether a living worker has a job of the queue.
     pub has_worker: bool,
+    /// Maximum number of active jobs of all workers together.
+    pub concurrency: Option<u64>,
     failed_at: Option<i64>,
     failed_reason: String,
 }

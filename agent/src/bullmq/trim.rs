@@ -16,7 +16,7 @@ static SCRIPT: LazyLock<Script> =
     LazyLock::new(|| Script::new(include_str!("../native_schedules/guard/trim.lua")));
 
 /// Removes the oldest jobs in the set `state` beyond `keep`, and returns their number. `root` is the start of the
-/// queue's keys.
+/// queue's keys. Failed jobs of unfinished flows stay.
 ///
 /// # Errors
 /// Returns an error if the Redis server does not answer, or answers with an error.
@@ -26,17 +26,13 @@ pub async fn trim(
     state: &str,
     keep: u32,
 ) -> RedisResult<u64> {
-    let mut removed = 0;
+    let (mut removed, mut spared) = (0, 0);
     for _ in 0..MAX_BATCHES {
         let mut call = SCRIPT.key(format!("{root}{state}"));
-        let now: usize = call
-            .arg(root)
-            .arg(keep)
-            .arg(BATCH)
-            .invoke_async(connection)
-            .await?;
-        removed += now as u64;
-        if now < BATCH {
+        call.arg(root).arg(keep).arg(BATCH).arg(spared);
+        let (gone, kept): (usize, usize) = call.invoke_async(connection).await?;
+        (removed, spared) = (removed + gone as u64, spared + kept);
+        if gone + kept < BATCH {
             break;
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
@@ -11,6 +11,7 @@ use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
 use jiff::Timestamp;
 use notify::{RecommendedWatcher, RecursiveMode, Watcher};
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -257,10 +258,7 @@ async fn read(
             .map(SigningKeys::read)
             .unwrap_or_default();
         (
-            files::load_again(
-                &paths.dir,
-                &mut last.lock().unwrap_or_else(PoisonError::into_inner),
-            ),
+            files::load_again(&paths.dir, &mut last.lock()),
             keys,
             created_at(&paths.secrets_link()),
         )

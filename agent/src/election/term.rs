@@ -1,10 +1,11 @@
 //! Time for which this agent leads.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
 
 use cabloy_redlock::record::{Record, Records};
 use jiff::Timestamp;
+use parking_lot::RwLock;
 use tokio_util::sync::CancellationToken;
 
 use crate::clock::{Clock as _, Instant, SystemClock};
@@ -78,22 +79,12 @@ impl Term {
 
     /// Calls `read` with the current records, [`Term::time`] and [`Term::may_claim`].
     pub fn with_records<T>(&self, read: impl FnOnce(&Records, Timestamp, bool) -> T) -> T {
-        let records = self
-            .0
-            .records
-            .read()
-            .unwrap_or_else(PoisonError::into_inner);
+        let records = self.0.records.read();
         read(&records, self.time(), self.may_claim())
     }
 
     pub(super) fn change(&self, change: impl FnOnce(&mut Records)) {
-        change(
-            &mut self
-                .0
-                .records
-                .write()
-                .unwrap_or_else(PoisonError::into_inner),
-        );
+        change(&mut self.0.records.write());
     }
 }
 

@@ -1,15 +1,15 @@
 //! Appends waiting rows to the lists of all masters.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use super::HistoryLog;
 use super::{lists, masters, repair};
-use crate::state::AgentState;
+use crate::duty::Leadership;
 
 /// Minimum interval between two batches.
 const BATCH_INTERVAL: Duration = Duration::from_millis(250);
@@ -21,22 +21,25 @@ const RETRY_DELAY: Duration = Duration::from_secs(5);
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Keeps the history on the masters until `end`.
-pub async fn keep_history(shared: Arc<AgentState>, end: CancellationToken) {
-    if shared.history.memory.is_some() {
+pub(crate) async fn keep_history(
+    log: &HistoryLog,
+    leadership: &Leadership,
+    end: CancellationToken,
+) {
+    if log.memory.is_some() {
         return end.cancelled().await;
     }
     let append = async {
         let mut failed = BTreeMap::new();
         while !end.is_cancelled() {
-            end.run_until_cancelled(shared.history.has_rows.notified())
-                .await;
-            flush(&shared, &mut failed).await;
+            end.run_until_cancelled(log.has_rows.notified()).await;
+            flush(log, leadership, &mut failed).await;
             end.run_until_cancelled(sleep(BATCH_INTERVAL)).await;
         }
-        flush(&shared, &mut failed).await;
+        flush(log, leadership, &mut failed).await;
     };
     let repair = async {
-        end.run_until_cancelled(repair::keep_complete(&shared))
+        end.run_until_cancelled(repair::keep_complete(log, leadership))
             .await;
         sleep(FLUSH_TIMEOUT).await;
     };
@@ -47,9 +50,8 @@ pub async fn keep_history(shared: Arc<AgentState>, end: CancellationToken) {
 }
 
 /// Writes the waiting rows. If no master takes them, they wait on. `failed` has the last failure of each master.
-async fn flush(shared: &AgentState, failed: &mut BTreeMap<String, Instant>) {
-    let log = &shared.history;
-    let Some(loaded) = shared.loaded() else {
+async fn flush(log: &HistoryLog, leadership: &Leadership, failed: &mut BTreeMap<String, Instant>) {
+    let Some(loaded) = leadership.config.borrow().loaded.clone() else {
         return;
     };
     let mut masters = masters(&loaded);
@@ -70,7 +72,7 @@ async fn flush(shared: &AgentState, failed: &mut BTreeMap<String, Instant>) {
         return;
     }
     log.state().behind.extend(failed.keys().cloned());
-    let now = shared.time();
+    let now = leadership.time();
     let writes = masters.iter().map(async |it| {
         log.measured_lists(&loaded, it)
             .await?

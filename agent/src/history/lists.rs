@@ -1,11 +1,12 @@
 //! Capped lists of rows on one master.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock};
 
 use cabloy_crds::agent_config::RunHistory;
 use cabloy_crds::history::Row;
 use cabloy_crds::names::KEY_PREFIX;
+use cabloy_crds::task_id::TaskId;
 use cabloy_redlock::ErrorKind;
 use cabloy_redlock::node_sets::Epoch;
 use jiff::Timestamp;
@@ -44,16 +45,6 @@ pub(super) fn push(
 ) {
     list.extend(rows);
     list.drain(..list.len().saturating_sub(limit as usize));
-}
-
-/// Lists of the master in memory. Cloning it is cheap.
-#[derive(Clone, Debug, Default)]
-pub struct MemoryLists(Arc<Mutex<Batch>>);
-
-impl MemoryLists {
-    pub(super) fn lock(&self) -> MutexGuard<'_, Batch> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 /// Lists of one app on one Redis server.
@@ -179,17 +170,15 @@ impl Lists<'_> {
     ) -> Result<(), NodeError> {
         let (index, retention) = (format!("{}:names", self.mark_key()), self.retention());
         self.trim_to(names, retention, now).await?;
-        let known: BTreeMap<String, String> = self.connection.hgetall(&index).await?;
-        let removed = known
-            .into_keys()
-            .map(Arc::from)
-            .filter(|name| !names.contains(name));
-        for name in removed.collect::<Vec<_>>() {
-            if self
-                .trim_to(&[Arc::clone(&name)], retention.of_removed(), now)
-                .await?
-                == 0
-            {
+        for name in self.former_names(names).await? {
+            let schedule = TaskId::parse(&name).whole();
+            let has_other_shards = names.iter().any(|present| schedule.includes(present));
+            let kept = if has_other_shards {
+                retention
+            } else {
+                retention.of_removed()
+            };
+            if self.trim_to(&[Arc::clone(&name)], kept, now).await? == 0 {
                 let () = self.connection.hdel(&index, &*name).await?;
             }
         }
@@ -203,6 +192,17 @@ impl Lists<'_> {
             update.cmd("PEXPIRE").arg(&index).arg(ABANDONED_MS);
         }
         Ok(update.exec_async(&mut self.connection).await?)
+    }
+
+    /// Returns the names that may have lists, other than `present`.
+    pub(super) async fn former_names(
+        &mut self,
+        present: &[Arc<str>],
+    ) -> Result<Vec<Arc<str>>, NodeError> {
+        let index = format!("{}:names", self.mark_key());
+        let known: BTreeMap<String, String> = self.connection.hgetall(index).await?;
+        let known = known.into_keys().map(Arc::from);
+        Ok(known.filter(|name| !present.contains(name)).collect())
     }
 
     async fn trim_to(

@@ -7,13 +7,14 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
+use super::HistoryLog;
 use super::lists::{Batch, Lists};
 use super::trim::Trims;
 use super::{masters, names};
 use crate::config::files::LoadedConfig;
+use crate::duty::Leadership;
 use crate::redis::Server;
 use crate::redis::error::NodeError;
-use crate::state::AgentState;
 
 /// Interval between two checks of the masters.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -23,8 +24,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 const FORMER_MASTERS_KEPT: Duration = Duration::from_mins(10);
 
 /// Trims and repairs the lists of all masters while this agent leads. Never returns.
-pub(super) async fn keep_complete(shared: &AgentState) {
-    let (log, mut config) = (&shared.history, shared.config.clone());
+pub(super) async fn keep_complete(log: &HistoryLog, leadership: &Leadership) {
+    let mut config = leadership.config.clone();
     // Present and former masters by address, each with the time at which the file last had it.
     let mut sources: BTreeMap<String, (Server, Instant)> = BTreeMap::new();
     let mut trims = Trims::default();
@@ -38,16 +39,16 @@ pub(super) async fn keep_complete(shared: &AgentState) {
                     .iter()
                     .map(|it| (it.address(), (it.clone(), Instant::now()))),
             );
-            let leads = shared.leading_token().is_some();
-            if leads || is_leaderless(shared) {
-                trims.trim(shared, &loaded, &masters).await;
+            let leads = leadership.token().is_some();
+            if leads || is_leaderless(leadership) {
+                trims.trim(log, leadership, &loaded, &masters).await;
             } else {
                 trims = Trims::default();
             }
             let works = leads && loaded.file.history.runs > 0;
             if works {
                 let sources: Vec<_> = sources.values().map(|(master, _)| master).collect();
-                repair(shared, &loaded, &masters, &sources).await;
+                repair(log, leadership, &loaded, &masters, &sources).await;
             }
             let is_used = |address: &str| works && masters.iter().any(|it| it.address() == address);
             log.connections.retain(is_used);
@@ -66,19 +67,19 @@ pub(super) async fn keep_complete(shared: &AgentState) {
 }
 
 /// Returns whether no agent leads. A full master may be the cause, until the history gives way.
-fn is_leaderless(shared: &AgentState) -> bool {
-    shared
-        .elector()
-        .is_some_and(|elector| elector.status().leader.is_none())
+fn is_leaderless(leadership: &Leadership) -> bool {
+    let elector = leadership.elector.borrow().clone();
+    elector.is_some_and(|elector| elector.status().leader.is_none())
 }
 
 async fn repair(
-    shared: &AgentState,
+    log: &HistoryLog,
+    leadership: &Leadership,
     loaded: &LoadedConfig,
     masters: &[Server],
     sources: &[&Server],
 ) {
-    let (log, names) = (&shared.history, names(&loaded.file));
+    let names = names(&loaded.file);
     let epoch = loaded
         .masters
         .sets
@@ -106,7 +107,7 @@ async fn repair(
         let mut copies: Vec<_> = copies.into_iter().flatten().collect();
         // A write that fails meanwhile puts the master back.
         log.state().behind.remove(&master.address());
-        match copy(shared, &names, &mut copies, &mut lists).await {
+        match copy(leadership, &names, &mut copies, &mut lists).await {
             // No other master has answered, so the next check tries again.
             Ok(_) if copies.is_empty() && !others.is_empty() => {
                 log.state().behind.insert(master.address());
@@ -125,7 +126,7 @@ async fn repair(
 
 /// Merges the rows of `copies` into `lists`, and returns whether there were any. Drops copies that cannot be read.
 async fn copy(
-    shared: &AgentState,
+    leadership: &Leadership,
     names: &[Arc<str>],
     copies: &mut Vec<Lists<'_>>,
     lists: &mut Lists<'_>,
@@ -138,7 +139,7 @@ async fn copy(
         let mut batches: Vec<Batch> = reads.into_iter().flatten().collect();
         batches.dedup();
         for batch in batches {
-            lists.write(&batch, true, shared.time()).await?;
+            lists.write(&batch, true, leadership.time()).await?;
             has_written |= batch.values().any(|rows| !rows.is_empty());
         }
     }

@@ -7,11 +7,12 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::time::Instant;
 
+use super::HistoryLog;
 use super::names;
 use super::retention::{Memory, Retention};
 use crate::config::files::LoadedConfig;
+use crate::duty::Leadership;
 use crate::redis::Server;
-use crate::state::AgentState;
 
 /// Interval between two trims while nothing changes.
 const INTERVAL: Duration = Duration::from_hours(1);
@@ -31,7 +32,8 @@ impl Trims {
     /// Trims the lists on each master that needs it. A failed trim is repeated with the next call.
     pub(super) async fn trim(
         &mut self,
-        shared: &AgentState,
+        log: &HistoryLog,
+        leadership: &Leadership,
         loaded: &LoadedConfig,
         masters: &[Server],
     ) {
@@ -47,13 +49,13 @@ impl Trims {
             if limits.runs == 0 && is_applied(Memory::Unknown) {
                 return None;
             }
-            let mut lists = shared.history.measured_lists(loaded, master).await.ok()?;
+            let mut lists = log.measured_lists(loaded, master).await.ok()?;
             // Other agents may have an outdated file, or be older than the ledger. They act only to free memory.
-            let may_trim = shared.leading_token().is_some() || lists.memory.is_short();
+            let may_trim = leadership.token().is_some() || lists.memory.is_short();
             if !may_trim || is_applied(lists.memory) {
                 return None;
             }
-            lists.trim(&names, shared.time()).await.ok()?;
+            lists.trim(&names, leadership.time()).await.ok()?;
             let trim = Trim {
                 retention: lists.retention(),
                 names: names.clone(),

@@ -6,12 +6,13 @@
 //! deadline. It records the result by nonce, even if another agent leads by then.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_engine::any_pod::Message;
 use cabloy_engine::core::{Action, Config, Core, Event, OpId, StepContext};
 use cabloy_engine::safeguards::Rules;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -190,7 +191,7 @@ impl Engine {
     }
 
     fn core(&self) -> MutexGuard<'_, Core> {
-        self.core.lock().unwrap_or_else(PoisonError::into_inner)
+        self.core.lock()
     }
 
     fn step(&mut self, events: impl IntoIterator<Item = Event>) {

@@ -1,7 +1,8 @@
 //! A master in memory, for a laptop without Redis. All agents that share it run in one process.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::VecDeque;
+use std::sync::Arc;
 
 use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_redlock::clock::Instant;
@@ -9,6 +10,7 @@ use cabloy_redlock::core::{Event, NodeId};
 use cabloy_redlock::message::{NodeMessage, Reply, Request};
 use cabloy_redlock::model::ModelNode;
 use cabloy_redlock::rule::Rules;
+use parking_lot::Mutex;
 use tokio::sync::{broadcast, mpsc};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -16,8 +18,10 @@ use tokio_util::task::TaskTracker;
 use super::MasterSets;
 use super::node::{Command, Node};
 use crate::clock::{Clock as _, SystemClock};
-use crate::history::lists::MemoryLists;
 use crate::redis::Server;
+
+/// Rows of the history by name, and by whether they are failures.
+pub(crate) type MemoryLists = Arc<Mutex<BTreeMap<(Arc<str>, bool), VecDeque<String>>>>;
 
 /// Maximum number of messages that wait for an agent. It polls after it has missed some.
 const MAX_WAITING_MESSAGES: usize = 64;
@@ -55,7 +59,7 @@ impl MemoryMaster {
     fn apply(&self, request: &Request) -> Reply {
         let since_1970 = SystemClock.utc().as_nanosecond();
         let now = Instant::from_nanos(u64::try_from(since_1970).unwrap_or_default());
-        let mut node = self.node.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut node = self.node.lock();
         node.listeners = u32::try_from(self.messages.receiver_count()).unwrap_or(u32::MAX);
         let (reply, messages) = node.apply(now, request);
         for message in messages {

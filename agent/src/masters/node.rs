@@ -4,7 +4,7 @@
 //! an unreachable master does not delay the others.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_redlock::ErrorKind;
@@ -12,6 +12,7 @@ use cabloy_redlock::core::{CallId, Event, NodeId};
 use cabloy_redlock::message::{Lane, NodeMessage, Reply};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use parking_lot::{Mutex, MutexGuard};
 use redis::aio::PubSub;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
@@ -126,7 +127,7 @@ impl Servers {
                 message: "+info in scripts, which only a single master can do without".to_owned(),
             });
         };
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.lock();
         known.remove(&(node, lane as usize));
         for ((other, _), other_run_id) in &*known {
             let message = match (*other == node, other_run_id == run_id) {
@@ -144,7 +145,7 @@ impl Servers {
     }
 
     fn forget(&self, node: NodeId, lane: Lane) {
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.lock();
         known.remove(&(node, lane as usize));
     }
 }
@@ -262,7 +263,7 @@ impl Node {
 }
 
 fn locked(health: &Mutex<Health>) -> MutexGuard<'_, Health> {
-    health.lock().unwrap_or_else(PoisonError::into_inner)
+    health.lock()
 }
 
 /// Task of one connection for commands.

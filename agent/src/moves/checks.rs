@@ -179,9 +179,15 @@ mod tests {
         let scripts = [
             include_str!("value.lua"),
             include_str!("lease.lua"),
-            include_str!("prepare.lua"),
+            concat!(
+                include_str!("../bullmq/paused.lua"),
+                include_str!("prepare.lua")
+            ),
             include_str!("take.lua"),
-            include_str!("put.lua"),
+            concat!(
+                include_str!("../bullmq/paused.lua"),
+                include_str!("put.lua")
+            ),
         ];
         let is_command =
             |word: &&str| word.len() > 2 && word.bytes().all(|it| it.is_ascii_uppercase());

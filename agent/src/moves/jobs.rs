@@ -85,7 +85,10 @@ impl Mover {
         let Queues { root, version, .. } = &route.queues;
         let judge = Judge::Jobs(root, *version);
         let mut audit = self.audit(&from, &[format!("{root}*")], judge).await?;
-        route.queues.names.append(&mut audit.queues);
+        route
+            .queues
+            .finder
+            .extend(std::mem::take(&mut audit.queues));
         let round = self.conclude(&audit, &from)?;
         if round == Round::Done {
             // The mark of a single server stays, because another agent may be about to read it.
@@ -192,7 +195,13 @@ impl Mover {
                 return Err(Error::Refused(target.address(), reason));
             }
         }
-        let mut put = script(include_str!("put.lua"), &[self.key("state")]);
+        let mut put = script(
+            concat!(
+                include_str!("../bullmq/paused.lua"),
+                include_str!("put.lua")
+            ),
+            &[self.key("state")],
+        );
         put.arg(&route.queues.root).arg(millis(RETENTION));
         put.arg(route.queues.version.number()).arg(&suffix);
         let mut fields = Vec::new();

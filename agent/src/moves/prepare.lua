@@ -31,7 +31,7 @@ end
 local is_paused = redis.call('HEXISTS', meta, 'paused') == 1
 if is_paused ~= was_paused then
   local from, to = prefix .. (is_paused and 'wait' or 'paused'), prefix .. (is_paused and 'paused' or 'wait')
-  if redis.call('EXISTS', from) == 1 and redis.call('EXISTS', to) == 0 then
+  if has_paused_list(meta, prefix .. 'paused') and redis.call('EXISTS', from) == 1 and redis.call('EXISTS', to) == 0 then
     redis.call('RENAME', from, to)
   end
   if is_paused then

@@ -28,8 +28,9 @@ for i = 5, #ARGV, 2 do
       end
     end
     local is_paused, events = unpack(redis.call('HMGET', job.prefix .. 'meta', 'paused', 'opts.maxLenEvents'))
+    local is_apart = is_paused and has_paused_list(job.prefix .. 'meta', job.prefix .. 'paused')
     queues[job.prefix] = {
-      is_paused = is_paused, events = events or 10000, list = job.prefix .. (is_paused and 'paused' or 'wait'),
+      is_paused = is_paused, events = events or 10000, list = job.prefix .. (is_apart and 'paused' or 'wait'),
       counter = tonumber(redis.call('GET', job.prefix .. 'id') or 0),
     }
   end

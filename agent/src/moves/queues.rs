@@ -1,13 +1,13 @@
 //! Finds the queues on the old server, counts their jobs, and prepares the same queues on the new one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::server::{Error, OpenServer, command, script};
 use super::{Mover, RETENTION, millis};
-use crate::bullmq::scan::Scan;
+use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::version::BullMqVersion;
 
 /// States that move, in their order, and whether they are lists. A repeatable job must be there before its tick runs,
@@ -56,7 +56,7 @@ pub(super) struct Queues {
     /// Start of all keys, with its colon.
     pub(super) root: String,
     pub(super) version: BullMqVersion,
-    pub(super) names: BTreeSet<String>,
+    pub(super) finder: QueueFinder,
     /// Settings that the new server has seen, by queue.
     prepared: BTreeMap<String, BTreeMap<Vec<u8>, Vec<u8>>>,
 }
@@ -66,7 +66,7 @@ impl Queues {
         Self {
             root: format!("{prefix}:"),
             version,
-            names: BTreeSet::new(),
+            finder: QueueFinder::of_all(prefix, None),
             prepared: BTreeMap::new(),
         }
     }
@@ -148,28 +148,14 @@ impl Mover {
         from: &OpenServer,
         queues: &mut Queues,
     ) -> Result<Vec<Queue>, Error> {
-        // Each added job raises `id`. `BullMQ` 2 writes `meta` only for a `Queue` object. The pattern matches both in one
-        // search, and a few other keys.
-        let pattern = format!("{}*:[im][de]*", queues.root);
-        let (mut scan, mut is_last) = (Scan::default(), false);
+        let (mut connection, mut is_last) = (from.connection.clone(), false);
         while !is_last {
             self.renew().await?;
-            let keys;
-            (keys, is_last) = from.scan(&mut scan, &pattern).await?;
-            let name = |key: &Vec<u8>| {
-                let rest = str::from_utf8(key).ok()?.strip_prefix(&queues.root)?;
-                let name = rest.strip_suffix(":id").or(rest.strip_suffix(":meta"));
-                name.map(str::to_owned)
-            };
-            let names: Vec<_> = keys.iter().filter_map(name).collect();
-            queues.names.extend(names);
+            is_last = from.check(queues.finder.step(&mut connection).await)?;
         }
         let queues = &*queues;
-        let read = stream::iter(queues.names.clone()).map(|name| queues.read(from, name));
-        let mut found: Vec<Queue> = read.buffered(QUEUES_AT_ONCE).try_collect().await?;
-        // A name with a colon may be the start of another key, such as the deduplication ID `id`.
-        found.retain(|it| !it.name.contains(':') || it.counts.iter().any(|count| *count > 0));
-        Ok(found)
+        let read = stream::iter(queues.finder.names().clone()).map(|name| queues.read(from, name));
+        read.buffered(QUEUES_AT_ONCE).try_collect().await
     }
 
     /// Copies counters of new queues, and settings that have changed.
@@ -191,7 +177,10 @@ impl Mover {
             }
             self.renew().await?;
             let mut call = script(
-                include_str!("prepare.lua"),
+                concat!(
+                    include_str!("../bullmq/paused.lua"),
+                    include_str!("prepare.lua")
+                ),
                 &[self.key(&format!("queue {name}"))],
             );
             call.arg(millis(RETENTION)).arg(queues.version.number());

@@ -18,27 +18,23 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::{AgentFile, Guard as GuardFile};
 use cabloy_crds::agent_status::{GuardStatus, Problem, PutBackStatus};
-use cabloy_crds::enums::Framework;
 use cabloy_crds::problem::ProblemKind;
 use jiff::Timestamp;
-use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
+use prometheus_client::metrics::counter::Counter;
+use tokio::time::Instant;
 
 use crate::bullmq::version::BullMqVersion;
-use crate::election::{Elector, Term};
-use crate::leader::leader_task::run_while_leading;
+use crate::config::files::LoadedConfig;
+use crate::duty::{Duty, Next, Report, Round};
 use crate::redis::dial::Connection;
 use crate::redis::error::{NodeError, classify, reason};
-use crate::state::AgentState;
+use crate::redis::role_connections::RoleConnections;
 use cabloy_engine::startup::RuntimeEnvironment;
 use state::{GuardState, Missing, Revisions, Snapshot};
 use store::{Keys, PutBack, PutBackLog, Store};
 
 /// Interval between polls during a rollout.
 const ROLLOUT_POLL_INTERVAL: Duration = Duration::from_millis(250);
-
-/// Interval between polls without a rollout.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Interval between removals of old jobs.
 const TRIM_INTERVAL: Duration = Duration::from_mins(1);
@@ -79,26 +75,6 @@ impl Error {
     }
 }
 
-/// Guards native schedules while this agent leads, until `stop`.
-pub async fn guard_schedules(shared: Arc<AgentState>, stop: CancellationToken) {
-    let (working, shown) = (Arc::clone(&shared), Arc::clone(&shared));
-    let work = move |elector, term| {
-        let shared = Arc::clone(&working);
-        async move {
-            Guard {
-                shared,
-                elector,
-                term,
-                open: None,
-                trim_at: Instant::now(),
-            }
-            .run()
-            .await;
-        }
-    };
-    run_while_leading(shared, stop, work, move || shown.show_guard(None, None)).await;
-}
-
 /// Returns the revisions in the configuration.
 fn revisions(file: &AgentFile, environment: &RuntimeEnvironment) -> Revisions {
     let newest = file.revisions.iter().filter(|(_, it)| !it.outdated);
@@ -122,7 +98,8 @@ fn revisions(file: &AgentFile, environment: &RuntimeEnvironment) -> Revisions {
 }
 
 /// State of the guard during one term.
-struct GuardSession {
+pub(crate) struct GuardSession {
+    trim_at: Instant,
     keys: Keys,
     store: Store,
     state: GuardState,
@@ -130,80 +107,59 @@ struct GuardSession {
     trimmed: u64,
 }
 
-struct Guard {
-    shared: Arc<AgentState>,
-    elector: Elector,
-    term: Term,
-    open: Option<GuardSession>,
-    trim_at: Instant,
+/// Duty that guards native schedules.
+pub(crate) struct Guard {
+    pub roles: Arc<RoleConnections>,
+    pub environment: RuntimeEnvironment,
+    pub put_back: Counter,
+    pub trimmed: Counter,
+}
+
+impl Duty for Guard {
+    const NAME: &str = "guard";
+    const INTERVAL: Duration = Duration::from_secs(1);
+    const NEEDS_READY_POD: bool = false;
+    type TermState = Option<GuardSession>;
+
+    async fn round(&mut self, session: &mut Self::TermState, round: Round<'_>) -> Report {
+        let Some(file) = &round.loaded.file.guard else {
+            *session = None;
+            return Next::AfterEdit.into();
+        };
+        let poll = async |mut connection| self.poll(&mut connection, file, session, round).await;
+        let polled = with_role(&self.roles, round.loaded, &file.role, poll).await;
+        polled.unwrap_or_else(|error| {
+            tracing::warn!(reason = error.reason(), %error, "native schedules are not guarded");
+            // The state may be out of date when the server is available again.
+            *session = None;
+            let problems = vec![Problem {
+                reason: ProblemKind::NotGuarded,
+                message: format!("native schedules are not guarded: {error}"),
+                path: None,
+            }];
+            Report {
+                problems,
+                ..Report::default()
+            }
+        })
+    }
 }
 
 impl Guard {
-    /// Runs until a leader with a higher token has written.
-    async fn run(mut self) {
-        let mut config = self.shared.config.clone();
-        loop {
-            config.mark_unchanged();
-            let Some(loaded) = self.shared.loaded() else {
-                return;
-            };
-            let pause = if let Some(file) = &loaded.file.guard {
-                let revisions = revisions(&loaded.file, &self.shared.identity.environment);
-                match self.step(file, loaded.file.app.framework, &revisions).await {
-                    Ok(Some(pause)) => pause,
-                    Ok(None) => return,
-                    Err(error) => {
-                        tracing::warn!(reason = error.reason(), %error, "native schedules are not guarded");
-                        // The state may be out of date when the server is available again.
-                        self.open = None;
-                        let problem = Problem {
-                            reason: ProblemKind::NotGuarded,
-                            message: format!("native schedules are not guarded: {error}"),
-                            path: None,
-                        };
-                        self.shared.show_guard(None, Some(problem));
-                        POLL_INTERVAL
-                    }
-                }
-            } else {
-                self.open = None;
-                self.shared.show_guard(None, None);
-                Duration::MAX
-            };
-            tokio::select! {
-                changed = config.changed() => if changed.is_err() { return },
-                () = sleep(pause) => {}
-            }
-        }
-    }
-
-    /// Polls once and executes the decisions. Returns the delay until the next poll. Returns `None` if a leader with a
-    /// higher token has written.
-    async fn step(
-        &mut self,
-        file: &GuardFile,
-        framework: Framework,
-        revisions: &Revisions,
-    ) -> Result<Option<Duration>, Error> {
-        let shared = Arc::clone(&self.shared);
-        let keys = Keys::new(file, framework);
-        with_role(&shared, &file.role, async |mut connection| {
-            self.poll(&mut connection, file, keys, revisions).await
-        })
-        .await
-    }
-
+    /// Polls once and executes the decisions, unless a leader with a higher token has written.
     async fn poll(
-        &mut self,
+        &self,
         connection: &mut Connection,
         file: &GuardFile,
-        keys: Keys,
-        revisions: &Revisions,
-    ) -> Result<Option<Duration>, QueueError> {
-        let open = if let Some(open) = self.open.take().filter(|open| open.keys == keys) {
+        session: &mut Option<GuardSession>,
+        round: Round<'_>,
+    ) -> Result<Report, QueueError> {
+        let keys = Keys::new(file, round.loaded.file.app.framework);
+        let revisions = &revisions(&round.loaded.file, &self.environment);
+        let open = if let Some(open) = session.take().filter(|open| open.keys == keys) {
             open
         } else {
-            let mut store = Store::new(keys.clone(), self.term.token());
+            let mut store = Store::new(keys.clone(), round.term.token());
             let (state, log) = store.load(connection).await?;
             GuardSession {
                 keys,
@@ -211,25 +167,26 @@ impl Guard {
                 state,
                 log,
                 trimmed: 0,
+                trim_at: Instant::now(),
             }
         };
-        let open = self.open.insert(open);
+        let open = session.insert(open);
         let since = open.state.rolling_since(revisions);
         let seen = open.store.observe(connection, &open.state, since).await?;
         let missing = open.state.observe(&seen, revisions);
         for missing in &missing {
             // The lease may have ended while the agent waited for Redis.
-            if !self.term.may_claim() {
-                return Ok(None);
+            if !round.term.may_claim() {
+                return Ok(Next::InNextTerm.into());
             }
-            if let Some(token) = put_back(open, connection, missing, &seen, &self.shared).await? {
-                self.elector.raise_token_floor(token);
-                return Ok(None);
+            if let Some(token) = put_back(open, connection, missing, &seen, &self.put_back).await? {
+                round.elector.raise_token_floor(token);
+                return Ok(Next::InNextTerm.into());
             }
         }
         if let Some(token) = open.store.save(connection, &open.state, &open.log).await? {
-            self.elector.raise_token_floor(token);
-            return Ok(None);
+            round.elector.raise_token_floor(token);
+            return Ok(Next::InNextTerm.into());
         }
         let stale: Vec<_> = seen
             .first_heartbeats
@@ -239,36 +196,37 @@ impl Guard {
         if !stale.is_empty() {
             open.store.forget(connection, &stale).await?;
         }
-        let may_trim = Instant::now() >= self.trim_at;
+        let may_trim = Instant::now() >= open.trim_at;
         if let Some(history) = file.history.filter(|_| may_trim) {
-            self.trim_at = Instant::now() + TRIM_INTERVAL;
+            open.trim_at = Instant::now() + TRIM_INTERVAL;
             for (state, keep) in [("completed", history.completed), ("failed", history.failed)] {
                 let Some(keep) = keep else { continue };
                 let removed = open.store.trim(connection, state, keep).await?;
                 open.trimmed = open.trimmed.saturating_add(removed);
-                self.shared.metrics.native_trimmed.inc_by(removed);
+                self.trimmed.inc_by(removed);
             }
         }
         let rolling = open.state.rolling_since(revisions).is_some();
-        self.shared
-            .show_guard(Some(status(open, &seen, rolling)), None);
-        Ok(Some(if rolling {
-            ROLLOUT_POLL_INTERVAL
-        } else {
-            POLL_INTERVAL
-        }))
+        Ok(Report {
+            next: if rolling {
+                Next::Within(ROLLOUT_POLL_INTERVAL)
+            } else {
+                Next::AfterInterval
+            },
+            guard: Some(status(open, &seen, rolling)),
+            ..Report::default()
+        })
     }
 }
 
 /// Calls a function with a connection to the Redis server of a role.
 pub(crate) async fn with_role<T>(
-    shared: &AgentState,
+    roles: &RoleConnections,
+    loaded: &LoadedConfig,
     role: &str,
     work: impl AsyncFnOnce(Connection) -> Result<T, QueueError>,
 ) -> Result<T, Error> {
-    let loaded = shared.loaded();
-    let server = loaded.as_ref().and_then(|loaded| loaded.servers.get(role));
-    let Some(server) = server else {
+    let Some(server) = loaded.servers.get(role) else {
         return Err(Error::NoServer(role.to_owned()));
     };
     let (role, address) = (role.to_owned(), server.name.clone());
@@ -277,11 +235,7 @@ pub(crate) async fn with_role<T>(
         address: address.clone(),
         error,
     };
-    let connection = shared
-        .roles
-        .connection(&role, server)
-        .await
-        .map_err(failed)?;
+    let connection = roles.connection(&role, server).await.map_err(failed)?;
     work(connection).await.map_err(|error| match error {
         QueueError::Redis(error) => failed(classify(&error)),
         QueueError::NoQueue { key, found } => Error::NoQueue {
@@ -311,7 +265,7 @@ async fn put_back(
     connection: &mut Connection,
     missing: &Missing,
     seen: &Snapshot,
-    shared: &AgentState,
+    counter: &Counter,
 ) -> Result<Option<u64>, QueueError> {
     let Missing { queue, key } = missing;
     let known = open.state.queues.get(queue);
@@ -338,7 +292,7 @@ async fn put_back(
                     next = job.tick,
                     "restored a deleted native schedule"
                 );
-                shared.metrics.native_put_back.inc();
+                counter.inc();
                 let time = |at: i64| Timestamp::from_millisecond(at).unwrap_or_default();
                 let entry = PutBackStatus {
                     queue: queue.clone(),

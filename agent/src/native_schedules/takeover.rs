@@ -10,83 +10,53 @@ use std::time::Duration;
 use cabloy_crds::agent_config::Takeover;
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::problem::ProblemKind;
+use prometheus_client::metrics::counter::Counter;
 use redis::{RedisResult, Script};
-use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 
-use crate::bullmq::queues::Queues;
+use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::version::BullMqVersion;
 use crate::bullmq::version::name_of;
-use crate::leader::leader_task::run_while_leading;
+use crate::duty::{Duty, Next, Report, Round};
 use crate::native_schedules::guard::with_role;
 use crate::redis::dial::Connection;
-use crate::state::AgentState;
+use crate::redis::role_connections::RoleConnections;
 
-/// Interval between polls of the queues.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Removes replaced native schedules from the queues while this agent leads, until `stop`.
-pub async fn take_over_schedules(shared: Arc<AgentState>, stop: CancellationToken) {
-    let (working, resting) = (Arc::clone(&shared), Arc::clone(&shared));
-    let work = move |_, _| remove_natives(Arc::clone(&working));
-    let over = move || resting.set_takeover_problem(None);
-    run_while_leading(shared, stop, work, over).await;
+/// Duty that removes replaced native schedules from the queues.
+pub(crate) struct Remover {
+    pub roles: Arc<RoleConnections>,
+    pub removed: Counter,
 }
 
-async fn remove_natives(shared: Arc<AgentState>) {
-    // Before the gate opens, nothing runs in place of the native schedules.
-    if shared
-        .gate
-        .subscribe()
-        .wait_for(|open| *open)
-        .await
-        .is_err()
-    {
-        return;
-    }
-    let mut config = shared.config.clone();
-    let mut known: Option<NativeSchedules> = None;
-    loop {
-        config.mark_unchanged();
-        let Some(loaded) = shared.loaded() else {
-            return;
-        };
-        let schedules = loaded.file.schedules.iter();
+impl Duty for Remover {
+    const NAME: &str = "takeover";
+    const INTERVAL: Duration = Duration::from_secs(1);
+    type TermState = Option<NativeSchedules>;
+
+    async fn round(&mut self, known: &mut Self::TermState, round: Round<'_>) -> Report {
+        let (file, mut report) = (&round.loaded.file, Report::default());
+        let schedules = file.schedules.iter();
         let natives: BTreeSet<_> = schedules
-            .filter_map(|it| it.takes_over.as_deref())
+            .filter_map(|schedule| schedule.takes_over.as_deref())
             .collect();
-        let takeover = loaded.file.takeover.as_ref();
-        let pause = if let Some(takeover) = takeover.filter(|_| !natives.is_empty()) {
-            let version = BullMqVersion::of(loaded.file.app.framework);
-            let same = known
-                .take()
-                .filter(|it| it.takeover == *takeover && it.version == version);
-            let schedules =
-                known.insert(same.unwrap_or_else(|| NativeSchedules::new(takeover, version)));
-            let result = with_role(&shared, &takeover.role, async |mut connection| {
-                Ok(schedules.remove(&mut connection, &natives).await?)
-            });
-            let result = result.await;
-            match &result {
-                Ok(removed) => _ = shared.metrics.native_removed.inc_by(*removed),
-                Err(error) => {
-                    tracing::warn!(reason = error.reason(), %error, "native schedules are not taken over");
-                }
-            }
-            shared.set_takeover_problem(result.err().map(|error| Problem {
-                reason: ProblemKind::NotTakenOver,
-                message: format!("native schedules that are taken over run as well: {error}"),
-                path: None,
-            }));
-            POLL_INTERVAL
-        } else {
-            shared.set_takeover_problem(None);
-            Duration::MAX
+        let Some(takeover) = file.takeover.as_ref().filter(|_| !natives.is_empty()) else {
+            return Next::AfterEdit.into();
         };
-        tokio::select! {
-            changed = config.changed() => if changed.is_err() { return },
-            () = sleep(pause) => {}
+        let version = BullMqVersion::of(file.app.framework);
+        known.take_if(|known| known.takeover != *takeover || known.version != version);
+        let schedules = known.get_or_insert_with(|| NativeSchedules::new(takeover, version));
+        let remove = async |mut connection| Ok(schedules.remove(&mut connection, &natives).await?);
+        match with_role(&self.roles, round.loaded, &takeover.role, remove).await {
+            Ok(removed) => _ = self.removed.inc_by(removed),
+            Err(error) => {
+                tracing::warn!(reason = error.reason(), %error, "native schedules are not taken over");
+                report.problems.push(Problem {
+                    reason: ProblemKind::NotTakenOver,
+                    message: format!("native schedules that are taken over run as well: {error}"),
+                    path: None,
+                });
+            }
         }
+        report
     }
 }
 
@@ -95,7 +65,7 @@ async fn remove_natives(shared: Arc<AgentState>) {
 pub struct NativeSchedules {
     takeover: Takeover,
     version: BullMqVersion,
-    queues: Queues,
+    queues: QueueFinder,
 }
 
 impl NativeSchedules {
@@ -103,7 +73,7 @@ impl NativeSchedules {
     #[must_use]
     pub fn new(takeover: &Takeover, version: BullMqVersion) -> Self {
         Self {
-            queues: Queues::new(&takeover.prefix, &takeover.queue),
+            queues: QueueFinder::of_tenants(&takeover.prefix, &takeover.queue),
             takeover: takeover.clone(),
             version,
         }

@@ -8,7 +8,7 @@ use cabloy_crds::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::subjects::{self, Item, PROBLEM_PREFIX, SETTLED, Subject};
+use super::subjects::{self, Item, PROBLEM_PREFIX, SETTLED, State, Subject};
 
 /// Interval between reminders of a subject that still fails.
 const REMINDER: SignedDuration = SignedDuration::from_hours(24);
@@ -78,7 +78,7 @@ pub(super) fn news(
             open = Some(Reported { at: now, cause });
         } else if open.take_if(|it| is_over(subject, it, now)).is_some() {
             good.push(Item {
-                state: Health::Ok.as_str(),
+                state: State::Of(Health::Ok),
                 ..subject.plain.clone()
             });
         }

@@ -19,7 +19,7 @@ use super::subjects::{Item, Kind, Subject};
 use super::text::Style;
 use crate::election::Term;
 use crate::election::ledger::{Ledger, Put};
-use crate::telemetry::metrics::Metrics;
+use crate::telemetry::metrics::SentMessages;
 
 /// Minimum interval between two messages to a receiver, and delay after its first error.
 const INTERVAL: SignedDuration = SignedDuration::from_mins(1);
@@ -31,12 +31,12 @@ const MAX_DOUBLINGS: u32 = 3;
 const LONG_FAILURE: SignedDuration = SignedDuration::from_mins(10);
 
 /// What all receivers share in one round.
-pub(super) struct Round<'a> {
+pub(super) struct Dispatch<'a> {
     pub cluster: &'a str,
     pub has_commands: bool,
     pub notifications: &'a Notifications,
     pub dir: &'a Path,
-    pub metrics: &'a Metrics,
+    pub sent: &'a SentMessages,
     pub subjects: &'a [Subject],
     /// Time since which the leader has watched the problems.
     pub watched_since: Timestamp,
@@ -98,7 +98,7 @@ impl State {
 
 /// Receiver with its state.
 #[derive(Debug)]
-pub(super) struct Delivery {
+pub(crate) struct Delivery {
     receiver: Receiver,
     state: State,
     /// Last state that the ledger is known to have.
@@ -154,17 +154,17 @@ impl Delivery {
     }
 
     /// Sends the news, if there is any and the receiver is due.
-    pub(super) async fn tell(&mut self, round: &Round<'_>, ledger: &Ledger, term: &Term) {
-        if let Some(address) = self.address(round) {
+    pub(super) async fn tell(&mut self, dispatch: &Dispatch<'_>, ledger: &Ledger, term: &Term) {
+        if let Some(address) = self.address(dispatch) {
             let is_new = self.state.url != address.url_digest();
             let new = Heard::default();
             let heard = if is_new { &new } else { &self.state.heard };
             let (mut items, heard) = news(
                 &self.receiver,
                 heard,
-                round.subjects,
-                round.watched_since,
-                round.now,
+                dispatch.subjects,
+                dispatch.watched_since,
+                dispatch.now,
             );
             let has_news = !items.is_empty();
             // Only a delivery shows that an error is over.
@@ -175,7 +175,7 @@ impl Delivery {
                     Item {
                         kind: Kind::Receiver,
                         name,
-                        state: "Connected",
+                        state: super::subjects::State::Connected,
                         ..Item::default()
                     },
                 );
@@ -187,7 +187,8 @@ impl Delivery {
                 {
                     self.state.heard = heard;
                 }
-            } else if self.state.is_due(round.now, true) && self.send(round, &address, items).await
+            } else if self.state.is_due(dispatch.now, true)
+                && self.send(dispatch, &address, items).await
             {
                 (self.state.url, self.state.heard) = (address.url_digest(), heard);
                 // A greeting must not delay the first failure.
@@ -200,7 +201,7 @@ impl Delivery {
     /// Sends the heartbeat, if it is due. It stays away while receiver `silent` fails, or Redis takes no write.
     pub(super) async fn beat(
         &mut self,
-        round: &Round<'_>,
+        dispatch: &Dispatch<'_>,
         silent: Option<&str>,
         ledger: &Ledger,
         term: &Term,
@@ -209,20 +210,20 @@ impl Delivery {
             let error = format!(
                 "the heartbeat pauses, because receiver {silent} has failed for 10 minutes"
             );
-            self.state.fail(error, 0, round.now);
+            self.state.fail(error, 0, dispatch.now);
         } else if let Some(address) = self
-            .address(round)
-            .filter(|_| self.state.is_due(round.now, false))
+            .address(dispatch)
+            .filter(|_| self.state.is_due(dispatch.now, false))
         {
-            self.state.tried_at = Some(round.now);
+            self.state.tried_at = Some(dispatch.now);
             if self.save(ledger, term).await {
-                self.send(round, &address, Vec::new()).await;
+                self.send(dispatch, &address, Vec::new()).await;
             } else {
                 self.state.tried_at = None;
                 self.state.fail(
                     "the heartbeat pauses, because Redis takes no write".to_owned(),
                     0,
-                    round.now,
+                    dispatch.now,
                 );
             }
         }
@@ -230,11 +231,11 @@ impl Delivery {
     }
 
     /// Reads the files of the receiver.
-    fn address(&mut self, round: &Round<'_>) -> Option<Address> {
-        let secret = round.notifications.secret.as_deref();
-        let address = Address::read(round.dir, secret, &self.receiver.name);
+    fn address(&mut self, dispatch: &Dispatch<'_>) -> Option<Address> {
+        let secret = dispatch.notifications.secret.as_deref();
+        let address = Address::read(dispatch.dir, secret, &self.receiver.name);
         let address = address
-            .inspect_err(|it| self.state.fail(it.to_string(), 0, round.now))
+            .inspect_err(|it| self.state.fail(it.to_string(), 0, dispatch.now))
             .ok()?;
         if self
             .failed_files
@@ -247,27 +248,32 @@ impl Delivery {
     }
 
     /// Sends one message, and returns whether it was delivered.
-    async fn send(&mut self, round: &Round<'_>, address: &Address, mut items: Vec<Item>) -> bool {
+    async fn send(
+        &mut self,
+        dispatch: &Dispatch<'_>,
+        address: &Address,
+        mut items: Vec<Item>,
+    ) -> bool {
         let Receiver { name, details, .. } = &self.receiver;
         let hide = |items: &mut Vec<Item>| items.iter_mut().for_each(|it| it.message.clear());
         if *details == Some(false) {
             hide(&mut items);
         }
-        let mut sent = self.post(round, address, &items).await;
+        let mut sent = self.post(dispatch, address, &items).await;
         if matches!(sent, Err(PostError::Refused(_, Cause::Content))) {
             hide(&mut items);
-            sent = self.post(round, address, &items).await;
+            sent = self.post(dispatch, address, &items).await;
         }
         let result = if sent.is_ok() { "Delivered" } else { "Failed" };
         let labels = [("receiver", name.clone()), ("result", result.to_owned())];
-        round.metrics.notifications.get_or_create(&labels).inc();
-        self.state.tried_at = Some(round.now);
+        dispatch.sent.get_or_create(&labels).inc();
+        self.state.tried_at = Some(dispatch.now);
         self.failed_files = sent.is_err().then(|| address.digest());
         match &sent {
-            Ok(()) => (self.state.delivered_at, self.state.failure) = (Some(round.now), None),
+            Ok(()) => (self.state.delivered_at, self.state.failure) = (Some(dispatch.now), None),
             Err(error) => {
                 tracing::warn!(receiver = name, %error, "a message was not delivered");
-                self.state.fail(error.to_string(), 1, round.now);
+                self.state.fail(error.to_string(), 1, dispatch.now);
             }
         }
         sent.is_ok()
@@ -275,15 +281,15 @@ impl Delivery {
 
     async fn post(
         &self,
-        round: &Round<'_>,
+        dispatch: &Dispatch<'_>,
         address: &Address,
         items: &[Item],
     ) -> Result<(), PostError> {
         let Receiver { name, kind, .. } = &self.receiver;
         let style = Style {
-            cluster: round.cluster,
-            language: round.notifications.language,
-            has_commands: round.has_commands,
+            cluster: dispatch.cluster,
+            language: dispatch.notifications.language,
+            has_commands: dispatch.has_commands,
             escape: formats::escape(*kind),
         };
         // Services compare the time of a signature with their own clock, and that of Redis may be wrong.

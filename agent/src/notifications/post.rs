@@ -6,24 +6,19 @@ use std::time::Duration;
 use cabloy_crds::agent_config::Receiver;
 use cabloy_crds::digest;
 use cabloy_crds::one_line::one_line;
-use http::{Request, StatusCode, header};
+use http::{Request, header};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Bytes;
-use hyper_util::rt::TokioIo;
 use secrecy::{ExposeSecret as _, SecretString};
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use url::{Position, Url};
 
 use super::formats::{self, Cause, Message};
+use crate::http_client::{SendError, send};
 use crate::redis::tls::{Certificates, Tls};
 use crate::secret_text;
 
 /// Timeout of a request, with its connection.
 const TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Maximum number of bytes that are read from an answer.
-const MAX_ANSWER: usize = 8 << 10;
 
 /// Maximum length of an answer in an error, in characters.
 const MAX_SHOWN: usize = 160;
@@ -33,14 +28,8 @@ const MAX_SHOWN: usize = 160;
 pub(super) enum PostError {
     #[error("{0}")]
     Files(String),
-    #[error("no connection to {0}: {1}: allow it in the network policy of the pods")]
-    Connect(String, std::io::Error),
-    #[error("TLS to {0} fails: {1}: for a private authority, write its certificate in key {2}.ca")]
-    Tls(String, std::io::Error, String),
-    #[error("{0} does not answer within {limit} s: allow it in the network policy of the pods", limit = TIMEOUT.as_secs())]
-    Timeout(String),
-    #[error("the connection to {0} broke: {1}")]
-    Broken(String, hyper::Error),
+    #[error("{0}{1}")]
+    Send(SendError, String),
     #[error("{0}")]
     Refused(String, Cause),
 }
@@ -110,31 +99,24 @@ impl Address {
             url.query_pairs_mut().extend_pairs(&message.query);
         }
         let request = request(&url, message).map_err(|_| invalid())?;
-        let host = url.host_str().unwrap_or_default();
-        let place = format!("{host}:{}", url.port_or_known_default().unwrap_or_default());
-        let answer = async {
-            let tcp = TcpStream::connect(&place).await;
-            let tcp = tcp.map_err(|error| PostError::Connect(place.clone(), error))?;
-            let answer = if url.scheme() == "http" {
-                exchange(tcp, request).await
-            } else {
-                let tls = Tls::new(&Certificates {
-                    ca: self.ca.clone(),
-                    ..Certificates::default()
-                });
-                let tls = tls
-                    .map_err(|error| PostError::Files(format!("{name}.ca is invalid: {error}")))?;
-                let stream = tls.connect(host.trim_matches(['[', ']']), tcp).await;
-                exchange(
-                    stream.map_err(|it| PostError::Tls(place.clone(), it, name.clone()))?,
-                    request,
-                )
-                .await
+        let tls = Tls::new(&Certificates {
+            ca: self.ca.clone().filter(|_| url.scheme() == "https"),
+            ..Certificates::default()
+        });
+        let tls =
+            tls.map_err(|error| PostError::Files(format!("{name}.ca is invalid: {error}")))?;
+        let (status, body) = send(request, &tls, TIMEOUT).await.map_err(|error| {
+            let fix = match error {
+                SendError::Tls(..) => {
+                    format!(": for a private authority, write its certificate in key {name}.ca")
+                }
+                SendError::Connect(..) | SendError::Timeout(..) => {
+                    ": allow it in the network policy of the pods".to_owned()
+                }
+                SendError::Broken(..) => String::new(),
             };
-            answer.map_err(|error| PostError::Broken(place.clone(), error))
-        };
-        let answer = tokio::time::timeout(TIMEOUT, answer).await;
-        let (status, body) = answer.map_err(|_| PostError::Timeout(place.clone()))??;
+            PostError::Send(error, fix)
+        })?;
         formats::check(*kind, status, &body).map_err(|refusal| {
             let fix = match refusal.cause {
                 Cause::Signature => format!(": write the robot's secret in key {name}.secret"),
@@ -163,17 +145,7 @@ impl Address {
 }
 
 fn request(url: &Url, message: Message) -> Result<Request<Full<Bytes>>, http::Error> {
-    let mut request = Request::builder()
-        .uri(&url[Position::BeforePath..Position::AfterQuery])
-        .header(
-            header::HOST,
-            &url[Position::BeforeHost..Position::AfterPort],
-        )
-        .header(header::CONNECTION, "close")
-        .header(
-            header::USER_AGENT,
-            concat!("cabloy-agent/", env!("CARGO_PKG_VERSION")),
-        );
+    let mut request = Request::builder().uri(&url[..Position::AfterQuery]);
     if message.body.is_some() {
         request = request
             .method("POST")
@@ -183,29 +155,4 @@ fn request(url: &Url, message: Message) -> Result<Request<Full<Bytes>>, http::Er
         request = request.header(name, value);
     }
     request.body(message.body.unwrap_or_default().into())
-}
-
-/// Returns the status and the start of the answer.
-async fn exchange(
-    stream: impl AsyncRead + AsyncWrite + Unpin,
-    request: Request<Full<Bytes>>,
-) -> Result<(StatusCode, Vec<u8>), hyper::Error> {
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    let answer = async {
-        let (head, mut body) = sender.send_request(request).await?.into_parts();
-        let mut start = Vec::new();
-        // Some servers close TLS without notice. The answer decides whether enough has arrived.
-        while start.len() < MAX_ANSWER
-            && let Some(Ok(frame)) = body.frame().await
-        {
-            start.extend(frame.into_data().unwrap_or_default());
-        }
-        Ok((head.status, start))
-    };
-    tokio::pin!(answer);
-    tokio::select! {
-        answer = &mut answer => answer,
-        _ = connection => answer.await,
-    }
 }

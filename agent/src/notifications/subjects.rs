@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::agent_config::{AgentFile, Schedule};
-use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus, Verdict};
+use cabloy_crds::agent_status::{AgentStatus, FinishedRun, RemovedRun, ScheduleStatus, Verdict};
 use cabloy_crds::enums::StartupRun;
-use cabloy_crds::judge::{Health, Judgement, is_judged};
+use cabloy_crds::judge::{Health, Judgement, is_judged, judge_own};
 use cabloy_crds::problem::{ProblemKind, Severity};
+use cabloy_crds::schedule_view::Judged;
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::{NextStep, Run};
@@ -31,14 +32,23 @@ pub(super) enum Kind {
     Receiver,
 }
 
+/// First word of a line.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub(super) enum State {
+    #[default]
+    Warning,
+    Connected,
+    #[serde(untagged)]
+    Of(Health),
+}
+
 /// One line of a message. Receivers of type `Webhook` get it as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Item {
     pub kind: Kind,
     pub name: String,
-    /// State of a schedule, `Warning` or `Connected`.
-    pub state: &'static str,
+    pub state: State,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -59,6 +69,19 @@ pub(super) struct Item {
     /// Time zone of the tick.
     #[serde(skip)]
     pub zone: String,
+}
+
+impl Judged for Item {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn health(&self) -> Health {
+        match self.state {
+            State::Of(health) => health,
+            State::Warning | State::Connected => Health::Unknown,
+        }
+    }
 }
 
 /// Schedule, startup task or problem, with what is known about it.
@@ -82,24 +105,32 @@ pub(super) struct Subject {
     pub wrong_at: Option<Timestamp>,
 }
 
-/// Returns all schedules of the file. One without a report keeps its state at the receivers.
-pub(super) fn of_schedules(
-    file: &AgentFile,
-    judged: &[(ScheduleStatus, Judgement)],
-) -> Vec<Subject> {
-    let judged: BTreeMap<_, _> = judged.iter().map(|it| (it.0.name.as_str(), it)).collect();
-    let unusable = file
-        .unusable_schedules
-        .iter()
-        .map(|name| named(Kind::Schedule, name));
-    let usable = file
-        .schedules
-        .iter()
-        .map(|it| match judged.get(it.name.as_str()) {
-            Some((report, judgement)) => of_schedule(it, report, judgement),
-            None => named(Kind::Schedule, &it.name),
+/// Returns all schedules of the file, and those that have failed after they left it. One without a report keeps its
+/// state at the receivers.
+pub(super) fn of_schedules(file: &AgentFile, status: &AgentStatus, now: Timestamp) -> Vec<Subject> {
+    let reports = status.schedules.iter().map(|report| (&report.name, report));
+    let (reports, mut subjects) = (reports.collect::<BTreeMap<_, _>>(), Vec::new());
+    for schedule in &file.schedules {
+        subjects.push(match reports.get(&schedule.name) {
+            Some(report) => of_schedule(schedule, report, &judge_own(report, now)),
+            None => named(Kind::Schedule, &schedule.name),
         });
-    usable.chain(unusable).collect()
+    }
+    let unusable = file.unusable_schedules.iter();
+    subjects.extend(unusable.map(|name| named(Kind::Schedule, name)));
+    for RemovedRun { schedule, result } in &status.removed_runs {
+        if result.has_failed() && subjects.iter().all(|known| known.key != *schedule) {
+            let mut subject = named(Kind::Schedule, schedule);
+            let failure = Item {
+                command: None,
+                zone: "UTC".to_owned(),
+                ..of_result(&subject.plain, result)
+            };
+            subject.last_failure = Some((failure, result.at));
+            subjects.push(subject);
+        }
+    }
+    subjects
 }
 
 fn named(kind: Kind, name: &str) -> Subject {
@@ -124,7 +155,7 @@ fn of_schedule(schedule: &Schedule, report: &ScheduleStatus, judgement: &Judgeme
     let failed = report.results.iter().find(|it| it.has_failed());
     let failure = failed.map(|it| of_result(&plain, it));
     let trouble = judgement.problem.map(|problem| {
-        let state = judgement.health.as_str();
+        let (state, cause) = (State::Of(judgement.health), judgement.health.as_str());
         let judged = Item {
             state,
             reason: problem.to_string(),
@@ -141,9 +172,9 @@ fn of_schedule(schedule: &Schedule, report: &ScheduleStatus, judgement: &Judgeme
                     command: run,
                     ..failure
                 },
-                state,
+                cause,
             ),
-            (ProblemKind::SchedulePaused | ProblemKind::ScheduleDisabled, _) => (judged, state),
+            (ProblemKind::SchedulePaused | ProblemKind::ScheduleDisabled, _) => (judged, cause),
             (ProblemKind::TicksMissed, _) => {
                 let ticks = report.missed_ticks.first().map_or(1, |it| it.ticks);
                 (missed(&plain, ticks, judgement.tick), "")
@@ -179,7 +210,7 @@ fn of_result(plain: &Item, result: &FinishedRun) -> Item {
         _ => Health::Failed,
     };
     Item {
-        state: health.as_str(),
+        state: State::Of(health),
         tick,
         attempts: Some(result.attempts),
         reason: result.reason.clone(),
@@ -192,7 +223,7 @@ fn of_result(plain: &Item, result: &FinishedRun) -> Item {
 /// Returns the line about the missed ticks up to `last`.
 pub(super) fn missed(plain: &Item, ticks: u64, last: Option<Timestamp>) -> Item {
     Item {
-        state: Health::Missed.as_str(),
+        state: State::Of(Health::Missed),
         tick: last,
         ticks: Some(ticks),
         command: Some(run_again(&plain.name, last)),
@@ -247,7 +278,7 @@ pub(super) fn of_startups(file: &AgentFile, runs: &StartupRuns, now: Timestamp) 
             }
             NextStep::Finished(it) => {
                 let item = Item {
-                    state: Health::Failed.as_str(),
+                    state: State::Of(Health::Failed),
                     attempts: Some(it.attempts),
                     reason: it.reason,
                     message: it.message,
@@ -265,7 +296,7 @@ pub(super) fn of_startups(file: &AgentFile, runs: &StartupRuns, now: Timestamp) 
 
 /// Other problems of the leader, with the times at which they were seen.
 #[derive(Debug)]
-pub(super) struct Problems {
+pub(crate) struct Problems {
     since: Timestamp,
     /// First and last time of each problem, by its key.
     seen: BTreeMap<String, (Timestamp, Timestamp)>,
@@ -327,7 +358,7 @@ impl Problems {
                 .filter(|_| now.duration_since(*first) >= SETTLED);
             subject.trouble = lasting.map(|it| {
                 let item = Item {
-                    state: "Warning",
+                    state: State::Warning,
                     message: it.message.clone(),
                     ..subject.plain.clone()
                 };

@@ -4,8 +4,11 @@ use std::fmt::Write as _;
 
 use cabloy_crds::cron;
 use cabloy_crds::enums::Language;
+use cabloy_crds::judge::Health;
+use cabloy_crds::schedule_view::{Judged, ScheduleView};
+use cabloy_crds::texts::{EN, Texts, ZH, fill};
 
-use super::subjects::{Item, Kind};
+use super::subjects::{Item, Kind, State};
 
 /// Maximum size of a text in bytes. WeCom takes 2,048.
 const MAX_BYTES: usize = 2_000;
@@ -32,15 +35,14 @@ impl Style<'_> {
     /// Returns the text of a message. Users enter its start as the keyword of their robot.
     pub(super) fn text(&self, items: &[Item]) -> String {
         let mut text = format!("[cabloy] {}", self.cluster);
-        for (index, item) in items.iter().enumerate() {
-            let mut line = (self.escape)(&self.line(item));
+        let alike = items.chunk_by(|one, next| (one.kind, one.state) == (next.kind, next.state));
+        let lines: Vec<_> = alike.flat_map(ScheduleView::all).collect();
+        for (index, schedule) in lines.iter().enumerate() {
+            let mut line = (self.escape)(&self.line(schedule));
             let room = (MAX_BYTES - LAST_LINE_BYTES).saturating_sub(text.len());
             if line.len() > room && index > 0 {
-                let left = items.len() - index;
-                _ = match self.language {
-                    Language::En => write!(text, "\nand {left} more"),
-                    Language::Zh => write!(text, "\n还有 {left} 条"),
-                };
+                let left = lines.len() - index;
+                _ = write!(text, "\n{}", fill(self.texts().more_lines, &[&left]));
                 break;
             }
             line.truncate(line.floor_char_boundary(room));
@@ -58,14 +60,21 @@ impl Style<'_> {
         ))
     }
 
-    fn words(&self, english: &'static str, chinese: &'static str) -> &'static str {
+    fn texts(&self) -> &'static Texts {
         match self.language {
-            Language::En => english,
-            Language::Zh => chinese,
+            Language::En => &EN,
+            Language::Zh => &ZH,
         }
     }
 
-    fn line(&self, item: &Item) -> String {
+    fn line(&self, schedule: &ScheduleView<'_, Item>) -> String {
+        let (texts, mut item) = (self.texts(), schedule.worst.clone());
+        let shards = schedule.count(item.health());
+        if let Some((same, all)) = shards {
+            let (name, count) = (schedule.name, fill(texts.some_shards, &[&same, &all]));
+            item.name = format!("{name}{}{count}", texts.comma);
+            item.command = item.command.and(Some(format!("status {name}")));
+        }
         let Item {
             kind,
             name,
@@ -78,23 +87,23 @@ impl Style<'_> {
             message,
             command,
             zone,
-        } = item;
-        let (colon, comma) = (self.words(": ", "："), self.words(", ", "，"));
-        let mut line = format!("{} {name}", self.state(state));
+        } = &item;
+        let (colon, comma) = (texts.colon, texts.comma);
+        let headline = match state {
+            State::Of(health) => (texts.headline)(*health),
+            State::Warning => texts.warning,
+            State::Connected => texts.connected,
+        };
+        let mut line = format!("{} {name}", headline.to_uppercase());
         if let Some(description) = description {
             _ = write!(line, " ({description})");
         }
-        match (*state, kind) {
-            ("Connected", _) => {
-                line += self.words(
-                    " gets messages about failures from now on",
-                    " 从现在起接收故障通知",
-                );
-            }
-            ("Ok", Kind::Problem) => line += self.words(" is over", " 已消除"),
-            ("Ok", _) => line += self.words(" works again", " 已恢复正常"),
-            _ => {}
-        }
+        line += match (state, kind) {
+            (State::Connected, _) => texts.gets_messages,
+            (State::Of(Health::Ok), Kind::Problem) => texts.is_over,
+            (State::Of(Health::Ok), _) => texts.works_again,
+            _ => "",
+        };
         if let (Some(tick), Ok(own)) = (tick, cron::time_zone(zone)) {
             let format = if tick.as_second() % 60 == 0 {
                 "%F %R"
@@ -104,18 +113,10 @@ impl Style<'_> {
             _ = write!(line, " {} {zone}", tick.to_zoned(own).strftime(format));
         }
         if let Some(ticks) = ticks.filter(|it| *it > 1) {
-            _ = write!(
-                line,
-                "{comma}{ticks} {}",
-                self.words("ticks up to this one", "次调度（截至该时间）")
-            );
+            _ = write!(line, "{comma}{ticks} {}", texts.ticks_until);
         }
         if let Some(attempts) = attempts.filter(|it| *it > 1) {
-            _ = write!(
-                line,
-                "{comma}{attempts} {}",
-                self.words("attempts", "次尝试")
-            );
+            _ = write!(line, "{comma}{attempts} {}", texts.attempts_made);
         }
         let message: String = cabloy_crds::one_line::one_line(message)
             .chars()
@@ -124,32 +125,15 @@ impl Style<'_> {
         for part in [reason, &message].into_iter().filter(|it| !it.is_empty()) {
             _ = write!(line, "{colon}{part}");
         }
-        if let Some(whole) = self.command(item) {
+        if let Some(whole) = self.command(&item) {
             let purpose = match command.as_deref() {
-                Some("rewind") => self.words("when the clock is right", "时钟校准后执行"),
-                _ if ticks.is_some() => self.words("run it now", "立即补执行"),
-                _ => self.words("run it again", "重新执行"),
+                Some("rewind") => texts.to_rewind,
+                _ if shards.is_some() => texts.to_inspect,
+                _ if ticks.is_some() => texts.to_run,
+                _ => texts.to_repeat,
             };
             _ = write!(line, "\n  {purpose}{colon}{whole}");
         }
         line
-    }
-
-    fn state(&self, state: &str) -> String {
-        let chinese = match state {
-            "Ok" => "正常",
-            "Failed" => "失败",
-            "Missed" => "错过",
-            "Overdue" => "逾期未执行",
-            "Paused" => "失败后暂停",
-            "Disabled" => "已被应用停用",
-            "Warning" => "警告",
-            "Connected" => "已连接",
-            _ => "无结果",
-        };
-        match self.language {
-            Language::En => state.to_uppercase(),
-            Language::Zh => chinese.to_owned(),
-        }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::QueueCounts;
+use cabloy_crds::queue_report::{QueueCounts, QueueLimit};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +38,8 @@ pub(super) struct Queue {
     pub name: String,
     pub note: Note,
     pub counted: Counted,
+    /// Number of failed jobs that the leader leaves.
+    pub kept_failures: Option<u32>,
 }
 
 impl Queue {
@@ -49,7 +51,8 @@ impl Queue {
             has_worker,
             ..
         } = &self.counted;
-        (counts.waiting > 0 && !counts.paused && !has_worker).then_some(next)
+        let is_held = counts.paused || counts.limit == Some(QueueLimit::RateLimit);
+        (counts.waiting > 0 && !is_held && !has_worker).then_some(next)
     }
 
     /// Returns the time since which the same jobs wait without a worker.
@@ -100,10 +103,12 @@ pub(super) fn judge(queues: &[Queue], framework: Framework, now: Timestamp) -> V
     let judged = queues.iter().map(|queue| {
         let (tenant, name) = split(&queue.name, framework);
         let (counts, serial) = (&queue.counted.counts, serial.contains(&name));
-        let jobs = if counts.paused {
-            0
-        } else {
-            counts.waiting + counts.active
+        let jobs = match (counts.limit, queue.counted.concurrency) {
+            _ if counts.paused => 0,
+            // One worker must stay for the next period.
+            (Some(QueueLimit::RateLimit), _) => counts.active.max(1),
+            (_, Some(concurrency)) => counts.active.max(concurrency),
+            (_, None) => counts.waiting + counts.active,
         };
         let is_stuck = queue
             .unattended_since()
@@ -113,6 +118,9 @@ pub(super) fn judge(queues: &[Queue], framework: Framework, now: Timestamp) -> V
             tenant: tenant.map(str::to_owned),
             backlog: if serial { jobs.min(1) } else { jobs },
             serial,
+            more_failed: queue
+                .kept_failures
+                .is_some_and(|kept| counts.failed_last_hour >= kept.into()),
             stuck: Vec::from_iter(is_stuck.then(|| tenant.unwrap_or("-").to_owned())),
             ..counts.clone()
         }
@@ -205,5 +213,14 @@ mod tests {
                 "{index}"
             );
         }
+    }
+
+    #[test]
+    fn a_queue_at_its_rate_limit_keeps_one_worker_and_is_not_stuck() {
+        let mut queue = queue("sms", 400);
+        queue.counted.counts.limit = Some(QueueLimit::RateLimit);
+        queue.note = queue.next_note(false, minute(0));
+        let counts = judge(&[queue], Framework::Generic, minute(30)).remove(0);
+        assert_eq!((counts.backlog, counts.stuck.len()), (1, 0));
     }
 }

@@ -1,10 +1,11 @@
 //! Connections to the Redis servers of the app's roles. Each role has one connection, which is opened at first use.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use cabloy_redlock::ErrorKind;
+use parking_lot::Mutex;
 use redis::RedisResult;
 use tokio::time::timeout;
 
@@ -43,13 +44,7 @@ impl RoleConnections {
     /// Returns an error if the connection fails. In this case, no command was sent except for the login and the check.
     pub async fn connection(&self, role: &str, server: &Server) -> Result<Connection, NodeError> {
         let started = Instant::now();
-        let slot = Arc::clone(
-            self.slots
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .entry(role.to_owned())
-                .or_default(),
-        );
+        let slot = Arc::clone(self.slots.lock().entry(role.to_owned()).or_default());
         let mut slot = slot.lock().await;
         let before = slot.take().filter(|known| {
             known.server.same_address(server) && known.server.same_credentials(server)
@@ -72,7 +67,7 @@ impl RoleConnections {
 
     /// Closes the connections of all roles that are not `wanted`, as soon as nothing uses them.
     pub fn retain(&self, wanted: impl Fn(&str) -> bool) {
-        let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut slots = self.slots.lock();
         slots.retain(|role, _| wanted(role));
     }
 }

@@ -139,16 +139,9 @@ impl Tls {
         self.digest
     }
 
-    /// Starts TLS on a connection to a server of any protocol.
-    pub(crate) async fn connect(
-        &self,
-        host: &str,
-        tcp: TcpStream,
-    ) -> Result<TlsStream<TcpStream>, std::io::Error> {
-        let name = ServerName::try_from(host.to_owned()).map_err(std::io::Error::other)?;
-        TlsConnector::from(Arc::clone(&self.config))
-            .connect(name, tcp)
-            .await
+    /// Returns the settings for an HTTP client.
+    pub(crate) fn config(&self) -> Arc<ClientConfig> {
+        Arc::clone(&self.config)
     }
 
     /// Starts TLS on a connection to Redis.

@@ -1,11 +1,12 @@
 //! Limits the memory of answers that clients have not read yet. A client that does not read gives way to the others.
 
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hyper::body::Bytes;
+use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout};
 
@@ -63,7 +64,7 @@ pub(super) async fn long_answer<E: ToString>(
         since: Instant::now(),
         _space: needed.or(reserved),
     });
-    let mut all = UNSENT.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut all = UNSENT.lock();
     all.retain(|answer| answer.strong_count() > 0);
     all.push(Arc::downgrade(&unsent));
     let body = Bytes::from_owner(LongAnswer {
@@ -81,7 +82,7 @@ async fn reserve() -> Option<SemaphorePermit<'static>> {
             // The semaphore is never closed.
             return space.ok();
         }
-        let all = UNSENT.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = UNSENT.lock();
         for answer in all.iter().filter_map(Weak::upgrade) {
             if answer.since.elapsed() >= READ_TIMEOUT {
                 answer.client.disconnect();

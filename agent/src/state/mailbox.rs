@@ -1,7 +1,6 @@
 //! Passes messages from one task of the agent to another that may not exist yet, or any more.
 
-use std::sync::{Mutex, PoisonError};
-
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 /// Mailbox with at most one reader. Without a reader, messages are lost.
@@ -16,12 +15,12 @@ impl<T> Mailbox<T> {
     /// Returns the messages from now on. An earlier reader gets no more.
     pub(crate) fn open(&self) -> mpsc::UnboundedReceiver<T> {
         let (sender, receiver) = mpsc::unbounded_channel();
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(sender);
+        *self.0.lock() = Some(sender);
         receiver
     }
 
     pub(crate) fn send(&self, message: T) {
-        if let Some(sender) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner) {
+        if let Some(sender) = &*self.0.lock() {
             _ = sender.send(message);
         }
     }

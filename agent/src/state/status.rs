@@ -1,17 +1,16 @@
 //! Content of `/status`: the state of the agent, and its problems.
 
 use std::collections::BTreeSet;
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{
     AgentStatus, AppFailure, AppStatus, ConfigStatus, ElectionStatus, FEATURES, MasterStatus,
-    NextMasters, Problem, ReceiverStatus, RevisionStatus, ScheduleStatus, SigningStatus,
-    StartupState, StartupStatus,
+    NextMasters, Problem, RevisionStatus, ScheduleStatus, SigningStatus, StartupState,
+    StartupStatus,
 };
 use cabloy_crds::former::reported_kind;
-use cabloy_crds::judge::{Evidence, Judgement, judge};
+use cabloy_crds::judge::{Judgement, judge_own};
 use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::task_id::TaskId;
@@ -60,11 +59,11 @@ impl AgentState {
         }
         let (mut awaits, mut removed_runs) = (BTreeSet::new(), Vec::new());
         if let Some(ShownTerm { engine, .. }) = term {
-            let engine = engine.lock().unwrap_or_else(PoisonError::into_inner);
+            let engine = engine.lock();
             awaits.extend(engine.awaited_pods().cloned());
             removed_runs.extend(engine.removed_runs().cloned());
         }
-        let board = self.board();
+        let (duties, board) = (self.duties.merged(), self.board());
         awaits.extend(board.awaits.values().flatten().cloned());
         let mut problems = config.problems.clone();
         problems.extend(signing.problems.iter().cloned());
@@ -94,8 +93,7 @@ impl AgentState {
                 .flat_map(|elector| state_problems(&elector.status())),
         );
         problems.extend(schedule_problems);
-        problems.extend(board.guard_problem.clone());
-        problems.extend(board.takeover_problem.clone());
+        problems.extend(duties.problems);
         problems.extend(
             self.traces
                 .problem()
@@ -105,9 +103,7 @@ impl AgentState {
         problems.extend(startup_problems(&board.startups));
         let mut more_problems = self.history.problems();
         more_problems.extend(ignored_databases(&config));
-        more_problems.extend(undelivered(&board.receivers));
-        more_problems.extend(board.queue_problems.iter().cloned());
-        more_problems.extend(board.load_problems.iter().cloned());
+        more_problems.extend(duties.more_problems);
         let moves = config.loaded.iter().flat_map(|it| &it.file.moves);
         AgentStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -126,15 +122,15 @@ impl AgentState {
             problems,
             more_problems,
             features: FEATURES.map(str::to_owned).into(),
-            receivers: board.receivers.clone(),
+            receivers: duties.receivers,
             election,
             schedules,
             removed_runs,
             startups: board.startups.clone(),
             awaits,
-            counted_queues: board.queues.as_ref().map(Vec::len),
-            redis_servers: board.redis_servers.clone(),
-            guard: board.guard.clone(),
+            counted_queues: duties.queues.map(|queues| queues.len()),
+            redis_servers: duties.redis_servers,
+            guard: duties.guard,
             // The board may still contain moves that are no longer in the configuration.
             moves: moves
                 .filter_map(|it| board.moves.get(&move_key(it)).cloned())
@@ -155,16 +151,9 @@ impl AgentState {
             return Vec::new();
         };
         let now = self.time();
-        let engine = engine.lock().unwrap_or_else(PoisonError::into_inner);
+        let engine = engine.lock();
         let judged = engine.schedules().map(|status| {
-            let evidence = Evidence {
-                name: &status.name,
-                is_suspended: false,
-                has_pod: true,
-                report: Some(&status),
-                stored: None,
-            };
-            let judgement = judge(evidence, now);
+            let judgement = judge_own(&status, now);
             (status, judgement)
         });
         judged.collect()
@@ -221,13 +210,6 @@ fn ignored_databases(config: &ConfigState) -> BTreeSet<Problem> {
         .iter()
         .flat_map(|loaded| loaded.clients.values());
     roles.flatten().filter_map(ignored_database).collect()
-}
-
-fn undelivered(receivers: &[ReceiverStatus]) -> impl Iterator<Item = Problem> {
-    receivers.iter().filter_map(|it| {
-        let path = Some(format!("receivers.{}", it.name));
-        Some(problem(ProblemKind::NotDelivered, it.error.clone()?, path))
-    })
 }
 
 fn startup_problems(startups: &[StartupStatus]) -> impl Iterator<Item = Problem> {

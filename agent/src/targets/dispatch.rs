@@ -1,11 +1,12 @@
 //! Sends calls to their targets: to the app beside the agent, or through Redis to all processes of the app.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::{BroadcastTarget, HttpTarget, QueueTarget, Target};
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
+use parking_lot::{Mutex, MutexGuard};
 use redis::RedisError;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
@@ -93,7 +94,7 @@ impl CallLimit {
     }
 
     fn size(&self) -> MutexGuard<'_, LimitSize> {
-        self.size.lock().unwrap_or_else(PoisonError::into_inner)
+        self.size.lock()
     }
 }
 

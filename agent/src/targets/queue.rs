@@ -16,7 +16,10 @@ use crate::bullmq::version::BullMqVersion;
 use crate::redis::dial::Connection;
 
 /// Script that adds a job.
-const ADD: &str = include_str!("queue/add.lua");
+const ADD: &str = concat!(
+    include_str!("../bullmq/paused.lua"),
+    include_str!("queue/add.lua")
+);
 
 /// Time for which a job is remembered after the deadline of its attempt. A later attempt must not add the job again,
 /// even if a worker has already removed it.

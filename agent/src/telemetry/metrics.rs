@@ -34,6 +34,9 @@ struct StateLabels {
     state: &'static str,
 }
 
+/// Messages by receiver and result.
+pub type SentMessages = Family<NamedLabels<2>, Counter>;
+
 /// Labels with names from the configuration.
 type NamedLabels<const N: usize> = [(&'static str, String); N];
 
@@ -125,7 +128,7 @@ pub struct Metrics {
     /// Spans of traces by result.
     pub spans: Family<ResultLabel, Counter>,
     /// Messages by receiver and result.
-    pub notifications: Family<NamedLabels<2>, Counter>,
+    pub notifications: SentMessages,
     failing_receivers: Family<NamedLabels<1>, Gauge>,
     failing: Family<NamedLabels<1>, Gauge>,
     last_success: Family<NamedLabels<1>, Gauge>,

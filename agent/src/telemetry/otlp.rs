@@ -8,10 +8,7 @@ use std::time::Duration;
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
-use http::{HeaderValue, Request, StatusCode, Uri, header};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::Bytes;
-use hyper_util::rt::TokioIo;
+use http::{Request, StatusCode, header};
 use opentelemetry_proto::tonic::collector::trace::v1::{
     ExportTraceServiceRequest, ExportTraceServiceResponse,
 };
@@ -19,9 +16,10 @@ use opentelemetry_proto::tonic::common::v1::InstrumentationScope;
 use opentelemetry_proto::tonic::resource::v1::Resource;
 use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span};
 use prost::Message;
-use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
+use crate::http_client::{self, SendError};
+use crate::redis::tls::{Certificates, InvalidPart, Tls};
 use crate::telemetry::traces::{Traces, text};
 
 /// Maximum time that spans wait for a larger batch.
@@ -36,28 +34,17 @@ const EXPORT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum time to export the remaining spans at shutdown.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Maximum number of bytes that the agent reads from a response.
-const BODY_LIMIT: usize = 64 * 1024;
-
 /// Reason why spans were not exported.
 #[derive(Debug, thiserror::Error)]
-pub enum ExportError {
-    /// The endpoint is invalid. The configuration check rejects such an endpoint.
-    #[error("no request can be sent to {0}")]
-    Endpoint(String),
-    /// The collector does not accept a connection.
-    #[error("no connection to {0}: {1}")]
-    Connect(String, std::io::Error),
-    /// The collector did not respond in time.
-    #[error("no answer within {} s", EXPORT_TIMEOUT.as_secs())]
-    Timeout,
-    /// The connection broke.
-    #[error("the connection broke: {0}")]
-    Broken(#[from] hyper::Error),
-    /// The response is invalid.
+enum ExportError {
+    #[error("no request can be sent: {0}")]
+    Endpoint(#[from] http::Error),
+    #[error(transparent)]
+    Tls(#[from] InvalidPart),
+    #[error(transparent)]
+    Send(#[from] SendError),
     #[error("the answer cannot be read: {0}")]
-    Unreadable(String),
-    /// The status of the response is not 2xx.
+    Unreadable(#[from] prost::DecodeError),
     #[error("the collector answers {0}")]
     Refused(StatusCode),
 }
@@ -118,9 +105,7 @@ async fn export_all(traces: &Traces, origin: Origin<'_>) {
         let Some(settings) = traces.settings() else {
             continue;
         };
-        let sent =
-            tokio::time::timeout(EXPORT_TIMEOUT, send(&settings.endpoint, origin, spans)).await;
-        match sent.unwrap_or(Err(ExportError::Timeout)) {
+        match send(&settings.endpoint, origin, spans).await {
             Ok(rejected) => {
                 batch.rejected = rejected.min(batch.spans);
                 batch.exported = batch.spans - batch.rejected;
@@ -180,58 +165,16 @@ impl Drop for Batch<'_> {
 
 /// Sends spans. Returns the number that the collector rejected.
 async fn send(endpoint: &str, origin: Origin<'_>, spans: Vec<Span>) -> Result<u64, ExportError> {
-    let invalid = || ExportError::Endpoint(endpoint.to_owned());
-    let uri: Uri = format!("{}/v1/traces", endpoint.trim_end_matches('/'))
-        .parse()
-        .map_err(|_| invalid())?;
-    let (Some(authority), Some(path)) = (uri.authority(), uri.path_and_query()) else {
-        return Err(invalid());
-    };
-    let connection = TcpStream::connect(authority.as_str()).await;
-    let stream = connection.map_err(|error| ExportError::Connect(authority.to_string(), error))?;
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    let mut request = Request::new(Full::<Bytes>::from(
-        export_request(origin, spans).encode_to_vec(),
-    ));
-    *request.method_mut() = http::Method::POST;
-    *request.uri_mut() = Uri::from(path.clone());
-    let headers = request.headers_mut();
-    headers.insert(
-        header::HOST,
-        HeaderValue::try_from(authority.as_str()).map_err(|_| invalid())?,
-    );
-    headers.insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/x-protobuf"),
-    );
-    headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
-    headers.insert(
-        header::USER_AGENT,
-        HeaderValue::from_static(concat!("cabloy-agent/", env!("CARGO_PKG_VERSION"))),
-    );
-    let exchange = async {
-        let response = sender.send_request(request).await?;
-        if !response.status().is_success() {
-            return Err(ExportError::Refused(response.status()));
-        }
-        let body = Limited::new(response.into_body(), BODY_LIMIT)
-            .collect()
-            .await;
-        let body = body
-            .map_err(|error| ExportError::Unreadable(error.to_string()))?
-            .to_bytes();
-        let answer = ExportTraceServiceResponse::decode(body);
-        let answer = answer.map_err(|error| ExportError::Unreadable(error.to_string()))?;
-        let rejected = answer.partial_success.map_or(0, |it| it.rejected_spans);
-        Ok(u64::try_from(rejected).unwrap_or_default())
-    };
-    tokio::pin!(exchange);
-    // As in a call to the app, the connection runs beside the exchange.
-    tokio::select! {
-        answer = &mut exchange => answer,
-        _ = connection => exchange.await,
+    let request = Request::post(format!("{}/v1/traces", endpoint.trim_end_matches('/')))
+        .header(header::CONTENT_TYPE, "application/x-protobuf")
+        .body(export_request(origin, spans).encode_to_vec().into())?;
+    let tls = Tls::new(&Certificates::default())?;
+    let (status, body) = http_client::send(request, &tls, EXPORT_TIMEOUT).await?;
+    if !status.is_success() {
+        return Err(ExportError::Refused(status));
     }
+    let partial = ExportTraceServiceResponse::decode(&body[..])?.partial_success;
+    Ok(partial.map_or(0, |partial| partial.rejected_spans.max(0).unsigned_abs()))
 }
 
 fn export_request(origin: Origin<'_>, spans: Vec<Span>) -> ExportTraceServiceRequest {

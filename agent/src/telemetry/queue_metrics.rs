@@ -54,6 +54,7 @@ impl QueueMetrics {
             );
             for (state, jobs) in [
                 ("waiting", it.waiting),
+                ("waiting-children", it.waiting_children),
                 ("active", it.active),
                 ("delayed", it.delayed),
                 ("completed", it.completed),

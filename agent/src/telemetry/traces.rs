@@ -13,7 +13,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use cabloy_crds::agent_config::{Target, Tracing};
@@ -25,6 +24,7 @@ use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue};
 use opentelemetry_proto::tonic::trace::v1::span::SpanKind;
 use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use opentelemetry_proto::tonic::trace::v1::{Span, Status};
+use parking_lot::{Mutex, MutexGuard};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use tokio::sync::{Notify, watch};
@@ -354,7 +354,7 @@ impl Traces {
     /// Sets the problem that prevents the export, or clears it. Returns whether this is a change between working and
     /// failing.
     pub fn set_problem(&self, problem: Option<Problem>) -> bool {
-        let mut known = self.problem.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.problem.lock();
         let turned = known.is_some() != problem.is_some();
         *known = problem;
         turned
@@ -363,18 +363,15 @@ impl Traces {
     /// Returns the problem that prevents the export, if any.
     #[must_use]
     pub fn problem(&self) -> Option<Problem> {
-        self.problem
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.problem.lock().clone()
     }
 
     fn queue(&self) -> MutexGuard<'_, VecDeque<Span>> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 
     fn started(&self) -> MutexGuard<'_, BTreeMap<String, RunStart>> {
-        self.started.lock().unwrap_or_else(PoisonError::into_inner)
+        self.started.lock()
     }
 }
 

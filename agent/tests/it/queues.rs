@@ -309,3 +309,39 @@ async fn a_missing_permission_is_named() {
     assert!(problem.message.contains("watch: false"), "{problem:?}");
     assert_eq!(status.counted_queues, None);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn counts_are_exact_up_to_2000_queues_and_say_so_beyond() {
+    let server = Redis::start();
+    let fill = "for n = 1, 1999 do local queue = 'bull_shop:queue:q' .. n redis.call('SET', queue .. ':id', 1) \
+        redis.call('HSET', queue .. ':meta', 'a', 1) redis.call('LPUSH', queue .. ':wait', 1) end";
+    let () = server.run(&["EVAL", fill, "0"]);
+    add_job(&server, "mail:send");
+    // A deduplication ID, and a queue of another app with a longer prefix.
+    let () = server.run(&["SET", "bull_shop:queue:q1:de:id", "1"]);
+    add_job(&server, "other:mail");
+    let () = server.run(&[
+        "HSET",
+        "bull_shop:queue:other:mail:meta",
+        "version",
+        "bullmq:5.74.1",
+    ]);
+    let stage = watching("generic", &server);
+    let agent = stage.agent("a").start();
+    let report = counted(&agent, "/queues", |_| true).await;
+    assert_eq!(
+        (report.backlog, report.queues.len(), report.problem),
+        (2000, 2000, None)
+    );
+
+    add_job(&server, "one-more");
+    agent
+        .until("a warning", |status| {
+            status
+                .more_problems
+                .iter()
+                .any(|problem| problem.reason == ProblemKind::QueuesUnknown)
+        })
+        .await;
+    refused(&agent, 503, "only 2000 queues").await;
+}

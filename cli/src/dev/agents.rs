@@ -101,6 +101,7 @@ impl Agents {
             secrets_dir: self.shared.config_dir.join("secrets"),
             notify_dir: self.shared.notify_dir.clone(),
             state_dir: None,
+            duty_intervals: BTreeMap::new(),
             listen: (Ipv4Addr::LOCALHOST, 0).into(),
             control_port: ControlPort::default(),
             memory_master: self.shared.memory_master.clone(),

@@ -11,6 +11,7 @@ use cabloy_crds::history::Row;
 use cabloy_crds::judge::{Health, is_judged};
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::schedule_view::ScheduleView;
 use jiff::{Timestamp, Unit};
 
 use super::laptop::describe;
@@ -163,16 +164,14 @@ impl Log {
     /// Returns a line for each schedule that has become overdue or has stopped.
     pub fn new_states(&mut self, schedules: &[Schedule]) -> Vec<Line> {
         let (before, mut lines) = (std::mem::take(&mut self.states), Vec::new());
-        for Schedule {
-            name, judgement, ..
-        } in schedules
-        {
-            let is_new =
-                [Health::Overdue, Health::Paused, Health::Disabled].contains(&judgement.health);
-            let Some(kind) = judgement.problem.filter(|_| is_new) else {
+        let states = [Health::Overdue, Health::Paused, Health::Disabled];
+        let mut stopped = schedules.to_vec();
+        stopped.retain(|schedule| states.contains(&schedule.judgement.health));
+        for ScheduleView { name, worst, .. } in ScheduleView::all(&stopped) {
+            let (judgement, Some(kind)) = (&worst.judgement, worst.judgement.problem) else {
                 continue;
             };
-            self.states.insert(name.clone(), kind);
+            self.states.insert(name.to_owned(), kind);
             if before.get(name) != Some(&kind) {
                 let state = judgement.health.words().to_uppercase();
                 let way_out = match kind {

@@ -24,6 +24,7 @@ pub struct PastRuns {
 /// Row of the table.
 pub struct Run {
     pub due: String,
+    pub shard: Option<String>,
     pub class: &'static str,
     pub result: &'static str,
     pub message: String,
@@ -99,6 +100,7 @@ fn run(w: &'static Words, row: &Row, due: String, zone: &TimeZone) -> Run {
     let (class, result, _) = looks(w, row.result);
     Run {
         due,
+        shard: row.shard.clone(),
         class,
         result,
         message: match row.result {

@@ -5,7 +5,7 @@ use cabloy_crds::queue_report::QueueReport;
 use jiff::Timestamp;
 
 use super::view::Page;
-use crate::queues::{number, oldest};
+use crate::queues::{failed, limits, number, oldest};
 
 /// Page with the jobs of each queue.
 #[derive(Template)]

@@ -17,7 +17,9 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use cabloy_crds::history::History;
 use cabloy_crds::request::{Request, new_id};
+use cabloy_crds::schedule_view::ScheduleView;
 use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -131,19 +133,24 @@ async fn schedule(
     Path((app, name)): Path<(String, String)>,
 ) -> Result<Response, Response> {
     let known = view.app(&app).await?;
-    let schedule = known.app.schedules.iter().find(|it| it.name == name);
+    let schedule = ScheduleView::named(&known.app.schedules, &name);
     let schedule =
         schedule.ok_or_else(|| view.message(StatusCode::NOT_FOUND, view.w.not_found, &name))?;
     let page = view.live_page(&name, &known);
     // A cluster that has just failed to answer would delay the page once more.
-    let history = match &known.error {
+    let mut history = match &known.error {
         None => view.shared.source.history(&known.app, &name).await,
         Some(error) => crate::history::complete(&known.app, &name, Err(error.clone())),
     };
+    // The page of each shard has its whole history.
+    for shard in schedule.shards.iter().filter(|shard| shard.name != name) {
+        let last = crate::history::complete(&known.app, &shard.name, Ok(History::default()));
+        history.add_shard(&shard.name, last);
+    }
     let zone = local_zone();
     let past = PastRuns::new(view.w, &history, view.field("show"), &zone);
     Ok(render(&SchedulePage::new(
-        page, &known.app, schedule, past, &zone,
+        page, &known.app, &schedule, past, &zone,
     )))
 }
 
@@ -220,9 +227,10 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
         ("resume", true) => (w.resume_all, w.explain_resume),
         _ => return Err(view.message(StatusCode::NOT_FOUND, w.not_found, "")),
     };
-    let schedule = known.app.schedules.iter().find(|it| it.name == name);
+    let schedule = ScheduleView::named(&known.app.schedules, &name);
+    let schedule = schedule.as_ref();
     let ticks = match schedule.filter(|_| view.field("do") == "tick") {
-        Some(schedule) => view::past_ticks(w, schedule, &local_zone()),
+        Some(schedule) => view::past_ticks(w, schedule.worst, &local_zone()),
         None => Vec::new(),
     };
     // Agents run each id once. So a double click, or a form that is sent again, does no harm.
@@ -253,13 +261,14 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
         page: view.page(format!("{verb}{}{subject}", w.colon), Some(&known.app)),
         explanation,
         has_open_run: matches!(view.field("do"), "run" | "tick")
-            && schedule.is_some_and(|it| !it.runs.is_empty()),
+            && schedule
+                .is_some_and(|found| found.shards.iter().any(|shard| !shard.runs.is_empty())),
         verb,
         fields: hidden,
         // The command is about the newest tick only.
         command: command.filter(|_| ticks.is_empty()),
         ticks,
-        back: place(&app, schedule.map(|it| it.name.as_str())),
+        back: place(&app, schedule.map(|found| found.name)),
         is_laptop: view.shared.source.is_laptop(),
         name: app,
     }))

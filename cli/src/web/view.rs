@@ -5,6 +5,8 @@ use cabloy_crds::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
 use cabloy_crds::judge::{Health, is_judged};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::resource::{RequestStatus, StartupStatus};
+use cabloy_crds::schedule_view::ScheduleView;
+use cabloy_crds::texts::fill;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -13,6 +15,8 @@ use super::past::PastRuns;
 use super::words::Words;
 use crate::app::{App, AppState, MoveBar, is_progress};
 use crate::schedule::{Past, Schedule, Settings};
+
+type View<'a> = ScheduleView<'a, Schedule>;
 
 /// Maximum number of schedules whose problem stands at the top of the page.
 const MAX_PROBLEMS: usize = 5;
@@ -133,6 +137,7 @@ pub struct SchedulePage {
     page: Page,
     name: String,
     row: Row,
+    shards: Vec<Row>,
     failure: Option<String>,
     is_suspended: bool,
     has_ticks: bool,
@@ -252,24 +257,22 @@ impl SchedulesPage {
     ) -> Self {
         let w = page.w;
         let wanted = filter.text.trim().to_lowercase();
-        let states = states(w, app, filter.state);
+        let mut schedules: Vec<_> = View::all(&app.schedules).collect();
+        let has_many = schedules.len() >= MANY_SCHEDULES;
+        let states = states(w, &schedules, filter.state);
         let state = states
             .iter()
             .find(|it| it.is_current)
             .map_or("", |it| it.key);
-        let mut schedules: Vec<_> = app
-            .schedules
-            .iter()
-            .filter(|it| has_state(it, state))
-            .collect();
-        schedules.sort_by_key(|it| !it.judgement.needs_attention());
+        schedules.retain(|view| has_state(view, state));
+        schedules.sort_by_key(|view| !view.worst.judgement.needs_attention());
         let has_text = |it: &Schedule| {
             let mut texts = it.description.iter().chain([&it.name]);
             texts.any(|text| text.to_lowercase().contains(&wanted))
         };
-        let rows = schedules.into_iter().map(|it| Row {
-            is_hidden: !has_text(it),
-            ..row(w, it, app.read_at, zone)
+        let rows = schedules.iter().map(|view| Row {
+            is_hidden: !has_text(view.worst),
+            ..row(w, view, app.read_at, zone)
         });
         let rows: Vec<_> = rows.collect();
         let with_delivery = |it: &ReceiverStatus| {
@@ -286,7 +289,7 @@ impl SchedulesPage {
             summary: summary(w, app, is_laptop),
             no_match: rows.iter().all(|row| row.is_hidden),
             rows,
-            filter: (app.schedules.len() >= MANY_SCHEDULES).then(|| filter.text.to_owned()),
+            filter: has_many.then(|| filter.text.to_owned()),
             states,
             state,
             has_schedules: !app.schedules.is_empty(),
@@ -302,31 +305,35 @@ impl SchedulesPage {
 }
 
 impl SchedulePage {
-    pub fn new(
-        page: Page,
-        app: &App,
-        schedule: &Schedule,
-        past: PastRuns,
-        zone: &TimeZone,
-    ) -> Self {
-        let w = page.w;
+    pub fn new(page: Page, app: &App, view: &View<'_>, past: PastRuns, zone: &TimeZone) -> Self {
+        let (w, schedule) = (page.w, view.worst);
+        let sum = |count: fn(&Schedule) -> u64| view.shards.iter().map(count).sum::<u64>();
+        let shards = view.shards.chunks(1).flat_map(View::all);
+        let shards = shards.filter(|shard| shard.name != view.name);
         let counts = [
-            (w.done, schedule.done),
-            (w.failed, schedule.failed),
-            (w.cancelled, schedule.cancelled),
-            (w.skipped, schedule.skipped),
-            (w.missed, schedule.missed),
+            (w.done, sum(|shard| shard.done)),
+            (w.failed, sum(|shard| shard.failed)),
+            (w.cancelled, sum(|shard| shard.cancelled)),
+            (w.skipped, sum(|shard| shard.skipped)),
+            (w.missed, sum(|shard| shard.missed)),
         ]
         .map(|(name, count)| format!("{name} {count}"));
         Self {
             name: app.name.clone(),
-            row: row(w, schedule, app.read_at, zone),
+            row: row(w, view, app.read_at, zone),
+            shards: shards
+                .map(|shard| row(w, &shard, app.read_at, zone))
+                .collect(),
             failure: cause(w, schedule),
             is_suspended: schedule.judgement.health == Health::Suspended,
             has_ticks: !past_ticks(w, schedule, zone).is_empty(),
             coming: times(schedule.next.iter().copied(), &own_zone(schedule, zone)),
             zone: schedule.time_zone.clone(),
-            open: open_runs(w, app, schedule, zone),
+            open: view
+                .shards
+                .iter()
+                .flat_map(|shard| open_runs(w, app, shard, zone))
+                .collect(),
             retry: schedule.retry.clone().filter(|_| schedule.runs.is_empty()),
             past,
             target: schedule.target.clone(),
@@ -379,27 +386,30 @@ fn app_state(w: &'static Words, app: &App) -> (&'static str, &'static str) {
 
 fn summary(w: &'static Words, app: &App, is_laptop: bool) -> Summary {
     let (class, state) = app_state(w, app);
-    let bad = app
-        .schedules
-        .iter()
-        .filter(|it| it.judgement.needs_attention());
-    let is_ok = |it: &&Schedule| it.judgement.health == Health::Ok;
-    let ok = app.schedules.iter().filter(is_ok).count();
-    let ready = app.pods.iter().filter(|pod| pod.ready).count();
-    let schedules = match bad.clone().count() {
-        _ if app.schedules.is_empty() => String::new(),
-        0 if ok == app.schedules.len() => w.all_well.to_owned(),
-        0 => w.are_ok(ok, app.schedules.len()),
-        bad => w.need_attention(bad, app.schedules.len()),
+    let views = || View::all(&app.schedules);
+    let bad = || views().filter(|view| view.worst.judgement.needs_attention());
+    let ok = views().filter(|view| view.worst.judgement.health == Health::Ok);
+    let schedules = match (bad().count(), ok.count(), views().count()) {
+        (.., 0) => String::new(),
+        (0, ok, all) if ok == all => w.all_well.to_owned(),
+        (0, ok, all) => fill(w.are_ok, &[&ok, &all]),
+        (bad, _, all) => fill(w.need_attention[usize::from(bad != 1)], &[&bad, &all]),
     };
+    let ready = app.pods.iter().filter(|pod| pod.ready).count();
+    let pods = if is_laptop {
+        w.agents_ready
+    } else {
+        w.pods_ready
+    };
+    let text = [schedules, fill(pods, &[&ready, &app.pods.len()])].join(w.space);
     let problem = |class, title: &str, message: String| Problem {
         class,
         title: title.to_owned(),
         message,
     };
-    let mut problems: Vec<_> = bad
+    let mut problems: Vec<_> = bad()
         .take(MAX_PROBLEMS)
-        .map(|it| problem("failed", &it.name, why(w, it)))
+        .map(|view| problem("failed", view.name, why(w, view.worst)))
         .collect();
     problems.extend(app.problems.iter().map(|it| {
         let is_progress = is_progress(&it.reason);
@@ -418,7 +428,7 @@ fn summary(w: &'static Words, app: &App, is_laptop: bool) -> Summary {
     Summary {
         class,
         state,
-        text: w.join(&schedules, &w.pods_ready(ready, app.pods.len(), is_laptop)),
+        text: text.trim_start().to_owned(),
         problems,
     }
 }
@@ -427,16 +437,9 @@ fn summary(w: &'static Words, app: &App, is_laptop: bool) -> Summary {
 fn state(w: &'static Words, health: Health) -> (&'static str, &'static str) {
     match health {
         Health::Ok => ("done", w.done),
-        Health::Failed => ("failed", w.failed),
-        Health::Unknown => ("warn", w.unknown),
-        Health::Missed => ("failed", w.missed),
-        Health::Overdue => ("failed", w.overdue),
-        Health::NoPod => ("failed", w.no_pod),
-        Health::Paused => ("failed", w.paused),
-        Health::Disabled => ("failed", w.disabled),
-        Health::Suspended => ("warn", w.suspended),
-        Health::Running => ("none", w.running),
-        Health::NotRunYet => ("none", w.never),
+        Health::Unknown | Health::Suspended => ("warn", w.health(health)),
+        Health::Running | Health::NotRunYet => ("none", w.health(health)),
+        _ => ("failed", w.health(health)),
     }
 }
 
@@ -457,16 +460,24 @@ fn cause(w: &Words, schedule: &Schedule) -> Option<String> {
     }
 }
 
-fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) -> Row {
+fn row(w: &'static Words, view: &View<'_>, now: Timestamp, zone: &TimeZone) -> Row {
+    let schedule = view.worst;
     let last = schedule.results.first();
     let (class, text) = state(w, schedule.judgement.health);
     let mut details: Vec<_> = last.map(|it| w.relative(it.at, now)).into_iter().collect();
-    if !schedule.runs.is_empty() {
+    let shards = view.count(Health::Ok);
+    details.extend(shards.map(|(ok, all)| fill(w.shards_ok, &[&ok, &all])));
+    if view.shards.iter().any(|shard| !shard.runs.is_empty()) {
         details.push(w.now_running.to_owned());
     }
-    details.extend(schedule.pod().map(str::to_owned));
+    details.extend(
+        schedule
+            .pod()
+            .filter(|_| shards.is_none())
+            .map(str::to_owned),
+    );
     if schedule.waiting > 0 {
-        details.push(w.ticks_wait(schedule.waiting));
+        details.push(fill(w.ticks_wait, &[&schedule.waiting]));
     }
     let when = match &schedule.time_zone {
         Some(zone) => format!("{} ({zone})", w.cron(schedule)),
@@ -478,7 +489,7 @@ fn row(w: &'static Words, schedule: &Schedule, now: Timestamp, zone: &TimeZone) 
     let runs: Vec<_> = runs.map(|runs| (runs.len(), runs[0].1)).collect();
     let next = schedule.next.first();
     Row {
-        name: schedule.name.clone(),
+        name: view.name.to_owned(),
         description: schedule.description.clone(),
         is_hidden: false,
         when,
@@ -521,17 +532,16 @@ fn open_runs(w: &'static Words, app: &App, schedule: &Schedule, zone: &TimeZone)
 }
 
 /// Returns the links that filter by state. The usual ones are always there, so that they keep their place.
-fn states(w: &'static Words, app: &App, chosen: &str) -> Vec<Choice> {
+fn states(w: &'static Words, views: &[View<'_>], chosen: &str) -> Vec<Choice> {
     let usual = [
         ("", w.all),
         ("attention", w.attention),
         ("Running", w.running),
         ("Ok", w.done),
     ];
-    let others = app
-        .schedules
+    let others = views
         .iter()
-        .map(|it| it.judgement.health)
+        .map(|view| view.worst.judgement.health)
         .chain(Health::named(chosen));
     let others: std::collections::BTreeSet<_> = others
         .filter(|it| ![Health::Running, Health::Ok].contains(it))
@@ -543,7 +553,7 @@ fn states(w: &'static Words, app: &App, chosen: &str) -> Vec<Choice> {
         .map(|(key, name)| Choice {
             key,
             name,
-            count: app.schedules.iter().filter(|it| has_state(it, key)).count(),
+            count: views.iter().filter(|view| has_state(view, key)).count(),
             is_current: key == chosen,
         })
         .collect();
@@ -551,11 +561,12 @@ fn states(w: &'static Words, app: &App, chosen: &str) -> Vec<Choice> {
     choices
 }
 
-fn has_state(schedule: &Schedule, key: &str) -> bool {
+fn has_state(view: &View<'_>, key: &str) -> bool {
+    let schedule = view.worst;
     match key {
         "" => true,
         "attention" => schedule.judgement.needs_attention(),
-        "Running" => schedule.is_open(),
+        "Running" => view.shards.iter().any(Schedule::is_open),
         _ => schedule.judgement.health.as_str() == key,
     }
 }
@@ -662,7 +673,8 @@ pub(super) mod tests {
         app.schedules[1].runs[0].start = Some("2026-12-17T02:14:40Z".parse().unwrap());
         let html = |index: usize| {
             let past = PastRuns::new(page().w, &crate::fixtures::history(), "", &zone());
-            SchedulePage::new(page(), &app, &app.schedules[index], past, &zone())
+            let view = View::all(&app.schedules).nth(index).unwrap();
+            SchedulePage::new(page(), &app, &view, past, &zone())
                 .render()
                 .unwrap()
         };
@@ -701,6 +713,23 @@ pub(super) mod tests {
         let unknown = html(crate::fixtures::state(&serde_json::json!({})));
         assert!(
             unknown.contains("has not reported it yet") && !unknown.contains("Eviction policy")
+        );
+    }
+
+    #[test]
+    fn a_schedule_with_shards_counts_once_with_its_worst_state() {
+        let (_, app) = crate::fixtures::sharded(Some("Done"));
+        let list = SchedulesPage::new(page(), &app, &Filter::default(), false, &zone());
+        let rows: Vec<_> = list
+            .rows
+            .iter()
+            .map(|row| (&*row.name, row.last.class))
+            .collect();
+        assert_eq!(rows, [("cleanup", "failed")]);
+        assert!(
+            list.summary.text.contains("1 of 1"),
+            "{}",
+            list.summary.text
         );
     }
 }

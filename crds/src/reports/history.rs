@@ -143,6 +143,16 @@ impl From<&FinishedRun> for Row {
 }
 
 impl History {
+    /// Adds the history of a shard.
+    pub fn add_shard(&mut self, name: &str, mut other: Self) {
+        for row in &mut other.rows {
+            row.shard = Some(name.to_owned());
+        }
+        self.rows.append(&mut other.rows);
+        self.rows.sort_by_key(|row| Reverse(row.end));
+        self.problem = self.problem.take().or(other.problem);
+    }
+
     /// Adds the last results in the leader's report that have no row. A leader may have died before it wrote them, or
     /// may be of a release without a history.
     pub fn add_reported(&mut self, results: &[FinishedRun], missed: &[MissedTicks]) {

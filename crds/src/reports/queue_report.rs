@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::syntax::is_default;
+
 /// Response of `/queues`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -54,9 +56,29 @@ pub struct QueueCounts {
     pub paused: bool,
     /// Whether the app runs one job at a time for each tenant, however many workers it has.
     pub serial: bool,
+    /// Parents of flows that wait for their children.
+    #[serde(skip_serializing_if = "is_default")]
+    pub waiting_children: u64,
+    /// Whether more jobs may have failed in the last hour than `queues.history` keeps.
+    #[serde(skip_serializing_if = "is_default")]
+    pub more_failed: bool,
+    /// Limit of `BullMQ` that holds waiting jobs back.
+    #[serde(skip_serializing_if = "is_default")]
+    pub limit: Option<QueueLimit>,
     /// Tenants whose jobs no worker has taken for five minutes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub stuck: Vec<String>,
+}
+
+/// Limit of `BullMQ` that holds jobs back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum QueueLimit {
+    /// Workers have a rate limit, and Redis does not show whether it is reached. The backlog may be too high.
+    PossibleRateLimit,
+    /// The global concurrency caps the backlog.
+    Concurrency,
+    /// The rate limit is reached.
+    RateLimit,
 }
 
 /// Failure of a job.
@@ -111,6 +133,9 @@ impl QueueCounts {
             paused,
             serial,
             stuck,
+            waiting_children,
+            more_failed,
+            limit,
         } = other;
         self.backlog += backlog;
         self.waiting += waiting;
@@ -123,6 +148,9 @@ impl QueueCounts {
         self.last_failure = self.last_failure.take().max(last_failure);
         self.paused |= paused;
         self.serial |= serial;
+        self.waiting_children += waiting_children;
+        self.more_failed |= more_failed;
+        self.limit = self.limit.max(limit);
         self.stuck.extend(stuck);
     }
 }

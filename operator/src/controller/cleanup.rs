@@ -6,7 +6,7 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
@@ -26,6 +26,7 @@ use kube::{
         reflector::Store,
     },
 };
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::json;
 
 use crate::{
@@ -60,7 +61,7 @@ struct Seen {
 
 impl SeenResources {
     fn all(&self) -> MutexGuard<'_, HashMap<(String, String), Seen>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn get(&self, cluster: &ClusterRef) -> Option<Seen> {

@@ -14,8 +14,9 @@ use cabloy_plan::ValidationError;
 use cabloy_plan::{ClusterRef, ObservedState, Settings, emptied_list};
 use kube::Client;
 use kube::runtime::events::Recorder;
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
@@ -61,8 +62,7 @@ pub(super) struct Context {
 
 impl Context {
     pub(super) fn memory(&self) -> MutexGuard<'_, HashMap<String, ResourceState>> {
-        // A panic under this lock leaves no invalid state, so a poisoned lock can be used.
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+        self.memory.lock()
     }
 }
 

@@ -17,7 +17,7 @@ use kube::runtime::events::{Recorder, Reporter};
 use kube::runtime::reflector::ObjectRef;
 use rand::RngExt as _;
 use std::collections::HashSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -75,7 +75,7 @@ pub async fn run(
     .instrument(tracing::info_span!("cleanup"));
     let scope = Arc::new(Context {
         recorder,
-        memory: Mutex::default(),
+        memory: parking_lot::Mutex::default(),
         cache: WriteCache::default(),
         stores: stores.clone(),
         agents: agents.clone(),

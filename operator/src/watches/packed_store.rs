@@ -1,11 +1,12 @@
 //! Stores watched objects as compressed JSON, which needs a fraction of the memory of parsed objects.
 
 use std::collections::{BTreeMap, HashSet};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use cabloy_crds::object_names::CLUSTER_LABEL;
 use kube::runtime::watcher::Event;
 use kube::{Resource, ResourceExt as _};
+use parking_lot::RwLock;
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::deflated::Deflated;
@@ -29,7 +30,7 @@ impl<K: Resource + Serialize + DeserializeOwned> PackedStore<K> {
     /// Returns the objects of a resource.
     #[must_use]
     pub fn of_cluster(&self, namespace: &str, cluster: &str) -> Vec<K> {
-        let objects = self.objects.read().unwrap_or_else(PoisonError::into_inner);
+        let objects = self.objects.read();
         objects
             .range((namespace.to_owned(), String::new())..)
             .take_while(|((other, _), _)| other == namespace)
@@ -41,7 +42,7 @@ impl<K: Resource + Serialize + DeserializeOwned> PackedStore<K> {
     /// Returns namespace and name of each resource that has objects.
     #[must_use]
     pub fn clusters(&self) -> HashSet<(String, String)> {
-        let objects = self.objects.read().unwrap_or_else(PoisonError::into_inner);
+        let objects = self.objects.read();
         objects
             .iter()
             .map(|((namespace, _), packed)| (namespace.clone(), packed.cluster.clone()))
@@ -54,7 +55,7 @@ impl<K: Resource + Serialize + DeserializeOwned> PackedStore<K> {
         // Readers see the former objects until a new list is complete.
         let mut listed = Objects::new();
         move |event| {
-            let mut objects = objects.write().unwrap_or_else(PoisonError::into_inner);
+            let mut objects = objects.write();
             match event {
                 Event::Apply(object) => _ = objects.insert(key(object), pack(object)),
                 Event::Delete(object) => _ = objects.remove(&key(object)),

@@ -103,7 +103,11 @@ async fn commands_say_what_a_cluster_or_its_user_lacks() {
     admin.expect(&["status"], 0, "NOT READY").await;
     admin.expect(&["run", "tock"], 2, "did you mean tick").await;
     admin
-        .expect(&["suspend", "tick"], 0, "tick is suspended")
+        .expect(
+            &["suspend", "tick"],
+            0,
+            "the request is stored. When one starts: tick is suspended",
+        )
         .await;
     admin.expect(&["status"], 0, "SUSPENDED").await;
     admin
@@ -131,6 +135,48 @@ async fn commands_say_what_a_cluster_or_its_user_lacks() {
             3,
             "cannot patch resource \"cabloyclusters\"",
         )
+        .await;
+}
+
+#[tokio::test]
+#[ignore = "waits 90 s for a leader"]
+async fn nightly_a_suspension_that_no_leader_confirms_fails() {
+    let cluster = Cluster::control_plane();
+    let namespace = cluster.namespace("cli-alone").await;
+    let crd = concat!(env!("CARGO_MANIFEST_DIR"), "/../crds/cabloyclusters.yaml");
+    let folder = tempfile::tempdir().unwrap();
+    let (file, kubeconfig) = (
+        folder.path().join("shop.yaml"),
+        folder.path().join("kubeconfig"),
+    );
+    fs::write(&file, shop_manifest(&json!({"schedules": ticking()}))).unwrap();
+    let account = format!("--serviceaccount={}:mei", &*namespace);
+    for args in [
+        &["apply", "--server-side", "--filename", crd][..],
+        &["wait", "--for=condition=Established", "--filename", crd],
+        &["apply", "--filename", file.to_str().unwrap()],
+        &["create", "serviceaccount", "mei"],
+        &[
+            "create",
+            "role",
+            "mei",
+            "--verb=get,list,patch",
+            "--resource=cabloyclusters",
+        ],
+        &["create", "rolebinding", "mei", "--role=mei", &account],
+    ] {
+        cluster
+            .kubectl(&[&["--namespace", &*namespace], args].concat())
+            .await
+            .success();
+    }
+    let config = cluster.kubeconfig_of(&namespace, "mei").await;
+    fs::write(&kubeconfig, serde_yaml::to_string(&config).unwrap()).unwrap();
+    let mei = User {
+        kubeconfig: &kubeconfig,
+        namespace: &namespace,
+    };
+    mei.expect(&["suspend", "tick"], 1, "no leader has acted")
         .await;
 }
 
@@ -229,6 +275,7 @@ async fn commands_show_and_control_the_schedules_of_a_cluster() {
         .await;
 
     assert_history(&admin).await;
+    assert_range(&admin, &stage).await;
     assert_dashboard(&stage, folder.path()).await;
 
     let kubeconfig = folder.path().join("kubeconfig");
@@ -238,6 +285,27 @@ async fn commands_show_and_control_the_schedules_of_a_cluster() {
         namespace: stage.namespace(),
     };
     assert_lacks_rights(&viewer, &plan).await;
+}
+
+async fn assert_range(admin: &User<'_>, stage: &Testbed) {
+    let (from, to) = ("--from=2026-01-01T00:00:00Z", "--to=2026-01-01T00:00:12Z");
+    admin
+        .expect(&["run", "restock", from, to], 0, "12/12 runs, 12 ok")
+        .await;
+    let ticks = stage.calls().await.into_iter().filter_map(|call| call.tick);
+    assert_eq!(
+        ticks
+            .filter(|tick| tick.starts_with("2026-01-01T00:00"))
+            .count(),
+        12
+    );
+    until("the end of all requests", OPERATOR, async || {
+        let path = "--output=jsonpath={.status.requests[*].state}";
+        let states = stage.kubectl(&["get", "cabloycluster/shop", path]).await;
+        let have_ended = states.split(' ').all(|state| state == "Finished");
+        have_ended.then_some(()).ok_or(states)
+    })
+    .await;
 }
 
 async fn assert_history(admin: &User<'_>) {

@@ -10,7 +10,7 @@ use redis::{FromRedisValue, ParsingError, Pipeline, RedisResult, Script, Value};
 use serde::{Deserialize, Serialize};
 
 use super::state::{Added, GuardState, QueueSnapshot, QueueState, RevisionPhase, Snapshot};
-use crate::bullmq::queues::Queues;
+use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::schedule::{Job, JobTemplate, ScheduleJob, split_id};
 use crate::bullmq::trim::trim;
 use crate::bullmq::version::{BullMqVersion, name_of};
@@ -207,7 +207,7 @@ pub async fn save(
 pub struct Store {
     keys: Keys,
     token: u64,
-    queues: Queues,
+    queues: QueueFinder,
     /// Position up to which the events of each queue have been read.
     read: BTreeMap<String, String>,
     /// Saved fields, to write only changes.
@@ -219,8 +219,8 @@ impl Store {
     #[must_use]
     pub fn new(keys: Keys, token: u64) -> Self {
         let queues = match keys.version {
-            BullMqVersion::V2 => Queues::new(&keys.prefix, &keys.queue),
-            BullMqVersion::V5 => Queues::of_any_name(&keys.prefix, &keys.queue),
+            BullMqVersion::V2 => QueueFinder::of_tenants(&keys.prefix, &keys.queue),
+            BullMqVersion::V5 => QueueFinder::with_schedules(&keys.prefix, &keys.queue),
         };
         Self {
             keys,

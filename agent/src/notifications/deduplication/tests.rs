@@ -1,6 +1,5 @@
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AgentStatus, MissedTicks, ScheduleStatus};
-use cabloy_crds::judge::{Evidence, judge};
 use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind, Run};
 use serde_json::{Value, json};
 
@@ -95,17 +94,8 @@ impl World {
 
     fn items(&mut self, second: i64) -> Vec<Item> {
         let now = at(second);
-        let judged = self.reports.iter().map(|it| {
-            let evidence = Evidence {
-                name: &it.name,
-                is_suspended: false,
-                has_pod: true,
-                report: Some(it),
-                stored: None,
-            };
-            (it.clone(), judge(evidence, now))
-        });
-        let mut all = of_schedules(&self.file, &judged.collect::<Vec<_>>());
+        self.status.schedules.clone_from(&self.reports);
+        let mut all = of_schedules(&self.file, &self.status, now);
         all.extend(of_startups(&self.file, &self.runs, now));
         all.extend(self.problems.subjects(&self.file, &self.status, now));
         let (items, heard) = news(
@@ -123,7 +113,7 @@ impl World {
     fn news(&mut self, second: i64) -> Vec<String> {
         self.items(second)
             .iter()
-            .map(|it| format!("{} {}", it.state, it.name))
+            .map(|it| format!("{} {}", json!(it.state).as_str().unwrap(), it.name))
             .collect()
     }
 }
@@ -225,7 +215,7 @@ fn missed_ticks_are_reported_also_if_a_later_tick_has_run() {
     let items = world.items(5);
     assert_eq!(
         (items[0].state, items[0].ticks, items[0].tick),
-        ("Missed", Some(4), Some(at(1)))
+        (State::Of(Health::Missed), Some(4), Some(at(1)))
     );
     assert_eq!(world.news(305), ["Ok s0"]);
     assert!(world.news(310).is_empty());
@@ -240,7 +230,7 @@ fn a_pause_is_news_although_the_failure_is_known() {
     let items = world.items(10);
     assert_eq!(
         (items[0].state, items[0].command.as_deref()),
-        ("Paused", Some("run s0"))
+        (State::Of(Health::Paused), Some("run s0"))
     );
     assert!(world.news(15).is_empty());
 }
@@ -318,4 +308,14 @@ fn warnings_about_queues_and_redis_servers_are_reported_with_their_advice() {
             "the advice"
         );
     }
+}
+
+#[test]
+fn a_shard_that_fails_after_an_edit_of_shards_is_reported_once() {
+    let mut world = World::new(1);
+    let result = json!({"tick": at(1), "at": at(9), "verdict": "Failed", "attempts": 1});
+    world.status.removed_runs =
+        serde_json::from_value(json!([{"schedule": "s0.1of2", "result": result}])).unwrap();
+    assert_eq!(world.news(10), ["Failed s0.1of2"]);
+    assert!(world.news(100).is_empty());
 }

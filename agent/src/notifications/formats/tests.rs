@@ -1,7 +1,8 @@
 use cabloy_crds::enums::Language;
+use cabloy_crds::judge::Health;
 
 use super::*;
-use crate::notifications::subjects::Kind;
+use crate::notifications::subjects::{Kind, State};
 
 fn style(kind: ReceiverType, language: Language) -> Style<'static> {
     Style {
@@ -16,7 +17,7 @@ fn failure(message: &str) -> Item {
     Item {
         kind: Kind::Schedule,
         name: "nightly-report".to_owned(),
-        state: "Failed",
+        state: State::Of(Health::Failed),
         description: Some("Sales of yesterday".to_owned()),
         tick: Some("2026-12-16T19:00:00Z".parse().unwrap()),
         attempts: Some(3),
@@ -40,7 +41,7 @@ fn sent(kind: ReceiverType, key: Option<&str>, items: &[Item]) -> (Message, Valu
 fn a_message_has_the_time_of_the_schedule_and_the_command() {
     let ok = Item {
         name: "restock".to_owned(),
-        state: "Ok",
+        state: State::Of(Health::Ok),
         ..Item::default()
     };
     let items = [failure("connect\nECONNREFUSED"), ok];
@@ -187,4 +188,24 @@ fn only_the_success_of_the_service_counts_as_delivered() {
             "{kind:?} {status} {body}"
         );
     }
+}
+
+#[test]
+fn the_shards_of_a_schedule_share_a_line_and_hide_no_other_failure() {
+    let text = |count| {
+        let shard = |index| Item {
+            name: format!("settle.{index}of64"),
+            ..failure("no")
+        };
+        let items: Vec<_> = (0..count).map(shard).chain([failure("no")]).collect();
+        style(ReceiverType::Slack, Language::En).text(&items)
+    };
+    for part in [
+        "FAILED settle, 60 of 64 shards",
+        "cabloy status settle ",
+        "FAILED nightly-report",
+    ] {
+        assert!(text(60).contains(part), "{}", text(60));
+    }
+    assert!(text(1).contains("FAILED settle.0of64 "));
 }

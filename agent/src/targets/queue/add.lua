@@ -32,7 +32,7 @@ redis.call('SET', known, 1, 'PX', memory)
 redis.call('HSET', job, 'name', name, 'data', data, 'opts', options, 'timestamp', time, 'delay', 0, 'priority', 0)
 redis.call('XTRIM', events, 'MAXLEN', '~', limit or 10000)
 redis.call('XADD', events, '*', 'event', 'added', 'jobId', id, 'name', name)
-redis.call('LPUSH', is_paused and paused or wait, id)
+redis.call('LPUSH', is_paused and has_paused_list(meta, paused) and paused or wait, id)
 local is_full = concurrency and redis.call('LLEN', active) >= concurrency
 if version == '5' and not is_paused and not is_full then
   redis.call('ZADD', marker, 0, '0')

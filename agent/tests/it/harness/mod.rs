@@ -503,6 +503,12 @@ impl Start<'_> {
         self
     }
 
+    /// Lets a duty of the leader run five rounds a second.
+    pub fn hasten(mut self, duty: &str) -> Self {
+        self.args.push(format!("--duty-interval={duty}=200"));
+        self
+    }
+
     pub fn workload(mut self, name: &str) -> Self {
         self.args.extend(["--workload".into(), name.to_owned()]);
         self
@@ -594,6 +600,10 @@ impl Agent {
 
     pub fn pid(&self) -> u32 {
         self.process.pid()
+    }
+
+    pub fn port(&self) -> u16 {
+        self.port
     }
 
     pub fn app_port(&self) -> u16 {

@@ -1,5 +1,6 @@
 //! Moves random queues of the real `BullMQ` while agents die, connections break and servers are full. `moves.mjs` builds
-//! the queues, and checks with real workers that each job runs once. `make moves` runs further seeds.
+//! the queues, and checks with real workers that each job runs once. `BullMQ` is also the truth for counts and
+//! trimming. `make moves` runs further seeds.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::Stdio;
@@ -22,6 +23,9 @@ const SERVERS: [Version; 3] = [Version::V7_0, Version::V8_2, Version::Valkey9_1]
 
 /// Number of seeds by default: each framework on each server, with and without workers during the move.
 const SEEDS: u64 = 12;
+
+/// Further seeds by default, with `BullMQ` 6.
+const OF_BULLMQ_6: [u64; 2] = [13, 15];
 
 /// Number of faults during a move.
 const FAULTS: usize = 4;
@@ -66,18 +70,37 @@ async fn each_job_of_random_queues_runs_once_after_a_move_with_faults() {
             .await;
         }
     };
-    stream::iter(seeds).for_each_concurrent(3, run).await;
+    let more = OF_BULLMQ_6
+        .into_iter()
+        .filter(|_| number("MOVES_SEEDS").is_none());
+    stream::iter(seeds.chain(more))
+        .for_each_concurrent(3, run)
+        .await;
+}
+
+/// Lets the leader count the queues on the new server, and keep one failed job in each.
+fn count_and_trim(world: &World) {
+    let files = &world.stage.files;
+    files.role(
+        "queue",
+        &world.user(&world.new, world.new.addr().port(), &[]),
+    );
+    files.edit(|file| {
+        file["moves"] = json!([]);
+        file["queues"] =
+            json!({"role": "queue", "prefix": "bull_shop:queue", "history": {"failed": 1}});
+    });
 }
 
 async fn check(seed: u64, [old, new]: [Redis; 2]) {
     let mut random = StdRng::seed_from_u64(seed);
     let (framework, _) = FRAMEWORKS[usize::from(seed % 2 == 1)];
     let has_workers = seed % 4 >= 2;
+    let major = [2, 5 + seed / SEEDS % 2][usize::from(seed % 2 == 1)];
     let world = World::with(framework, jobs(), old, new);
     let servers = [&world.old, &world.new];
     let ports = servers.map(|it| it.addr().port());
-    let settings =
-        json!({"seed": seed, "framework": framework, "ports": ports, "hasWorkers": has_workers});
+    let settings = json!({"seed": seed, "major": major, "ports": ports, "hasWorkers": has_workers});
     let mut node = child_command("node");
     node.arg(npm::fixture("cabloyjs").join("moves.mjs"))
         .arg(settings.to_string());
@@ -107,7 +130,14 @@ async fn check(seed: u64, [old, new]: [Redis; 2]) {
     let to = Proxy::start(world.new.addr(), LATENCY).await;
     let user = |server, proxy: &Proxy| world.user(server, proxy.addr().port(), &[]);
     world.edit_between(&user(&world.old, &from), &user(&world.new, &to), false);
-    let start = |number: usize| world.stage.agent(&format!("a{number}")).uid("same").start();
+    let start = |number: usize| {
+        world
+            .stage
+            .agent(&format!("a{number}"))
+            .uid("same")
+            .hasten("queues")
+            .start()
+    };
     let mut agent = start(0);
     let state = "bull_shop:queue:cabloy-agent:move:7:state";
     let is_done = || world.new.run::<bool>(&["HEXISTS", state, "done"]);
@@ -147,7 +177,11 @@ async fn check(seed: u64, [old, new]: [Redis; 2]) {
     assert_eq!(foreign(), before, "{settings}");
 
     world.old.flush();
-    writeln!(input, "done").unwrap();
+    writeln!(input, "{}", agent.port()).unwrap();
+    assert_eq!(said().await["error"], Value::Null, "{settings}");
+    if !has_workers {
+        count_and_trim(&world);
+    }
     let checked = said().await;
     assert_eq!(checked["error"], Value::Null, "{settings}");
     reader.join().unwrap();

@@ -1,9 +1,6 @@
 //! Adds the injected fields to workloads, and removes them.
 
-use std::{
-    collections::HashMap,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::collections::HashMap;
 
 use cabloy_crds::{
     digest::hex,
@@ -20,6 +17,7 @@ use kube::{
     Api, Client,
     api::{DynamicObject, Patch, PatchParams},
 };
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::{Value, json};
 
 use super::{
@@ -50,7 +48,7 @@ struct AppliedPatch {
 
 impl AppliedPatches {
     fn by_uid(&self) -> MutexGuard<'_, HashMap<String, AppliedPatch>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

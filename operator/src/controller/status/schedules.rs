@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::schedule_view::{Judged, ScheduleView};
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyClusterStatus,
@@ -16,6 +17,19 @@ use cabloy_plan::{ClusterRef, ObservedState};
 use jiff::Timestamp;
 
 use super::{Finding, finding};
+
+/// Name and state of a shard, or of a schedule without shards.
+struct Shard<'a>(&'a str, Judgement);
+
+impl Judged for Shard<'_> {
+    fn name(&self) -> &str {
+        self.0
+    }
+
+    fn health(&self) -> Health {
+        self.1.health
+    }
+}
 
 /// Judges the schedules, updates them in `status`, and returns their problems.
 ///
@@ -61,13 +75,9 @@ pub(super) fn update(
         let next_tick = facts.next_tick.clone().filter(|_| !is_suspended);
         let facts = ScheduleStatus { next_tick, ..facts };
         status.schedules.push(facts.with(&judgement));
-        judged.push((name.as_str(), judgement));
+        judged.push(Shard(name, judgement));
     }
-    // A schedule counts once, with the worst state of its shards.
-    let schedules =
-        judged.chunk_by(|one, other| TaskId::parse(one.0).name() == TaskId::parse(other.0).name());
-    let worst =
-        schedules.filter_map(|all| all.iter().map(|(_, it)| it.health).reduce(Health::with));
+    let worst = ScheduleView::all(&judged).map(|schedule| schedule.worst.health());
     status.schedule_summary = judge::summary(worst);
     if let Some(leader) = &found.leader {
         let removed = leader.removed_runs.iter();
@@ -94,19 +104,24 @@ fn has_pod<'a>(
     found.pods.iter().any(|pod| !pod.terminating) || is_new && wants_pods
 }
 
-fn findings(judged: &[(&str, Judgement)], identity: &ClusterRef, has_leader: bool) -> Vec<Finding> {
+fn findings(judged: &[Shard<'_>], identity: &ClusterRef, has_leader: bool) -> Vec<Finding> {
     let place = format!(
         " --namespace {} --app {}",
         identity.namespace, identity.name
     );
     let mut findings = Vec::new();
-    for (name, judgement) in judged {
+    for schedule in ScheduleView::all(judged) {
+        let Shard(name, judgement) = schedule.worst;
         findings.extend(match judgement.problem {
             // Without a leader, other conditions name the cause.
             Some(ProblemKind::NotReported) if !has_leader => None,
             Some(kind @ ProblemKind::NoPod) => Some(finding(kind, &judgement.message)),
             Some(kind) => {
-                let advice = judgement.advice(name, &place);
+                let shards = schedule
+                    .count(judgement.health)
+                    .filter(|(same, _)| *same > 1);
+                let shards = shards.map(|(same, all)| format!("{same} of {all} shards, such as "));
+                let advice = shards.unwrap_or_default() + &judgement.advice(name, &place);
                 Some(finding(
                     kind,
                     format!("{}: {advice}", TaskId::parse(name).path()),
@@ -119,7 +134,7 @@ fn findings(judged: &[(&str, Judgement)], identity: &ClusterRef, has_leader: boo
     // The first of equally severe findings becomes the reason, and a known problem says more than missing news.
     findings.sort_by_key(|it| it.kind == ProblemKind::NotReported);
     let suspended = judged.iter().filter(|it| it.1.health == Health::Suspended);
-    let suspended: Vec<_> = suspended.map(|(name, _)| *name).collect();
+    let suspended: Vec<_> = suspended.map(Judged::name).collect();
     match suspended.len() {
         0 => {}
         all if all == judged.len() => findings.push(finding(

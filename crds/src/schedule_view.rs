@@ -1,0 +1,64 @@
+//! A schedule with its shards, as people see it. It counts once, and has the state of its worst shard.
+
+use crate::judge::Health;
+use crate::model::task_id::TaskId;
+
+/// What an observer has for each shard, or for a schedule without shards.
+pub trait Judged {
+    /// Returns the name under which agents run it.
+    fn name(&self) -> &str;
+    /// Returns its state.
+    fn health(&self) -> Health;
+}
+
+/// Schedule with those of its shards that a list has.
+#[derive(Debug)]
+pub struct ScheduleView<'a, T> {
+    /// Name of the schedule, or of the only shard.
+    pub name: &'a str,
+    /// The shards, or the schedule itself if it has none.
+    pub shards: &'a [T],
+    /// First shard with the worst state.
+    pub worst: &'a T,
+}
+
+impl<'a, T: Judged> ScheduleView<'a, T> {
+    /// Groups a list in which the shards of a schedule follow each other.
+    pub fn all(list: &'a [T]) -> impl Iterator<Item = Self> {
+        let is_same = |one: &T, next: &T| TaskId::parse(one.name()).whole().includes(next.name());
+        list.chunk_by(is_same).map(Self::of)
+    }
+
+    /// Returns the schedule or the single shard called `name`.
+    pub fn named(all: &'a [T], name: &str) -> Option<Self> {
+        let is_meant = |shard: &T| TaskId::parse(name).includes(shard.name());
+        let (first, last) = (
+            all.iter().position(is_meant)?,
+            all.iter().rposition(is_meant)?,
+        );
+        Some(Self::of(&all[first..=last]))
+    }
+
+    fn of(shards: &'a [T]) -> Self {
+        // The other states are listed with the worst first.
+        let rank = |shard: &&T| (shard.health() == Health::Ok, shard.health());
+        let worst = shards.iter().min_by_key(rank).unwrap_or(&shards[0]);
+        let name = match shards {
+            [only] => only.name(),
+            _ => TaskId::parse(worst.name()).name(),
+        };
+        Self {
+            name,
+            shards,
+            worst,
+        }
+    }
+
+    /// Returns the number of shards in this state and the number of all. `None` unless there are several.
+    #[must_use]
+    pub fn count(&self, health: Health) -> Option<(usize, usize)> {
+        let total = TaskId::parse(self.worst.name()).shard()?.total;
+        let same = self.shards.iter().filter(|shard| shard.health() == health);
+        (self.shards.len() > 1).then(|| (same.count(), total as usize))
+    }
+}

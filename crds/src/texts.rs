@@ -1,0 +1,406 @@
+//! All texts that exist in English and in Simplified Chinese. A text that one language lacks does not compile.
+//!
+//! The Chinese ones use the words that users of XXL-JOB know. [`fill`] replaces `{0}`, `{1}` and so on.
+
+use std::fmt::Display;
+
+use crate::judge::Health;
+use crate::model::problem::ProblemKind;
+
+macro_rules! texts {
+    (@type) => { &'static str };
+    (@type $type:ty) => { $type };
+    ($($name:ident $(as $type:ty)?: $english:expr, $chinese:expr;)+) => {
+        /// Texts in one language.
+        #[derive(Debug)]
+        pub struct Texts {
+            $(#[doc = stringify!($english)] pub $name: texts!(@type $($type)?),)+
+        }
+        /// English texts.
+        pub static EN: Texts = Texts { $($name: $english,)+ };
+        /// Texts in Simplified Chinese.
+        pub static ZH: Texts = Texts { $($name: $chinese,)+ };
+    };
+}
+
+texts! {
+    // Language code for HTML.
+    code: "en", "zh-CN";
+    // Value of the query parameter and of the cookie.
+    key: "en", "zh";
+    // Name of the other language, in that language.
+    other: "中文", "English";
+    other_key: "zh", "en";
+    // Colon, with the space that follows it.
+    colon: ": ", "：";
+    // Comma, with the space that follows it.
+    comma: ", ", "，";
+
+    schedules: "Schedules", "任务管理";
+    pods_and_redis: "Pods and Redis", "Pod 与 Redis";
+    agents: "Agents", "Agent";
+    apps: "Apps", "应用";
+    this_computer: "This computer", "本机";
+    context: "Context", "上下文";
+    namespace: "Namespace", "命名空间";
+    updated: "Updated", "更新于";
+    not_updated_since: "Not updated since", "未能更新，数据截至";
+    details_missing: "Details are missing:", "缺少详细信息：";
+    look_only: "You may look, not act: you lack the right to patch this resource.",
+        "你只能查看，不能操作：你没有修改此资源的权限。";
+
+    ok: "OK", "正常";
+    attention: "Attention", "需要关注";
+    not_ready: "Not ready", "未就绪";
+    all_well: "All schedules run as they should.", "所有任务运行正常。";
+    startup_tasks: "Startup tasks", "启动任务";
+
+    schedule: "Schedule", "任务";
+    runs: "Runs", "调度规则";
+    last_run: "Last run", "上次执行";
+    next_run: "Next run", "下次执行时间";
+    // Title of the marks. `{}` stands for their number.
+    last_marks: "Last {}", "最近 {} 次";
+    filter: "Filter schedules", "筛选任务";
+    now_running: "runs now", "进行中";
+    never: "No run yet", "尚未执行";
+
+    done: "Done", "成功";
+    failed: "Failed", "失败";
+    unknown: "No result", "无结果";
+    cancelled: "Cancelled", "已取消";
+    suspended: "Suspended", "已暂停";
+    paused: "Paused after a failure", "失败后暂停";
+    disabled: "Disabled by the app", "已被应用停用";
+    overdue: "Overdue", "逾期未执行";
+    no_pod: "No pod", "没有 Pod";
+    pending: "Waiting", "等待中";
+    running: "Running", "进行中";
+
+    run_now: "Run now", "执行一次";
+    run_again: "Run again", "重新执行";
+    run_past_tick: "Run a past tick again", "重新执行历史调度";
+    suspend: "Suspend", "暂停";
+    suspend_all: "Suspend all", "全部暂停";
+    resume: "Resume", "恢复";
+    resume_all: "Resume all", "全部恢复";
+    go_back: "Back", "返回";
+    same_command: "The same in a terminal:", "等效的终端命令：";
+
+    coming: "Next runs", "后续执行时间";
+    none_coming: "No run is planned.", "没有计划的执行。";
+    history: "History", "调度日志";
+    definition: "Definition", "任务定义";
+    due: "Due", "调度时间";
+    result: "Result", "结果";
+    attempts: "Attempts", "尝试次数";
+    by: "started by", "手动触发：";
+    calls: "Calls", "调用目标";
+    retries: "Retries", "失败重试次数";
+    timeout: "Timeout", "超时时间";
+    overlap: "Overlap", "阻塞处理策略";
+    edit_file: "To change it, edit your manifest.", "如需修改，请编辑你的资源清单。";
+    in_total: "In total", "累计";
+    skipped: "Skipped", "跳过";
+    missed: "Missed", "错过";
+
+    pods: "Pods", "Pod";
+    pod: "Pod", "Pod";
+    agent: "Agent", "Agent";
+    ready: "Ready", "就绪";
+    leads: "leads", "leader";
+    state: "State", "状态";
+    revision: "Revision", "版本";
+    new: "new", "新";
+    app: "App", "应用";
+    version: "Agent version", "Agent 版本";
+    healthy: "healthy", "健康";
+    yes: "yes", "是";
+    no: "no", "否";
+    role: "Role", "角色";
+    servers: "Servers", "服务器";
+    election: "Election of the leader", "Leader 选举";
+    lock_server: "Lock server", "锁服务器";
+    reachable: "Reachable", "可连接";
+
+    no_schedules: "This app has no schedules yet. Add one to its manifest:",
+        "此应用还没有任务。在资源清单中添加一个：";
+    no_apps: "There is no app in this namespace yet. Save this as shop.yaml, and run `kubectl apply -f shop.yaml`:",
+        "此命名空间中还没有应用。将以下内容保存为 shop.yaml，然后运行 `kubectl apply -f shop.yaml`：";
+    no_match: "No schedule matches the filter.", "没有符合筛选条件的任务。";
+    forbidden: "This page belongs to another start of cabloy. Start the command again, and open the address that it prints.",
+        "此页面属于另一次启动的 cabloy。请重新运行命令，并打开它显示的地址。";
+    not_found: "There is no such page, app or schedule.", "没有这个页面、应用或任务。";
+    unavailable: "The state cannot be read.", "无法读取状态。";
+    refused: "Nothing was changed.", "未做任何更改。";
+
+    run_is_open: "A run is still open. The new one starts beside it, whatever the overlap policy says.",
+        "上一次执行尚未结束。新的执行会同时进行，不受阻塞处理策略的限制。";
+    explain_run: "The app gets one more call, now. The timetable stays as it is.",
+        "立即额外调用应用一次。调度规则保持不变。";
+    explain_tick: "The app gets the call of a past time again, with that time. So a report is about the right day.",
+        "以过去的调度时间再次调用应用，因此报表对应正确的日期。";
+    explain_startup: "The startup task runs once more.", "启动任务将再执行一次。";
+    explain_suspend: "No run starts until you resume. Open runs continue. Missed ticks do not run later.",
+        "恢复之前不会开始新的执行。进行中的执行会继续。错过的调度不会补执行。";
+    explain_resume: "Runs start again, beginning with the next tick.", "从下一次调度时间开始恢复执行。";
+    queues: "Queues", "队列";
+    queue: "Queue", "队列";
+    all_tenants: "All tenants together", "合并所有租户";
+    each_tenant: "Each tenant", "按租户";
+    oldest: "Oldest", "最长等待";
+    delayed: "Delayed", "延迟";
+    failed_last_hour: "Failed in 1 h", "1 小时内失败";
+    kept: "Kept", "已保留";
+    stuck: "No worker takes its jobs", "没有 worker 处理其作业";
+    serial: "One job at a time: more pods do not help", "逐个执行：增加 Pod 没有帮助";
+    no_queues: "The app has not used a queue yet.", "应用尚未使用任何队列。";
+    redis_load: "Load of Redis", "Redis 负载";
+    memory: "Memory", "内存";
+    clients: "Clients", "连接数";
+    eviction: "Eviction policy", "淘汰策略";
+    scripts: "scripts", "脚本";
+    other_commands: "other commands", "其他命令";
+    open_runs: "Open runs", "进行中的执行";
+    none_open: "No run is open.", "没有进行中的执行。";
+    cancel: "Cancel the run", "取消执行";
+    explain_cancel: "The agent closes its calls of all open runs, and does not retry them. Code that uses the AbortSignal stops; other code continues. Later ticks run as usual.",
+        "Agent 会关闭所有进行中执行的调用，且不再重试。使用 AbortSignal 的代码会停止，其他代码会继续运行。之后的调度照常执行。";
+    start: "Start", "开始时间";
+    took: "Duration", "耗时";
+    deadline: "Deadline", "截止时间";
+    attempt: "Attempt", "第几次尝试";
+    latest: "Latest", "最近";
+    failures: "Failures", "失败与错过";
+    all: "All", "全部";
+    plot: "Duration of each run over time", "每次执行的耗时";
+    runs_missing: "Runs may be missing:", "记录可能不完整：";
+    receivers: "Notifications", "通知";
+    receiver: "Receiver", "接收方";
+    last_delivery: "Last delivery", "上次送达";
+    none_yet: "none yet", "尚未送达";
+    no_such_run: "No such run is in the history.", "没有这样的记录。";
+    shard: "Shard", "分片";
+    rate_limit: "At its rate limit: more pods do not help", "已达速率限制：增加 Pod 没有帮助";
+    possible_rate_limit: "Has a rate limit: the backlog may be too high", "设有速率限制：积压量可能偏高";
+    concurrency_limit: "At its global concurrency: more pods do not help", "已达全局并发上限：增加 Pod 没有帮助";
+    parents_wait: "Parents that wait for children", "等待子作业的父作业";
+
+    // Sentences of the dashboard. A pair has the forms for one and for several.
+    space: " ", "";
+    then: "then ", "然后 ";
+    ago: "{0} {1} ago", "{0} {1}前";
+    ahead: "in {0} {1}", "{0} {1}后";
+    time_units as [&'static str; 4]: ["s", "min", "h", "days"], ["秒", "分钟", "小时", "天"];
+    duration_units as [&'static str; 5]: ["ms", "s", "m", "h", "d"], [" 毫秒", " 秒", " 分钟", " 小时", " 天"];
+    every: "every ", "每 ";
+    jobs_moved: "Role {0}: {1} of {2} jobs moved", "角色 {0}：已迁移 {1}/{2} 个作业";
+    move_ends: ", done {0}", "，预计 {0}完成";
+    ticks_wait: "{0} wait", "{0} 个排队中";
+    ticks as [&'static str; 2]: ["1 tick", "{0} ticks"], ["{0} 次调度"; 2];
+    need_attention as [&'static str; 2]: ["1 of {1} schedules needs attention.", "{0} of {1} schedules need attention."],
+        ["{1} 个任务中有 {0} 个需要关注。"; 2];
+    are_ok: "{0} of {1} schedules ok.", "{1} 个任务中有 {0} 个正常。";
+    shards_ok: "{0} of {1} shards ok", "{1} 个分片中有 {0} 个正常";
+    pods_ready: "{0} of {1} pods ready.", "{1} 个 Pod 中有 {0} 个就绪。";
+    agents_ready: "{0} of {1} agents ready.", "{1} 个 agent 中有 {0} 个就绪。";
+    guarded: "{0} schedules of the app itself are guarded. Lost ones were restored {1} times.",
+        "正在守护应用自带的 {0} 个定时任务，已恢复 {1} 次。";
+    skip: "Skip", "跳过（Skip）";
+    buffer_one: "BufferOne", "最多一个等待（BufferOne）";
+    buffer_all: "BufferAll", "全部等待（BufferAll）";
+    cancel_other: "CancelOther", "取消正在进行的执行（CancelOther）";
+    allow_all: "AllowAll", "同时执行（AllowAll）";
+    // Name of the reason of a problem or run.
+    reason as fn(&str) -> &str: |reason| reason, chinese_reason;
+
+    // Messages to receivers.
+    headline as fn(Health) -> &'static str: Health::as_str, |health| ZH.health(health);
+    warning: "Warning", "警告";
+    connected: "Connected", "已连接";
+    gets_messages: " gets messages about failures from now on", " 从现在起接收故障通知";
+    is_over: " is over", " 已消除";
+    works_again: " works again", " 已恢复正常";
+    some_shards: "{0} of {1} shards", "{1} 个分片中的 {0} 个";
+    ticks_until: "ticks up to this one", "次调度（截至该时间）";
+    attempts_made: "attempts", "次尝试";
+    more_lines: "and {0} more", "还有 {0} 条";
+    to_rewind: "when the clock is right", "时钟校准后执行";
+    to_run: "run it now", "立即补执行";
+    to_repeat: "run it again", "重新执行";
+    to_inspect: "see each shard", "查看各分片";
+
+    // Cron expressions in words. `{}` stands for a value.
+    // Whether the largest unit comes first.
+    is_descending as bool: false, true;
+    between_parts: ", ", "，";
+    between_items: " and ", "、";
+    between_days: " and also ", "以及";
+    to: " to ", "至";
+    at: "at {}", "{}";
+    // For seconds and minutes: each one, a step, and a list.
+    units as [[&'static str; 3]; 2]: [["every second", "every {} seconds", "at second {}"], ["every minute", "every {} minutes", "at minute {}"]],
+        [["每秒", "每 {} 秒", "第 {} 秒"], ["每分钟", "每 {} 分钟", "第 {} 分"]];
+    each_hour: "every hour", "每小时";
+    hours: "in hour {}", "{} 时";
+    each_day: "every day", "每天";
+    days: "on day {} of the month", "每月 {} 日";
+    on: "on {}", "每{}";
+    last: "on the last day of the month", "每月最后一天";
+    last_weekday: "on the last weekday of the month", "每月最后一个非周末日";
+    nearest: "on the weekday nearest to day {}", "每月离 {} 日最近的非周末日";
+    // The first to the fifth, and the last.
+    positions as [&'static str; 6]: ["on the first {}", "on the second {}", "on the third {}", "on the fourth {}", "on the fifth {}", "on the last {}"],
+        ["每月第一个{}", "每月第二个{}", "每月第三个{}", "每月第四个{}", "每月第五个{}", "每月最后一个{}"];
+    weekdays as [&'static str; 7]: ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"],
+        ["周日", "周一", "周二", "周三", "周四", "周五", "周六"];
+    in_months: "in {}", "仅{}";
+    months as [&'static str; 12]: ["January", "February", "March", "April", "May", "June", "July", "August", "September", "October", "November", "December"],
+        ["一月", "二月", "三月", "四月", "五月", "六月", "七月", "八月", "九月", "十月", "十一月", "十二月"];
+    workdays: "only on working days", "仅工作日";
+}
+
+impl Texts {
+    /// Returns the words for the state of a schedule.
+    #[must_use]
+    pub fn health(&self, health: Health) -> &'static str {
+        match health {
+            Health::Ok => self.ok,
+            Health::Failed => self.failed,
+            Health::Unknown => self.unknown,
+            Health::Missed => self.missed,
+            Health::Overdue => self.overdue,
+            Health::NoPod => self.no_pod,
+            Health::Paused => self.paused,
+            Health::Disabled => self.disabled,
+            Health::Suspended => self.suspended,
+            Health::Running => self.running,
+            Health::NotRunYet => self.never,
+        }
+    }
+}
+
+/// Returns a text with its values.
+#[must_use]
+pub fn fill(text: &str, values: &[&dyn Display]) -> String {
+    values
+        .iter()
+        .enumerate()
+        .fold(text.to_owned(), |text, (index, value)| {
+            text.replace(&format!("{{{index}}}"), &value.to_string())
+        })
+}
+
+fn chinese_reason(reason: &str) -> &str {
+    match ProblemKind::named(reason).unwrap_or(ProblemKind::Other) {
+        ProblemKind::Invalid => "资源无效",
+        ProblemKind::AcceptedWithWarnings => "资源有效，但设置特殊",
+        ProblemKind::WorkloadNotFound => "工作负载不存在",
+        ProblemKind::AlreadyClaimed => "工作负载属于其他资源",
+        ProblemKind::ContainerNotFound => "找不到应用的容器",
+        ProblemKind::NodeOptionsConflict => "NODE_OPTIONS 冲突",
+        ProblemKind::NameConflict => "名称冲突",
+        ProblemKind::ConfigMapConflict => "ConfigMap 冲突",
+        ProblemKind::RepeatedlyRemoved => "Agent 被反复移除",
+        ProblemKind::WorkloadRefused => "工作负载被集群拒绝",
+        ProblemKind::AppliedOverEnvFrom => "envFrom 可能设置 NODE_OPTIONS",
+        ProblemKind::ContainerUnclear => "无法确定应用所在的容器",
+        ProblemKind::PortUnclear => "无法确定应用的端口",
+        ProblemKind::OtherDatabase => "应用自己配置了另一个 Redis 数据库",
+        ProblemKind::RemovedByDeploy => "上次发布移除了注入的字段",
+        ProblemKind::NotGuaranteed => "Pod 不再是 Guaranteed",
+        ProblemKind::PodsNotChecked => "未能预检新 Pod",
+        ProblemKind::GracePeriodTooShort => "终止宽限期过短",
+        ProblemKind::UpdateAvailable => "有新版 Agent",
+        ProblemKind::RollingOut => "正在滚动更新",
+        ProblemKind::RolloutFailed => "滚动更新失败",
+        ProblemKind::RolloutPending => "等待重启 Pod",
+        ProblemKind::MovingData => "正在迁移数据",
+        ProblemKind::DataNotMoved => "数据无法迁移",
+        ProblemKind::StartupPending => "启动任务等待中",
+        ProblemKind::StartupRunning => "启动任务进行中",
+        ProblemKind::StartupFailed => "启动任务失败",
+        ProblemKind::Unreachable => "Redis 无法连接",
+        ProblemKind::Timeout => "响应超时",
+        ProblemKind::Loading => "Redis 正在加载数据",
+        ProblemKind::TlsFailed => "Redis TLS 连接失败",
+        ProblemKind::WrongPassword => "Redis 密码错误",
+        ProblemKind::NoPermission => "Redis 用户权限不足",
+        ProblemKind::ReadOnlyMaster => "Redis 只读",
+        ProblemKind::OutOfMemory => "Redis 内存不足",
+        ProblemKind::UnexpectedAnswer => "Redis 响应异常",
+        ProblemKind::RedisConfiguration => "Redis 配置不安全",
+        ProblemKind::LostMemory => "Redis 数据待恢复",
+        ProblemKind::StateLost => "执行状态丢失",
+        ProblemKind::MastersMissing => "多数锁服务器不可用",
+        ProblemKind::NoLeader => "没有 leader",
+        ProblemKind::MissingFile => "缺少配置文件",
+        ProblemKind::UnreadableFile => "配置文件无法读取",
+        ProblemKind::InvalidFile => "配置文件无效",
+        ProblemKind::MissingSecret => "缺少 Secret",
+        ProblemKind::UnknownRevision => "Pod 版本未知",
+        ProblemKind::AppUnhealthy => "应用不健康",
+        ProblemKind::NotWarm => "应用未预热",
+        ProblemKind::NoAnswer => "Agent 无响应",
+        ProblemKind::MissingSigningKey => "缺少签名密钥",
+        ProblemKind::InvalidSigningKey => "签名密钥无效",
+        ProblemKind::SpansNotExported => "链路数据无法导出",
+        ProblemKind::NotDelivered => "通知未送达",
+        ProblemKind::HistoryNotSaved => "执行历史未保存",
+        ProblemKind::OutdatedLeader => "Leader 的 Agent 版本过旧",
+        ProblemKind::RoleUnreachable => "无法连接角色的 Redis",
+        ProblemKind::RedisEvicts => "Redis 可能淘汰数据",
+        ProblemKind::RedisFull => "Redis 内存将满",
+        ProblemKind::RedisBusy => "Redis CPU 繁忙",
+        ProblemKind::RedisCrowded => "Redis 连接数将满",
+        ProblemKind::QueueStuck => "队列停滞",
+        ProblemKind::DatabaseIgnored => "URL 中的数据库参数未生效",
+        ProblemKind::QueuesNotCounted => "未统计队列",
+        ProblemKind::QueuesUnknown => "无法统计队列",
+        ProblemKind::BadTrigger => "无效的手动请求",
+        ProblemKind::RequestAbandoned => "手动请求已放弃",
+        ProblemKind::TickFailed => "执行失败",
+        ProblemKind::TickUnknown => "执行无结果",
+        ProblemKind::TicksMissed => "错过调度",
+        ProblemKind::TickOverdue => "逾期未执行",
+        ProblemKind::ClockAhead => "任务状态超前于时钟",
+        ProblemKind::NoPod => "没有 Pod",
+        ProblemKind::NotReported => "尚无任务状态",
+        ProblemKind::AllSuspended => "所有任务已暂停",
+        ProblemKind::Suspended => "部分任务已暂停",
+        ProblemKind::ScheduleDisabled => "任务已停用",
+        ProblemKind::SchedulePaused => "任务已暂停",
+        ProblemKind::InstanceLocked => "租户已停用或未配置",
+        ProblemKind::NotGuarded => "应用自带的任务未受守护",
+        ProblemKind::NotTakenOver => "应用自带的任务仍在执行",
+        ProblemKind::Other => chinese_result(reason),
+    }
+}
+
+/// Returns the Chinese name of the reason of a run. Apps and newer agents have further ones.
+fn chinese_result(reason: &str) -> &str {
+    match reason {
+        "ServerError" => "服务器错误",
+        "Refused" => "请求被拒绝",
+        "Forbidden" => "没有权限",
+        "BadRequest" => "请求无效",
+        "Unavailable" => "服务不可用",
+        "TooManyRequests" => "请求过多",
+        "ConnectionBroke" => "连接中断",
+        "NoConnection" => "无法连接应用",
+        "NotStarted" => "未能开始",
+        "Busy" => "并发调用过多",
+        "NobodyListens" => "没有进程监听",
+        "Cancelled" => "已取消",
+        "DeadlineExceeded" => "超过截止时间",
+        "AppFailed" => "应用返回失败",
+        "UnreadableResult" => "结果无法读取",
+        "UnreadableState" => "任务状态无法读取",
+        "UnclearAnswer" => "无法判断应用的响应",
+        "Gone" => "应用不再需要",
+        "NotInThisVersion" => "此版本没有该路由",
+        "PodEnded" => "Pod 已结束",
+        "StaleToken" => "令牌已过期",
+        other => other,
+    }
+}
