@@ -86,6 +86,9 @@ pub fn leader() -> AgentStatus {
     );
     restock["runs"] = json!([{ "tick": "2026-12-17T02:15:00Z", "attempt": 1,
         "deadline": "2026-12-17T02:20:00Z", "trigger": "zhen.20261217T021500Z" }]);
+    let mut cleanup = schedule("cleanup", vec![result("2026-12-15T00:00:00Z", "Done", 1)]);
+    // It is suspended.
+    cleanup["next"] = Value::Null;
     serde_json::from_value(json!({
         "version": "0.1.0",
         "pod": "shop-web-7d9c6-k2xq4",
@@ -101,7 +104,7 @@ pub fn leader() -> AgentStatus {
         "schedules": [
             schedule("nightly-report", std::iter::once(failed).chain(nights).collect()),
             restock,
-            schedule("cleanup", vec![result("2026-12-15T00:00:00Z", "Done", 1)]),
+            cleanup,
         ],
     }))
     .unwrap()

@@ -7,7 +7,7 @@ use clap::Args;
 use jiff::{Span, Timestamp, tz::TimeZone};
 
 use crate::app::App;
-use crate::cluster::{Cluster, ClusterArgs};
+use crate::cluster::ClusterArgs;
 use crate::failure::Failure;
 use crate::lookup::find;
 use crate::schedule::Schedule;

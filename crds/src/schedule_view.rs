@@ -25,7 +25,10 @@ pub struct ScheduleView<'a, T> {
 impl<'a, T: Judged> ScheduleView<'a, T> {
     /// Groups a list in which the shards of a schedule follow each other.
     pub fn all(list: &'a [T]) -> impl Iterator<Item = Self> {
-        let is_same = |one: &T, next: &T| TaskId::parse(one.name()).whole().includes(next.name());
+        let is_same = |one: &T, next: &T| {
+            let task = TaskId::parse(one.name());
+            task.shard().is_some() && task.whole().includes(next.name())
+        };
         list.chunk_by(is_same).map(Self::of)
     }
 

@@ -57,7 +57,8 @@ local function count(root)
     for _, list in ipairs({'wait', 'paused'}) do
         local jobs, id = read(0, 'LLEN', root .. list), nil
         -- Workers take from the end. Before version 5, a marker there wakes them for delayed jobs.
-        for _, member in ipairs(jobs > 0 and read({}, 'LRANGE', root .. list, -2, -1) or {}) do
+        -- Jobs with a priority or `lifo` pass it.
+        for _, member in ipairs(jobs > 0 and read({}, 'LRANGE', root .. list, -200, -1) or {}) do
             if member == '0' or string.sub(member, 1, 2) == '0:' then
                 jobs = jobs - 1
             else

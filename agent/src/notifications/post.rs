@@ -7,7 +7,7 @@ use cabloy_crds::agent_config::Receiver;
 use cabloy_crds::digest;
 use cabloy_crds::one_line::one_line;
 use http::{Request, header};
-use http_body_util::{BodyExt as _, Full};
+use http_body_util::Full;
 use hyper::body::Bytes;
 use secrecy::{ExposeSecret as _, SecretString};
 use url::{Position, Url};

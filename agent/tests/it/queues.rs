@@ -267,7 +267,7 @@ async fn tenants_are_summed_and_a_stuck_or_serial_queue_is_known() {
             && stuck.message.starts_with("jobs of tenant t7 wait"),
         "{stuck:?}"
     );
-    assert_eq!(agent.get("/metrics").await.1.matches("{queue=").count(), 8);
+    assert_eq!(agent.get("/metrics").await.1.matches("{queue=").count(), 9);
     assert_eq!(counted(&agent, "/queues", |_| true).await.backlog, 2_000);
     assert_eq!(
         counted(&agent, "/queues?tenants=true", |_| true)

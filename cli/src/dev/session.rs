@@ -10,7 +10,6 @@ use cabloy_crds::request::{Request, RequestState, new_id};
 use cabloy_crds::{agent_status::AgentStatus, resource::RequestStatus};
 use cabloy_plan::{ObservedState, PollResult, Settings, build, settle_requests};
 use jiff::Timestamp;
-use kube::ResourceExt as _;
 use tempfile::TempDir;
 
 use super::laptop::{self, Laptop};

@@ -8,7 +8,7 @@ use cabloy_crds::texts::{self, Texts, fill};
 use jiff::Timestamp;
 
 use crate::app::MoveBar;
-use crate::in_words::{self, in_words};
+use crate::in_words::in_words;
 use crate::schedule::Schedule;
 
 /// Texts in one language.

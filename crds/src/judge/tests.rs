@@ -217,8 +217,9 @@ fn a_state_ahead_of_the_clock_names_the_way_out() {
 
 #[test]
 fn suspended_schedules_and_those_without_a_pod_are_not_ok() {
-    let report = nightly();
-    let state = |is_suspended, has_pod| {
+    let state = |is_suspended: bool, has_pod| {
+        let mut report = nightly();
+        report.requests.get_or_insert_default().suspended = is_suspended;
         let evidence = Evidence {
             is_suspended,
             has_pod,

@@ -165,7 +165,7 @@ async fn nightly_a_suspension_that_no_leader_confirms_fails() {
         ],
         &["create", "rolebinding", "mei", "--role=mei", &account],
     ] {
-        cluster
+        _ = cluster
             .kubectl(&[&["--namespace", &*namespace], args].concat())
             .await
             .success();
@@ -292,7 +292,8 @@ async fn assert_range(admin: &User<'_>, stage: &Testbed) {
     admin
         .expect(&["run", "restock", from, to], 0, "12/12 runs, 12 ok")
         .await;
-    let ticks = stage.calls().await.into_iter().filter_map(|call| call.tick);
+    let calls = stage.calls().await.into_iter();
+    let ticks = calls.filter_map(|call| call.tick.filter(|_| call.event == "start"));
     assert_eq!(
         ticks
             .filter(|tick| tick.starts_with("2026-01-01T00:00"))

@@ -262,8 +262,11 @@ fn without_a_pod_or_with_all_schedules_suspended_nothing_is_ok() {
     assert_eq!(seen(&spec, &leads), "1/1 ok; True:Healthy");
     assert_eq!(seen(&spec, &found(vec![])), "0/1 ok, 1 no pod; False:NoPod");
     spec["schedules"][0]["suspend"] = json!(true);
+    assert_eq!(seen(&spec, &leads), "1/1 ok; True:Healthy", "it still runs");
+    let mut stopped = leader_with(Verdict::Done);
+    stopped.schedules[0].next = None;
     assert_eq!(
-        seen(&spec, &leads),
+        seen(&spec, &found(vec![stopped])),
         "0/1 ok, 1 suspended; False:AllSuspended"
     );
 }
