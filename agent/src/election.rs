@@ -19,7 +19,7 @@ use cabloy_redlock::node_sets::{Actions, NodeList, NodeSets};
 use cabloy_redlock::rule::Rules;
 pub use cabloy_redlock::{AgentId, Candidacy, ErrorKind, Owner, Timing};
 use jiff::Timestamp;
-use parking_lot::{Mutex, MutexGuard, RwLock};
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant as Wakeup, MissedTickBehavior, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -189,7 +189,7 @@ impl Elector {
     /// Returns the current status.
     #[must_use]
     pub fn status(&self) -> ElectionStatus {
-        let view = locked(&self.view);
+        let view = self.view.lock();
         ElectionStatus {
             nodes: view
                 .nodes
@@ -224,7 +224,8 @@ impl Elector {
     /// [`steady_time`].
     #[must_use]
     pub fn time(&self) -> Timestamp {
-        locked(&self.view)
+        self.view
+            .lock()
             .time_offset
             .map_or_else(steady_time, time_of_day)
     }
@@ -260,10 +261,6 @@ fn node_status(node: &Node, without_state: Option<Instant>, timeout: Duration) -
         warning: health.warning,
         without_state: without_state.map(|since| SystemClock.now().since(since)),
     }
-}
-
-fn locked(view: &Mutex<ElectorSnapshot>) -> MutexGuard<'_, ElectorSnapshot> {
-    view.lock()
 }
 
 /// Connections to one set of masters.
@@ -518,7 +515,7 @@ impl Driver {
         let offset = self.time_offset();
         let (current, core) = (self.election.current(), self.election.core());
         let nodes = |epoch: &Epoch| self.sets.get(epoch).map(|set| set.nodes.clone());
-        let mut view = locked(&self.view);
+        let mut view = self.view.lock();
         if view.epoch != current {
             info!(
                 epoch = current,
@@ -613,7 +610,7 @@ impl Driver {
                     info!(token = term.token(), "the term has ended");
                     term.0.claim_until.store(0, Ordering::Release);
                 }
-                locked(&self.view).term = None;
+                self.view.lock().term = None;
                 // Publish the role before cancelling `lost`. Otherwise a task that waits for `lost` would still see the
                 // agent as leader.
                 self.role.send_replace(Role::Follower { leader });
@@ -636,7 +633,7 @@ impl Driver {
                     records: RwLock::new(records),
                 }));
                 self.term = Some(term.clone());
-                locked(&self.view).term = Some(term.clone());
+                self.view.lock().term = Some(term.clone());
                 self.role.send_replace(Role::Leader(term));
             }
             ElectionUpdate::StateLost { floor } => {
@@ -644,7 +641,7 @@ impl Driver {
                     floor,
                     "the masters have lost data: the election continues with the rest"
                 );
-                locked(&self.view).state_lost = Some(SystemClock.utc());
+                self.view.lock().state_lost = Some(SystemClock.utc());
             }
             ElectionUpdate::LeaseExtended { claim_until } => {
                 if let Some(term) = &self.term {

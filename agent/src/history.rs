@@ -23,7 +23,7 @@ use cabloy_crds::task_id::TaskId;
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
 use jiff::Timestamp;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 pub(crate) use self::keep::keep_history;
@@ -109,7 +109,7 @@ impl HistoryLog {
                 limits.runs,
             );
         }
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if state.pending_bytes
             < if is_failure {
                 MAX_PENDING
@@ -143,7 +143,7 @@ impl HistoryLog {
             former.extend(memory.lock().keys().map(|(name, _)| name.clone()));
         }
         for master in masters(loaded) {
-            let is_usable = self.memory.is_none() && !self.state().is_silent(&master);
+            let is_usable = self.memory.is_none() && !self.state.lock().is_silent(&master);
             // The rows above have named each master that fails.
             if is_usable && let Ok(mut lists) = self.lists(loaded, &master).await {
                 former.extend(lists.former_names(&present).await.unwrap_or_default());
@@ -185,13 +185,13 @@ impl HistoryLog {
         }
         let masters = masters(loaded);
         let reads = masters.iter().map(async |master| {
-            if self.state().is_silent(master) {
+            if self.state.lock().is_silent(master) {
                 return Err(classify_io(&std::io::ErrorKind::TimedOut.into()));
             }
             self.lists(loaded, master).await?.read(&name).await
         });
         let (mut texts, mut errors) = (
-            of(&self.state().pending).collect::<BTreeSet<_>>(),
+            of(&self.state.lock().pending).collect::<BTreeSet<_>>(),
             Vec::new(),
         );
         for (master, read) in masters.iter().zip(join_all(reads).await) {
@@ -222,7 +222,7 @@ impl HistoryLog {
     /// Returns a hint for each master that refuses rows. The election reports masters that do not answer.
     #[must_use]
     pub fn problems(&self) -> Vec<Problem> {
-        let state = self.state();
+        let state = self.state.lock();
         let refusals = state.errors.iter();
         let refusals = refusals
             .filter(|(_, it)| ![ErrorKind::Unreachable, ErrorKind::Timeout].contains(&it.kind));
@@ -253,10 +253,12 @@ impl HistoryLog {
     ) -> Result<Lists<'a>, NodeError> {
         let connection = self.connections.connection(&master.address(), master).await;
         match &connection {
-            Err(error) if error.kind == ErrorKind::Timeout => {
-                self.state().silent.insert(master.address(), Instant::now())
-            }
-            _ => self.state().silent.remove(&master.address()),
+            Err(error) if error.kind == ErrorKind::Timeout => self
+                .state
+                .lock()
+                .silent
+                .insert(master.address(), Instant::now()),
+            _ => self.state.lock().silent.remove(&master.address()),
         };
         Ok(Lists {
             connection: connection?,
@@ -274,7 +276,7 @@ impl HistoryLog {
     ) -> Result<Lists<'a>, NodeError> {
         let mut lists = self.lists(loaded, master).await?;
         lists.memory = lists.measure().await?;
-        let mut state = self.state();
+        let mut state = self.state.lock();
         state.unmeasured.remove(&master.address());
         match lists.memory {
             Memory::NearlyFull | Memory::Full => {
@@ -292,7 +294,7 @@ impl HistoryLog {
 
     /// Records the result of a write to a master.
     fn record(&self, master: &Server, written: Result<(), NodeError>) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         match written {
             Ok(()) => _ = state.errors.remove(&master.address()),
             Err(error) => {
@@ -300,10 +302,6 @@ impl HistoryLog {
                 state.errors.insert(master.address(), error);
             }
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
     }
 }
 
@@ -449,7 +447,7 @@ mod tests {
             "report".into(),
             &large(Verdict::Failed),
         );
-        let state = log.state();
+        let state = log.state.lock();
         assert!(
             state
                 .pending

@@ -2,6 +2,7 @@
 //! operator.
 
 mod mailbox;
+mod metrics;
 mod status;
 mod step_down;
 
@@ -14,7 +15,7 @@ use cabloy_crds::role_move::{RoleMove, RoleMoveProgress};
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::core::Core;
 use jiff::Timestamp;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -31,7 +32,7 @@ use crate::election::{Candidacy, Elector};
 use crate::history::HistoryLog;
 use crate::redis::role_connections::RoleConnections;
 use crate::targets::dispatch::{CallLimit, Transports};
-use crate::telemetry::metrics::{Metrics, Snapshot};
+use crate::telemetry::metrics::Metrics;
 use crate::telemetry::traces::Traces;
 use cabloy_engine::any_pod::{Envelope, Member, Message};
 use cabloy_engine::runs::{OutcomeKind, Run};
@@ -190,7 +191,7 @@ impl AgentState {
     /// Returns whether the last runs in the app have failed.
     #[must_use]
     pub fn is_failing(&self, now: Timestamp) -> bool {
-        self.board().failures.is_failing(now)
+        self.board.lock().failures.is_failing(now)
     }
 
     /// Returns the last valid configuration.
@@ -253,7 +254,7 @@ impl AgentState {
     /// Records the result of a call for the run `id`. `None` means no response. Steps down if too many runs in a row
     /// fail.
     pub fn record_call(&self, id: &str, ended: Option<OutcomeKind>, now: Timestamp) {
-        if self.board().failures.record(id, ended, now) {
+        if self.board.lock().failures.record(id, ended, now) {
             tracing::warn!("too many runs failed in a row: another agent may lead");
             if let Some(elector) = self.elector() {
                 elector.step_down();
@@ -263,7 +264,7 @@ impl AgentState {
 
     /// Steps down for an agent of a newer revision, whose app may have the missing route.
     pub fn leave_to_newer_revision(&self, now: Timestamp) {
-        if self.board().failures.record_missing_route(now)
+        if self.board.lock().failures.record_missing_route(now)
             && let Some(elector) = self.elector()
         {
             elector.step_down();
@@ -273,25 +274,26 @@ impl AgentState {
     /// Records that a call starts. The returned token cancels it.
     #[must_use]
     pub fn register_call(&self, nonce: &str) -> CancellationToken {
-        self.calls().entry(nonce.to_owned()).or_default().clone()
+        self.calls
+            .lock()
+            .entry(nonce.to_owned())
+            .or_default()
+            .clone()
     }
 
     /// Records that a call has ended and its result is recorded.
     pub fn unregister_call(&self, nonce: &str) {
-        self.calls().remove(nonce);
+        self.calls.lock().remove(nonce);
     }
 
     /// Cancels a call of this agent. Returns whether there is one.
     #[must_use]
     pub fn cancel_call(&self, nonce: &str) -> bool {
-        self.calls()
+        self.calls
+            .lock()
             .get(nonce)
             .map(CancellationToken::cancel)
             .is_some()
-    }
-
-    fn calls(&self) -> MutexGuard<'_, BTreeMap<String, CancellationToken>> {
-        self.calls.lock()
     }
 
     /// Records that startup tasks are done.
@@ -305,13 +307,13 @@ impl AgentState {
 
     /// Shows the term of this agent; `None` if it does not lead.
     pub fn show_term(&self, term: Option<ShownTerm>) {
-        self.board().term = term;
+        self.board.lock().term = term;
         self.traces.end_term();
     }
 
     /// Shows the pods whose attempts block the startup task `id`.
     pub fn set_awaited_pods(&self, id: String, awaits: BTreeSet<AwaitedPod>) {
-        let mut board = self.board();
+        let mut board = self.board.lock();
         if awaits.is_empty() {
             board.awaits.remove(&id);
         } else {
@@ -321,12 +323,12 @@ impl AgentState {
 
     /// Shows the startup tasks of the pod's revision.
     pub fn show_startups(&self, startups: Vec<StartupStatus>) {
-        self.board().startups = startups;
+        self.board.lock().startups = startups;
     }
 
     /// Shows why worker processes of the app may take no jobs. `None` means no problem.
     pub fn set_warm_up_problem(&self, problem: Option<Problem>) {
-        self.board().warm_up_problem = problem;
+        self.board.lock().warm_up_problem = problem;
     }
 
     /// Adds a row to the history of a startup task that this agent has run.
@@ -344,16 +346,12 @@ impl AgentState {
     /// Shows the progress of a move.
     pub fn show_move(&self, progress: RoleMoveProgress) {
         let key = (progress.role.clone(), progress.id);
-        self.board().moves.insert(key, progress);
+        self.board.lock().moves.insert(key, progress);
     }
 
     /// Removes a move from the status, because another agent carries it out.
     pub fn hide_move(&self, hidden: &RoleMove) {
-        self.board().moves.remove(&move_key(hidden));
-    }
-
-    fn board(&self) -> MutexGuard<'_, StatusBoard> {
-        self.board.lock()
+        self.board.lock().moves.remove(&move_key(hidden));
     }
 
     /// Returns the answer of `/readyz`: whether the gate is open. It never depends on Redis or on the leader.
@@ -374,42 +372,8 @@ impl AgentState {
     /// Returns whether this agent leads, and its engine has started the schedules.
     #[must_use]
     pub fn is_running_schedules(&self) -> bool {
-        let term = self.board().term.clone();
+        let term = self.board.lock().term.clone();
         term.is_some_and(|it| it.engine.lock().runs_schedules())
-    }
-
-    /// Returns the text of `/metrics`.
-    ///
-    /// # Errors
-    /// Returns an error if formatting fails. Writing to a string does not fail.
-    pub fn encode_metrics(&self) -> Result<String, std::fmt::Error> {
-        let status = self.elector().map(|it| it.status()).unwrap_or_default();
-        let (applied, rejected) = (self.config.borrow().applied, self.config.borrow().rejected);
-        let schedules = self.judged_schedules().into_iter();
-        let duties = self.duties.merged();
-        let (term, now) = (self.board().term.clone(), self.time());
-        let runners = term.map(|it| it.engine.lock().runners(now));
-        self.metrics.encode(&Snapshot {
-            runners: runners.unwrap_or_default(),
-            queues: duties.queues.unwrap_or_default().to_vec(),
-            redis_servers: duties.redis_servers,
-            schedules: schedules
-                .map(|(it, is)| (it.name, is, it.last_success))
-                .collect(),
-            receivers: duties.receivers,
-            leading: status.leading,
-            token: status.promised,
-            lease: status.lease_remaining.unwrap_or_default().as_secs_f64(),
-            healthy: self.app.borrow().healthy,
-            ready: self.is_ready(),
-            masters: status
-                .nodes
-                .iter()
-                .map(|node| (node.name.clone(), node.reachable))
-                .collect(),
-            applied,
-            rejected,
-        })
     }
 }
 

@@ -1,12 +1,11 @@
 //! Metrics, and a trace of each run.
 //!
-//! * [`metrics`] has the values for `/metrics`.
+//! * [`metrics`] has the counters for `/metrics`, and `scrape` its gauges.
 //! * [`traces`] records the spans of a run. [`otlp`] exports them.
 
 pub mod metrics;
 pub mod otlp;
-mod queue_metrics;
-mod redis_metrics;
+pub(crate) mod scrape;
 pub mod traces;
 
 use tracing_subscriber::EnvFilter;

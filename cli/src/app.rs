@@ -25,21 +25,19 @@ use crate::lookup::{find, select};
 use crate::schedule::{Schedule, Sources};
 
 /// State of an app.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct App {
     pub name: String,
     pub namespace: String,
     /// Context of the kubeconfig.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
     pub state: AppState,
     pub message: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<Leader>,
     pub read_at: Timestamp,
     /// Reason why only the operator's summary could be read. Then each schedule has one result.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub summary_only: Option<String>,
     pub schedules: Vec<Schedule>,
     /// Runs that finished after their schedule was renamed or removed.
@@ -55,7 +53,6 @@ pub struct App {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<RoleMoveStatus>,
     pub masters: Vec<MasterStatus>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub native_schedules: Option<NativeSchedulesStatus>,
     /// Whether the agents count the queues of the app.
     #[serde(skip)]
@@ -168,6 +165,7 @@ pub struct Leader {
 }
 
 /// Pod of the app.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
@@ -181,13 +179,11 @@ pub struct Pod {
     pub newest: bool,
     pub draining: bool,
     /// Error of the app's health check.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub app_error: Option<String>,
     /// What the pod waits for, such as a startup task, and problems of its agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<String>,
     /// Absent if the agent was not asked or did not answer.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub agent_version: Option<String>,
     /// Release of that agent. Early releases share one version.
     #[serde(skip)]

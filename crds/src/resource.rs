@@ -217,15 +217,14 @@ pub enum NativeSchedules {
 }
 
 /// Number of finished jobs of native schedules that the guard keeps, for each tenant.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NativeScheduleHistory {
     /// Number of completed jobs to keep. Default: all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 100_000))]
     pub completed: Option<i32>,
     /// Number of failed jobs to keep. Default: all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 100_000))]
     pub failed: Option<i32>,
 }

@@ -18,13 +18,13 @@ use cabloy_crds::{
     object_names::CLUSTER_LABEL,
 };
 use cabloy_plan::{AgentPod, PollResult};
-use futures::{FutureExt as _, StreamExt as _, future::BoxFuture};
+use futures::StreamExt as _;
 use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper::{Request, StatusCode, body::Bytes};
 use hyper_util::rt::TokioIo;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{ResourceExt as _, runtime::reflector::Store};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use rand::RngExt as _;
 use tokio::{
     net::TcpStream,
@@ -74,14 +74,10 @@ pub struct AgentPoller {
 }
 
 impl AgentPoller {
-    fn queue(&self) -> MutexGuard<'_, PollQueue> {
-        self.queue.lock()
-    }
-
     /// Returns the last results of the polled agents in `pods`, by UID of the pod.
     #[must_use]
     pub fn results(&self, pods: &[AgentPod]) -> BTreeMap<String, PollResult> {
-        let queue = self.queue();
+        let queue = self.queue.lock();
         let result = |pod: &AgentPod| Some((pod.uid.clone(), queue.result(&pod.uid)?));
         pods.iter().filter_map(result).collect()
     }
@@ -89,7 +85,8 @@ impl AgentPoller {
     /// Returns the last answer of the agent that leads a resource.
     #[must_use]
     pub fn leader(&self, namespace: &str, cluster: &str) -> Option<Arc<AgentStatus>> {
-        self.queue()
+        self.queue
+            .lock()
             .leader(&(namespace.to_owned(), cluster.to_owned()))
     }
 
@@ -141,12 +138,12 @@ impl AgentPoller {
             };
             if selected.is_none_or(|selected| selected.elapsed() >= wait) {
                 let targets = pods.state().iter().filter_map(|pod| target(pod)).collect();
-                self.queue().select(targets, Instant::now());
+                self.queue.lock().select(targets, Instant::now());
                 (selected, pods_changed) = (Some(Instant::now()), false);
             }
             let now = Instant::now();
             let (lost, due) = {
-                let mut queue = self.queue();
+                let mut queue = self.queue.lock();
                 (queue.expire_leaders(now), queue.take_due(now))
             };
             for (namespace, cluster) in lost {
@@ -158,7 +155,8 @@ impl AgentPoller {
                     let answer = poll(target.address).await;
                     let jitter = rand::rng().random_range(0.8..1.2);
                     if agents
-                        .queue()
+                        .queue
+                        .lock()
                         .record(&target, answer, Instant::now(), jitter)
                     {
                         changed(&target.cluster.0, &target.cluster.1);
@@ -221,12 +219,9 @@ enum PollError {
     Json(#[from] serde_json::Error),
 }
 
-fn poll(address: SocketAddr) -> BoxFuture<'static, Result<AgentStatus, String>> {
-    let answer = async move {
-        let status = read_status(address).await?;
-        summary(status).map_err(|error| error.to_string())
-    };
-    answer.boxed()
+async fn poll(address: SocketAddr) -> Result<AgentStatus, String> {
+    let status = Box::pin(read_status(address)).await?;
+    summary(status).map_err(|error| error.to_string())
 }
 
 /// Reads the whole status of an agent.
@@ -281,15 +276,13 @@ where
         .exact()
         .is_some_and(|length| length > MAX_RESPONSE_BYTES as u64);
     // The semaphore is never closed.
-    let _permit = if is_long {
-        LONG_RESPONSES.acquire().await.ok()
+    let (_permit, limit) = if is_long {
+        (
+            LONG_RESPONSES.acquire().await.ok(),
+            MAX_LEADER_RESPONSE_BYTES,
+        )
     } else {
-        None
-    };
-    let limit = if is_long {
-        MAX_LEADER_RESPONSE_BYTES
-    } else {
-        MAX_RESPONSE_BYTES
+        (None, MAX_RESPONSE_BYTES)
     };
     let body = Limited::new(body, limit)
         .collect()

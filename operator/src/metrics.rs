@@ -18,17 +18,8 @@ use prometheus_client::{
 /// Upper bounds of the histogram buckets for reconciliations, in seconds.
 const BUCKETS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
-/// Label of failures: the reason of the error.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct FailureLabels {
-    error: &'static str,
-}
-
-/// Label of writes and resources.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct KindLabels {
-    kind: &'static str,
-}
+/// Counters by the name and value of one label.
+type Counters = Family<[(&'static str, &'static str); 1], Counter>;
 
 /// Labels of the state of a schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -43,9 +34,9 @@ struct StateLabels {
 pub struct Metrics {
     registry: Registry,
     reconciles: Counter,
-    failures: Family<FailureLabels, Counter>,
+    failures: Counters,
     duration: Histogram,
-    writes: Family<KindLabels, Counter>,
+    writes: Counters,
     resources: Gauge<i64>,
     ready: Gauge<f64, AtomicU64>,
     /// Numbers of all and of ready resources, by watched namespace.
@@ -118,14 +109,14 @@ impl Metrics {
         self.reconciles.inc();
         self.duration.observe(duration.as_secs_f64());
         if let Some(error) = failure {
-            self.failures.get_or_create(&FailureLabels { error }).inc();
+            self.failures.get_or_create(&[("error", error)]).inc();
         }
     }
 
     /// Records the number of written objects of a kind.
     pub fn record_writes(&self, kind: &'static str, count: usize) {
         self.writes
-            .get_or_create(&KindLabels { kind })
+            .get_or_create(&[("kind", kind)])
             .inc_by(u64::try_from(count).unwrap_or(u64::MAX));
     }
 

@@ -13,7 +13,7 @@ use crate::{
     agent_poller::AgentPoller,
     cli::AgentOptions,
     controller::dereference::{self, dereference},
-    watches::{Watches, watch},
+    watches::watch,
 };
 
 /// Timeout for reading all workloads of the namespace.
@@ -43,26 +43,17 @@ pub async fn observe_once(
 ) -> Result<(ObservedState, Settings), ObserveError> {
     let identity = ClusterRef::of(&resource.metadata);
     let (stores, watches) = watch(client, Some(&identity.namespace));
-    let Watches {
-        clusters,
-        deployments,
-        stateful_sets,
-        daemon_sets,
-        replica_sets,
-        controller_revisions,
-        config_maps,
-        pods,
-    } = watches;
+
     let reading = async {
         futures::join!(
-            drain(clusters),
-            drain(deployments),
-            drain(stateful_sets),
-            drain(daemon_sets),
-            drain(replica_sets),
-            drain(controller_revisions),
-            drain(config_maps),
-            drain(pods),
+            drain(watches.clusters),
+            drain(watches.deployments),
+            drain(watches.stateful_sets),
+            drain(watches.daemon_sets),
+            drain(watches.replica_sets),
+            drain(watches.controller_revisions),
+            drain(watches.config_maps),
+            drain(watches.pods),
         )
     };
     let is_read = tokio::select! {

@@ -1,5 +1,6 @@
 //! Forms and agents of earlier releases. No other file of this crate knows them.
 
+use crate::json::items_of;
 use cabloy_crds::{
     agent_config::Schedule,
     agent_status::{AgentStatus, ScheduleStatus},
@@ -43,7 +44,7 @@ pub(crate) fn injected_fields(
     by_names: impl Fn(bool) -> Value,
 ) -> Option<Value> {
     let pause = &template["metadata"]["annotations"][PAUSE];
-    let mut volumes = template["spec"]["volumes"].as_array().into_iter().flatten();
+    let mut volumes = items_of(&template["spec"]["volumes"]);
     let no_token = volumes.find(|it| it["name"] == NO_TOKEN_VOLUME);
     if !boot.map_or(!pause.is_null() || no_token.is_some(), has_format_1) {
         return None;

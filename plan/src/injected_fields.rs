@@ -210,10 +210,7 @@ fn add(present: &mut Value, ours: &Value, key: &str) {
 }
 
 fn items<'a>(object: &'a Value, list: &str) -> &'a [Value] {
-    object
-        .get(list)
-        .and_then(Value::as_array)
-        .map_or(&[], Vec::as_slice)
+    crate::json::items_of(&object[list]).as_slice()
 }
 
 fn has_same_name(one: &Value, other: &Value) -> bool {

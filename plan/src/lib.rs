@@ -11,6 +11,7 @@ mod build;
 mod error;
 mod former;
 mod injected_fields;
+mod json;
 mod limits;
 mod observed;
 mod pod;
@@ -27,6 +28,7 @@ pub use build::{
 };
 pub use error::{ValidationError, instead};
 pub use injected_fields::InjectedFields;
+pub use json::items_of;
 pub use limits::is_parsable;
 pub use observed::{ObservedRevision, ObservedState, PollResult};
 pub use pod::AgentPod;

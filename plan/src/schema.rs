@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 
 use self::rules::{Broken, Rules, child};
 use crate::error::{ValidationError, instead, shortened};
+use crate::json::items_of;
 
 /// Maximum number of reported errors.
 const MAX_ERRORS: usize = 50;
@@ -168,7 +169,7 @@ impl Walk {
             return;
         }
         let missing = |schema| texts(schema, "required").filter(|name| !fields.contains_key(*name));
-        let choices = || schema["anyOf"].as_array().into_iter().flatten();
+        let choices = || items_of(&schema["anyOf"]);
         let choice = choices()
             .next()
             .filter(|_| choices().all(|it| missing(it).next().is_some()));
@@ -238,11 +239,7 @@ impl Walk {
 }
 
 fn texts<'a>(schema: &'a Value, keyword: &str) -> impl Iterator<Item = &'a str> + use<'a> {
-    schema[keyword]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(Value::as_str)
+    items_of(&schema[keyword]).filter_map(Value::as_str)
 }
 
 /// Returns the path of an item: by its name if that is a plain word, or else by its index.
@@ -352,7 +349,7 @@ mod tests {
             .as_object()
             .into_iter()
             .flat_map(Map::values);
-        let choices = schema["anyOf"].as_array().into_iter().flatten();
+        let choices = items_of(&schema["anyOf"]);
         let others = ["items", "additionalProperties"]
             .into_iter()
             .filter_map(|it| schema.get(it));

@@ -16,6 +16,7 @@ use kube_core::ApiResource;
 use serde_json::{Value, json};
 
 use crate::former;
+use crate::json::items_of;
 
 /// Default of `terminationGracePeriodSeconds` in Kubernetes.
 pub const DEFAULT_GRACE_PERIOD: i64 = 30;
@@ -287,7 +288,7 @@ impl LiveWorkload {
             .as_str()
             .and_then(|it| it.parse().ok());
         let observed = self.observed_generation().min(observed.unwrap_or_default());
-        let conditions = status["conditions"].as_array().into_iter().flatten();
+        let conditions = items_of(&status["conditions"]);
         let conditions: Value = conditions
             .chain(self.list("/status/conditions"))
             .cloned()
@@ -348,20 +349,9 @@ pub struct Progress {
 /// `kubectl apply` and Helm 3 delete a whole list if the manifest has its key without a value.
 #[must_use]
 pub fn emptied_list(pod: &Value) -> Option<&'static str> {
-    let has = |object: &Value, list: &str, name| {
-        object[list]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .any(|it| has_name(it, name))
-    };
-    let any_has = |list, name| {
-        pod["containers"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .any(|it| has(it, list, name))
-    };
+    let has =
+        |object: &Value, list: &str, name| items_of(&object[list]).any(|it| has_name(it, name));
+    let any_has = |list, name| items_of(&pod["containers"]).any(|it| has(it, list, name));
     let lists = [
         (
             "initContainers",

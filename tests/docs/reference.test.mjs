@@ -12,7 +12,7 @@ for (const page of Object.keys(PAGES)) {
 
 // A program prints the labels of a metric only while it has a series. So that page is not generated.
 for (const [section, sources] of [
-  ['Agent', 'agent/src/telemetry/*metrics.rs'],
+  ['Agent', 'agent/src/*/metrics.rs'],
   ['Operator', 'operator/src/metrics.rs'],
 ]) {
   test(`the metrics in section ${section} are the registered ones`, () => {

@@ -10,7 +10,7 @@ use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
@@ -53,14 +53,10 @@ struct IdleConnections {
 }
 
 impl ConnectionPool {
-    fn idle(&self) -> MutexGuard<'_, IdleConnections> {
-        self.0.lock()
-    }
-
     /// Returns an open connection to the port, if there is one.
     pub(crate) async fn take(&self, port: u16) -> Option<AppConnection> {
         loop {
-            let (_, of, mut connection) = self.idle().connections.pop()?;
+            let (_, of, mut connection) = self.0.lock().connections.pop()?;
             if of == port && connection.is_open().await {
                 return Some(connection);
             }
@@ -69,7 +65,7 @@ impl ConnectionPool {
 
     /// Keeps a connection for later calls.
     pub(crate) fn put(self: &Arc<Self>, port: u16, connection: AppConnection) {
-        let mut idle = self.idle();
+        let mut idle = self.0.lock();
         idle.connections.push((Instant::now(), port, connection));
         if !std::mem::replace(&mut idle.is_watched, true) {
             tokio::spawn(Arc::clone(self).close_idle());
@@ -80,7 +76,7 @@ impl ConnectionPool {
     async fn close_idle(self: Arc<Self>) {
         loop {
             tokio::time::sleep(IDLE_TIMEOUT).await;
-            let mut idle = self.idle();
+            let mut idle = self.0.lock();
             idle.connections
                 .retain(|(since, ..)| since.elapsed() < IDLE_TIMEOUT);
             if idle.connections.is_empty() {

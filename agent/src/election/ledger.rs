@@ -44,19 +44,15 @@ impl Ledger {
         } else {
             "save"
         };
-        let answer = async {
-            let answer = self
-                .request(|done| ElectorRequest::Put { token, puts, done })
-                .await;
-            answer.unwrap_or_else(|| vec![Err(PutError::Ended); count])
-        };
-        self.measure(operation, answer, |results| {
-            results
-                .iter()
-                .map(|it| result_label(it, put_error))
-                .collect()
-        })
-        .await
+        let started = SystemClock.now();
+        let answer = self.request(|done| ElectorRequest::Put { token, puts, done });
+        let results = answer
+            .await
+            .unwrap_or_else(|| vec![Err(PutError::Ended); count]);
+        let labels = results.iter().map(|result| result_label(result, put_error));
+        let took = SystemClock.now().since(started);
+        self.metrics.observe(operation, took, labels);
+        results
     }
 
     /// Records the result of an attempt, identified by its nonce. Works without leading (PROTOCOL 6). Retries for one
@@ -66,15 +62,9 @@ impl Ledger {
     /// See [`FinishError`].
     pub async fn finish(&self, id: &str, result: RunResult) -> Result<(), FinishError> {
         let id = id.to_owned();
-        let answer = async {
-            self.request(|done| ElectorRequest::Finish { id, result, done })
-                .await
-                .unwrap_or(Err(FinishError::Ended))
-        };
-        self.measure("finish", answer, |result| {
-            vec![result_label(result, finish_error)]
-        })
-        .await
+        let request = |done| ElectorRequest::Finish { id, result, done };
+        self.measure("finish", request, FinishError::Ended, finish_error)
+            .await
     }
 
     /// Returns the records of these runs, merged from a majority of the masters. Works without leading. Runs without a
@@ -115,15 +105,9 @@ impl Ledger {
     }
 
     async fn read_records(&self, ids: Option<Vec<String>>) -> Result<Vec<Record>, ReadError> {
-        let answer = async {
-            self.request(|done| ElectorRequest::Read { ids, done })
-                .await
-                .unwrap_or(Err(ReadError::Ended))
-        };
-        self.measure("read", answer, |result| {
-            vec![result_label(result, read_error)]
-        })
-        .await
+        let request = |done| ElectorRequest::Read { ids, done };
+        self.measure("read", request, ReadError::Ended, read_error)
+            .await
     }
 
     /// Deletes records that are no longer needed.
@@ -135,31 +119,27 @@ impl Ledger {
     /// See [`PutError`].
     pub async fn delete(&self, term: &Term, ids: Vec<String>) -> Result<(), PutError> {
         let token = term.token();
-        let answer = async {
-            self.request(|done| ElectorRequest::Delete { token, ids, done })
-                .await
-                .unwrap_or(Err(PutError::Ended))
-        };
-        self.measure("forget", answer, |result| {
-            vec![result_label(result, put_error)]
-        })
-        .await
+        let request = |done| ElectorRequest::Delete { token, ids, done };
+        self.measure("forget", request, PutError::Ended, put_error)
+            .await
     }
 
-    async fn measure<T>(
+    /// Sends a request, and records its duration and result. `ended` is the error after the end of the election.
+    async fn measure<T, E>(
         &self,
         operation: &'static str,
-        answer: impl Future<Output = T>,
-        results: impl FnOnce(&T) -> Vec<&'static str>,
-    ) -> T {
+        request: impl FnOnce(oneshot::Sender<Result<T, E>>) -> ElectorRequest,
+        ended: E,
+        label: fn(&E) -> &'static str,
+    ) -> Result<T, E> {
         let started = SystemClock.now();
-        let answer = answer.await;
-        self.metrics.observe(
-            operation,
+        let result = self.request(request).await.unwrap_or(Err(ended));
+        let (took, label) = (
             SystemClock.now().since(started),
-            results(&answer),
+            result_label(&result, label),
         );
-        answer
+        self.metrics.observe(operation, took, [label]);
+        result
     }
 
     /// Sends a request to the elector. Returns `None` if the elector has ended.

@@ -62,7 +62,7 @@ async fn flush(log: &HistoryLog, leadership: &Leadership, failed: &mut BTreeMap<
         return log.has_rows.notify_one();
     }
     let (batch, bytes) = {
-        let mut state = log.state();
+        let mut state = log.state.lock();
         (
             std::mem::take(&mut state.pending),
             std::mem::take(&mut state.pending_bytes),
@@ -71,7 +71,7 @@ async fn flush(log: &HistoryLog, leadership: &Leadership, failed: &mut BTreeMap<
     if batch.is_empty() || !is_kept {
         return;
     }
-    log.state().behind.extend(failed.keys().cloned());
+    log.state.lock().behind.extend(failed.keys().cloned());
     let now = leadership.time();
     let writes = masters.iter().map(async |it| {
         log.measured_lists(&loaded, it)
@@ -88,7 +88,7 @@ async fn flush(log: &HistoryLog, leadership: &Leadership, failed: &mut BTreeMap<
         log.record(master, written);
     }
     if !is_stored {
-        let mut state = log.state();
+        let mut state = log.state.lock();
         state.pending_bytes += bytes;
         for (id, newer) in std::mem::replace(&mut state.pending, batch) {
             lists::push(

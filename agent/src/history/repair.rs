@@ -52,7 +52,7 @@ pub(super) async fn keep_complete(log: &HistoryLog, leadership: &Leadership) {
             }
             let is_used = |address: &str| works && masters.iter().any(|it| it.address() == address);
             log.connections.retain(is_used);
-            let mut state = log.state();
+            let mut state = log.state.lock();
             state.unmeasured.retain(|address| is_used(address));
             let has_rows = !state.pending.is_empty();
             state
@@ -92,10 +92,10 @@ async fn repair(
             continue;
         };
         // A copy would take back the memory that the history has just freed.
-        if log.state().was_short(master) {
+        if log.state.lock().was_short(master) {
             continue;
         }
-        let is_behind = log.state().behind.contains(&master.address());
+        let is_behind = log.state.lock().behind.contains(&master.address());
         if !is_behind && lists.is_marked(epoch).await.unwrap_or(true) {
             continue;
         }
@@ -106,11 +106,11 @@ async fn repair(
         let copies = join_all(others.iter().map(|it| log.lists(loaded, it))).await;
         let mut copies: Vec<_> = copies.into_iter().flatten().collect();
         // A write that fails meanwhile puts the master back.
-        log.state().behind.remove(&master.address());
+        log.state.lock().behind.remove(&master.address());
         match copy(leadership, &names, &mut copies, &mut lists).await {
             // No other master has answered, so the next check tries again.
             Ok(_) if copies.is_empty() && !others.is_empty() => {
-                log.state().behind.insert(master.address());
+                log.state.lock().behind.insert(master.address());
             }
             Ok(has_written) => {
                 // Without a mark, the next check only repeats the copy.

@@ -12,7 +12,7 @@ use std::time::Duration;
 use cabloy_engine::any_pod::Message;
 use cabloy_engine::core::{Action, Config, Core, Event, OpId, StepContext};
 use cabloy_engine::safeguards::Rules;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -116,7 +116,7 @@ impl Engine {
         engine.execute(actions);
         gate.mark_changed();
         loop {
-            let wake = engine.core().wake();
+            let wake = engine.core.lock().wake();
             let pause = wake.map_or(MAX_SLEEP, |at| {
                 elapsed(engine.term.time(), at).min(MAX_SLEEP)
             });
@@ -169,7 +169,7 @@ impl Engine {
     /// Waits until all pending claims have succeeded or failed.
     async fn stop(mut self) {
         let pending_claims = async {
-            while !self.core().is_settled() {
+            while !self.core.lock().is_settled() {
                 match self.io.join_next().await {
                     Some(Ok(Reply::Put(op, results))) => {
                         let done = self.shared.finished_startups.borrow().clone();
@@ -190,27 +190,23 @@ impl Engine {
         self.shared.show_term(None);
     }
 
-    fn core(&self) -> MutexGuard<'_, Core> {
-        self.core.lock()
-    }
-
     fn step(&mut self, events: impl IntoIterator<Item = Event>) {
         let is_failing = self.shared.is_failing(self.term.time());
-        self.core().set_failing(is_failing);
+        self.core.lock().set_failing(is_failing);
         let actions = self.term.with_records(|records, now, may_claim| {
             let context = StepContext {
                 now,
                 may_claim,
                 records,
             };
-            self.core().step(context, events)
+            self.core.lock().step(context, events)
         });
         self.execute(actions);
     }
 
     fn execute(&mut self, actions: Vec<Action>) {
         self.reporter.summarize();
-        let rows = self.core().take_rows();
+        let rows = self.core.lock().take_rows();
         for (name, row) in rows {
             self.shared
                 .history

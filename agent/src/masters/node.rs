@@ -12,7 +12,7 @@ use cabloy_redlock::core::{CallId, Event, NodeId};
 use cabloy_redlock::message::{Lane, NodeMessage, Reply};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use redis::aio::PubSub;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
@@ -252,7 +252,7 @@ impl Node {
     /// Returns the health for `/status`.
     #[must_use]
     pub fn health(&self) -> Health {
-        locked(&self.health).clone()
+        self.health.lock().clone()
     }
 
     /// Returns the current name, address and credentials.
@@ -260,10 +260,6 @@ impl Node {
     pub fn master(&self) -> Server {
         self.master.borrow().clone()
     }
-}
-
-fn locked(health: &Mutex<Health>) -> MutexGuard<'_, Health> {
-    health.lock()
 }
 
 /// Task of one connection for commands.
@@ -316,16 +312,16 @@ impl CommandConnection {
                     error.filter(|_| !reopens)
                 }
                 Err(error) => {
-                    locked(&self.health).reopening[self.lane as usize] = false;
+                    self.health.lock().reopening[self.lane as usize] = false;
                     // Log each error once, even if it persists.
-                    if locked(&self.health).error.as_ref() != Some(&error) {
+                    if self.health.lock().error.as_ref() != Some(&error) {
                         warn!(node = master.name, %error, "cannot connect");
                     }
                     Some(error)
                 }
             };
             if let Some(error) = error {
-                locked(&self.health).error = Some(error);
+                self.health.lock().error = Some(error);
                 // Half of the delay is random, so that agents do not all reconnect at once.
                 let pause = self.retry_delay.mul_f64(0.5 + rand::random::<f64>() / 2.0);
                 self.reject_commands_until(sleep(pause)).await;
@@ -342,7 +338,7 @@ impl CommandConnection {
                 done = &mut until => return done,
                 command = self.commands.recv() => match command {
                     Some(command) => {
-                        let kind = locked(&self.health).error.as_ref().map_or(ErrorKind::Unreachable, |error| error.kind);
+                        let kind = self.health.lock().error.as_ref().map_or(ErrorKind::Unreachable, |error| error.kind);
                         self.answer(command.call, Err(kind));
                     }
                     None => return until.await,
@@ -384,7 +380,7 @@ impl CommandConnection {
                         let broken = needs_reconnect(&error);
                         let error = classify(&error);
                         self.answer(call, Err(error.kind));
-                        locked(&self.health).error = Some(error.clone());
+                        self.health.lock().error = Some(error.clone());
                         if error.kind == ErrorKind::ReadOnly {
                             self.reconnect_all();
                         }
@@ -396,7 +392,7 @@ impl CommandConnection {
                         self.missed_timeout = Some(missed);
                         let error = NodeError { kind: ErrorKind::Timeout, message: "no answer".into() };
                         self.answer(call, Err(error.kind));
-                        locked(&self.health).error = Some(error.clone());
+                        self.health.lock().error = Some(error.clone());
                         if has_sentinels {
                             self.reconnect_all();
                             break Some(error);
@@ -433,7 +429,7 @@ impl CommandConnection {
     fn record_round_trip(&mut self, measured: Option<Duration>) {
         let Some(measured) = measured else { return };
         self.missed_timeout.take_if(|missed| measured < *missed);
-        let mut health = locked(&self.health);
+        let mut health = self.health.lock();
         // A follower may send nothing for minutes. The server must not count as silent for so long.
         health
             .error
@@ -447,7 +443,7 @@ impl CommandConnection {
     fn record_reply(&mut self, reply: &Reply) {
         self.retry_delay = RECONNECT;
         self.missed_timeout = None;
-        let mut health = locked(&self.health);
+        let mut health = self.health.lock();
         health.slow_round_trip.take_if(|_| self.lane == Lane::Lock);
         health.error = None;
         health.time_offset_ms = Some(offset_ms(reply.time));
@@ -474,7 +470,7 @@ impl CommandConnection {
         let warnings: Vec<_> = evicts.into_iter().chain(hides).collect();
         let warning = (!warnings.is_empty()).then(|| warnings.join("; "));
         let (both, is_news) = {
-            let mut known = locked(&self.health);
+            let mut known = self.health.lock();
             let is_news = !known.reachable() || known.warning != warning;
             known.reopening[self.lane as usize] = false;
             known.up[self.lane as usize] = true;
@@ -501,7 +497,7 @@ impl CommandConnection {
 
     fn down(&self, master: &Server, error: Option<NodeError>, reopens: bool) {
         let was = {
-            let mut known = locked(&self.health);
+            let mut known = self.health.lock();
             let was = known.is_open();
             known.up[self.lane as usize] = false;
             known.reopening[self.lane as usize] = reopens;
@@ -540,7 +536,7 @@ impl WakeSubscriber {
             match timeout(CONNECT_TIMEOUT, subscribed).await {
                 Ok(Ok(pubsub)) => {
                     wait = RECONNECT;
-                    locked(&self.health).wake_error = None;
+                    self.health.lock().wake_error = None;
                     _ = self.events.send(Event::Subscribed(self.id));
                     self.listen(pubsub).await;
                 }
@@ -572,7 +568,7 @@ impl WakeSubscriber {
             kind: ErrorKind::NoPermission,
             message: format!("+subscribe &{KEY_PREFIX}*"),
         };
-        let before = locked(&self.health).wake_error.replace(error.clone());
+        let before = self.health.lock().wake_error.replace(error.clone());
         if before.is_none() {
             warn!(node = master.name, %error, "cannot subscribe");
         }

@@ -43,20 +43,17 @@ pub(super) enum State {
 }
 
 /// One line of a message. Receivers of type `Webhook` get it as JSON.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Item {
     pub kind: Kind,
     pub name: String,
     pub state: State,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub tick: Option<Timestamp>,
     /// Number of missed ticks.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub ticks: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub attempts: Option<u32>,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub reason: String,

@@ -21,14 +21,13 @@ const SERIAL_FOR: SignedDuration = SignedDuration::from_mins(10);
 const MAX_NAMED: usize = 5;
 
 /// What the leader has seen of a queue over time. It is in Redis, so that all agents know it.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Note {
     /// Last time at which the app had locked the whole queue for one job.
-    #[serde(skip_serializing_if = "Option::is_none")]
     locked_at: Option<Timestamp>,
     /// Jobs that are next while no worker is seen, and the time since which they are.
-    #[serde(skip_serializing_if = "Option::is_none")]
     unattended: Option<(String, Timestamp)>,
 }
 

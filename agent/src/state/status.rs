@@ -47,7 +47,7 @@ impl AgentState {
         let app = self.app.borrow().clone();
         let signing = self.signing.borrow().clone();
         let election = self.elector().map(|elector| self.election(&elector));
-        let term = self.board().term.clone();
+        let term = self.board.lock().term.clone();
         let (mut schedules, mut schedule_problems) = (Vec::new(), Vec::new());
         for (status, judgement) in self.judged_schedules() {
             schedule_problems.extend(judgement.problem.map(|kind| {
@@ -63,7 +63,7 @@ impl AgentState {
             awaits.extend(engine.awaited_pods().cloned());
             removed_runs.extend(engine.removed_runs().cloned());
         }
-        let (duties, board) = (self.duties.merged(), self.board());
+        let (duties, board) = (self.duties.merged(), self.board.lock());
         awaits.extend(board.awaits.values().flatten().cloned());
         let mut problems = config.problems.clone();
         problems.extend(signing.problems.iter().cloned());
@@ -147,7 +147,7 @@ impl AgentState {
 
     /// Returns the schedules with their state. Only the leader has them.
     pub(crate) fn judged_schedules(&self) -> Vec<(ScheduleStatus, Judgement)> {
-        let Some(ShownTerm { engine, .. }) = self.board().term.clone() else {
+        let Some(ShownTerm { engine, .. }) = self.board.lock().term.clone() else {
             return Vec::new();
         };
         let now = self.time();
@@ -163,7 +163,7 @@ impl AgentState {
         let status = elector.status();
         let (own, since) = match &*elector.watch().borrow() {
             Role::Leader(term) => {
-                let shown = self.board().term.as_ref().map(|term| term.since);
+                let shown = self.board.lock().term.as_ref().map(|term| term.since);
                 (Some(term.token()), shown)
             }
             Role::Follower { .. } => (None, None),

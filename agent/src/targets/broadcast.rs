@@ -3,10 +3,8 @@
 use cabloy_crds::agent_config::BroadcastTarget;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::json_text::JsonText;
-use redis::RedisResult;
 use serde::Serialize;
 
-use crate::redis::dial::Connection;
 use crate::targets::queue::DbInfo;
 
 /// Message of `CabloyJS` 4.
@@ -75,20 +73,4 @@ pub fn message(
             caller_id,
         }),
     }
-}
-
-/// Publishes a message. Returns the number of subscribers that received it.
-///
-/// # Errors
-/// Returns an error if the Redis server does not answer, or answers with an error.
-pub async fn publish(
-    connection: &mut Connection,
-    channel: &str,
-    message: &str,
-) -> RedisResult<u64> {
-    redis::cmd("PUBLISH")
-        .arg(channel)
-        .arg(message)
-        .query_async(connection)
-        .await
 }

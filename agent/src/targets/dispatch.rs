@@ -6,7 +6,8 @@ use std::time::Duration;
 use cabloy_crds::agent_config::{BroadcastTarget, HttpTarget, QueueTarget, Target};
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
+use redis::AsyncCommands as _;
 use redis::RedisError;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
@@ -74,7 +75,7 @@ impl CallLimit {
         };
         // Many calls may wait. Only running ones need the memory of a request.
         let done = Box::pin(call()).await;
-        let mut size = self.size();
+        let mut size = self.size.lock();
         if size.present > size.wanted {
             size.present -= 1;
             room.forget();
@@ -83,7 +84,7 @@ impl CallLimit {
     }
 
     fn resize(&self, limit: usize) {
-        let mut size = self.size();
+        let mut size = self.size.lock();
         size.wanted = limit;
         if limit > size.present {
             self.room.add_permits(limit - size.present);
@@ -91,10 +92,6 @@ impl CallLimit {
         } else if limit < size.present {
             size.present -= self.room.forget_permits(size.present - limit);
         }
-    }
-
-    fn size(&self) -> MutexGuard<'_, LimitSize> {
-        self.size.lock()
     }
 }
 
@@ -226,7 +223,7 @@ async fn publish(transports: &Transports<'_>, call: &Call, target: &BroadcastTar
         Err(error) => return not_connected(call, role, server, &error),
     };
     let at = &server.name;
-    match broadcast::publish(&mut connection, channel, &message).await {
+    match connection.publish::<_, _, u64>(channel, &message).await {
         Ok(0) => {
             let message = format!(
                 "nobody listens to {channel} at {at}, role {role}: the app uses another Redis, or another name"

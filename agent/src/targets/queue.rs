@@ -78,18 +78,16 @@ struct KeptOptions<'a> {
 }
 
 /// Data of a job in `CabloyJS` 4.
+#[serde_with::skip_serializing_none]
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct DataOfCabloy4<'a> {
     subdomain: &'a str,
     module: &'a str,
     queue_name: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
     queue_name_sub: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     job_name: Option<&'a str>,
     job_options: Options<'a>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     data: Option<&'a JsonText>,
     db_level: u32,
 }
@@ -104,12 +102,11 @@ struct DataOfVona<'a> {
     options: PushOptions<'a>,
 }
 
+#[serde_with::skip_serializing_none]
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct PushOptions<'a> {
-    #[serde(skip_serializing_if = "Option::is_none")]
     queue_name_sub: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     job_name: Option<&'a str>,
     job_options: Options<'a>,
     db_info: DbInfo,

@@ -60,22 +60,15 @@ pub struct Origin<'a> {
 
 /// Exports the spans of `traces` until `end`. Then exports the remaining ones within `FLUSH_TIMEOUT`.
 pub async fn export_spans(traces: &Traces, origin: Origin<'_>, end: CancellationToken) {
-    let work = async {
-        loop {
-            tokio::select! {
-                () = traces.wait_for_spans() => {}
-                () = end.cancelled() => return,
-            }
-            tokio::select! {
-                () = tokio::time::sleep(BATCH_DELAY) => {}
-                () = end.cancelled() => return,
-            }
-            export_all(traces, origin).await;
-        }
+    let next_batch = || async {
+        traces.wait_for_spans().await;
+        tokio::time::sleep(BATCH_DELAY).await;
     };
     // First finish the current export, and then send the remaining spans.
     let all = async {
-        work.await;
+        while end.run_until_cancelled(next_batch()).await.is_some() {
+            export_all(traces, origin).await;
+        }
         export_all(traces, origin).await;
     };
     let late = async {

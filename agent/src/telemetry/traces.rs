@@ -24,14 +24,12 @@ use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue};
 use opentelemetry_proto::tonic::trace::v1::span::SpanKind;
 use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use opentelemetry_proto::tonic::trace::v1::{Span, Status};
-use parking_lot::{Mutex, MutexGuard};
-use prometheus_client::metrics::counter::Counter;
-use prometheus_client::metrics::family::Family;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 use crate::app::Call;
 use crate::config::reload::ConfigState;
-use crate::telemetry::metrics::ResultLabel;
+use crate::telemetry::metrics::ByResult;
 use crate::trace_context::Context;
 use cabloy_crds::digest;
 use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind};
@@ -91,7 +89,7 @@ pub struct Traces {
     config: watch::Receiver<ConfigState>,
     /// UID of the pod. It distinguishes the runs of once-per-pod tasks.
     pod: String,
-    counts: Family<ResultLabel, Counter>,
+    counts: ByResult,
     queue: Mutex<VecDeque<Span>>,
     started: Mutex<BTreeMap<String, RunStart>>,
     problem: Mutex<Option<Problem>>,
@@ -102,11 +100,7 @@ impl Traces {
     /// Creates an empty queue of spans. `config` contains the settings, `pod` is the UID of the pod, and `counts`
     /// counts spans by result.
     #[must_use]
-    pub fn new(
-        config: watch::Receiver<ConfigState>,
-        pod: String,
-        counts: Family<ResultLabel, Counter>,
-    ) -> Self {
+    pub fn new(config: watch::Receiver<ConfigState>, pod: String, counts: ByResult) -> Self {
         Self {
             config,
             pod,
@@ -151,7 +145,8 @@ impl Traces {
     pub fn begin(&self, id: &str, lateness: Option<Duration>, now: Timestamp) {
         if self.is_on() {
             let lateness = lateness.map(|it| it.as_secs_f64());
-            self.started()
+            self.started
+                .lock()
                 .entry(id.to_owned())
                 .or_insert(RunStart { at: now, lateness });
         }
@@ -159,7 +154,8 @@ impl Traces {
 
     /// Forgets the runs of the ended term, because another agent finishes them. Keeps once-per-pod tasks.
     pub fn end_term(&self) {
-        self.started()
+        self.started
+            .lock()
             .retain(|id, _| matches!(RecordId::parse(id), Some(RecordId::PodStartup(_))));
     }
 
@@ -264,7 +260,7 @@ impl Traces {
 
     /// Adds the root span of the finished run `id`, which was due or has started at `since`.
     pub fn record_run(&self, id: &str, token: Option<u64>, since: Timestamp, run: &FinishedRun) {
-        let started = self.started().remove(id);
+        let started = self.started.lock().remove(id);
         let Some(subject) = self.subject(id) else {
             return;
         };
@@ -321,7 +317,7 @@ impl Traces {
             return;
         }
         let span = span(subject, trace, part());
-        let mut queue = self.queue();
+        let mut queue = self.queue.lock();
         if queue.len() < CAPACITY {
             queue.push_back(span);
             self.spans_added.notify_one();
@@ -333,7 +329,7 @@ impl Traces {
     /// Removes and returns the oldest waiting spans, at most `limit`.
     #[must_use]
     pub fn drain(&self, limit: usize) -> Vec<Span> {
-        let mut queue = self.queue();
+        let mut queue = self.queue.lock();
         let count = queue.len().min(limit);
         queue.drain(..count).collect()
     }
@@ -347,7 +343,7 @@ impl Traces {
     /// export failed.
     pub fn count(&self, result: &'static str, spans: u64) {
         self.counts
-            .get_or_create(&ResultLabel { result })
+            .get_or_create(&[("result", result)])
             .inc_by(spans);
     }
 
@@ -364,14 +360,6 @@ impl Traces {
     #[must_use]
     pub fn problem(&self) -> Option<Problem> {
         self.problem.lock().clone()
-    }
-
-    fn queue(&self) -> MutexGuard<'_, VecDeque<Span>> {
-        self.queue.lock()
-    }
-
-    fn started(&self) -> MutexGuard<'_, BTreeMap<String, RunStart>> {
-        self.started.lock()
     }
 }
 
@@ -410,14 +398,7 @@ fn span(subject: &RunIdentity, trace: u128, part: SpanData<'_>) -> Span {
         name,
         run,
     } = subject;
-    let SpanData {
-        name: part_name,
-        kind: span_kind,
-        id,
-        took,
-        mut attributes,
-        failure,
-    } = part;
+    let (id, took, failure, mut attributes) = (part.id, part.took, part.failure, part.attributes);
     let named = match *kind {
         "schedule" => ["cabloy.schedule", "cabloy.tick"],
         _ => ["cabloy.startup", "cabloy.revision"],
@@ -438,8 +419,8 @@ fn span(subject: &RunIdentity, trace: u128, part: SpanData<'_>) -> Span {
             root.to_be_bytes().to_vec()
         },
         flags: TRACE_FLAG_SAMPLED,
-        name: part_name,
-        kind: span_kind.into(),
+        name: part.name,
+        kind: part.kind.into(),
         start_time_unix_nano: nanos(took.start),
         end_time_unix_nano: nanos(took.end.max(took.start)),
         attributes,

@@ -36,6 +36,7 @@ use crate::syntax::is_default;
 use crate::syntax::workdays::Workdays;
 
 /// `agent.json`: configuration of the agents. It changes only if somebody edits the resource or a workload.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AgentFile {
@@ -49,13 +50,11 @@ pub struct AgentFile {
     /// Settings of the election.
     pub election: Election,
     /// Destination of traces. Without it, nothing is traced.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tracing: Option<Tracing>,
     /// Limits of the history.
     #[serde(default, skip_serializing_if = "is_default")]
     pub history: RunHistory,
     /// Messages to people. Without it, none are sent.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notifications: Option<Notifications>,
     /// State that must survive even if Redis loses all data.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -73,16 +72,12 @@ pub struct AgentFile {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<RoleMove>,
     /// Guard of the native schedules during rollouts. Without it, they are not guarded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<Guard>,
     /// Location of the app's queues. Without it, they are not watched.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queues: Option<Queues>,
     /// Keys of each role. Without it, the load of the Redis servers is not watched.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redis_load: Option<crate::reports::redis_load::RedisLoad>,
     /// Location of the native schedules that schedules take over. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub takeover: Option<Takeover>,
     /// Existing revisions of the app, by the hash in the labels of their pods.
     ///
@@ -162,6 +157,7 @@ pub fn headers<'a>(
 }
 
 /// App that the agent calls.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct App {
@@ -171,12 +167,10 @@ pub struct App {
     /// failure.
     pub framework: Framework,
     /// Host of the app. Default: 127.0.0.1, because the app is in the agent's pod. In docker-compose, it is another one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<String>,
     /// Port of the app.
     pub port: u16,
     /// Port on which the app may listen instead, if the resource names none and `port` is a guess.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback_port: Option<u16>,
     /// Health check of the app.
     pub health: Health,
@@ -321,14 +315,13 @@ pub struct StartupFlags {
 }
 
 /// Number of retained jobs of a queue.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct History {
     /// Number of retained completed jobs. Without it, all are retained.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub completed: Option<u32>,
     /// Number of retained failed jobs. Without it, all are retained.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed: Option<u32>,
 }
 
@@ -348,21 +341,19 @@ pub struct Revision {
 }
 
 /// Schedule. It has either `cron` or `every_ms`.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Schedule {
     /// Unique name of the schedule in the cluster.
     pub name: String,
     /// Cron expression in the syntax of [`crate::cron::parse`].
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cron: Option<String>,
     /// Interval in milliseconds, counted from the Unix epoch.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every_ms: Option<u64>,
     /// Time zone of the cron expression.
     pub time_zone: String,
     /// Working days of the cron expression. Without them, it ticks on all days.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workdays: Option<Workdays>,
     /// What happens to a tick if the previous run has not finished.
     pub overlap: Overlap,
@@ -394,16 +385,12 @@ pub struct Schedule {
     #[serde(default, skip_serializing_if = "is_default")]
     pub backfills: Vec<Backfill>,
     /// Id of a request to set the state back to the present if it is ahead of the clock. Each id counts once.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub rewind: Option<String>,
     /// Request to cancel open runs.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub cancel: Option<Cancel>,
     /// Purpose of the schedule, for people.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub description: Option<String>,
     /// Native schedule that this schedule replaces, as `<module>.<schedule>`.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub takes_over: Option<String>,
     /// Pod that calls its app.
     #[serde(default, skip_serializing_if = "is_default")]

@@ -3,7 +3,18 @@
 /// Condition of a `CabloyCluster`.
 ///
 /// `Ready`, `Reconciling` and `Stalled` are not included, because they summarize these conditions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    strum::IntoStaticStr,
+    strum::VariantArray,
+)]
 pub enum ConditionType {
     /// The resource is valid.
     Accepted,
@@ -27,32 +38,12 @@ pub enum ConditionType {
 
 impl ConditionType {
     /// All conditions, in the order of the status.
-    pub const ALL: &[Self] = &[
-        Self::Accepted,
-        Self::WorkloadsApplied,
-        Self::RolledOut,
-        Self::DataMoved,
-        Self::StartupsDone,
-        Self::RedisHealthy,
-        Self::LeaderElected,
-        Self::AgentsHealthy,
-        Self::SchedulesHealthy,
-    ];
+    pub const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
     /// Returns the name.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Accepted => "Accepted",
-            Self::WorkloadsApplied => "WorkloadsApplied",
-            Self::RolledOut => "RolledOut",
-            Self::DataMoved => "DataMoved",
-            Self::StartupsDone => "StartupsDone",
-            Self::RedisHealthy => "RedisHealthy",
-            Self::LeaderElected => "LeaderElected",
-            Self::AgentsHealthy => "AgentsHealthy",
-            Self::SchedulesHealthy => "SchedulesHealthy",
-        }
+        self.into()
     }
 
     /// Returns whether the condition depends on reports of agents.

@@ -7,16 +7,15 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub const CANCELLED: &str = "Cancelled";
 
 /// Run of a schedule or startup task that has ended.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", remote = "Self")]
 pub struct FinishedRun {
     /// Tick of the run. Other runs have the time at which they were opened.
     pub tick: Timestamp,
     /// Id of the trigger that requested the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trigger: Option<String>,
     /// Id of the backfill that requested the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backfill: Option<String>,
     /// Whether the run succeeded.
     #[serde(serialize_with = "serialize_reported")]
@@ -32,7 +31,6 @@ pub struct FinishedRun {
     /// Time at which the run finished.
     pub at: Timestamp,
     /// Pod of the last attempt, if the schedule has `runOn: AnyPod`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<String>,
 }
 
@@ -73,7 +71,7 @@ impl FinishedRun {
 }
 
 /// Result of a run, or of a tick that had none.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 pub enum Verdict {
     /// The run succeeded.
     Done,
@@ -98,13 +96,7 @@ impl Verdict {
     /// Returns the name in metrics and traces.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Done => "Done",
-            Self::Failed => "Failed",
-            Self::Cancelled => "Cancelled",
-            Self::Missed => "Missed",
-            Self::Unknown => "Unknown",
-        }
+        self.into()
     }
 
     /// Returns the form for `/status`, the ledger and the resource. Their released readers refuse other values.

@@ -20,6 +20,7 @@ pub enum RoleFile {
 }
 
 /// Redis server as `ioredis` accepts it, with paths instead of secrets.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RedisClient {
@@ -29,16 +30,12 @@ pub struct RedisClient {
     /// Number of the database.
     pub db: u32,
     /// ACL user. Default: the server's default user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub username: Option<OrFile<String>>,
     /// File with the password.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<SecretFile>,
     /// Prefix of all keys. Default: the app's own prefix.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_prefix: Option<String>,
     /// TLS settings, also for the sentinels. Default: no TLS.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsFiles>,
 }
 
@@ -191,19 +188,16 @@ impl fmt::Display for Endpoint {
 }
 
 /// TLS settings as `ioredis` accepts them, with paths instead of certificates.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TlsFiles {
     /// File with the certificate authorities of the server, in PEM. Default: the public authorities.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<SecretFile>,
     /// File with the client's certificate, in PEM.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cert: Option<SecretFile>,
     /// File with the key of that certificate.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<SecretFile>,
     /// Name in the certificate of the server. Default: the host.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub servername: Option<String>,
 }
 

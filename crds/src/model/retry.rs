@@ -21,23 +21,20 @@ pub fn granted_delay_ms(asked_ms: u64) -> Option<u64> {
 
 /// Retries after a failure.
 #[cfg(feature = "crd")]
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RetrySpec {
     /// Maximum number of retries after the first attempt. Default 0 for schedules, 5 for startup tasks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 100))]
     pub limit: Option<i32>,
     /// Delay before the first retry. Default 1s.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("0s", "24h"))]
     pub initial_delay: Option<Duration>,
     /// Factor by which the delay grows after each retry. Default 2.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1.0, max = 10.0))]
     pub factor: Option<f64>,
     /// Maximum delay between retries. Default 1m.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("0s", "24h"))]
     pub max_delay: Option<Duration>,
 }

@@ -52,6 +52,7 @@ pub enum MovedData {
 }
 
 /// Progress of a [`RoleMove`] from the view of the agent that carries it out.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RoleMoveProgress {
@@ -66,10 +67,8 @@ pub struct RoleMoveProgress {
     /// Number of jobs or keys that are still on the old server.
     pub left: u64,
     /// Reason why the move does not make progress, such as an unreachable server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// Absent if the agent is of a release that does not search the old server before it says `done`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub details: Option<MoveDetails>,
 }
 
@@ -82,6 +81,7 @@ impl RoleMoveProgress {
 }
 
 /// What a move did beside moving, and what it waits for.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct MoveDetails {
@@ -94,12 +94,9 @@ pub struct MoveDetails {
     /// Number of jobs that got a new ID because theirs was taken on the new server.
     pub renamed: u64,
     /// Estimate of the time until all jobs have moved.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub seconds_left: Option<u64>,
     /// Work on the old server that has to end first.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub awaited: Option<String>,
     /// Check that the new server does not allow.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
 }

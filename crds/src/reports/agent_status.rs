@@ -15,13 +15,13 @@ use crate::model::role_move::RoleMoveProgress;
 use crate::syntax::is_default;
 
 /// Response of `/status`.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AgentStatus {
     /// Version of the agent.
     pub version: String,
     /// `<namespace>/<cluster>`. Absent until the agent has read its files.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<String>,
     /// Name of the pod. Outside Kubernetes, a flag sets it.
     pub pod: String,
@@ -51,7 +51,6 @@ pub struct AgentStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub receivers: Vec<ReceiverStatus>,
     /// Election from the view of this agent. Absent without files or without masters.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub election: Option<ElectionStatus>,
     /// Schedules. Only the leader reports them.
     #[serde(default)]
@@ -66,13 +65,11 @@ pub struct AgentStatus {
     #[serde(default)]
     pub awaits: BTreeSet<AwaitedPod>,
     /// Number of queues that the leader has counted in its last round.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counted_queues: Option<usize>,
     /// Load of the Redis servers of all roles. Only the leader reports it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub redis_servers: Vec<crate::reports::redis_load::ServerLoad>,
     /// Guard of the native schedules. Only the leader reports it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<GuardStatus>,
     /// Moves of data to other Redis servers. Only agents of the newest revision report them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -90,6 +87,7 @@ pub const FEATURES: [&str; 6] = [
 ];
 
 /// Last delivery to a receiver of messages.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ReceiverStatus {
@@ -99,10 +97,8 @@ pub struct ReceiverStatus {
     #[serde(rename = "type")]
     pub kind: String,
     /// Time of the last message that the receiver accepted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delivered_at: Option<Timestamp>,
     /// Reason why the last message was not delivered, or why the heartbeat pauses.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
 
@@ -160,6 +156,7 @@ pub struct RevisionStatus {
 }
 
 /// Configuration that an agent uses.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfigStatus {
@@ -167,13 +164,10 @@ pub struct ConfigStatus {
     ///
     /// It is the first 16 hexadecimal digits of a SHA-256 over `agent.json`, followed by these parts for each role,
     /// sorted by name: a zero byte, the name, a zero byte, and its `client.json`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hash: Option<String>,
     /// Time at which the files were loaded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loaded_at: Option<Timestamp>,
     /// Reason why the present files, or parts of them, are not loaded. The agent continues to use the previous ones.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// Redis servers of each role, as `host:port/db`.
     #[serde(default)]
@@ -181,21 +175,19 @@ pub struct ConfigStatus {
     /// Time at which kubelet last updated the passwords in the pod. Absent without passwords.
     ///
     /// Processes that started earlier may still use older passwords.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets_at: Option<Timestamp>,
 }
 
 /// Health of the app beside an agent.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AppStatus {
     /// Whether the app passes its health check.
     pub healthy: bool,
     /// Error of the last failed check.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
     /// Kind of failure of the last check. Absent if it succeeded, or if there was none yet.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<AppFailure>,
 }
 
@@ -233,6 +225,7 @@ pub struct Problem {
 }
 
 /// Election from the view of one agent.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ElectionStatus {
@@ -241,13 +234,10 @@ pub struct ElectionStatus {
     /// Whether this agent leads.
     pub leading: bool,
     /// Fencing token of the agent's own term, or of the last known leader.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<u64>,
     /// Start of the agent's term. Absent if it does not lead.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
     /// Pod that leads, if known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
     /// Masters that vote.
     pub masters: Vec<MasterStatus>,
@@ -255,7 +245,6 @@ pub struct ElectionStatus {
     #[serde(default)]
     pub epoch: u64,
     /// Newest set of masters, if the ledger has not moved there yet.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextMasters>,
     /// Whether masters without data must not start yet. See
     /// [`Election::awaits_agents`](crate::files::agent_config::Election::awaits_agents).
@@ -289,6 +278,7 @@ pub struct MasterStatus {
 }
 
 /// State of a schedule on the leader.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ScheduleStatus {
@@ -297,10 +287,8 @@ pub struct ScheduleStatus {
     /// Time at which a leader first saw the schedule.
     pub created: Timestamp,
     /// Next tick. Absent while the schedule is suspended, disabled or paused.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<Timestamp>,
     /// Tick that runs now. If several run, it is the first.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub running: Option<Timestamp>,
     /// All present runs, including manual ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -314,7 +302,6 @@ pub struct ScheduleStatus {
     /// Results of the last runs, newest first. At most [`MAX_RESULTS`].
     pub results: Vec<FinishedRun>,
     /// Time at which the last successful run finished.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_success: Option<Timestamp>,
     /// Number of successful runs, including manual ones.
     pub done: u64,
@@ -334,16 +321,12 @@ pub struct ScheduleStatus {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
     /// Time up to which all ticks are handled. No earlier tick runs any more.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub handled_until: Option<Timestamp>,
     /// Tick that is due, but has not reached its target.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delayed: Option<DelayedTick>,
     /// Progress of an open run whose first attempt did not succeed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry: Option<String>,
     /// What the leader has done about requests. Agents before 0.2.0 leave it out.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub requests: Option<RequestReport>,
 }
 
@@ -435,26 +418,23 @@ pub struct RemovedRun {
 }
 
 /// Run of a schedule that has not finished.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RunStatus {
     /// Tick of the run. For a manual run, the time at which the leader accepted it.
     pub tick: Timestamp,
     /// Id of the trigger that requested the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trigger: Option<String>,
     /// Id of the backfill that requested the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backfill: Option<String>,
     /// Number of the present attempt.
     pub attempt: u32,
     /// Start of the attempt. Agents of 0.1.0-alpha.2 leave it out.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start: Option<Timestamp>,
     /// Deadline of the attempt. Without a result, no other attempt starts earlier.
     pub deadline: Timestamp,
     /// Pod that makes the attempt. Absent if it is the leader's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<String>,
 }
 

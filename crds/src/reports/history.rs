@@ -25,39 +25,31 @@ pub struct History {
 }
 
 /// Finished run, or missed tick.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
     /// Name of the shard, in a list of the runs of several shards.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard: Option<String>,
     /// Tick of the run. For a manual run, the time at which the leader accepted it. A startup task has none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tick: Option<Timestamp>,
     /// Number of missed ticks up to `tick`, if this row stands for several.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ticks: Option<u64>,
     /// Id of the trigger that requested the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trigger: Option<String>,
     /// Id of the backfill that requested the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backfill: Option<String>,
     /// Revision of a startup task.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
     /// Start of the last attempt.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start: Option<Timestamp>,
     /// Duration of the last attempt. Absent if its end is unknown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub duration_ms: Option<u64>,
     /// Time at which the run finished, or the tick was missed.
     pub end: Timestamp,
     /// Number of attempts.
     pub attempts: u32,
     /// Pod that made the last attempt.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<String>,
     /// Result of the run.
     pub result: Verdict,
@@ -68,7 +60,6 @@ pub struct Row {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub message: String,
     /// Start of the app's answer, if `history.output` is set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output: Option<String>,
 }
 

@@ -24,20 +24,19 @@ pub struct QueueReport {
 }
 
 /// Jobs of one queue, for one tenant or for all.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct QueueCounts {
     /// Name as `<module>.<queue>`. A queue of another framework has its name in `BullMQ`.
     pub name: String,
     /// Tenant as in the keys of `CabloyJS`: `-` is the default tenant, and `~` none. Absent in a sum.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub tenant: Option<String>,
     /// Jobs that more workers could start or are working on.
     pub backlog: u64,
     /// Jobs that wait for a worker, including delayed ones that are due.
     pub waiting: u64,
     /// Time for which the next of them has waited.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub oldest_seconds: Option<u64>,
     /// Jobs that workers have taken.
     pub active: u64,
@@ -50,7 +49,6 @@ pub struct QueueCounts {
     /// Failed jobs of the last hour that Redis keeps.
     pub failed_last_hour: u64,
     /// Newest of these jobs.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub last_failure: Option<JobFailure>,
     /// Whether the queue is paused, for any of its tenants.
     pub paused: bool,
@@ -63,7 +61,6 @@ pub struct QueueCounts {
     #[serde(skip_serializing_if = "is_default")]
     pub more_failed: bool,
     /// Limit of `BullMQ` that holds waiting jobs back.
-    #[serde(skip_serializing_if = "is_default")]
     pub limit: Option<QueueLimit>,
     /// Tenants whose jobs no worker has taken for five minutes.
     #[serde(skip_serializing_if = "Vec::is_empty")]

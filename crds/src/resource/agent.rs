@@ -9,15 +9,14 @@ use serde_json::Value;
 use crate::syntax::duration::{Duration, between};
 
 /// Settings of the agent.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Agent {
     /// Whether pods get an agent. Default `true`. Without agents, the app only gets its Redis configuration and the
     /// pause at shutdown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// When agents get a new version. Default `WithRollout`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub update: Option<AgentUpdate>,
     /// CPU and memory of the agent's container. Default: the values of the Helm chart.
     #[serde(
@@ -28,17 +27,13 @@ pub struct Agent {
     pub resources: Option<ResourceRequirements>,
     /// Maximum number of calls to the app that run at the same time. Default 50. Further runs wait. Calls through Redis,
     /// such as `queue`, have the same limit and do not count here.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 10000))]
     pub max_concurrent_calls: Option<i32>,
     /// Election of the leader, which runs schedules. Default: a lease of 2500ms.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub election: Option<Election>,
     /// Export of traces. Default: no traces.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tracing: Option<Tracing>,
     /// Whether the leader watches the load of the Redis servers of all roles, and warns. Default `true`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watch_redis: Option<bool>,
 }
 

@@ -10,6 +10,7 @@ use crate::model::names::{DEFAULT_APP_PORT, DEFAULT_VONA_PORT};
 use crate::syntax::duration::Duration;
 
 /// The app that the workloads run.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -27,7 +28,6 @@ use crate::syntax::duration::Duration;
 pub struct App {
     /// Name in the app's package.json. All Redis keys of the app start with it, so it is immutable. Default: the name
     /// of this resource.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     #[x_kube(
         validation = Rule::new("self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*$')")
@@ -39,19 +39,16 @@ pub struct App {
     pub framework: Framework,
     /// Port on which the app listens in its pod. Default: the one that the manifest of its container shows, or else 7002,
     /// and 7102 for vona.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     #[x_kube(validation = Rule::new("self != 7070")
         .message("7070 is the port of the agent in the same pod: let the app listen on another port"))]
     pub port: Option<i32>,
     /// Path that answers a GET with 2xx while the app is healthy. Default: the echo route of CabloyJS for cabloy4. For
     /// other frameworks, an open port is enough.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     #[x_kube(validation = Rule::new("self.matches('^/[^\\\\s#]*$')").message("must be a path that begins with '/', such as /healthz"))]
     pub health_path: Option<String>,
     /// Route of the integration module, which runs beans. Default /api/cabloy/agent/run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     #[x_kube(validation = Rule::new("self.matches('^/[^\\\\s#]*$')").message("must be a path that begins with '/', such as /api/cabloy/agent/run"))]
     pub bean_path: Option<String>,
@@ -66,11 +63,9 @@ pub struct App {
     pub config_from: Vec<ConfigSource>,
     /// True if the `config.ts` of a Vona app merges the configuration that the preload passes to it. Then each role
     /// can use its own Redis server, and configFrom works. Default `false`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_merge: Option<bool>,
     /// Send a first request to each worker process before its pod becomes ready. Without it, a CabloyJS 4 process
     /// takes no jobs. Default `true` for cabloy4. Other frameworks do not need it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warm_up: Option<bool>,
     /// Tenants (subdomains) to warm up, besides the default tenant and those that schedules name. Default: none.
     /// CabloyJS calls a tenant *instance*.
@@ -81,7 +76,6 @@ pub struct App {
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub tenants: Vec<String>,
     /// How pods shut down. Default: they keep serving for 5s.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain: Option<Drain>,
 }
 

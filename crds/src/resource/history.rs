@@ -6,19 +6,17 @@ use serde::{Deserialize, Serialize};
 use crate::syntax::duration::{Duration, between};
 
 /// Past runs that agents keep for each schedule and startup task, on the masters of role redlock.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct History {
     /// Number of failures to keep, and number of other runs. 0 switches the history off. Default 200.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000))]
     pub runs: Option<i32>,
     /// Maximum age of a run. Default 720h, except for the last ten runs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("1s", "8760h"))]
     pub max_age: Option<Duration>,
     /// Keep the first 1 KiB of each answer of the app. All who can reach port 7070 of a pod can read it. Default
     /// `false`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output: Option<bool>,
 }

@@ -11,6 +11,7 @@ use super::{SecretKeyRef, SecretRef};
 use crate::model::names::DEFAULT_CONNECTION;
 
 /// Redis servers of the app, and which role uses which server.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -39,11 +40,9 @@ pub struct Redis {
     #[schemars(length(max = 253), schema_with = "host_schema")]
     pub host: Option<String>,
     /// TCP port of `host`. Default 6379.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
     /// Number of the database of `host`. Default 0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1023))]
     pub db: Option<i32>,
     /// ACL user for `host`. Default: the default user of the server.
@@ -51,10 +50,8 @@ pub struct Redis {
     #[schemars(schema_with = "username_schema")]
     pub username: Option<String>,
     /// Secret with the password of `host`. Default: no password.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_secret_ref: Option<SecretKeyRef>,
     /// TLS settings of `host`. Default: no TLS.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<Tls>,
     /// Redis servers by name. Roles that name no server use the connection `default`. Write either this or `host`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -105,6 +102,7 @@ impl Redis {
 
 /// A Redis server. Write `host`, `sentinel`, or a `secretRef` with the host. Redis Cluster does not work: CabloyJS and BullMQ use several keys in
 /// one command, and a cluster spreads these over its nodes. Use a server without cluster mode.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -128,11 +126,9 @@ pub struct Connection {
     #[schemars(length(max = 253), schema_with = "host_schema")]
     pub host: Option<String>,
     /// TCP port. Default 6379.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
     /// Number of the database. Default 0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1023))]
     pub db: Option<i32>,
     /// ACL user. Default: the default user of the server.
@@ -140,17 +136,13 @@ pub struct Connection {
     #[schemars(schema_with = "username_schema")]
     pub username: Option<String>,
     /// Secret with the password. Default: no password.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_secret_ref: Option<SecretKeyRef>,
     /// Secret with several parts of the connection, as Helm charts and cloud operators create it. To move to another
     /// server, name another Secret: data does not move if you edit the host in the Secret. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<ConnectionSecret>,
     /// TLS settings. Default: no TLS.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<Tls>,
     /// Sentinels that name the server, instead of `host`. `tls` applies to them too. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sentinel: Option<Sentinel>,
 }
 
@@ -235,15 +227,14 @@ pub struct SecretKeys {
 }
 
 /// TLS settings of a Redis server and its sentinels. `tls: {}` is enough for a certificate of a public authority.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Tls {
     /// Secret with the certificate authority of the server, in PEM. Default: the public authorities.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_secret_ref: Option<SecretKeyRef>,
     /// Secret of type `kubernetes.io/tls` with the certificate of the app, for servers that ask for one. Default: no
     /// certificate.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cert_secret_ref: Option<SecretRef>,
     /// Name in the certificate of the server. Default: the host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -281,6 +272,7 @@ pub struct Node {
 }
 
 /// Server of one role: a connection with changes, or a server of its own.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -291,12 +283,10 @@ pub struct Node {
 )]
 pub struct Role {
     /// Name of the connection. Default: the connection `default`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 40))]
     pub connection: Option<String>,
     /// Names of connections that vote as independent masters. Only for role redlock. An odd number of three or more
     /// survives the loss of a minority. Default: one master, as `connection` or `host` names it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 9), inner(length(max = 40)))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub connections: Option<Vec<String>>,
@@ -306,11 +296,9 @@ pub struct Role {
     #[schemars(length(max = 253), schema_with = "host_schema")]
     pub host: Option<String>,
     /// TCP port. Default: the port of the connection, or 6379 beside `host`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
     /// Number of the database. Default: the database of the connection, or 0 beside `host`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1023))]
     pub db: Option<i32>,
     /// ACL user. Default: the user of the connection, or the default user of the server beside `host`.
@@ -318,13 +306,10 @@ pub struct Role {
     #[schemars(schema_with = "username_schema")]
     pub username: Option<String>,
     /// Secret with the password. Default: the password of the connection, or none beside `host`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_secret_ref: Option<SecretKeyRef>,
     /// TLS settings. Default: those of the connection, or no TLS beside `host`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<Tls>,
     /// Prefix of all keys of the role. Default: the prefix that the app uses without this resource.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     #[x_kube(validation = Rule::new("self.matches('^[ -~]*$')").message("must be printable ASCII, such as io_shop:"))]
     pub key_prefix: Option<String>,

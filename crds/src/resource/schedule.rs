@@ -12,6 +12,7 @@ use crate::model::task_id::{Shard, TaskId};
 use crate::syntax::duration::{Duration, between};
 
 /// A call to the app at fixed times. Write exactly one of `cron` and `every`.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -28,12 +29,10 @@ pub struct Schedule {
     #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')").message("must be lower-case letters, digits and '-', such as nightly-report"))]
     pub name: String,
     /// Purpose of the schedule in one line, for the dashboard and for messages. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 200))]
     pub description: Option<String>,
     /// Cron expression with 5 fields, or 6 with seconds first. Names, L, W, # and macros such as @daily are supported.
     /// Write either this or `every`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     #[x_kube(
         validation = Rule::new("!self.startsWith('@every')").message("has no @every: remove cron, and write an interval such as every: 5m"),
@@ -44,43 +43,32 @@ pub struct Schedule {
     pub cron: Option<String>,
     /// Interval between ticks, such as 30s. Ticks fall on multiples of it since the Unix epoch. Write either this or
     /// `cron`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("1s", "8760h"))]
     pub every: Option<Duration>,
     /// Time zone of the cron expression, such as Asia/Shanghai. Default `UTC`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub time_zone: Option<String>,
     /// Calendar whose working days the schedule keeps: it has no ticks on other days. Default: it ticks on all days.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub calendar: Option<String>,
     /// What happens to a tick that is due while a run is open. Default `Skip`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overlap: Option<Overlap>,
     /// Which missed ticks run later. Default: all ticks of the last minute.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub catch_up: Option<CatchUp>,
     /// Maximum delay of a tick, to spread load. The same tick always has the same delay. Default 0s.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("0s", "24h"))]
     pub jitter: Option<Duration>,
     /// Deadline of a run. No other attempt starts before it. Default 5m.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("1s", "24h"))]
     pub timeout: Option<Duration>,
     /// What happens to a run that passes its deadline without a result. Default `Fail`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_timeout: Option<OnTimeout>,
     /// Retries after a failure. Default: no retry.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry: Option<RetrySpec>,
     /// Stops the schedule while it is true. Manual runs still work. Default `false`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suspend: Option<bool>,
     /// Whether a failed run pauses the schedule until you edit or trigger it. A run that passed its deadline without a
     /// result counts as failed. Default `false`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pause_on_failure: Option<bool>,
     /// Tenants for which a bean runs: Default, All, or a list of subdomains such as [north, south]. Default: the
     /// default tenant.
@@ -89,21 +77,17 @@ pub struct Schedule {
     pub tenants: Option<Value>,
     /// Native schedule that this one replaces, as `<module>.<schedule>`. The leader removes the native one.
     /// Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     #[x_kube(validation = Rule::new("self.matches('^[A-Za-z0-9_-]+[.][A-Za-z0-9_-]+$')").message("must be a schedule of the app's own as <module>.<schedule>, such as shop-report.nightly"))]
     pub takes_over: Option<String>,
     /// Number of runs for each tick, from 2 to 64. Each run gets its index and the total, and has its own retries.
     /// Default: one run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 2, max = 64))]
     pub shards: Option<i32>,
     /// Which pod runs an `http` or `bean` target. Default `Leader`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run_on: Option<RunOn>,
     /// Names of the workloads whose pods run the schedule, also of those with `elect: false`. Only with
     /// `runOn: AnyPod`. Default: all workloads that may lead.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 16), inner(length(max = 253)))]
     pub workloads: Option<Vec<String>>,
     /// Target of the schedule: exactly one of `http`, `bean`, `queue` and `broadcast`.
@@ -136,6 +120,7 @@ pub struct CatchUp {
 }
 
 /// A call to the app when a new revision or a pod starts.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -148,27 +133,21 @@ pub struct StartupTask {
     #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')").message("must be lower-case letters, digits and '-', such as migrate"))]
     pub name: String,
     /// How often the task runs. Default `OncePerRevision`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<StartupRun>,
     /// The task runs again when this value changes. Only with `run: OncePerRevision`. Default: the image of the app's
     /// container and the text of this task.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     #[x_kube(validation = Rule::new("self.matches('^[A-Za-z0-9._-]+$')").message("must be letters, digits, '.', '_' and '-', such as v42"))]
     pub revision: Option<String>,
     /// Names of tasks that must be done first. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 8), inner(length(max = 63)))]
     pub after: Option<Vec<String>>,
     /// Which pods wait for the task. Default `Ready`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gate: Option<Gate>,
     /// Deadline of an attempt. Default 10m.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("1s", "24h"))]
     pub timeout: Option<Duration>,
     /// Retries after a failure. Default: 5 retries.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry: Option<RetrySpec>,
     /// Target of the task: either `http` or `bean`.
     pub target: StartupTarget,

@@ -11,11 +11,11 @@ use crate::model::request::{Receipt, RequestState};
 use crate::reports::agent_status::{FinishedRun, StartupState};
 
 /// Observed state of the `CabloyCluster`.
+#[serde_with::skip_serializing_none]
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CabloyClusterStatus {
     /// Generation of the resource that this status describes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// Conditions. `Ready` summarizes the others.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -28,13 +28,10 @@ pub struct CabloyClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub workloads: Vec<WorkloadStatus>,
     /// Current leader, which runs schedules.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<LeaderStatus>,
     /// Number of schedules in each state, such as "10/12 ok, 1 missed, 1 suspended".
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule_summary: Option<String>,
     /// Move of the election to other masters of role `redlock`. Absent unless one is under way.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redlock_move: Option<RedlockMoveStatus>,
     /// Moves of data to the new servers of other roles. Absent unless one is under way.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -55,7 +52,6 @@ pub struct CabloyClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub startups: Vec<StartupStatus>,
     /// State of the guard of native schedules.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub native_schedules: Option<NativeSchedulesStatus>,
 }
 
@@ -114,6 +110,7 @@ pub struct RoleStatus {
 }
 
 /// State of a workload.
+#[serde_with::skip_serializing_none]
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkloadStatus {
@@ -124,19 +121,14 @@ pub struct WorkloadStatus {
     /// Applied, or the reason why the workload has no injected fields.
     pub state: String,
     /// Explains the state.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
     /// Desired number of pods.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<i32>,
     /// Number of pods of the newest revision that are ready.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub updated: Option<i32>,
     /// ConfigMap with the configuration that new pods read at startup.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub boot: Option<String>,
     /// Version of the agents.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agent_version: Option<String>,
 }
 
@@ -167,6 +159,7 @@ pub struct RedlockMoveStatus {
 }
 
 /// Move of a role's data to another server.
+#[serde_with::skip_serializing_none]
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RoleMoveStatus {
@@ -179,19 +172,17 @@ pub struct RoleMoveStatus {
     /// New server, as `host:port/db`.
     pub to: String,
     /// Number of moved jobs, keys or messages.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moved: Option<i64>,
     /// Number of jobs or keys that are still on the old server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left: Option<i64>,
     /// Estimate of the time until all jobs have moved.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seconds_left: Option<i64>,
     /// Current step of the move, or the reason why it waits.
     pub message: String,
 }
 
 /// State of a schedule.
+#[serde_with::skip_serializing_none]
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ScheduleStatus {
@@ -199,13 +190,10 @@ pub struct ScheduleStatus {
     pub name: String,
     /// `Ok`, `NotRunYet`, `Running`, `Failed`, `Unknown`, `Missed`, `Overdue`, `Suspended`, `Paused`, `Disabled` or
     /// `NoPod`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
     /// Reason why the schedule needs attention. Absent if it needs none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<ScheduleProblem>,
     /// Last tick that ran, in RFC 3339.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_tick: Option<String>,
     /// Result of that run.
     #[serde(
@@ -215,19 +203,14 @@ pub struct ScheduleStatus {
     )]
     pub last_result: Option<ReportedVerdict>,
     /// Error of that run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
     /// Next tick, in RFC 3339.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_tick: Option<String>,
     /// Number of ticks that did not run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missed: Option<i64>,
     /// Number of runs that failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed: Option<i64>,
     /// Whether the schedule is paused after a failure (`pauseOnFailure`).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paused: Option<bool>,
 }
 
@@ -300,22 +283,20 @@ impl ScheduleStatus {
 }
 
 /// A startup task. Of several revisions and pods, this is the one that needs attention most.
+#[serde_with::skip_serializing_none]
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StartupStatus {
     /// Name of the task.
     pub name: String,
     /// Revision that the state describes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
     /// `Pending`: the task waits for a leader, for another task, or for its next attempt. `Running`: an attempt runs.
     /// `Done`: it succeeded. `Failed`: all attempts failed.
     pub state: StartupState,
     /// Number of the attempt.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attempt: Option<i32>,
     /// Reason why the task waits or has failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
 }
 

@@ -11,40 +11,37 @@ use crate::syntax::duration::{Duration, between};
 use crate::syntax::json_text::JsonText;
 
 /// Target of a schedule. Write exactly one field.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + (has(self.queue) ? 1 : 0) + (has(self.broadcast) ? 1 : 0) == 1")
     .message("exactly one of http, bean, queue and broadcast must be written"))]
 pub struct Target {
     /// HTTP request to the app in the pod that `runOn` selects.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpTarget>,
     /// Bean of the app. The app needs the integration module.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bean: Option<BeanTarget>,
     /// Job for a queue of the app.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue: Option<QueueTarget>,
     /// Broadcast to all processes of the app.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broadcast: Option<BroadcastTarget>,
 }
 
 /// Target of a startup task. Write exactly one field.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.http) != has(self.bean)")
     .message("exactly one of http and bean must be written: a queue or a broadcast does not report when the work is done"))]
 pub struct StartupTarget {
     /// HTTP request to the app.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpTarget>,
     /// Bean of the app. The app needs the integration module.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bean: Option<BeanTarget>,
 }
 
 /// HTTP request to the app.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct HttpTarget {
@@ -53,7 +50,6 @@ pub struct HttpTarget {
     #[x_kube(validation = Rule::new("self.matches('^/[^\\\\s#]*$')").message("must be a path that begins with '/', such as /api/shop/report/nightly; host and port are those of the app beside the agent"))]
     pub path: String,
     /// HTTP method. Default `POST`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub method: Option<Method>,
     /// JSON body. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,7 +58,6 @@ pub struct HttpTarget {
     /// Set it to true if the route runs each `Idempotency-Key` once, and answers a request with `Only-If-Known`
     /// without starting a run. Routes that use the client library do both. Then a restarted agent asks the app for the
     /// result of a run, and does not wait for the deadline. Default `false`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idempotent: Option<bool>,
     /// Headers of the request, such as Authorization or Host. They replace those of `app.headers` with the same name.
     /// Default: none.
@@ -72,6 +67,7 @@ pub struct HttpTarget {
 }
 
 /// Header of requests to the app. Write exactly one of `value` and `valueFrom`.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.value) != has(self.valueFrom)").message("exactly one of value and valueFrom must be written"))]
@@ -80,11 +76,9 @@ pub struct Header {
     #[schemars(length(min = 1, max = 128))]
     pub name: String,
     /// Value of the header. Write either this or `valueFrom`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 4096))]
     pub value: Option<String>,
     /// Secret with the value. Write either this or `value`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_from: Option<HeaderSource>,
 }
 
@@ -114,6 +108,7 @@ pub struct BeanTarget {
 }
 
 /// Job for a queue of the app. The leader adds one job per tick, and a worker of the app takes it.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct QueueTarget {
@@ -124,11 +119,9 @@ pub struct QueueTarget {
     #[schemars(schema_with = "name_schema")]
     pub queue_name: String,
     /// Sub-queue. Jobs of one sub-queue run one after another, unless the queue has a concurrency. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 128))]
     pub queue_name_sub: Option<String>,
     /// Name of the job. Default: its id.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 128))]
     pub job_name: Option<String>,
     /// Tenant of the job. Default: the default tenant.
@@ -141,27 +134,23 @@ pub struct QueueTarget {
     pub data: Option<JsonText>,
     /// BullMQ options of the job. Options in the app's own configuration do not apply to it. Default: one attempt, and
     /// the job stays in Redis.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub job_options: Option<JobOptions>,
 }
 
 /// BullMQ options of a job.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!has(self.backoff) || has(self.attempts)").message("backoff goes with attempts: add it, or remove backoff"))]
 pub struct JobOptions {
     /// Maximum number of attempts. Default 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100))]
     pub attempts: Option<i32>,
     /// Delay between attempts. Default: no delay.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backoff: Option<Backoff>,
     /// Whether the job is removed after it completed. Default `false`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remove_on_complete: Option<bool>,
     /// Whether the job is removed after its last attempt failed. Default `false`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remove_on_fail: Option<bool>,
 }
 

@@ -5,11 +5,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Workload that runs the app.
+#[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Workload {
     /// Kind of the workload. Default `Deployment`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<WorkloadKind>,
     /// Name of the workload, in the namespace of this resource.
     #[schemars(length(max = 253))]
@@ -18,7 +18,6 @@ pub struct Workload {
     pub name: String,
     /// Container that runs the app. Default: the one that has the configuration already, or that declares `app.port`, or
     /// that the annotation `kubectl.kubernetes.io/default-container` names, or else the first.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     #[x_kube(
         validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
@@ -27,11 +26,9 @@ pub struct Workload {
     )]
     pub container: Option<String>,
     /// Whether an agent of this workload may become the leader, which runs schedules. Default `true`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub elect: Option<bool>,
     /// Flags for NODE_OPTIONS of the app, such as --max-old-space-size=512. Write them here, because the operator sets
     /// NODE_OPTIONS. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     #[x_kube(validation = Rule::new("self.matches('^[ -~]*$')").message("must be one line of printable ASCII, such as --max-old-space-size=512"))]
     pub node_options: Option<String>,
@@ -65,6 +62,7 @@ impl Workload {
     Hash,
     Serialize,
     Deserialize,
+    strum::IntoStaticStr,
 )]
 pub enum WorkloadKind {
     /// `apps/v1` Deployment
@@ -80,10 +78,6 @@ impl WorkloadKind {
     /// Returns the name of the kind in the API.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Deployment => "Deployment",
-            Self::StatefulSet => "StatefulSet",
-            Self::DaemonSet => "DaemonSet",
-        }
+        self.into()
     }
 }

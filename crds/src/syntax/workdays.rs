@@ -4,6 +4,7 @@ use std::{fmt, str::FromStr};
 
 use jiff::civil::{Date, Weekday};
 use serde::{Deserialize, Serialize};
+use serde_with::{DeserializeFromStr, SerializeDisplay};
 
 /// Days that differ from the usual week, in which people work from Monday to Friday.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,7 +35,7 @@ impl Workdays {
 }
 
 /// One day, or all days from the first to the last, written as `2026-10-01` or `2026-10-01/2026-10-07`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, SerializeDisplay, DeserializeFromStr)]
 pub struct Days {
     first: Date,
     last: Date,
@@ -82,20 +83,6 @@ impl fmt::Display for Days {
         } else {
             write!(f, "{first}/{last}")
         }
-    }
-}
-
-impl Serialize for Days {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for Days {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?
-            .parse()
-            .map_err(serde::de::Error::custom)
     }
 }
 

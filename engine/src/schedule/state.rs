@@ -16,7 +16,8 @@ const MAX_HANDLED_IDS: usize = 50;
 /// State of a schedule: the data of its record `m/<schedule>`.
 ///
 /// Leaders of older releases read it too, and discard a state that they cannot read. So add only optional fields.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde_with::skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ScheduleState {
     /// Time at which a leader first saw the schedule. Earlier ticks never run.
@@ -35,13 +36,10 @@ pub struct ScheduleState {
     #[serde(default)]
     pub suspended: bool,
     /// Hash of the settings with which the app refused further ticks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disabled: Option<String>,
     /// Hash of the settings with which a failure paused the schedule.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paused: Option<String>,
     /// Hash of the job of a paused or disabled schedule. Leaders before 0.2.0 know only the two hashes above.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub stopped_job: Option<String>,
     /// Results of the last backfills, the newest first.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -60,7 +58,6 @@ pub struct ScheduleState {
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     earlier: VecDeque<(i64, i64)>,
     /// End of the last successful run, once `results` has none any more.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_success: Option<Timestamp>,
     /// Number of successful runs.
     #[serde(default)]
@@ -140,25 +137,9 @@ impl ScheduleState {
         Self {
             created,
             low_water: now,
-            waiting: VecDeque::new(),
-            open: BTreeSet::new(),
             rule,
             suspended,
-            disabled: None,
-            paused: None,
-            stopped_job: None,
-            backfill_counts: Vec::new(),
-            handled: VecDeque::new(),
-            backfilled: BTreeMap::new(),
-            results: VecDeque::new(),
-            earlier: VecDeque::new(),
-            earlier_success: None,
-            done: 0,
-            failed: 0,
-            cancelled: 0,
-            skipped: 0,
-            missed: 0,
-            missed_ticks: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -307,6 +288,7 @@ mod stored_results {
     use serde::de::Error as _;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+    #[serde_with::skip_serializing_none]
     #[derive(Serialize, Deserialize)]
     #[serde(rename_all = "camelCase")]
     struct StoredResult {
@@ -315,20 +297,15 @@ mod stored_results {
         /// Milliseconds from the tick to the end of the run.
         took: i64,
         /// Verdict other than `Done`.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         verdict: Option<ReportedVerdict>,
         /// Number of attempts other than 1.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         attempts: Option<u32>,
         #[serde(default, skip_serializing_if = "String::is_empty")]
         reason: String,
         #[serde(default, skip_serializing_if = "String::is_empty")]
         message: String,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         trigger: Option<String>,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         backfill: Option<String>,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         pod: Option<String>,
     }
 
@@ -366,28 +343,18 @@ mod stored_results {
         deserializer: D,
     ) -> Result<VecDeque<FinishedRun>, D::Error> {
         let time = |ms| Timestamp::from_millisecond(ms).map_err(D::Error::custom);
-        let restore = |stored| {
-            let StoredResult {
-                tick,
-                took,
-                verdict,
-                attempts,
-                reason,
-                message,
-                trigger,
-                backfill,
-                pod,
-            } = stored;
+        let restore = |stored: StoredResult| {
+            let verdict = stored.verdict.unwrap_or(ReportedVerdict::Done);
             Ok(FinishedRun {
-                tick: time(tick)?,
-                trigger,
-                backfill,
-                verdict: verdict.map_or(Verdict::Done, |reported| reported.with_reason(&reason)),
-                reason,
-                message,
-                attempts: attempts.unwrap_or(1),
-                at: time(tick.saturating_add(took))?,
-                pod,
+                tick: time(stored.tick)?,
+                trigger: stored.trigger,
+                backfill: stored.backfill,
+                verdict: verdict.with_reason(&stored.reason),
+                reason: stored.reason,
+                message: stored.message,
+                attempts: stored.attempts.unwrap_or(1),
+                at: time(stored.tick.saturating_add(stored.took))?,
+                pod: stored.pod,
             })
         };
         let stored = Vec::deserialize(deserializer)?;

@@ -26,7 +26,7 @@ use kube::{
         reflector::Store,
     },
 };
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use serde_json::json;
 
 use crate::{
@@ -60,12 +60,9 @@ struct Seen {
 }
 
 impl SeenResources {
-    fn all(&self) -> MutexGuard<'_, HashMap<(String, String), Seen>> {
-        self.0.lock()
-    }
-
     fn get(&self, cluster: &ClusterRef) -> Option<Seen> {
-        self.all()
+        self.0
+            .lock()
             .get(&(cluster.namespace.clone(), cluster.name.clone()))
             .cloned()
     }
@@ -80,7 +77,7 @@ impl SeenResources {
         } = ClusterRef::of(cluster.meta());
         let keeps_fields =
             pause::is_paused(cluster) || cluster.deletion_policy == Some(DeletionPolicy::Orphan);
-        self.all().insert(
+        self.0.lock().insert(
             (namespace, name),
             Seen {
                 uid,
@@ -134,7 +131,8 @@ impl Cleanup {
         let orphans = orphans(&self.stores, &clusters);
         if orphans.is_empty() {
             self.seen
-                .all()
+                .0
+                .lock()
                 .retain(|_, it| Timestamp::now().duration_since(it.at) < RESTORE_TIME);
         }
         for orphan in orphans {

@@ -8,10 +8,10 @@ use cabloy_crds::{
     object_names::{CLAIMED_BY, CLUSTER_LABEL},
     resource::WorkloadKind,
 };
-use cabloy_plan::StoredCluster;
+use cabloy_plan::{StoredCluster, WorkloadRef};
 use futures::{Stream, StreamExt as _};
 use kube::runtime::controller::{Config, Controller};
-use kube::runtime::reflector::{ObjectRef, Store};
+use kube::runtime::reflector::ObjectRef;
 use kube::runtime::{Predicate as _, WatchStreamExt as _, predicates};
 use kube::{Resource, ResourceExt as _};
 use tokio::sync::mpsc;
@@ -33,40 +33,14 @@ pub(super) fn controller(
     agents: &AgentPoller,
     trigger: Trigger,
 ) -> Controller<StoredCluster> {
-    let Watches {
-        clusters,
-        deployments,
-        stateful_sets,
-        daemon_sets,
-        replica_sets,
-        controller_revisions,
-        config_maps,
-        pods,
-    } = watches;
     // Ignores updates of the status, which the operator writes itself.
-    let clusters = clusters.predicate_filter(
+    let clusters = watches.clusters.predicate_filter(
         predicates::generation.combine(predicates::annotations),
         kube::runtime::PredicateConfig::default(),
     );
-    let of = |kind: WorkloadKind| {
-        let (clusters, trigger) = (stores.clusters.clone(), trigger.clone());
-        move |namespace: Option<String>,
-              name: Option<String>,
-              labels: &std::collections::BTreeMap<String, String>| {
-            trigger.send(clusters_using(
-                &clusters,
-                kind,
-                namespace.as_deref(),
-                name.as_deref(),
-                labels,
-            ))
-        }
-    };
-    let (of_deployment, of_stateful_set, of_daemon_set) = (
-        of(WorkloadKind::Deployment),
-        of(WorkloadKind::StatefulSet),
-        of(WorkloadKind::DaemonSet),
-    );
+    let of_deployment = trigger.by_workload(&stores, WorkloadKind::Deployment);
+    let of_stateful_set = trigger.by_workload(&stores, WorkloadKind::StatefulSet);
+    let of_daemon_set = trigger.by_workload(&stores, WorkloadKind::DaemonSet);
     let agents = agents.clone();
     Controller::for_stream(clusters, stores.clusters)
         .with_config(
@@ -74,31 +48,13 @@ pub(super) fn controller(
                 .concurrency(shared.concurrency)
                 .debounce(DEBOUNCE),
         )
-        .watches_stream(deployments, move |object| {
-            of_deployment(
-                object.namespace(),
-                object.metadata.name.clone(),
-                object.labels(),
-            )
-        })
-        .watches_stream(stateful_sets, move |object| {
-            of_stateful_set(
-                object.namespace(),
-                object.metadata.name.clone(),
-                object.labels(),
-            )
-        })
-        .watches_stream(daemon_sets, move |object| {
-            of_daemon_set(
-                object.namespace(),
-                object.metadata.name.clone(),
-                object.labels(),
-            )
-        })
-        .watches_stream(replica_sets, trigger.by_label())
-        .watches_stream(controller_revisions, trigger.by_label())
-        .watches_stream(config_maps, trigger.by_label())
-        .watches_stream(pods, move |object| {
+        .watches_stream(watches.deployments, of_deployment)
+        .watches_stream(watches.stateful_sets, of_stateful_set)
+        .watches_stream(watches.daemon_sets, of_daemon_set)
+        .watches_stream(watches.replica_sets, trigger.by_label())
+        .watches_stream(watches.controller_revisions, trigger.by_label())
+        .watches_stream(watches.config_maps, trigger.by_label())
+        .watches_stream(watches.pods, move |object| {
             agents.wake();
             trigger.send(of_label(&object))
         })
@@ -109,6 +65,25 @@ pub(super) fn controller(
 pub(super) struct Trigger(pub(super) mpsc::UnboundedSender<ObjectRef<StoredCluster>>);
 
 impl Trigger {
+    /// Returns a function that triggers the resources that list a workload or have claimed it.
+    fn by_workload<K: Resource>(
+        &self,
+        stores: &Stores,
+        kind: WorkloadKind,
+    ) -> impl Fn(K) -> Option<ObjectRef<StoredCluster>> + use<K> {
+        let (clusters, trigger) = (stores.clusters.clone(), self.clone());
+        move |workload| {
+            let (name, claim) = (workload.name_any(), workload.labels().get(CLAIMED_BY));
+            let listed = WorkloadRef { kind, name };
+            let users = clusters.state_filter(|cluster| {
+                let has_claimed = claim.is_some() && cluster.meta().uid.as_ref() == claim;
+                cluster.meta().namespace == workload.meta().namespace
+                    && (has_claimed || cluster.workloads.contains(&listed))
+            });
+            trigger.send(users.iter().map(|cluster| ObjectRef::from_obj(&**cluster)))
+        }
+    }
+
     /// Returns a function that triggers the resource that the label of an object names.
     fn by_label<K: Resource>(&self) -> impl Fn(K) -> Option<ObjectRef<StoredCluster>> + use<K> {
         let trigger = self.clone();
@@ -152,30 +127,6 @@ pub(super) fn of_label<K: Resource>(object: &K) -> Option<ObjectRef<StoredCluste
         ObjectRef::new(object.labels().get(CLUSTER_LABEL)?)
             .within(object.meta().namespace.as_deref()?),
     )
-}
-
-/// Returns the resources that list a workload or have claimed it.
-pub(super) fn clusters_using(
-    clusters: &Store<StoredCluster>,
-    kind: WorkloadKind,
-    namespace: Option<&str>,
-    name: Option<&str>,
-    labels: &std::collections::BTreeMap<String, String>,
-) -> Vec<ObjectRef<StoredCluster>> {
-    clusters
-        .state_filter(|cluster| {
-            cluster.meta().namespace.as_deref() == namespace
-                && (labels
-                    .get(CLAIMED_BY)
-                    .is_some_and(|uid| cluster.meta().uid.as_ref() == Some(uid))
-                    || cluster
-                        .workloads
-                        .iter()
-                        .any(|it| it.kind == kind && Some(it.name.as_str()) == name))
-        })
-        .iter()
-        .map(|cluster| ObjectRef::from_obj(&**cluster))
-        .collect()
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use cabloy_crds::object_names::{
     BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RESTARTED_AT, WORKLOAD_INPUTS,
     boot_prefix, prefix,
 };
+use cabloy_plan::items_of;
 use cabloy_plan::{StoredCluster, emptied_list};
 use k8s_openapi::{
     api::{
@@ -109,10 +110,7 @@ impl Watched for ControllerRevision {
         if let Some(list) = emptied_list(&template["spec"]) {
             self.metadata.annotations = Some([(EMPTIED_LIST.into(), list.into())].into());
         }
-        let containers: Vec<_> = template["spec"]["containers"]
-            .as_array()
-            .into_iter()
-            .flatten()
+        let containers: Vec<_> = items_of(&template["spec"]["containers"])
             .map(|container| json!({ "name": container["name"], "image": container["image"] }))
             .collect();
         self.data = Some(RawExtension(json!({ "spec": { "template": {

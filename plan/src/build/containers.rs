@@ -4,6 +4,7 @@ use cabloy_crds::{names::AGENT_PORT, object_names::BOOT_VOLUME, resource::App};
 use serde_json::Value;
 
 use super::ports::{self, declared};
+use crate::json::items_of;
 use crate::workload::{LiveWorkload, has_name};
 
 const DEFAULT_CONTAINER: &str = "kubectl.kubernetes.io/default-container";
@@ -53,7 +54,7 @@ pub(super) fn with_agent_port(live: &LiveWorkload) -> Option<&str> {
 
 /// Returns whether a container has injected fields. A deploy may have emptied one of these lists.
 fn is_configured(container: &Value) -> bool {
-    let items = |list: &str| container[list].as_array().into_iter().flatten();
+    let items = |list: &str| items_of(&container[list]);
     items("volumeMounts").any(|it| has_name(it, BOOT_VOLUME))
         || items("env").any(|it| has_name(it, "CABLOY_BOOT_DIR"))
 }

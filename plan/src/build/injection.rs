@@ -8,6 +8,7 @@ mod target;
 
 use self::target::Target;
 use super::{Blocked, WorkloadNotice, agent_file::follows_manifests, ports};
+use crate::json::items_of;
 
 use cabloy_crds::{
     object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION, SECRETS_CHANGED_AT},
@@ -177,7 +178,7 @@ fn hints(
         ..
     } = *target;
     let mut notes = Vec::new();
-    let mut env = container["env"].as_array().into_iter().flatten();
+    let mut env = items_of(&container["env"]);
     let own = env.find(|it| has_name(it, "REDIS_DEFAULT_DB"));
     if let Some(db) = own.and_then(|it| it["value"].as_str()?.parse().ok())
         && db != 0

@@ -1,5 +1,6 @@
 //! Finds the port of the app in the manifest of its container.
 
+use crate::json::items_of;
 use cabloy_crds::{
     names::{AGENT_PORT, DEFAULT_APP_PORT},
     resource::App,
@@ -20,7 +21,7 @@ pub(super) fn usual(app: &App) -> impl Iterator<Item = u16> {
 
 /// Returns the TCP ports that a container declares, with their names.
 pub(super) fn declared(container: &Value) -> impl Iterator<Item = (u16, &str)> {
-    let ports = container["ports"].as_array().into_iter().flatten();
+    let ports = items_of(&container["ports"]);
     let ports = ports.filter(|it| it["protocol"] != "UDP");
     ports.filter_map(|it| {
         Some((
@@ -46,7 +47,7 @@ pub(super) fn of_container(app: &App, container: &Value) -> Option<u16> {
         kinds.flat_map(|probe| ["httpGet", "tcpSocket"].map(|it| &container[probe][it]["port"]));
     let mut probed = probed.filter_map(|port| port.as_str().map_or_else(|| number(port), named));
     let probed = probed.find(|port| others.iter().all(|it| it.0 != *port));
-    let mut env = container["env"].as_array().into_iter().flatten();
+    let mut env = items_of(&container["env"]);
     let variable = env.find(|it| it["name"] == "SERVER_LISTEN_PORT" || it["name"] == "PORT");
     let variable = variable.and_then(|it| it["value"].as_str()?.parse().ok());
     // A declaration may be a leftover, but a probe of a wrong port would fail.

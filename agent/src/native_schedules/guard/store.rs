@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cabloy_crds::agent_config::Guard;
 use cabloy_crds::agent_status::PutBackStatus;
 use cabloy_crds::enums::Framework;
+use redis::AsyncCommands as _;
 use redis::{FromRedisValue, ParsingError, Pipeline, RedisResult, Script, Value};
 use serde::{Deserialize, Serialize};
 
@@ -154,11 +155,7 @@ pub async fn started(
     keys: &Keys,
     workload: &str,
 ) -> RedisResult<Option<String>> {
-    redis::cmd("HGET")
-        .arg(keys.own("started"))
-        .arg(workload)
-        .query_async(connection)
-        .await
+    connection.hget(keys.own("started"), workload).await
 }
 
 /// Records the revision that a workload has started.
@@ -171,12 +168,7 @@ pub async fn record_started(
     workload: &str,
     hash: &str,
 ) -> RedisResult<()> {
-    redis::cmd("HSET")
-        .arg(keys.own("started"))
-        .arg(workload)
-        .arg(hash)
-        .query_async(connection)
-        .await
+    connection.hset(keys.own("started"), workload, hash).await
 }
 
 /// Writes fields of a hash and deletes others. If a leader with a higher token has written, changes nothing and returns
@@ -239,10 +231,7 @@ impl Store {
         &mut self,
         connection: &mut Connection,
     ) -> RedisResult<(GuardState, PutBackLog)> {
-        let fields: BTreeMap<String, String> = redis::cmd("HGETALL")
-            .arg(self.keys.own("guard"))
-            .query_async(connection)
-            .await?;
+        let fields: BTreeMap<String, String> = connection.hgetall(self.keys.own("guard")).await?;
         let parse = |name: &str| fields.get(name).map(String::as_str);
         let revisions: BTreeMap<String, RevisionPhase> =
             parse(REVISIONS).and_then(read).unwrap_or_default();
@@ -557,11 +546,7 @@ impl Store {
     /// # Errors
     /// Returns an error if the Redis server does not answer, or answers with an error.
     pub async fn forget(&self, connection: &mut Connection, hashes: &[&String]) -> RedisResult<()> {
-        redis::cmd("HDEL")
-            .arg(self.keys.own("since"))
-            .arg(hashes)
-            .query_async(connection)
-            .await
+        connection.hdel(self.keys.own("since"), hashes).await
     }
 }
 

@@ -183,6 +183,7 @@ pub struct WarmUpTarget {
 }
 
 /// Job for a queue of the app. A `BullMQ` worker of the app runs it.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct QueueTarget {
@@ -197,15 +198,12 @@ pub struct QueueTarget {
     /// Name of the queue in the module.
     pub queue_name: String,
     /// Name of the sub-queue. Its jobs run one after the other.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_name_sub: Option<String>,
     /// Name of the job. Default: its id.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub job_name: Option<String>,
     /// Subdomain of the tenant. Empty for the default tenant.
     pub subdomain: String,
     /// Data for the job.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<JsonText>,
     /// Options for `BullMQ`.
     #[serde(default)]
@@ -213,20 +211,17 @@ pub struct QueueTarget {
 }
 
 /// Options of a job for `BullMQ`, which has its own defaults.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct JobOptions {
     /// Maximum number of attempts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attempts: Option<u32>,
     /// Delay between attempts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backoff: Option<Backoff>,
     /// Whether `BullMQ` removes the completed job.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remove_on_complete: Option<bool>,
     /// Whether `BullMQ` removes the job after its last attempt has failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remove_on_fail: Option<bool>,
 }
 

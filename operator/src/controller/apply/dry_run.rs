@@ -3,6 +3,7 @@
 //! The API server can admit a workload and later refuse its pods. With the strategy Recreate, the old pods are gone by
 //! then.
 
+use cabloy_plan::items_of;
 use cabloy_plan::{ClusterRef, LiveWorkload, is_quota_used_up};
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
@@ -58,18 +59,10 @@ async fn refused(
 ) -> kube::Result<Option<String>> {
     let mut spec = template["spec"].clone();
     // A StatefulSet adds a volume for each of its claims.
-    for claim in live.0["spec"]["volumeClaimTemplates"]
-        .as_array()
-        .into_iter()
-        .flatten()
-    {
+    for claim in items_of(&live.0["spec"]["volumeClaimTemplates"]) {
         let name = &claim["metadata"]["name"];
         let volume = json!({ "name": name, "persistentVolumeClaim": { "claimName": name } });
-        let others = spec["volumes"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter(|it| it["name"] != *name);
+        let others = items_of(&spec["volumes"]).filter(|it| it["name"] != *name);
         spec["volumes"] = others.cloned().chain([volume]).collect();
     }
     let metadata =

@@ -17,7 +17,7 @@ use kube::{
     Api, Client,
     api::{DynamicObject, Patch, PatchParams},
 };
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::{
@@ -46,11 +46,7 @@ struct AppliedPatch {
     unchecked: Option<String>,
 }
 
-impl AppliedPatches {
-    fn by_uid(&self) -> MutexGuard<'_, HashMap<String, AppliedPatch>> {
-        self.0.lock()
-    }
-}
+impl AppliedPatches {}
 
 /// Write to one workload.
 pub(super) struct Write<'a> {
@@ -83,7 +79,8 @@ impl Write<'_> {
         };
         let before = found.live(reference).unwrap_or(&LiveWorkload(Value::Null));
         let mut last = patches
-            .by_uid()
+            .0
+            .lock()
             .get(before.uid())
             .cloned()
             .unwrap_or_default();
@@ -142,7 +139,7 @@ impl Write<'_> {
             ..0,
             last.unchecked.clone().map(WorkloadNotice::PodsNotChecked),
         );
-        patches.by_uid().insert(live.uid().to_owned(), last);
+        patches.0.lock().insert(live.uid().to_owned(), last);
         let writes = usize::from(live.resource_version() != before.resource_version());
         Ok((WorkloadOutcome::Applied { live, notes }, writes))
     }

@@ -6,6 +6,7 @@ use cabloy_crds::{
     object_names::{BOOT_CONFIG_MAP, ROLLOUT_HASH},
     resource::WorkloadKind,
 };
+use cabloy_plan::items_of;
 use cabloy_plan::{ClusterRef, LiveWorkload, ObservedRevision, WorkloadRef};
 use k8s_openapi::api::apps::v1::{ControllerRevision, ReplicaSet};
 use kube::{
@@ -202,10 +203,7 @@ pub fn controller_revision(revision: &ControllerRevision) -> Option<ObservedRevi
         },
         number: u64::try_from(revision.revision).ok()?,
         boot: controller_revision_boot(revision),
-        containers: template["spec"]["containers"]
-            .as_array()
-            .into_iter()
-            .flatten()
+        containers: items_of(&template["spec"]["containers"])
             .map(|container| (text(&container["name"]), text(&container["image"])))
             .collect(),
     })
