@@ -477,5 +477,7 @@ fn an_edit_of_shards_keeps_pause_and_history_and_repeats_no_manual_run() {
         assert!(!log.contains(call), "{log}");
     }
     let page = Browser::open(&dev).get("/shop/schedules/payout");
-    assert!(page.contains("started by dev"), "{page}");
+    for part in ["started by dev", "The page of each shard has all"] {
+        assert!(page.contains(part), "{page}");
+    }
 }

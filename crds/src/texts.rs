@@ -175,6 +175,7 @@ texts! {
     all: "All", "全部";
     plot: "Duration of each run over time", "每次执行的耗时";
     runs_missing: "Runs may be missing:", "记录可能不完整：";
+    only_last_runs: "these are the last runs. The page of each shard has all, with their details.", "这里只列出最近的执行。完整记录和详情见各分片的页面。";
     receivers: "Notifications", "通知";
     receiver: "Receiver", "接收方";
     last_delivery: "Last delivery", "上次送达";

@@ -142,10 +142,11 @@ async fn schedule(
         None => view.shared.source.history(&known.app, &name).await,
         Some(error) => crate::history::complete(&known.app, &name, Err(error.clone())),
     };
-    // The page of each shard has its whole history.
+    // The whole histories would take a request for each shard in each refresh.
     for shard in schedule.shards.iter().filter(|shard| shard.name != name) {
         let last = crate::history::complete(&known.app, &shard.name, Ok(History::default()));
         history.add_shard(&shard.name, last);
+        history.problem.get_or_insert(view.w.only_last_runs.into());
     }
     let zone = local_zone();
     let past = PastRuns::new(view.w, &history, view.field("show"), &zone);
