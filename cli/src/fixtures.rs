@@ -86,9 +86,7 @@ pub fn leader() -> AgentStatus {
     );
     restock["runs"] = json!([{ "tick": "2026-12-17T02:15:00Z", "attempt": 1,
         "deadline": "2026-12-17T02:20:00Z", "trigger": "zhen.20261217T021500Z" }]);
-    let mut cleanup = schedule("cleanup", vec![result("2026-12-15T00:00:00Z", "Done", 1)]);
-    // It is suspended.
-    cleanup["next"] = Value::Null;
+
     serde_json::from_value(json!({
         "version": "0.1.0",
         "pod": "shop-web-7d9c6-k2xq4",
@@ -104,7 +102,7 @@ pub fn leader() -> AgentStatus {
         "schedules": [
             schedule("nightly-report", std::iter::once(failed).chain(nights).collect()),
             restock,
-            cleanup,
+            schedule("cleanup", vec![result("2026-12-15T00:00:00Z", "Done", 1)]),
         ],
     }))
     .unwrap()
@@ -205,7 +203,13 @@ pub fn pods() -> Vec<Pod> {
 
 /// Returns the state of the app as its leader reports it.
 pub fn state(annotations: &Value) -> App {
-    let agents = BTreeMap::from([("shop-web-7d9c6-k2xq4".to_owned(), leader())]);
+    let mut leader = leader();
+    for schedule in &mut leader.schedules {
+        if annotations["cabloy.io/suspend"] == schedule.name {
+            schedule.next = None;
+        }
+    }
+    let agents = BTreeMap::from([("shop-web-7d9c6-k2xq4".to_owned(), leader)]);
     app(&shop(annotations), Some(&pods()), &agents, now())
 }
 
