@@ -13,7 +13,7 @@ const STEPS: usize = 20;
 /// Maximum number of steps in one poll until the first search through all keys is complete.
 const FIRST_STEPS: usize = 200;
 
-/// Keys of which a queue has one from its first job on.
+/// A queue has at least one of these keys after its first job.
 const PARTS: [&str; 5] = ["events", "wait", "paused", "delayed", "repeat"];
 
 /// Known queues, and the search for further ones.
