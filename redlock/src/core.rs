@@ -59,6 +59,9 @@ pub type CallId = u64;
 /// Id of a ledger operation. The driver chooses it.
 pub type OpId = u64;
 
+/// Id of the operation that moves the ledger. The driver's own ids start at 1.
+pub(crate) const TRANSFER: OpId = 0;
+
 /// Configuration of a [`Core`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Config {

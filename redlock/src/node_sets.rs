@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use crate::clock::Instant;
-use crate::core::{Action, Config, Core, ElectionUpdate, Event, InitialState, OpId};
+use crate::core::{Action, Config, Core, ElectionUpdate, Event, InitialState, TRANSFER};
 use crate::ledger::{Put, PutError};
 use crate::record::{Data, NEXT, Record};
 use crate::rule::Rule;
@@ -28,9 +28,6 @@ pub type Epoch = u64;
 
 /// Actions that the driver must execute, each with its set.
 pub type Actions = Vec<(Epoch, Action)>;
-
-/// Id of the operation that moves the ledger. The driver's own ids start at 1.
-const TRANSFER: OpId = 0;
 
 /// The sets of nodes that an agent's file lists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

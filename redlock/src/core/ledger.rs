@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::sync::Arc;
 
-use super::{Action, Core, ElectionUpdate, Node, NodeId, OpId, Phase, Purpose, Timer};
+use super::{Action, Core, ElectionUpdate, Node, NodeId, OpId, Phase, Purpose, TRANSFER, Timer};
 use crate::clock::Instant;
 use crate::ledger::{FinishError, Put, PutError, ReadError};
 use crate::message::{Body, Entry, Incarnation, PutVerdict, Reply, Request};
@@ -73,6 +73,8 @@ pub(super) struct ResultQueue {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct RecordRead {
     ids: Option<Arc<[String]>>,
+    /// Whether nodes that hold [`NEXT`] do not count.
+    skips_closed: bool,
     acks: Acks,
     found: BTreeMap<NodeId, Vec<Record>>,
     deadline: Instant,
@@ -289,8 +291,11 @@ impl Core {
 
     pub(super) fn read_records(&mut self, op: OpId, ids: Option<Vec<String>>) {
         let deadline = self.now + self.timing.ledger_timeout();
+        let skips_closed = op != TRANSFER && self.rules.hold(Rule::IgnoreClosedReads);
+        let next = skips_closed.then(|| NEXT.to_owned());
         let read = RecordRead {
-            ids: ids.map(Into::into),
+            ids: ids.map(|ids| ids.into_iter().chain(next).collect()),
+            skips_closed,
             acks: Acks::default(),
             found: BTreeMap::new(),
             deadline,
@@ -494,6 +499,10 @@ impl Core {
                 let Body::Records(records) = reply.body else {
                     return;
                 };
+                // M4: the next set may have claims that this node will never see.
+                if read.skips_closed && records.iter().any(|record| record.id == NEXT) {
+                    return;
+                }
                 read.acks.add(id, reply.incarnation);
                 read.found.insert(id, records);
             }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::*;
+use crate::core::OpId;
 use crate::core::Timer;
 use crate::message::Request;
 use crate::model::{ModelNode, NodeState};
@@ -486,4 +487,27 @@ fn a_new_set_that_loses_its_data_gets_the_ledger_again() {
     world.until("the loss to be seen", |world| world.leader().is_none());
     let new = world.leads_in(2);
     assert_eq!(world.known(new), ledger());
+}
+
+#[test]
+fn a_follower_with_old_files_reads_nothing_from_a_closed_ledger() {
+    let (mut world, leader) = at_work(2, 3);
+    let follower = 1 - leader;
+    let read = |world: &mut World, op| {
+        let ids = Some(vec!["late".to_owned()]);
+        world.agents[follower].reports.clear();
+        world.request(follower, Event::ReadRecords { op, ids });
+        world.until("a read", |world| !world.agents[follower].reports.is_empty());
+        match world.agents[follower].reports.remove(0) {
+            Action::ReportRead { result, .. } => result.map(|records| records.len()).ok(),
+            other => panic!("{other:?}"),
+        }
+    };
+    assert_eq!(read(&mut world, 100), Some(0));
+    world.edit(leader, &[(1, 3), (2, 3)]);
+    assert_eq!(world.leads_in(2), leader);
+    assert_eq!(world.claim(leader, "late"), Ok(()));
+    assert_eq!(read(&mut world, 101), None);
+    world.edit(follower, &[(2, 3)]);
+    assert_eq!(read(&mut world, 102), Some(1));
 }

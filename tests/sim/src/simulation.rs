@@ -795,10 +795,7 @@ impl Simulation {
             );
         }
         match request {
-            Request::Seed { .. } if reply.accepted => {
-                server.intact = true;
-                self.masters.begun = self.masters.begun.max(self.set_of(node).0);
-            }
+            Request::Seed { .. } if reply.accepted => server.intact = true,
             Request::Grant { token, ttl, .. } | Request::Renew { token, ttl, .. }
                 if reply.accepted =>
             {

@@ -75,6 +75,7 @@ const CONTROLS: &[(Rule, u64, Option<u64>, &[Invariant])] = &[
     (Rule::StopClaims, 2000, MOVES, &[ClaimsKnown]),
     (Rule::StopWhenClosed, 500, MOVES, SPLIT),
     (Rule::RefuseResults, 1000, MOVES, &[ResultsKnown]),
+    (Rule::IgnoreClosedReads, 500, MOVES, &[ClaimsKnown]),
     (Rule::NextMajority, 2000, MOVES, SPLIT),
     (Rule::ReadAfterNext, 500, MOVES, &[ResultsKnown]),
     (Rule::CarryToken, 500, MOVES, &[TokenOrder]),

@@ -314,12 +314,12 @@ impl Simulation {
             Some(OpenRequest::Engine(asked)) => return self.engine_read(id, &asked, found),
             _ => return broken(Invariant::Answered, format!("look {op} was never sent")),
         };
-        // An agent with old files may read a closed ledger.
-        let is_old = self.pods[id].election.current() < self.masters.begun;
+
         match found {
-            Ok(records) if before.losses == self.oracle.losses && !is_old => self
-                .oracle
-                .check_read(&ids, &records, before.recorded, &claims),
+            Ok(records) if before.losses == self.oracle.losses => {
+                self.oracle
+                    .check_read(&ids, &records, before.recorded, &claims)
+            }
             _ => Ok(()),
         }
     }

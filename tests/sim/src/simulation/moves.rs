@@ -47,8 +47,7 @@ pub(crate) struct Masters {
     version: u64,
     /// The set in which an agent led last.
     pub(crate) led: Epoch,
-    /// The newest set that has got data.
-    pub(crate) begun: Epoch,
+
     edits: u32,
     /// Number of host names so far.
     hosts: u32,
@@ -82,7 +81,7 @@ impl Masters {
             },
             version: 0,
             led: 0,
-            begun: 0,
+
             edits: 0,
             hosts: 0,
             behind: None,
