@@ -18,9 +18,11 @@ use crate::app::AppClient;
 use crate::app::signing::SigningKeys;
 use crate::config::files::LoadedConfig;
 use crate::config::reload::{self, ConfigPaths, ConfigState};
+use crate::connection_tests::test_connections;
 use crate::election::{Elector, MasterSets, Pod, Role, Timing};
 use crate::former::{self, ControlPort};
 use crate::history::{HistoryLog, keep_history};
+use crate::keyspaces::Marker;
 use crate::leader::engine::Engine;
 use crate::lifecycle::drain::DrainSocket;
 use crate::lifecycle::drain_file::DrainFile;
@@ -34,6 +36,7 @@ use crate::native_schedules::guard::heartbeat::send_heartbeats;
 use crate::native_schedules::{guard, takeover};
 use crate::notifications::Notifier;
 use crate::recovery;
+use crate::redis::role_connections::RoleConnections;
 use crate::runner::serve_leader;
 use crate::server::{self, ListenError};
 use crate::state::{AgentState, Identity};
@@ -52,6 +55,8 @@ pub struct Options {
     pub signing_key_file: Option<PathBuf>,
     /// Folder of the passwords that the app and the agent share. It may be missing.
     pub secrets_dir: PathBuf,
+    /// Folder with the Redis settings of the app. Without it, the agent uses those in `config_dir`.
+    pub boot_dir: Option<PathBuf>,
     /// Folder with the addresses and keys of the receivers of messages. `None`: no message is sent.
     pub notify_dir: Option<PathBuf>,
     /// Folder of the drain file and of the drain socket. `None`: both are unavailable.
@@ -156,6 +161,7 @@ impl Agent {
             dir: options.config_dir,
             signing_key: options.signing_key_file,
             secrets: options.secrets_dir,
+            boot: options.boot_dir,
         };
         let environment = shared.identity.environment.clone();
         let files = reload::watch_files(paths, environment, config, signing, end.clone());
@@ -258,6 +264,10 @@ impl SideWork<'_> {
             roles: roles.clone(),
             removed: metrics.native_removed.clone(),
         });
+        self.duty(Marker {
+            pod: shared.identity.pod.clone(),
+            connections: RoleConnections::default(),
+        });
         self.duty(QueueWatch(roles.clone()));
         self.duty(LoadWatch::new(shared.duties.clone()));
         if let Some(dir) = notify_dir {
@@ -276,6 +286,9 @@ impl SideWork<'_> {
         let history =
             async move { Box::pin(keep_history(&own.history, &own.leadership(), stop)).await };
         tasks.spawn("history", history);
+        let tests = test_connections(shared.config.clone(), shared.connection_tests.clone());
+        let tests = end.clone().run_until_cancelled_owned(Box::pin(tests));
+        tasks.spawn("connection tests", async { _ = tests.await });
         tasks.spawn("traces", export_spans(shared.clone(), end.clone()));
         tasks.spawn("heartbeat", send_heartbeats(shared.clone(), end.clone()));
         tasks.spawn("moves", moves::carry_out_moves(shared.clone(), end.clone()));

@@ -246,11 +246,7 @@ impl HistoryLog {
         refusals.map(problem).chain(shortened).collect()
     }
 
-    async fn lists<'a>(
-        &self,
-        loaded: &'a LoadedConfig,
-        master: &Server,
-    ) -> Result<Lists<'a>, NodeError> {
+    async fn lists(&self, loaded: &LoadedConfig, master: &Server) -> Result<Lists, NodeError> {
         let connection = self.connections.connection(&master.address(), master).await;
         match &connection {
             Err(error) if error.kind == ErrorKind::Timeout => self
@@ -260,20 +256,21 @@ impl HistoryLog {
                 .insert(master.address(), Instant::now()),
             _ => self.state.lock().silent.remove(&master.address()),
         };
+        let mut connection = connection?;
         Ok(Lists {
-            connection: connection?,
-            cluster: &loaded.file.cluster,
+            root: lists::root(&mut connection, &loaded.file).await?,
+            connection,
             limits: loaded.file.history,
             memory: Memory::Unknown,
         })
     }
 
     /// Returns the lists of a master for writing.
-    async fn measured_lists<'a>(
+    async fn measured_lists(
         &self,
-        loaded: &'a LoadedConfig,
+        loaded: &LoadedConfig,
         master: &Server,
-    ) -> Result<Lists<'a>, NodeError> {
+    ) -> Result<Lists, NodeError> {
         let mut lists = self.lists(loaded, master).await?;
         lists.memory = lists.measure().await?;
         let mut state = self.state.lock();

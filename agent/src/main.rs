@@ -61,6 +61,9 @@ struct Run {
     /// Folder of the passwords that the app and the agent share. The agent watches it for changes
     #[arg(long, env = "CABLOY_SECRETS_DIR", default_value = SECRETS_DIR)]
     secrets_dir: PathBuf,
+    /// Folder with the Redis settings of the app. If it exists, jobs and broadcasts go to the servers in it
+    #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_crds::names::BOOT_DIR)]
+    boot_dir: PathBuf,
     /// Folder with the files RECEIVER.url and RECEIVER.secret of notifications
     #[arg(long, env = "CABLOY_NOTIFY_DIR", default_value = NOTIFY_DIR)]
     notify_dir: PathBuf,
@@ -140,6 +143,7 @@ impl Run {
             config_dir,
             signing_key_file,
             secrets_dir,
+            boot_dir,
             notify_dir,
             state_dir,
             listen,
@@ -190,6 +194,7 @@ impl Run {
             config_dir,
             signing_key_file,
             secrets_dir,
+            boot_dir: Some(boot_dir),
             notify_dir: Some(notify_dir),
             state_dir,
             listen,

@@ -6,7 +6,7 @@
 //!
 //! * [`jobs`] moves jobs of `BullMQ`, which [`queues`] finds. [`keys`] copies keys, and [`pieces`] big ones. [`messages`]
 //!   relays messages between the servers.
-//! * [`checks`] examines the servers before a move, and [`audit`] the old one after it.
+//! * [`owner`] and [`checks`] examine the servers before a move, and [`audit`] the old one after it.
 //! * [`lease`] shares the progress with other agents. [`server`] sends commands to one of the servers.
 
 mod audit;
@@ -15,6 +15,7 @@ mod jobs;
 mod keys;
 mod lease;
 mod messages;
+mod owner;
 mod pieces;
 mod queues;
 mod server;
@@ -95,6 +96,8 @@ struct Mover {
     pace: (Instant, u64),
     /// Whether the last search found something on the old server, and nothing has moved since.
     has_findings: bool,
+    /// Start of the search for other workers, in milliseconds by the clock of the old server.
+    watched_since: Option<u64>,
 }
 
 impl Mover {
@@ -112,6 +115,7 @@ impl Mover {
             details: MoveDetails::default(),
             pace: (Instant::now(), 0),
             has_findings: false,
+            watched_since: None,
         }
     }
 
@@ -183,7 +187,7 @@ impl Mover {
                     self.show();
                 }
                 // The agent keeps the lease. One of an earlier release would move the jobs without a check.
-                Err(error @ Error::Waits(_)) => self.fail(&error),
+                Err(error @ (Error::Waits(_) | Error::NotOurs(_))) => self.fail(&error),
                 Err(error) => return Err(error),
             }
             self.pause(began.elapsed()).await?;
@@ -216,6 +220,16 @@ impl Mover {
         Err(Error::Waits(format!(
             "{from} has {what}: {keys}; copy them yourself if you need them, and delete them there"
         )))
+    }
+
+    /// Removes the mark of the new server after the last round. That of a single server stays, because another agent
+    /// may be about to read it.
+    async fn without_mark(&self, to: &OpenServer, round: Round) -> Result<Round, Error> {
+        if round == Round::Done {
+            to.query::<()>(&server::command("UNLINK", self.key("mark")))
+                .await?;
+        }
+        Ok(round)
     }
 
     /// Replaces a refusal by the missing permissions, unless it names one already, such as `+lpush`. In a script, Redis
@@ -268,6 +282,7 @@ impl Mover {
     }
 
     fn fail(&mut self, error: &Error) {
+        self.details.needs_confirmation = matches!(error, Error::NotOurs(_));
         let error = error.to_string();
         if self.progress.error.as_ref() != Some(&error) {
             let RoleMove { role, id, .. } = &self.wanted;

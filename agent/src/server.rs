@@ -12,6 +12,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
 use cabloy_crds::agent_status::AgentStatus;
+use cabloy_crds::problem::ProblemKind;
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -83,9 +84,14 @@ async fn readyz(State(shared): State<Arc<AgentState>>) -> Response {
 
 /// Returns the reasons why a pod is not ready, one per line.
 fn not_ready(status: &AgentStatus) -> String {
+    let tests = status
+        .more_problems
+        .iter()
+        .filter(|problem| problem.reason == ProblemKind::RedisTestFailed);
     let problems = status
         .problems
         .iter()
+        .chain(tests)
         .map(|it| format!("{}: {}\n", it.reason, it.message));
     let startups = status
         .startups

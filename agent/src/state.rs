@@ -9,7 +9,7 @@ mod step_down;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use cabloy_crds::agent_status::{AppStatus, AwaitedPod, Problem, StartupStatus};
+use cabloy_crds::agent_status::{AppStatus, AwaitedPod, ConnectionTest, Problem, StartupStatus};
 use cabloy_crds::history::Row;
 use cabloy_crds::role_move::{RoleMove, RoleMoveProgress};
 use cabloy_crds::task_id::TaskId;
@@ -78,6 +78,8 @@ pub struct AgentState {
     pub startup_runs: watch::Sender<BTreeMap<String, Run>>,
     /// IDs of the finished startup tasks of the pod's revision.
     pub finished_startups: watch::Sender<BTreeSet<String>>,
+    /// Results for unproved connections, by their ids.
+    pub connection_tests: watch::Sender<BTreeMap<String, ConnectionTest>>,
     /// Elector. `None` until the configuration names masters.
     pub elector: watch::Sender<Option<Elector>>,
     /// Connections to the Redis servers of the app's roles.
@@ -153,6 +155,7 @@ impl AgentState {
             startup_runs: watch::Sender::default(),
             finished_startups: watch::Sender::default(),
             elector: watch::Sender::default(),
+            connection_tests: watch::Sender::default(),
             roles: Arc::default(),
             connections: Arc::default(),
             app_limit: CallLimit::default(),
@@ -354,7 +357,7 @@ impl AgentState {
         self.board.lock().moves.remove(&move_key(hidden));
     }
 
-    /// Returns the answer of `/readyz`: whether the gate is open. It never depends on Redis or on the leader.
+    /// Returns the answer of `/readyz`: whether the gate is open. An open gate never depends on Redis or on the leader.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         *self.gate.borrow()

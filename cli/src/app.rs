@@ -11,7 +11,9 @@ use cabloy_crds::{
     former,
     judge::{Health, is_judged},
     problem::{ConditionType, ProblemKind},
+    redis_edit::EditStep,
     resource::{NativeSchedulesStatus, RequestStatus, RoleMoveStatus, RoleStatus, StartupStatus},
+    texts::Texts,
 };
 use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, validate};
 use jiff::{SignedDuration, Timestamp};
@@ -49,6 +51,8 @@ pub struct App {
     pub startups: Vec<StartupStatus>,
     pub pods: Vec<Pod>,
     pub roles: Vec<RoleStatus>,
+    /// Step of an edit of Redis that is under way.
+    pub redis_edit: Option<EditStep>,
     /// Open moves of data to other Redis servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<RoleMoveStatus>,
@@ -113,6 +117,16 @@ impl App {
     pub fn needs_attention(&self) -> bool {
         let mut schedules = self.schedules.iter();
         schedules.any(|it| it.judgement.needs_attention()) || !self.problems.is_empty()
+    }
+
+    /// Returns all steps of an edit of Redis, with the present one marked.
+    pub fn edit_steps(&self, texts: &Texts) -> Option<&'static str> {
+        self.redis_edit.map(|step| match step {
+            EditStep::Test => texts.edit_test,
+            EditStep::Switch => texts.edit_switch,
+            EditStep::Move => texts.edit_move,
+            EditStep::Verify => texts.edit_verify,
+        })
     }
 
     /// Returns the progress of the moves whose size is known.
@@ -267,6 +281,7 @@ pub fn app(
         removed_runs: leading.map_or_else(Vec::new, |(agent, _)| agent.removed_runs.clone()),
         pods,
         roles: status.roles.clone(),
+        redis_edit: status.redis_edit,
         moves: status.moves.clone(),
         masters: leading.map_or_else(Vec::new, |(_, election)| election.masters.clone()),
         native_schedules: status.native_schedules.clone(),
@@ -454,7 +469,13 @@ fn is_of_leader(kind: ProblemKind) -> bool {
 /// Returns whether a condition is False only because a deployment is under way.
 pub fn is_progress(reason: &str) -> bool {
     use ProblemKind::{MovingData, RollingOut, StartupPending, StartupRunning};
-    let kinds = [RollingOut, StartupPending, StartupRunning, MovingData];
+    let kinds = [
+        RollingOut,
+        StartupPending,
+        StartupRunning,
+        MovingData,
+        ProblemKind::TestingRedis,
+    ];
     kinds.iter().any(|kind| kind.as_str() == reason)
 }
 

@@ -2,6 +2,9 @@
 //!
 //! It runs the operator's own steps on this computer, and sends their writes as dry runs.
 
+mod moves;
+
+use std::collections::BTreeMap;
 use std::{fmt::Write as _, path::PathBuf};
 
 use anyhow::anyhow;
@@ -14,8 +17,8 @@ use cabloy_crds::{
 };
 use cabloy_operator::observe_once;
 use cabloy_plan::{
-    DEFAULT_GRACE_PERIOD, ObservedState, Prepared, ResolvedRole, Settings, StoredCluster,
-    ValidatedCluster, WorkloadPlan, WorkloadRef, build,
+    DEFAULT_GRACE_PERIOD, ObservedState, Prepared, Requests, ResolvedRole, Settings, StoredCluster,
+    ValidatedCluster, WorkloadPlan, WorkloadRef, build, test_edit,
 };
 use clap::{Args, ValueEnum};
 use jiff::{Timestamp, tz::TimeZone};
@@ -83,6 +86,11 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     if args.offline {
         let planned = accept(&manifest.cluster().map_err(refused)?)?;
         let found = ObservedState::default();
+        let requests = Requests {
+            annotations: &BTreeMap::new(),
+            accepted: &[],
+        };
+        let planned = test_edit(planned, requests, &found);
         let prepared = render(&planned, &found, &Settings::default())?;
         let mut rows = effects(None, &planned, now);
         rows.extend(warnings(&planned, &manifest));
@@ -123,7 +131,11 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
         .map_or_else(Vec::new, |live| edits(live, &resource));
     let before = live.and_then(|live| validated(&live, now).ok());
     rows.extend(effects(before.as_ref(), &planned, now));
+    let moved = moves::describe(&planned, &found, &prepared.moves).into_iter();
+    rows.extend(moved.map(|(role, text)| ["Moves".into(), role, text]));
     rows.extend(warnings(&planned, &manifest));
+    let hint = before.and_then(|before| moves::test_hint(&before, &planned));
+    rows.extend(hint.map(|hint| ["Hints".into(), "redis".into(), hint]));
     rows.extend(long_timeouts(&planned, &found));
     let (pods, error) = pods(&cluster, &found, &prepared).await;
     rows.extend(pods);

@@ -197,6 +197,9 @@ pub fn status(app: &App, zone: &TimeZone, command: &dyn Fn(&str) -> String) -> S
     {
         let _ = writeln!(text, "{}", app.message);
     }
+    if let Some(steps) = app.edit_steps(&cabloy_crds::texts::EN) {
+        let _ = writeln!(text, "{steps}");
+    }
     if let Some(why) = &app.summary_only {
         let _ = writeln!(text, "Details are missing: {why}");
     }

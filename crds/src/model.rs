@@ -7,6 +7,7 @@ pub mod names;
 pub mod object_names;
 pub mod problem;
 pub mod redis_client;
+pub mod redis_edit;
 pub mod request;
 pub mod retry;
 pub mod role_move;

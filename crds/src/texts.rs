@@ -195,6 +195,10 @@ texts! {
     time_units as [&'static str; 4]: ["s", "min", "h", "days"], ["秒", "分钟", "小时", "天"];
     duration_units as [&'static str; 5]: ["ms", "s", "m", "h", "d"], [" 毫秒", " 秒", " 分钟", " 小时", " 天"];
     every: "every ", "每 ";
+    edit_test: "Edit of Redis: [test] > switch > move > verify", "修改 Redis：[测试] > 切换 > 迁移 > 核对";
+    edit_switch: "Edit of Redis: test > [switch] > move > verify", "修改 Redis：测试 > [切换] > 迁移 > 核对";
+    edit_move: "Edit of Redis: test > switch > [move] > verify", "修改 Redis：测试 > 切换 > [迁移] > 核对";
+    edit_verify: "Edit of Redis: test > switch > move > [verify]", "修改 Redis：测试 > 切换 > 迁移 > [核对]";
     jobs_moved: "Role {0}: {1} of {2} jobs moved", "角色 {0}：已迁移 {1}/{2} 个作业";
     move_ends: ", done {0}", "，预计 {0}完成";
     ticks_wait: "{0} wait", "{0} 个排队中";
@@ -313,6 +317,11 @@ fn chinese_reason(reason: &str) -> &str {
         ProblemKind::PodsNotChecked => "未能预检新 Pod",
         ProblemKind::GracePeriodTooShort => "终止宽限期过短",
         ProblemKind::UpdateAvailable => "有新版 Agent",
+        ProblemKind::TestingRedis => "正在测试新的 Redis 设置",
+        ProblemKind::AwaitingRedis => "等待新的 Redis 服务器",
+        ProblemKind::RedisTestFailed => "新的 Redis 设置未通过测试",
+        ProblemKind::RedisNotChecked => "新的 Redis 设置未经测试",
+        ProblemKind::KeyspaceShared => "另一套安装在使用相同的键",
         ProblemKind::RollingOut => "正在滚动更新",
         ProblemKind::RolloutFailed => "滚动更新失败",
         ProblemKind::RolloutPending => "等待重启 Pod",

@@ -339,6 +339,11 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     if let Some(guard) = &mut status.guard {
         guard.last.truncate(1);
     }
+    let errors = status
+        .connection_tests
+        .values_mut()
+        .filter_map(|test| test.error.as_mut());
+    errors.for_each(|error| cut(&mut error.message));
     status.moves.truncate(MAX_ITEMS);
     for progress in &mut status.moves {
         let details = progress.details.iter_mut();

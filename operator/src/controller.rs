@@ -150,6 +150,8 @@ async fn reconcile_steps(
         Err(errors) => return refuse(&errors).await,
     };
 
+    let validated = block_in_place(|| cabloy_plan::test_edit(validated, requests, &found));
+
     // 3. build
     let prepared =
         match block_in_place(|| cabloy_plan::build(&validated, &found, &scope.shared.settings)) {

@@ -29,7 +29,7 @@ use serde_json::Value;
 pub use agent_resources::is_quota_used_up;
 pub use boot::BootConfig;
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
-pub use role_moves::{RoleMoves, progress};
+pub use role_moves::{RoleMoves, pods_on_old_server, progress};
 pub use roles::FLAT_KEYS;
 
 use cabloy_crds::object_names::{
@@ -160,12 +160,7 @@ pub fn build(
     let mut agent_files = None;
     let mut leader_file_hash = None;
     if let Some(agent) = &validated.agent {
-        let (file, leader_file) = texts(agent_file::agent_file(
-            validated,
-            agent,
-            found,
-            &moves.open,
-        )?)?;
+        let (file, leader_file) = texts(agent_file::agent_file(validated, agent, found, &moves)?)?;
         let total = file.len() + leader_file.len();
         if total > MAX_FILES {
             let (field, message) = size::largest_part(validated, total);

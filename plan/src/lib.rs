@@ -5,8 +5,10 @@
 //!
 //! 1. [`read_file`] and [`StoredCluster`] read the resource, with its limits and the rules of its schema.
 //! 2. [`validate`] checks the rest, and fills in defaults.
-//! 3. [`build`] renders `ConfigMaps` and injected fields.
+//! 3. [`test_edit`] keeps the old Redis settings until agents have tested the new ones.
+//! 4. [`build`] renders `ConfigMaps` and injected fields.
 
+mod boot_files;
 mod build;
 mod error;
 mod former;
@@ -17,6 +19,7 @@ mod observed;
 mod pod;
 mod read;
 mod receipts;
+mod redis_edit;
 mod releases;
 mod schema;
 mod validate;
@@ -24,7 +27,7 @@ mod workload;
 
 pub use build::{
     Blocked, BuildError, FLAT_KEYS, Prepared, RoleMoves, Settings, WorkloadNotice, WorkloadPlan,
-    build, build_requests, is_quota_used_up, labels, progress, refusal_hint,
+    build, build_requests, is_quota_used_up, labels, pods_on_old_server, progress, refusal_hint,
 };
 pub use error::{ValidationError, instead};
 pub use injected_fields::InjectedFields;
@@ -34,8 +37,9 @@ pub use observed::{ObservedRevision, ObservedState, PollResult};
 pub use pod::AgentPod;
 pub use read::{ReadError, StoredCluster, read_file};
 pub use receipts::settle_requests;
+pub use redis_edit::{edit_id, edit_step, test_edit};
 pub use releases::earlier_release;
 pub use validate::{
-    CheckedRequests, ClusterRef, Requests, ResolvedRole, ValidatedCluster, validate,
+    CheckedRequests, ClusterRef, RedisEdit, Requests, ResolvedRole, ValidatedCluster, validate,
 };
 pub use workload::{DEFAULT_GRACE_PERIOD, LiveWorkload, WorkloadRef, emptied_list};

@@ -5,12 +5,14 @@ use std::{
     sync::Arc,
 };
 
+use cabloy_crds::redis_edit::RoleConnection;
 use cabloy_crds::{agent_config::AgentFile, agent_status::AgentStatus};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 
 use crate::{
+    boot_files,
     pod::AgentPod,
     workload::{LiveWorkload, WorkloadRef},
 };
@@ -72,6 +74,30 @@ pub struct ObservedState {
 }
 
 impl ObservedState {
+    /// Returns the connections in each of these boot `ConfigMaps`.
+    pub(crate) fn connections<'a>(
+        &self,
+        boots: impl Iterator<Item = &'a str>,
+    ) -> BTreeMap<&'a str, Vec<RoleConnection>> {
+        let boots: BTreeSet<_> = boots.collect();
+        let read =
+            |boot: &'a str| Some((boot, boot_files::connections(self.config_maps.get(boot)?)));
+        boots.into_iter().filter_map(read).collect()
+    }
+
+    /// Returns the boot `ConfigMaps` that pods use or will use, and whether any of these pods has ever been ready.
+    pub(crate) fn used_boots(&self) -> BTreeMap<&str, bool> {
+        let pods = self.pods.iter().filter(|pod| !pod.is_lost);
+        let pods = pods.filter_map(|pod| Some((pod.boot_config_map.as_deref()?, pod.was_ready)));
+        let workloads = self.workloads.values().flatten();
+        let templates = workloads.filter_map(|live| Some((live.boot()?, false)));
+        let mut boots = BTreeMap::new();
+        for (boot, was_ready) in pods.chain(templates) {
+            *boots.entry(boot).or_default() |= was_ready;
+        }
+        boots
+    }
+
     /// Returns the workload, if it exists.
     #[must_use]
     pub fn live(&self, reference: &WorkloadRef) -> Option<&LiveWorkload> {

@@ -18,6 +18,9 @@ use kube_core::ResourceExt as _;
 /// Delay after which a pod that has not terminated in time counts as lost.
 const LOST_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
+/// Maximum time in which kubelet removes a pod after its grace period.
+const KILL: SignedDuration = SignedDuration::from_secs(10);
+
 /// Maximum time in which kubelet writes the first status of a pod. No container becomes ready so soon.
 const START: SignedDuration = SignedDuration::from_secs(1);
 
@@ -37,6 +40,10 @@ pub struct AgentPod {
     pub ip: Option<IpAddr>,
     /// Whether the pod is assigned to a Kubernetes node.
     pub scheduled: bool,
+    /// Name of that Kubernetes node.
+    pub node: String,
+    /// Whether the termination grace period of the pod is over.
+    pub is_overdue: bool,
     /// Whether the pod is terminating.
     pub terminating: bool,
     /// Whether the pod should have terminated long ago. Its Kubernetes node is probably lost.
@@ -105,6 +112,14 @@ impl AgentPod {
                 .and_then(|status| status.pod_ip.as_ref())
                 .and_then(|ip| ip.parse().ok()),
             scheduled: spec.is_some_and(|spec| spec.node_name.is_some()),
+            node: spec
+                .and_then(|spec| spec.node_name.clone())
+                .unwrap_or_default(),
+            is_overdue: pod
+                .metadata
+                .deletion_timestamp
+                .as_ref()
+                .is_some_and(|end| now.duration_since(end.0) > KILL),
             terminating: pod.metadata.deletion_timestamp.is_some(),
             is_lost: pod.metadata.deletion_timestamp.as_ref().is_some_and(|at| {
                 // The time includes the termination grace period.

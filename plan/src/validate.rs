@@ -28,6 +28,7 @@ use cabloy_crds::{
     agent_config,
     duration::Duration,
     names::AGENT_PORT,
+    redis_edit::{Blocks, RedisState, RoleConnection, Unproved},
     request_path,
     resource::{
         Agent, AgentUpdate, App, CabloyClusterSpec, DeletionPolicy, Framework, OnRedisChange,
@@ -103,6 +104,40 @@ pub struct AgentSettings {
     pub tracing: Option<agent_config::Tracing>,
 }
 
+/// State of the test of Redis settings.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RedisEdit {
+    /// What the operator remembers.
+    pub state: RedisState,
+    /// Connections that no pod has used yet.
+    pub unproved: Vec<Unproved>,
+    /// Whether an annotation skips the test of these settings.
+    pub is_skipped: bool,
+    /// Masters of role `redlock` that an edit names while it is held.
+    pub held_masters: Vec<String>,
+}
+
+impl RedisEdit {
+    /// Returns whether the workloads keep the settings before the edit.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        self.unproved
+            .iter()
+            .any(|entry| entry.blocks == Blocks::Edit)
+    }
+
+    /// Returns whether the edit waits for the first results, which take a moment.
+    #[must_use]
+    pub fn is_pending(&self) -> bool {
+        self.is_held()
+            && self
+                .state
+                .test
+                .as_ref()
+                .is_some_and(|test| test.failure.is_none())
+    }
+}
+
 /// Valid resource with all defaults.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValidatedCluster {
@@ -154,6 +189,8 @@ pub struct ValidatedCluster {
     pub warnings: Vec<String>,
     /// Requests in the annotations. `schedules` has all of them, also those that have ended.
     pub requests: CheckedRequests,
+    /// Result of [`crate::test_edit`].
+    pub redis_edit: RedisEdit,
 }
 
 impl ValidatedCluster {
@@ -164,6 +201,31 @@ impl ValidatedCluster {
         let written = self.spec.schedules.iter();
         let each = written.flat_map(|it| std::iter::repeat_n(it, it.names().len()));
         each.zip(&self.schedules)
+    }
+
+    /// Returns the keyspaces of the app, as far as the resource names them.
+    pub(crate) fn keyspaces(&self) -> Vec<agent_config::Keyspace> {
+        let cluster = format!("{}/{}", self.identity.namespace, self.identity.name);
+        role_data::keyspaces(&self.spec, &self.app.name, &self.roles, &cluster)
+    }
+
+    /// Returns the connections of all roles.
+    pub(crate) fn connections(&self) -> Vec<RoleConnection> {
+        self.roles
+            .iter()
+            .flat_map(ResolvedRole::connections)
+            .collect()
+    }
+
+    /// Returns what to do about a missing file of a Redis Secret.
+    #[must_use]
+    pub fn secret_advice(&self, path: &str) -> Option<String> {
+        let mut secrets = self.roles.iter().flat_map(|role| &role.secrets);
+        let key = &secrets.find(|secret| secret.path() == path)?.key;
+        Some(format!(
+            "create Secret {} with a value for key {}, or correct its name",
+            key.name, key.key
+        ))
     }
 
     /// Returns the role called `name`.
@@ -229,7 +291,7 @@ fn resolve(
     let roles = roles::resolve(app, redis, former, &mut refusals, &mut warnings);
     warnings.extend(former.hints.iter().cloned());
 
-    let role_data = role_data::resolve(app, app_name, redis, &roles, &mut refusals);
+    let role_data = role_data::resolve(spec, app_name, &roles, &mut refusals);
     let guard = guard::resolve(
         app,
         app_name,
@@ -298,6 +360,7 @@ fn resolve(
         needs_leader,
         warnings,
         requests: CheckedRequests::default(),
+        redis_edit: RedisEdit::default(),
     })
 }
 

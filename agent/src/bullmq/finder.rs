@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use redis::{AsyncCommands as _, RedisResult};
 
-use super::scan::Scan;
+use super::scan::{Scan, escape};
 use crate::redis::dial::Connection;
 
 /// Maximum number of steps in one poll. Each reads 1,000 keys, and takes Redis about a millisecond.
@@ -36,15 +36,10 @@ impl QueueFinder {
     /// Searches for all queues with this prefix.
     #[must_use]
     pub fn of_all(prefix: &str, limit: Option<usize>) -> Self {
-        let mut pattern = String::new();
-        for char in prefix.chars() {
-            pattern.extend("*?[]\\".contains(char).then_some('\\'));
-            pattern.push(char);
-        }
         // Each added job raises `id`. `BullMQ` 2 writes `meta` only for a `Queue` object.
         Self {
             root: format!("{prefix}:"),
-            pattern: pattern + ":*:[im][de]*",
+            pattern: escape(prefix) + ":*:[im][de]*",
             signs: &[":id", ":meta"],
             limit,
             ..Self::default()

@@ -47,3 +47,15 @@ impl Scan {
         Ok((keys, next == 0))
     }
 }
+
+/// Escapes the special characters of Redis patterns.
+pub(crate) fn escape(text: &str) -> String {
+    let escaped = |char| {
+        "*?[]\\"
+            .contains(char)
+            .then_some('\\')
+            .into_iter()
+            .chain([char])
+    };
+    text.chars().flat_map(escaped).collect()
+}

@@ -1,6 +1,7 @@
 //! Reads and checks the configuration files. An unusable part is left out and reported.
 
 mod address;
+mod boot;
 mod check;
 mod master_sets;
 mod parts;
@@ -17,11 +18,12 @@ use cabloy_crds::agent_status::Problem;
 use cabloy_crds::names::{AGENT_FILE, REDLOCK_ROLE, role_file};
 use cabloy_crds::problem::ProblemKind;
 
+pub use self::boot::AppRedis;
 use self::master_sets::{check_masters, master_sets};
 pub(super) use self::parts::LastParts;
 use self::parts::Parts;
 use self::server::role_server;
-pub(crate) use self::server::{ignored_database, read_server};
+pub(crate) use self::server::{ignored_database, read_server, without_secrets};
 pub use self::texts::watched_folders;
 use self::texts::{ConfigTexts, read_texts};
 use crate::masters::MasterSets;
@@ -39,8 +41,10 @@ pub struct LoadedConfig {
     pub servers: BTreeMap<String, Server>,
     /// Addresses of every role's servers, as `host:port/db`.
     pub roles: BTreeMap<String, Vec<String>>,
-    /// Clients of every role. Their secrets may be missing.
+    /// Clients of every role, as the app in this pod has them. Their secrets may be missing.
     pub clients: RoleClients,
+    /// Redis settings with which the app has started.
+    pub app_redis: Arc<AppRedis>,
     /// Hash of these files. See [`cabloy_crds::agent_status::ConfigStatus::hash`].
     pub hash: String,
     /// Hash of these files and their secrets. Never shown.
@@ -89,6 +93,7 @@ impl LoadedConfig {
             servers: BTreeMap::new(),
             roles: BTreeMap::new(),
             clients: BTreeMap::new(),
+            app_redis: Arc::default(),
             hash: String::new(),
             fingerprint: 0,
             problems: Vec::new(),
@@ -138,16 +143,17 @@ fn secret_files<'a>(
 /// # Errors
 /// Returns all problems of the files if nothing of them can run.
 pub fn load(dir: &Path) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
-    load_again(dir, &mut LastParts::default())
+    load_again(dir, Arc::default(), &mut LastParts::default())
 }
 
 /// Works like [`load`], but parses the files only if they differ from those of the last call.
 pub(super) fn load_again(
     dir: &Path,
+    app_redis: Arc<AppRedis>,
     last: &mut LastParts,
 ) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
     let texts = read_texts(dir)?;
-    load_texts(&texts, last).map_err(|mut invalid| {
+    load_texts(&texts, app_redis, last).map_err(|mut invalid| {
         if invalid.problems.iter().any(is_of_agent_file) {
             invalid.problems.extend(parts::blocked_gate(&texts.agent));
         }
@@ -174,6 +180,7 @@ fn used_roles(file: &AgentFile) -> BTreeSet<&str> {
 
 fn load_texts(
     texts: &ConfigTexts,
+    app_redis: Arc<AppRedis>,
     last: &mut LastParts,
 ) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
     let ConfigTexts {
@@ -196,8 +203,16 @@ fn load_texts(
     }
     let role_name = role_file(REDLOCK_ROLE);
     let of_role = roles.get(REDLOCK_ROLE).cloned().unwrap_or_default();
-    let sets = master_sets(&file, of_role, &role_name);
-    let used = used_roles(&file);
+    let mut sets = master_sets(&file, of_role, &role_name);
+    let (used, addresses) = (used_roles(&file), addresses(&roles));
+    app_redis.apply_to(
+        &mut roles,
+        &Vec::from_iter(used.clone()),
+        file.app.framework,
+    );
+    for set in &mut sets {
+        app_redis.keep_logins(&mut set.clients);
+    }
     let of_targets = used.iter().filter_map(|role| roles.get(*role)).flatten();
     let voters = sets.iter().flat_map(|set| &set.clients);
     let secrets: BTreeSet<_> = secret_files(voters.chain(of_targets)).collect();
@@ -243,11 +258,7 @@ fn load_texts(
     let secrets_of_servers: Vec<_> = with_secrets.map(|it| it.secrets().to_be_bytes()).collect();
     parts.extend(secrets_of_servers.iter().map(<[u8; 16]>::as_slice));
     let fingerprint = digest::number(&parts);
-    let address = |client: &RedisClient| format!("{}/{}", client.endpoint, client.db);
-    let addresses = roles
-        .iter()
-        .map(|(role, clients)| (role.clone(), clients.iter().map(address).collect()))
-        .collect();
+
     Ok((
         LoadedConfig {
             file,
@@ -255,12 +266,25 @@ fn load_texts(
             servers,
             roles: addresses,
             clients: roles,
+            app_redis,
             hash,
             fingerprint,
             problems,
         },
         secrets,
     ))
+}
+
+fn addresses(roles: &RoleClients) -> BTreeMap<String, Vec<String>> {
+    roles
+        .iter()
+        .map(|(role, clients)| {
+            (
+                role.clone(),
+                clients.iter().map(RedisClient::server).collect(),
+            )
+        })
+        .collect()
 }
 
 /// Returns the Redis servers of each role.

@@ -112,6 +112,8 @@ pub struct ConfigPaths {
     pub signing_key: Option<PathBuf>,
     /// Folder of the passwords that the app and the agent share. It may be missing.
     pub secrets: PathBuf,
+    /// Folder with the Redis settings of the app. It may be missing.
+    pub boot: Option<PathBuf>,
 }
 
 impl ConfigPaths {
@@ -202,6 +204,13 @@ pub async fn watch_files(
     let mut folders = FolderWatcher::new();
     let (mut secrets, last) = (Vec::new(), Arc::default());
     let mut revision = PodRevision::new(&pod);
+    let app_redis = Arc::new(
+        paths
+            .boot
+            .as_deref()
+            .and_then(files::AppRedis::read)
+            .unwrap_or_default(),
+    );
     loop {
         // Watch the folders before reading the files. Otherwise a change in between would be missed.
         let link = paths.secrets_link();
@@ -209,7 +218,8 @@ pub async fn watch_files(
             &paths.dir,
             secrets.iter().chain(&paths.signing_key).chain([&link]),
         ));
-        let (read, keys, secrets_at) = read(paths.clone(), Arc::clone(&last)).await;
+        let (read, keys, secrets_at) =
+            read(paths.clone(), Arc::clone(&app_redis), Arc::clone(&last)).await;
         let named = match &read {
             Ok((_, named)) => named,
             Err(invalid) => &invalid.secrets,
@@ -245,6 +255,7 @@ pub async fn watch_files(
 /// Reads the files on a separate thread, because a file system can be slow.
 async fn read(
     paths: ConfigPaths,
+    app_redis: Arc<files::AppRedis>,
     last: Arc<Mutex<LastParts>>,
 ) -> (
     Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig>,
@@ -258,7 +269,7 @@ async fn read(
             .map(SigningKeys::read)
             .unwrap_or_default();
         (
-            files::load_again(&paths.dir, &mut last.lock()),
+            files::load_again(&paths.dir, app_redis, &mut last.lock()),
             keys,
             created_at(&paths.secrets_link()),
         )

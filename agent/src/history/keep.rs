@@ -39,7 +39,7 @@ pub(crate) async fn keep_history(
         flush(log, leadership, &mut failed).await;
     };
     let repair = async {
-        end.run_until_cancelled(repair::keep_complete(log, leadership))
+        end.run_until_cancelled(Box::pin(repair::keep_complete(log, leadership)))
             .await;
         sleep(FLUSH_TIMEOUT).await;
     };

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, LazyLock};
 
-use cabloy_crds::agent_config::RunHistory;
+use cabloy_crds::agent_config::{AgentFile, Installation, RunHistory};
 use cabloy_crds::history::Row;
 use cabloy_crds::names::KEY_PREFIX;
 use cabloy_crds::task_id::TaskId;
@@ -17,6 +17,11 @@ use crate::redis::dial::Connection;
 use crate::redis::error::NodeError;
 
 static WRITE: LazyLock<Script> = LazyLock::new(|| Script::new(include_str!("write.lua")));
+
+static OWNER: LazyLock<Script> = LazyLock::new(|| Script::new(include_str!("owner.lua")));
+
+/// Timeout after which a new installation with the same name continues the history, in milliseconds.
+const OWNER_TIMEOUT_MS: u64 = 60_000;
 
 /// Maximum number of lists in one call. A long script blocks all other clients.
 const MAX_LISTS_PER_CALL: usize = 100;
@@ -47,15 +52,38 @@ pub(super) fn push(
     list.drain(..list.len().saturating_sub(limit as usize));
 }
 
+/// Returns the start of the keys of this installation's history on a server.
+pub(super) async fn root(
+    connection: &mut Connection,
+    file: &AgentFile,
+) -> Result<String, NodeError> {
+    let key = |name: &str| format!("{KEY_PREFIX}{{{}}}:{name}", file.cluster);
+    let Some(Installation { id, .. }) = &file.installation else {
+        return Ok(key("history"));
+    };
+    let mut call = OWNER.key(key("owner"));
+    call.key(key(&format!("guest:{id}")))
+        .arg(id)
+        .arg(OWNER_TIMEOUT_MS)
+        .arg(ABANDONED_MS);
+    Ok(if call.invoke_async(connection).await? {
+        key("history")
+    } else {
+        key(&format!("guest:{id}:history"))
+    })
+}
+
 /// Lists of one app on one Redis server.
-pub(super) struct Lists<'a> {
+pub(super) struct Lists {
     pub connection: Connection,
-    pub cluster: &'a str,
+    /// Start of all keys. As a key, it names the set of masters whose history the server has. It has no epoch, so a
+    /// master that stays in the next set keeps its lists.
+    pub root: String,
     pub limits: RunHistory,
     pub memory: Memory,
 }
 
-impl Lists<'_> {
+impl Lists {
     pub(super) fn retention(&self) -> Retention {
         Retention::new(self.limits, self.memory)
     }
@@ -94,26 +122,20 @@ impl Lists<'_> {
         }
     }
 
-    /// Returns the key that names the set of masters whose history the server has. The keys of lists begin with it.
-    /// They have no epoch, so a master that stays in the next set keeps them.
-    fn mark_key(&self) -> String {
-        format!("{KEY_PREFIX}{{{}}}:history", self.cluster)
-    }
-
     fn key(&self, name: &str, of_failures: bool) -> String {
         let list = if of_failures { "failures" } else { "runs" };
-        format!("{}:{name}:{list}", self.mark_key())
+        format!("{}:{name}:{list}", self.root)
     }
 
     /// Returns whether the server has received the history for this set of masters, and has not lost its data since.
     pub(super) async fn is_marked(&mut self, epoch: Epoch) -> Result<bool, NodeError> {
-        let mark: Option<String> = self.connection.get(self.mark_key()).await?;
+        let mark: Option<String> = self.connection.get(&self.root).await?;
         Ok(mark == Some(epoch.to_string()))
     }
 
     pub(super) async fn mark(&mut self, epoch: Epoch) -> Result<(), NodeError> {
         let mut set = redis::cmd("SET");
-        set.arg(self.mark_key())
+        set.arg(&self.root)
             .arg(epoch)
             .arg("PX")
             .arg(self.retention().max_age_ms);
@@ -168,7 +190,7 @@ impl Lists<'_> {
         names: &[Arc<str>],
         now: Timestamp,
     ) -> Result<(), NodeError> {
-        let (index, retention) = (format!("{}:names", self.mark_key()), self.retention());
+        let (index, retention) = (format!("{}:names", self.root), self.retention());
         self.trim_to(names, retention, now).await?;
         for name in self.former_names(names).await? {
             let schedule = TaskId::parse(&name).whole();
@@ -184,7 +206,7 @@ impl Lists<'_> {
         }
         let mut update = redis::pipe();
         if retention.max_rows == 0 {
-            update.del(&[index, self.mark_key()]);
+            update.del(&[index, self.root.clone()]);
         } else {
             for name in names {
                 update.hset(&index, &**name, "");
@@ -199,7 +221,7 @@ impl Lists<'_> {
         &mut self,
         present: &[Arc<str>],
     ) -> Result<Vec<Arc<str>>, NodeError> {
-        let index = format!("{}:names", self.mark_key());
+        let index = format!("{}:names", self.root);
         let known: BTreeMap<String, String> = self.connection.hgetall(index).await?;
         let known = known.into_keys().map(Arc::from);
         Ok(known.filter(|name| !present.contains(name)).collect())

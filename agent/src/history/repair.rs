@@ -128,8 +128,8 @@ async fn repair(
 async fn copy(
     leadership: &Leadership,
     names: &[Arc<str>],
-    copies: &mut Vec<Lists<'_>>,
-    lists: &mut Lists<'_>,
+    copies: &mut Vec<Lists>,
+    lists: &mut Lists,
 ) -> Result<bool, NodeError> {
     let mut has_written = false;
     for name in names {

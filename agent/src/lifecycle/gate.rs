@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use crate::calls;
 use crate::config::files::{LoadedConfig, is_of_agent_file};
 use crate::config::reload::ConfigState;
+use crate::connection_tests::awaits_proof;
 use crate::state::{AgentState, Identity};
 use crate::targets::dispatch;
 use cabloy_engine::runs::{Outcome, elapsed};
@@ -48,6 +49,7 @@ pub async fn watch_gate(
     let mut app = shared.app.clone();
     let mut done = shared.finished_startups.subscribe();
     let mut elector = shared.elector.subscribe();
+    let mut tests = shared.connection_tests.subscribe();
     let mut runs = shared.startup_runs.subscribe();
     let Identity {
         uid,
@@ -77,7 +79,9 @@ pub async fn watch_gate(
             gate.open();
         }
         let healthy = app.borrow_and_update().healthy;
-        if let Some(loaded) = loaded {
+        if let Some(loaded) =
+            loaded.filter(|loaded| gate.is_open() || !awaits_proof(loaded, &tests.borrow()))
+        {
             for start in gate.step(&loaded.file, healthy, shared.time()) {
                 call(&shared, Arc::clone(&loaded), start, &mut calls);
             }
@@ -104,6 +108,7 @@ pub async fn watch_gate(
             Ok(()) = config.changed() => {}
             Ok(()) = app.changed() => {}
             Ok(()) = done.changed() => {}
+            Ok(()) = tests.changed() => {}
             Ok(()) = elector.changed() => {}
             Ok(()) = runs.changed() => runs.mark_changed(),
             Some(Ok((id, nonce, outcome))) = calls.join_next() => {

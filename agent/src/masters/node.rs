@@ -181,6 +181,7 @@ impl Node {
         servers: &Servers,
         events: &mpsc::UnboundedSender<Event>,
     ) -> Self {
+        let keys = keys.in_database(master.db);
         let health = Arc::new(Mutex::new(Health::default()));
         let (sender, master) = watch::channel(master);
         let sender = Arc::new(sender);
@@ -552,10 +553,15 @@ impl WakeSubscriber {
     /// Handles messages until the connection breaks or must be replaced.
     async fn listen(&mut self, pubsub: PubSub) {
         let mut messages = pubsub.into_on_message();
+        let (own, mut is_foreign) = (self.master.borrow().db.to_string(), false);
         loop {
             tokio::select! {
                 message = messages.next() => match message {
-                    Some(message) => self.handle_message(message.get_payload_bytes()),
+                    Some(message) => match message.get_payload_bytes().strip_prefix(b"db ") {
+                        Some(db) => is_foreign = db != own.as_bytes(),
+                        None if is_foreign => is_foreign = false,
+                        None => self.handle_message(message.get_payload_bytes()),
+                    },
                     None => return,
                 },
                 changed = self.master.changed() => if changed.is_ok() { return },

@@ -54,6 +54,8 @@ pub struct Keys {
     records: String,
     /// Channel of [`NodeMessage`](cabloy_redlock::message::NodeMessage)s.
     pub wake: String,
+    /// First argument of each script: the channel, and the database if messages name it.
+    sender: String,
 }
 
 impl Keys {
@@ -72,6 +74,16 @@ impl Keys {
             node: key("node"),
             records: key("records"),
             wake: key("wake"),
+            sender: key("wake"),
+        }
+    }
+
+    /// Returns the keys for a master whose messages name its database.
+    #[must_use]
+    pub fn in_database(&self, db: u32) -> Self {
+        Self {
+            sender: format!("{} {db}", self.wake),
+            ..self.clone()
         }
     }
 
@@ -82,7 +94,7 @@ impl Keys {
             .arg(&self.lock)
             .arg(&self.node)
             .arg(&self.records)
-            .arg(&self.wake);
+            .arg(&self.sender);
         call
     }
 
@@ -103,8 +115,8 @@ impl Keys {
 pub struct SharedRequest {
     /// The request.
     pub request: Request,
-    /// Script calls of a put.
-    puts: OnceLock<Vec<Cmd>>,
+    /// Script calls of a put, with their first argument.
+    puts: OnceLock<(String, Vec<Cmd>)>,
 }
 
 impl From<Request> for SharedRequest {
@@ -186,7 +198,10 @@ pub async fn run<C: ConnectionLike + Clone>(
 ) -> RedisResult<Reply> {
     if let Request::Put { token, entries } = request {
         let parts = || entries.chunks(MAX_RECORDS_PER_CALL);
-        let calls = puts.get_or_init(|| parts().map(|part| keys.put(*token, part)).collect());
+        let encode = || parts().map(|part| keys.put(*token, part)).collect();
+        let (sender, shared) = puts.get_or_init(|| (keys.sender.clone(), encode()));
+        let own = (*sender != keys.sender).then(encode);
+        let calls = own.as_ref().unwrap_or(shared);
         let parts = calls
             .iter()
             .zip(parts())

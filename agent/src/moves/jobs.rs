@@ -14,7 +14,7 @@ use super::checks::{Capacity, check_commands, mark};
 use super::queues::{Fields, Queue, Queues, STATES};
 use super::server::{Error, OpenServer, command, script};
 use super::{Mover, OWN, POLL_INTERVAL, RETENTION, Round, millis};
-use crate::bullmq::version::BullMqVersion;
+use crate::bullmq::scan::escape;
 use crate::config::files;
 
 /// Both servers, and the queues on the old one.
@@ -47,7 +47,7 @@ impl Mover {
         Route {
             from: from.clone(),
             to: to.clone(),
-            queues: Queues::new(prefix, BullMqVersion::of(framework)),
+            queues: Queues::new(prefix, framework),
             mark: None,
         }
     }
@@ -61,6 +61,12 @@ impl Mover {
                 self.drain(route, &to, None).await?;
                 return Ok(if is_rolling { Round::Idle } else { Round::Done });
             };
+            if let Some(round) = self
+                .check_owner(&from, &to, Some(&mut route.queues))
+                .await?
+            {
+                return self.without_mark(&to, round).await;
+            }
             for server in [&to, &from] {
                 check_commands(server, &self.key("scratch")).await?;
             }
@@ -84,17 +90,13 @@ impl Mover {
 
         let Queues { root, version, .. } = &route.queues;
         let judge = Judge::Jobs(root, *version);
-        let mut audit = self.audit(&from, &[format!("{root}*")], judge).await?;
+        let mut audit = self.audit(&from, &[escape(root) + "*"], judge).await?;
         route
             .queues
             .finder
             .extend(std::mem::take(&mut audit.queues));
         let round = self.conclude(&audit, &from)?;
-        if round == Round::Done {
-            // The mark of a single server stays, because another agent may be about to read it.
-            to.query::<()>(&command("UNLINK", self.key("mark"))).await?;
-        }
-        Ok(round)
+        self.without_mark(&to, round).await
     }
 
     /// Moves all jobs, except for those that have to wait for a worker or for their parent. Returns whether there were
@@ -203,7 +205,7 @@ impl Mover {
             &[self.key("state")],
         );
         put.arg(&route.queues.root).arg(millis(RETENTION));
-        put.arg(route.queues.version.number()).arg(&suffix);
+        put.arg(route.queues.major).arg(&suffix);
         let mut fields = Vec::new();
         for (field, job) in jobs {
             put.arg(&field).arg(job);

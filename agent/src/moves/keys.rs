@@ -36,6 +36,9 @@ impl Mover {
         if mark(from, to, &self.key("mark")).await?.is_none() {
             return Ok(Round::Done);
         }
+        if let Some(round) = self.check_owner(from, to, None).await? {
+            return self.without_mark(to, round).await;
+        }
         self.mark_originals(from, to).await?;
         for pattern in patterns {
             self.copy_all(from, to, pattern).await?;
@@ -49,10 +52,7 @@ impl Mover {
             .audit(from, patterns, Judge::Copies(to, &copied))
             .await?;
         let round = self.conclude(&audit, from)?;
-        if round == Round::Done {
-            to.query::<()>(&command("UNLINK", self.key("mark"))).await?;
-        }
-        Ok(round)
+        self.without_mark(to, round).await
     }
 
     /// Marks the old server before the first copy. If it loses its data later, the mark is lost too, and no copy is

@@ -36,7 +36,7 @@ if is_paused ~= was_paused then
   end
   if is_paused then
     redis.call('UNLINK', prefix .. 'marker')
-  elseif version == '5' then
+  elseif version ~= '2' then
     redis.call('ZADD', prefix .. 'marker', 0, '0')
   end
   redis.call('XADD', prefix .. 'events', '*', 'event', is_paused and 'paused' or 'resumed')

@@ -157,7 +157,7 @@ local function enqueue(job, fields, id)
     redis.call('ZADD', prefix .. state, job.score, id)
   elseif priority == 0 then
     redis.call(state == 'active' and 'RPUSH' or 'LPUSH', queue.list, id)
-  elseif version == '5' then
+  elseif version == '5' or state == 'prioritized' then
     local number = redis.call('INCR', prefix .. 'pc')
     redis.call('ZADD', prefix .. 'prioritized', priority * 0x100000000 + number % 0x100000000, id)
   else
@@ -249,10 +249,10 @@ for _, job in ipairs(jobs) do
 end
 
 for prefix, queue in pairs(queues) do
-  if version == '5' and queue.has_waiting and not queue.is_paused then
+  if version ~= '2' and queue.has_waiting and not queue.is_paused then
     redis.call('ZADD', prefix .. 'marker', 0, '0')
   end
-  if queue.has_delayed and version == '5' then
+  if queue.has_delayed and version ~= '2' then
     redis.call('ZADD', prefix .. 'marker', redis.call('ZRANGE', prefix .. 'delayed', 0, 0, 'WITHSCORES')[2] / 0x1000, '1')
   elseif queue.has_delayed and redis.call('LLEN', queue.list) == 0 then
     redis.call('LPUSH', queue.list, 0)

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::enums::Framework;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
@@ -56,14 +57,22 @@ pub(super) struct Queues {
     /// Start of all keys, with its colon.
     pub(super) root: String,
     pub(super) version: BullMqVersion,
+    /// Major version of `BullMQ` for the scripts. 0 if the app may have any.
+    pub(super) major: u8,
     pub(super) finder: QueueFinder,
     /// Settings that the new server has seen, by queue.
     prepared: BTreeMap<String, BTreeMap<Vec<u8>, Vec<u8>>>,
 }
 
 impl Queues {
-    pub(super) fn new(prefix: &str, version: BullMqVersion) -> Self {
+    pub(super) fn new(prefix: &str, framework: Framework) -> Self {
+        let version = BullMqVersion::of(framework);
         Self {
+            major: if framework == Framework::Generic {
+                0
+            } else {
+                version.number()
+            },
             root: format!("{prefix}:"),
             version,
             finder: QueueFinder::of_all(prefix, None),
@@ -183,7 +192,7 @@ impl Mover {
                 ),
                 &[self.key(&format!("queue {name}"))],
             );
-            call.arg(millis(RETENTION)).arg(queues.version.number());
+            call.arg(millis(RETENTION)).arg(queues.major);
             call.arg(queues.key(name, "")).arg(counter).arg(settings);
             to.query::<()>(&call).await?;
             queues.prepared.insert(name.clone(), settings.clone());

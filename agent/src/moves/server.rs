@@ -24,6 +24,9 @@ pub(super) enum Error {
     /// A check has failed. The text says what to change.
     #[error("{0}")]
     Waits(String),
+    /// The data may belong to somebody else. A person can confirm the move.
+    #[error("{0}")]
+    NotOurs(String),
 }
 
 /// Server of a move, with a connection.

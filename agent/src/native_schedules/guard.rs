@@ -26,6 +26,7 @@ use tokio::time::Instant;
 use crate::bullmq::version::BullMqVersion;
 use crate::config::files::LoadedConfig;
 use crate::duty::{Duty, Next, Report, Round};
+use crate::keyspaces::Users;
 use crate::redis::dial::Connection;
 use crate::redis::error::{NodeError, classify, reason};
 use crate::redis::role_connections::RoleConnections;
@@ -63,6 +64,8 @@ pub(crate) enum Error {
     },
     #[error("there is no Redis for role {0}")]
     NoServer(String),
+    #[error("{0} uses the same queues")]
+    Shared(String),
 }
 
 impl Error {
@@ -70,6 +73,7 @@ impl Error {
         match self {
             Self::Redis { error, .. } => reason(error.kind),
             Self::NoQueue { .. } => "NoQueue",
+            Self::Shared(_) => ProblemKind::KeyspaceShared.as_str(),
             Self::NoServer(_) => "MissingFile",
         }
     }
@@ -154,6 +158,12 @@ impl Guard {
         session: &mut Option<GuardSession>,
         round: Round<'_>,
     ) -> Result<Report, QueueError> {
+        let users =
+            Users::read(connection, &format!("{}:", file.prefix), &round.loaded.file).await?;
+        // Two guards would overwrite each other's state, and end each other's terms.
+        if let Some(other) = users.living().find(|other| users.is_senior(other)) {
+            return Err(QueueError::Shared(other.to_string()));
+        }
         let keys = Keys::new(file, round.loaded.file.app.framework);
         let revisions = &revisions(&round.loaded.file, &self.environment);
         let open = if let Some(open) = session.take().filter(|open| open.keys == keys) {
@@ -196,7 +206,7 @@ impl Guard {
         if !stale.is_empty() {
             open.store.forget(connection, &stale).await?;
         }
-        let may_trim = Instant::now() >= open.trim_at;
+        let may_trim = Instant::now() >= open.trim_at && users.recent().is_none();
         if let Some(history) = file.history.filter(|_| may_trim) {
             open.trim_at = Instant::now() + TRIM_INTERVAL;
             for (state, keep) in [("completed", history.completed), ("failed", history.failed)] {
@@ -237,6 +247,7 @@ pub(crate) async fn with_role<T>(
     };
     let connection = roles.connection(&role, server).await.map_err(failed)?;
     work(connection).await.map_err(|error| match error {
+        QueueError::Shared(other) => Error::Shared(other),
         QueueError::Redis(error) => failed(classify(&error)),
         QueueError::NoQueue { key, found } => Error::NoQueue {
             role: role.clone(),
@@ -250,6 +261,7 @@ pub(crate) async fn with_role<T>(
 /// Reason why a poll failed, without the address of the server.
 pub(crate) enum QueueError {
     Redis(redis::RedisError),
+    Shared(String),
     NoQueue { key: String, found: String },
 }
 

@@ -17,7 +17,8 @@ use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::version::BullMqVersion;
 use crate::bullmq::version::name_of;
 use crate::duty::{Duty, Next, Report, Round};
-use crate::native_schedules::guard::with_role;
+use crate::keyspaces::Users;
+use crate::native_schedules::guard::{QueueError, with_role};
 use crate::redis::dial::Connection;
 use crate::redis::role_connections::RoleConnections;
 
@@ -44,7 +45,14 @@ impl Duty for Remover {
         let version = BullMqVersion::of(file.app.framework);
         known.take_if(|known| known.takeover != *takeover || known.version != version);
         let schedules = known.get_or_insert_with(|| NativeSchedules::new(takeover, version));
-        let remove = async |mut connection| Ok(schedules.remove(&mut connection, &natives).await?);
+        let remove = async |mut connection| {
+            let users =
+                Users::read(&mut connection, &format!("{}:", takeover.prefix), file).await?;
+            match users.recent() {
+                Some(other) => Err(QueueError::Shared(other.to_string())),
+                None => Ok(schedules.remove(&mut connection, &natives).await?),
+            }
+        };
         match with_role(&self.roles, round.loaded, &takeover.role, remove).await {
             Ok(removed) => _ = self.removed.inc_by(removed),
             Err(error) => {

@@ -16,6 +16,7 @@ use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::trim::trim;
 use crate::config::files::LoadedConfig;
 use crate::duty::{Duty, Next, Report, Round};
+use crate::keyspaces::Users;
 use crate::redis::Server;
 use crate::redis::role_connections::RoleConnections;
 
@@ -132,7 +133,10 @@ async fn count(
     for (verb, error) in [
         ("counted", is_cut.then_some(CountError::TooMany)),
         ("watched", searched.and(noted).err()),
-        ("removed", remove_old_jobs(&mut store, &queues).await.err()),
+        (
+            "removed",
+            remove_old_jobs(&mut store, &queues, loaded).await.err(),
+        ),
     ] {
         problems.extend(error.map(|error| unknown(loaded, verb, &error)));
     }
@@ -222,10 +226,27 @@ async fn locked(
 }
 
 /// Removes finished jobs beyond `queues.history`. Queues of native schedules follow their own limit, if there is one.
-async fn remove_old_jobs(store: &mut Store<'_>, queues: &[Queue]) -> Result<(), CountError> {
+async fn remove_old_jobs(
+    store: &mut Store<'_>,
+    queues: &[Queue],
+    loaded: &LoadedConfig,
+) -> Result<(), CountError> {
     let Some(history) = store.queues.history else {
         return Ok(());
     };
+    let users = Users::read(
+        &mut store.connection,
+        &format!("{}:", store.queues.prefix),
+        &loaded.file,
+    )
+    .await;
+    if users
+        .map_err(|error| store.error(error))?
+        .recent()
+        .is_some()
+    {
+        return Ok(());
+    }
     for queue in queues {
         if store.native_history(&queue.name).is_some() {
             continue;

@@ -18,6 +18,9 @@ use crate::redis::Server;
 use crate::redis::dial::{self, CONNECT_TIMEOUT};
 use crate::redis::error::NodeError;
 
+/// Field of a message with the id of its installation.
+const INSTALLATION: &str = "installation";
+
 /// Maximum number of messages that wait for one master. Further ones are lost.
 const MAX_WAITING: usize = 10_000;
 
@@ -36,6 +39,8 @@ pub(super) struct Links {
     process: String,
     memory: Option<MemoryMaster>,
     received: mpsc::UnboundedSender<Message>,
+    /// Id of the installation. Others may use the same channel.
+    installation: Option<String>,
     /// Queues of the links, by the hash of address and credentials. A link ends when its queue is dropped.
     queues: BTreeMap<u128, mpsc::Sender<Packet>>,
     tasks: JoinSet<()>,
@@ -51,6 +56,7 @@ impl Links {
             process,
             memory,
             received,
+            installation: None,
             queues: BTreeMap::new(),
             tasks: JoinSet::new(),
         }
@@ -66,6 +72,15 @@ impl Links {
         let Some(loaded) = loaded else {
             return self.queues.clear();
         };
+        let id = loaded
+            .file
+            .installation
+            .as_ref()
+            .map(|installation| &installation.id);
+        if self.installation.as_ref() != id {
+            self.installation = id.cloned();
+            self.queues.clear();
+        }
         let wanted: BTreeMap<_, _> = match self.memory {
             Some(_) => [(0, None)].into(),
             None => loaded
@@ -84,6 +99,7 @@ impl Links {
             let (queue, waiting) = mpsc::channel(MAX_WAITING);
             self.queues.insert(key, queue);
             let link = Link {
+                installation: self.installation.clone(),
                 process: self.process.clone(),
                 received: self.received.clone(),
                 waiting,
@@ -102,10 +118,11 @@ impl Links {
     }
 
     pub(super) fn send(&self, Envelope { to, message }: &Envelope) {
-        let packet = Arc::new((
-            to.clone(),
-            serde_json::to_string(message).unwrap_or_default(),
-        ));
+        let text = match (to, &self.installation) {
+            (None, Some(id)) => signed(message, id),
+            _ => serde_json::to_string(message).unwrap_or_default(),
+        };
+        let packet = Arc::new((to.clone(), text));
         for queue in self.queues.values() {
             // Any message may be lost.
             _ = queue.try_send(Arc::clone(&packet));
@@ -119,6 +136,7 @@ impl Links {
 
 /// Task of one link.
 struct Link {
+    installation: Option<String>,
     process: String,
     received: mpsc::UnboundedSender<Message>,
     waiting: mpsc::Receiver<Packet>,
@@ -165,7 +183,12 @@ impl Link {
             while let Ok(message) = timeout(MAX_SILENCE, messages.next()).await {
                 let message = message
                     .ok_or_else(|| failure(ErrorKind::Unreachable, "the connection was closed"))?;
-                receive(&self.received, message.get_payload_bytes());
+                let json = message.get_payload_bytes();
+                if message.get_channel_name() != channel
+                    || !is_foreign(json, self.installation.as_deref())
+                {
+                    receive(&self.received, json);
+                }
             }
             Ok(())
         };
@@ -205,6 +228,29 @@ impl Link {
             }
         }
     }
+}
+
+/// Returns a message to all agents with the id of its installation. Earlier releases ignore that field.
+fn signed(message: &Message, id: &str) -> String {
+    let mut json = serde_json::json!(message);
+    for fields in json
+        .as_object_mut()
+        .into_iter()
+        .flat_map(|kinds| kinds.values_mut())
+    {
+        fields[INSTALLATION] = id.into();
+    }
+    json.to_string()
+}
+
+/// Returns whether a message names another installation than `own`.
+fn is_foreign(json: &[u8], own: Option<&str>) -> bool {
+    let kinds: BTreeMap<String, serde_json::Value> =
+        serde_json::from_slice(json).unwrap_or_default();
+    let sender = kinds
+        .values()
+        .find_map(|fields| fields[INSTALLATION].as_str());
+    sender.zip(own).is_some_and(|(sender, own)| sender != own)
 }
 
 /// Passes a message on. Kinds of a later release are ignored.

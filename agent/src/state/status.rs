@@ -22,6 +22,7 @@ use crate::app::user_headers;
 use crate::clock::{Clock, SystemClock};
 use crate::config::files::ignored_database;
 use crate::config::reload::ConfigState;
+use crate::connection_tests::failed_tests;
 use crate::election::{Elector, NodeStatus, Obstacle, Owner, Role};
 use crate::redis::error::problem_kind;
 
@@ -101,9 +102,7 @@ impl AgentState {
         );
         problems.extend(board.warm_up_problem.clone());
         problems.extend(startup_problems(&board.startups));
-        let mut more_problems = self.history.problems();
-        more_problems.extend(ignored_databases(&config));
-        more_problems.extend(duties.more_problems);
+
         let moves = config.loaded.iter().flat_map(|it| &it.file.moves);
         AgentStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -120,7 +119,7 @@ impl AgentState {
                 keys: signing.keys(),
             },
             problems,
-            more_problems,
+            more_problems: [self.more_problems(&config), duties.more_problems].concat(),
             features: FEATURES.map(str::to_owned).into(),
             receivers: duties.receivers,
             election,
@@ -131,11 +130,24 @@ impl AgentState {
             counted_queues: duties.queues.map(|queues| queues.len()),
             redis_servers: duties.redis_servers,
             guard: duties.guard,
+            connection_tests: self.connection_tests.borrow().clone(),
             // The board may still contain moves that are no longer in the configuration.
             moves: moves
                 .filter_map(|it| board.moves.get(&move_key(it)).cloned())
                 .collect(),
         }
+    }
+
+    fn more_problems(&self, config: &ConfigState) -> Vec<Problem> {
+        let (mut problems, tests) = (self.history.problems(), self.connection_tests.borrow());
+        problems.extend(ignored_databases(config));
+        problems.extend(
+            config
+                .loaded
+                .iter()
+                .flat_map(|loaded| failed_tests(loaded, &tests)),
+        );
+        problems
     }
 
     fn app_problem(&self, app: &AppStatus) -> Option<Problem> {

@@ -2159,6 +2159,17 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              redisEdit:
+                description: |-
+                  Step of an edit of Redis. `Test`: agents try the new connections. `Switch`: pods are replaced. `Move`: data moves.
+                  `Verify`: an agent searches the old server.
+                enum:
+                - Test
+                - Switch
+                - Move
+                - Verify
+                nullable: true
+                type: string
               redlockMove:
                 description: Move of the election to other masters of role `redlock`. Absent unless one is under way.
                 nullable: true

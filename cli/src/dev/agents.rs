@@ -98,6 +98,7 @@ impl Agents {
             },
             config_dir: self.shared.config_dir.clone(),
             signing_key_file: self.shared.signing_key_file.clone(),
+            boot_dir: None,
             secrets_dir: self.shared.config_dir.join("secrets"),
             notify_dir: self.shared.notify_dir.clone(),
             state_dir: None,

@@ -113,6 +113,8 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
             "{}/{}",
             validated.identity.namespace, validated.identity.name
         ),
+        installation: None,
+        unproved: Vec::new(),
         app,
         election: Election {
             ttl_ms: TTL_MS,

@@ -67,6 +67,7 @@ pub struct SchedulesPage {
     summary: Summary,
     /// Moves of jobs, each with its text.
     moves: Vec<(MoveBar, String)>,
+    edit_steps: Option<&'static str>,
     rows: Vec<Row>,
     /// Text of the filter. `None`: the app has few schedules.
     filter: Option<String>,
@@ -284,6 +285,7 @@ impl SchedulesPage {
             (bar, text)
         };
         Self {
+            edit_steps: app.edit_steps(w),
             moves: app.move_bars().into_iter().map(with_text).collect(),
             name: app.name.clone(),
             summary: summary(w, app, is_laptop),

@@ -6,6 +6,7 @@
 //! Agents of earlier versions read these files too. They ignore unknown fields.
 
 mod history;
+mod installation;
 mod notifications;
 mod target;
 mod tracing;
@@ -13,6 +14,7 @@ mod tracing;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use history::RunHistory;
+pub use installation::{Installation, Keyspace};
 use jiff::Timestamp;
 pub use notifications::{Notifications, Receiver};
 use serde::{Deserialize, Serialize};
@@ -28,9 +30,11 @@ use crate::model::enums::{CatchUpPolicy, Framework, Gate, Method, OnTimeout, Ove
 pub use crate::model::redis_client::{
     ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
 };
+use crate::model::redis_edit::{RedisState, Unproved};
 use crate::model::request::Receipt;
 pub use crate::model::request::{Backfill, Cancel, Trigger, is_manual_id};
 pub use crate::model::retry::Retry;
+use crate::model::role_move::FormerServer;
 use crate::model::role_move::RoleMove;
 use crate::syntax::is_default;
 use crate::syntax::workdays::Workdays;
@@ -45,6 +49,11 @@ pub struct AgentFile {
     pub format: Format,
     /// `<namespace>/<cluster>`: name of the election, and part of its keys in Redis.
     pub cluster: String,
+    /// Identity of the installation. Without it, agents do not notice others on the same Redis.
+    pub installation: Option<Installation>,
+    /// Connections that agents test.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub unproved: Vec<Unproved>,
     /// App beside the agent.
     pub app: App,
     /// Settings of the election.
@@ -255,6 +264,12 @@ pub struct PersistedState {
     /// Requests for runs. Agents do not use them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub requests: Vec<Receipt>,
+    /// Redis settings of the workloads.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub redis: RedisState,
+    /// Servers that roles have left in their last edits. Agents do not use them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub former_servers: Vec<FormerServer>,
 }
 
 /// Guard of the native schedules, which `BullMQ` repeats.

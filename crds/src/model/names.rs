@@ -70,7 +70,7 @@ pub const PRELOAD_FILE: &str = "preload.cjs";
 /// Folder of the agent's configuration in its container. Outside Kubernetes, a flag of the agent sets another one.
 pub const CONFIG_DIR: &str = "/etc/cabloy/config";
 
-/// Folder of the boot `ConfigMap` in the app's container.
+/// Folder of the boot `ConfigMap` in both containers.
 pub const BOOT_DIR: &str = "/etc/cabloy/boot";
 
 /// Folder of passwords and certificates in both containers, with one folder for each connection.

@@ -36,6 +36,12 @@ pub const REWIND: &str = "cabloy.io/rewind";
 /// Annotation of the resource: abandons moves of data to other Redis servers. Comma-separated list of `<role>/<id>`.
 pub const ABANDON_MOVE: &str = "cabloy.io/abandon-move";
 
+/// Annotation of the resource: moves data although others may use it. Comma-separated list of `<role>/<id>`.
+pub const CONFIRM_MOVE: &str = "cabloy.io/confirm-move";
+
+/// Annotation of the resource: applies the edit of Redis with this id without a test.
+pub const SKIP_REDIS_TEST: &str = "cabloy.io/skip-redis-test";
+
 /// Label of a workload: UID of the resource that has claimed it.
 ///
 /// `kubectl rollout undo` restores annotations, but not labels. So an undone deletion does not restore the claim.
@@ -50,7 +56,7 @@ pub const ON_DELETION: &str = "cabloy.io/on-deletion";
 /// Annotation of a pod template: name of the boot `ConfigMap`.
 pub const BOOT_CONFIG_MAP: &str = "cabloy.io/boot";
 
-/// Volume of a pod with the boot `ConfigMap`. Only the container of the app mounts it.
+/// Volume of a pod with the boot `ConfigMap`. Only the containers of app and agent mount it.
 pub const BOOT_VOLUME: &str = "cabloy-boot";
 
 /// Volume of a pod with the passwords and certificates of the present Redis servers.

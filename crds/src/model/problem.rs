@@ -130,6 +130,14 @@ problems! {
         UpdateAvailable: Hint,
     }
     RolledOut {
+        /// Agents test an edit of Redis. Pods keep the old settings.
+        TestingRedis: Transient,
+        /// A server that an edit has just named does not answer. It may still be starting.
+        AwaitingRedis: Transient,
+        /// An edit names a Redis connection that does not work.
+        RedisTestFailed: Error,
+        /// An edit of Redis was applied, and no pod has tried its connections.
+        RedisNotChecked: Hint,
         /// Pods are being replaced.
         RollingOut: Transient,
         /// Pods cannot be created, or do not become ready in time.
@@ -188,6 +196,8 @@ problems! {
         RedisBusy: Warning,
         /// A server has nearly as many clients as it accepts.
         RedisCrowded: Warning,
+        /// Another installation uses the same keys.
+        KeyspaceShared: Warning,
         /// The query of a URL in a Secret names another database than the one that is used.
         DatabaseIgnored: Hint,
     }

@@ -1,5 +1,6 @@
 //! Redis server of a role, as agents and apps connect to it.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
@@ -17,6 +18,17 @@ pub enum RoleFile {
     Masters(Vec<RedisClient>),
     /// Redis server of any other role.
     Client(RedisClient),
+}
+
+impl RoleFile {
+    /// Returns the Redis servers of the role.
+    #[must_use]
+    pub fn clients(&self) -> &[RedisClient] {
+        match self {
+            Self::Masters(masters) => masters,
+            Self::Client(client) => std::slice::from_ref(client),
+        }
+    }
 }
 
 /// Redis server as `ioredis` accepts it, with paths instead of secrets.
@@ -44,6 +56,18 @@ impl RedisClient {
     #[must_use]
     pub fn server(&self) -> String {
         format!("{}/{}", self.endpoint, self.db)
+    }
+
+    /// Returns the client with other paths for its files. `paths` has the new ones by the present ones.
+    #[must_use]
+    pub fn with_paths(&self, paths: &BTreeMap<String, String>) -> Self {
+        let mut client = self.clone();
+        for SecretFile { file } in client.files_mut() {
+            if let Some(path) = paths.get(file) {
+                file.clone_from(path);
+            }
+        }
+        client
     }
 
     /// Returns the references to files of Secrets.

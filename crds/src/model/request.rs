@@ -6,11 +6,13 @@ use std::fmt;
 use jiff::{SignedDuration, Timestamp, civil::DateTime, tz::TimeZone};
 use serde::{Deserialize, Serialize};
 
-use super::object_names::{ABANDON_MOVE, BACKFILL, CANCEL, RERUN, REWIND, SUSPEND, TRIGGER};
+use super::object_names::{
+    ABANDON_MOVE, BACKFILL, CANCEL, CONFIRM_MOVE, RERUN, REWIND, SKIP_REDIS_TEST, SUSPEND, TRIGGER,
+};
 use crate::syntax::is_default;
 
 /// Annotations with requests.
-pub const ANNOTATIONS: [&str; 7] = [
+pub const ANNOTATIONS: [&str; 9] = [
     TRIGGER,
     BACKFILL,
     RERUN,
@@ -18,6 +20,8 @@ pub const ANNOTATIONS: [&str; 7] = [
     CANCEL,
     REWIND,
     ABANDON_MOVE,
+    CONFIRM_MOVE,
+    SKIP_REDIS_TEST,
 ];
 
 /// Name by which a suspension means all schedules.
@@ -55,6 +59,10 @@ pub enum Request {
     Rewind(String),
     /// `queue/<id>` abandons what is left on the old server of a role.
     AbandonMove(String, u64),
+    /// `queue/<id>` moves the data of a role although others may use it.
+    ConfirmMove(String, u64),
+    /// `<id>` applies an edit of Redis without a test.
+    SkipRedisTest(String),
 }
 
 impl Request {
@@ -83,6 +91,15 @@ impl Request {
             }
             (ABANDON_MOVE, &[role, id]) if let Ok(id) = id.parse() => {
                 return Ok(Self::AbandonMove(role.into(), id));
+            }
+            (CONFIRM_MOVE, &[role, id]) if let Ok(id) = id.parse() => {
+                return Ok(Self::ConfirmMove(role.into(), id));
+            }
+            (SKIP_REDIS_TEST, _) if part.chars().all(|char| char.is_ascii_hexdigit()) => {
+                return Ok(Self::SkipRedisTest(part.into()));
+            }
+            (SKIP_REDIS_TEST, _) => {
+                "the id of the edit, as the condition Ready and cabloy plan name it"
             }
             (SUSPEND, _) => return Ok(Self::Suspend(part.into())),
             (REWIND, _) => return checked_id(part).map(Self::Rewind),
@@ -124,6 +141,8 @@ impl Request {
             Self::Cancel(..) => CANCEL,
             Self::Rewind(_) => REWIND,
             Self::AbandonMove(..) => ABANDON_MOVE,
+            Self::ConfirmMove(..) => CONFIRM_MOVE,
+            Self::SkipRedisTest(_) => SKIP_REDIS_TEST,
         }
     }
 
@@ -134,7 +153,12 @@ impl Request {
             Self::Trigger(name, id)
             | Self::Backfill(name, Backfill { id, .. })
             | Self::Rerun(name, id) => Some((name, id)),
-            Self::Suspend(_) | Self::Cancel(..) | Self::Rewind(_) | Self::AbandonMove(..) => None,
+            Self::Suspend(_)
+            | Self::Cancel(..)
+            | Self::Rewind(_)
+            | Self::AbandonMove(..)
+            | Self::ConfirmMove(..)
+            | Self::SkipRedisTest(_) => None,
         }
     }
 
@@ -164,8 +188,12 @@ impl fmt::Display for Request {
             Self::Cancel(name, Cancel { at, by }) => {
                 write!(formatter, "{name}/{at}/{}", by.as_deref().unwrap_or(""))
             }
-            Self::Suspend(text) | Self::Rewind(text) => formatter.write_str(text),
-            Self::AbandonMove(role, id) => write!(formatter, "{role}/{id}"),
+            Self::Suspend(text) | Self::Rewind(text) | Self::SkipRedisTest(text) => {
+                formatter.write_str(text)
+            }
+            Self::AbandonMove(role, id) | Self::ConfirmMove(role, id) => {
+                write!(formatter, "{role}/{id}")
+            }
         }
     }
 }

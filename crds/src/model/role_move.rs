@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::model::redis_client::RedisClient;
+use crate::syntax::is_default;
 
 /// Move of a role's data from the server before an edit to the server after it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,9 +26,50 @@ pub struct RoleMove {
     #[serde(default)]
     pub rolling: bool,
     /// Whether no pod was ever ready with the server before the edit, for example because its name was misspelled. Then
-    /// the operator ends the move at an error, unless an agent has found jobs there. Agents ignore this field.
+    /// the operator ends the move at an error, unless an agent has found jobs there. Agents take nothing from it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unused: bool,
+    /// Source of the knowledge that the data is the app's.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub ownership: Ownership,
+}
+
+/// Source of the knowledge that data on an old server is the app's.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Ownership {
+    /// The resource names no prefix. Agents only search for jobs with the usual one.
+    Guessed,
+    /// The resource names the keys. Agents check that nobody else uses them.
+    #[default]
+    Declared,
+    /// A person has confirmed the move.
+    Confirmed,
+}
+
+/// Server that a role has left.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormerServer {
+    /// Name of the role.
+    pub role: String,
+    /// Address and database of the server.
+    pub from: String,
+    /// The same of the server that the role uses instead.
+    pub to: String,
+    /// Reason why the app does not need its data.
+    pub end: MoveEnd,
+}
+
+/// Reason why an app does not need the data on a former server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum MoveEnd {
+    /// An agent has searched the server after the move.
+    Verified,
+    /// A person has abandoned the move.
+    Abandoned,
+    /// The field `move` of the role leaves the data there.
+    NotWanted,
+    /// No pod has worked with the server.
+    NeverUsed,
 }
 
 /// Data that moves with a role.
@@ -99,4 +141,7 @@ pub struct MoveDetails {
     pub awaited: Option<String>,
     /// Check that the new server does not allow.
     pub warning: Option<String>,
+    /// Whether the move waits because the data may be somebody else's.
+    #[serde(skip_serializing_if = "is_default")]
+    pub needs_confirmation: bool,
 }

@@ -74,16 +74,41 @@ pub struct AgentStatus {
     /// Moves of data to other Redis servers. Only agents of the newest revision report them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<RoleMoveProgress>,
+    /// Results for the unproved connections in `agent.json`, by their ids.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub connection_tests: BTreeMap<String, ConnectionTest>,
 }
 
+/// Last attempt of an agent to use a connection.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct ConnectionTest {
+    /// Whether the pod lacks a Secret of the connection, so that the agent has not logged in.
+    pub partial: bool,
+    /// Reason why the connection does not work.
+    pub error: Option<Problem>,
+}
+
+impl ConnectionTest {
+    /// Returns whether the connection works.
+    #[must_use]
+    pub fn is_proof(&self) -> bool {
+        !self.partial && self.error.is_none()
+    }
+}
+
+/// Feature of agents that test connections.
+pub const TESTS_CONNECTIONS: &str = "unproved";
+
 /// Fields of `agent.json` that agents of earlier releases ignore.
-pub const FEATURES: [&str; 6] = [
+pub const FEATURES: [&str; 7] = [
     "cancel",
     "headers",
     "history",
     "notifications",
     "queues",
     "runOn",
+    TESTS_CONNECTIONS,
 ];
 
 /// Last delivery to a receiver of messages.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::judge::{Health, Judgement, Stored};
 use crate::model::finished_run::ReportedVerdict;
 use crate::model::problem::ProblemKind;
+use crate::model::redis_edit::EditStep;
 use crate::model::request::{Receipt, RequestState};
 use crate::reports::agent_status::{FinishedRun, StartupState};
 
@@ -31,6 +32,8 @@ pub struct CabloyClusterStatus {
     pub leader: Option<LeaderStatus>,
     /// Number of schedules in each state, such as "10/12 ok, 1 missed, 1 suspended".
     pub schedule_summary: Option<String>,
+    /// Step of an edit of Redis: Test, Switch, Move or Verify. Absent unless one is under way.
+    pub redis_edit: Option<EditStep>,
     /// Move of the election to other masters of role `redlock`. Absent unless one is under way.
     pub redlock_move: Option<RedlockMoveStatus>,
     /// Moves of data to the new servers of other roles. Absent unless one is under way.

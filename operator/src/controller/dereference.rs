@@ -11,7 +11,9 @@ use cabloy_crds::{
     object_names::{CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map, role_config_map},
     resource::WorkloadKind,
 };
-use cabloy_plan::{AgentPod, ClusterRef, LiveWorkload, ObservedState, PollResult, WorkloadRef};
+use cabloy_plan::{
+    AgentPod, ClusterRef, LiveWorkload, ObservedState, PollResult, RedisEdit, WorkloadRef,
+};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{
@@ -147,13 +149,7 @@ pub async fn dereference(
         former::add_masters(file, role_map.as_ref(), boots);
     }
     let leader = agents.leader(&identity.namespace, &identity.name);
-    let reports = if agent_file.as_ref().is_some_and(is_between_masters) && leader.is_none() {
-        // The operator drops the former masters only if no agent can be elected on them. So it needs the present state
-        // of all agents.
-        agents.poll_now(&pods).await
-    } else {
-        agents.results(&pods)
-    };
+    let reports = reports(agents, &pods, agent_file.as_ref(), leader.is_some()).await;
     let awaited = reports
         .values()
         .filter_map(PollResult::status)
@@ -177,6 +173,40 @@ pub async fn dereference(
         over_removal_limit: BTreeSet::new(),
         has_former_names: false,
     })
+}
+
+/// Returns the last answers of the agents, or new ones while a step waits for them.
+async fn reports(
+    agents: &AgentPoller,
+    pods: &[AgentPod],
+    file: Option<&AgentFile>,
+    has_leader: bool,
+) -> BTreeMap<String, PollResult> {
+    if file.is_some_and(is_between_masters) && !has_leader {
+        // The operator drops the former masters only if no agent can be elected on them. So it needs the present state
+        // of all agents.
+        return agents.poll_now(pods).await;
+    }
+    let mut reports = agents.results(pods);
+    let edit = file.map(|file| RedisEdit {
+        state: file.floor.redis.clone(),
+        unproved: file.unproved.clone(),
+        ..RedisEdit::default()
+    });
+    if edit.is_some_and(|edit| edit.is_pending()) {
+        let answering = pods
+            .iter()
+            .filter(|pod| reports.get(&pod.uid).and_then(PollResult::status).is_some());
+        let answers = agents
+            .poll_now(&answering.cloned().collect::<Vec<_>>())
+            .await;
+        reports.extend(
+            answers
+                .into_iter()
+                .filter(|(_, answer)| answer.status().is_some()),
+        );
+    }
+    reports
 }
 
 /// Returns only the pods of a resource and the last answers of their agents. This needs no request.

@@ -145,8 +145,21 @@ pub fn redlock_move_change(
     before: Option<&CabloyClusterStatus>,
     after: &CabloyClusterStatus,
 ) -> Option<(&'static str, String)> {
-    let before = before.and_then(|before| before.redlock_move.as_ref());
-    match (before, &after.redlock_move) {
+    // A move that waits for the test of its edit has not begun: the role does not have its masters yet.
+    let begun = |status: &CabloyClusterStatus| {
+        let role = status
+            .roles
+            .iter()
+            .find(|role| role.name == cabloy_crds::names::REDLOCK_ROLE);
+        let is_applied = |master| role.is_some_and(|role| role.endpoints.contains(master));
+        let is_tested = status.redis_edit == Some(cabloy_crds::redis_edit::EditStep::Test);
+        status
+            .redlock_move
+            .as_ref()
+            .filter(|open| !is_tested || open.to.iter().all(is_applied))
+            .cloned()
+    };
+    match (before.and_then(begun).as_ref(), begun(after)) {
         (was, Some(now)) if was.is_none_or(|was| was.to != now.to) => {
             let (from, to) = (now.from.join(", "), now.to.join(", "));
             Some((

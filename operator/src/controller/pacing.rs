@@ -1,6 +1,7 @@
 //! Decides when a resource is reconciled again.
 
 use super::status;
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::{CabloyClusterStatus, resource::ScheduleStatus};
 use jiff::Timestamp;
 use std::time::{Duration, Instant};
@@ -22,6 +23,9 @@ const STALLED_REQUEUE: Duration = Duration::from_mins(1);
 
 /// Interval between two reconciliations while the election moves to other masters.
 const MOVE_REQUEUE: Duration = Duration::from_secs(3);
+
+/// Interval between two reconciliations until agents have tested an edit of Redis.
+const TEST_REQUEUE: Duration = Duration::from_millis(400);
 
 /// Minimum time between two reconciliations, per pod of the resource: 10 seconds with 10,000 pods.
 const REST_PER_POD: Duration = Duration::from_millis(1);
@@ -68,10 +72,14 @@ pub(super) fn backoff(failures: u32) -> Duration {
 
 /// Returns the delay before the next reconciliation if no event arrives.
 pub(super) fn requeue_interval(status: &CabloyClusterStatus, now: Timestamp) -> Duration {
-    if status.redlock_move.is_some() {
+    let mut conditions = status.conditions.iter();
+    if conditions.any(|condition| condition.reason == ProblemKind::TestingRedis.as_str()) {
+        TEST_REQUEUE
+    } else if status.redlock_move.is_some() {
         MOVE_REQUEUE
     } else if !status.schedules.is_empty()
         || status.native_schedules.is_some()
+        || status.redis_edit.is_some()
         || !status.moves.is_empty()
     {
         // Ticks and counts trigger no reconciliation. Nor does a tick that becomes overdue.

@@ -6,6 +6,7 @@
 
 mod agents;
 mod guard;
+mod redis_edit;
 mod redlock_move;
 mod repeated;
 mod role_moves;
@@ -154,17 +155,23 @@ pub fn compute(
                     .iter()
                     .map(|warning| finding(ProblemKind::AcceptedWithWarnings, warning)),
             );
+            findings.extend(redis_edit::of_test(validated, now));
             findings.extend(workloads::findings(applied, &found.pods));
             if validated.agent.is_none() {
                 // Without agents there are no schedules, startup tasks or leader.
                 status = CabloyClusterStatus::default();
             }
             status.conditions.clear();
-            status.redlock_move = redlock_move::redlock_move(found);
+            status.redlock_move = redlock_move::redlock_move(found)
+                .or_else(|| redlock_move::beginning(validated, found));
             findings.extend(status.redlock_move.as_ref().map(role_moves::of_redlock));
+            status.redlock_move = status
+                .redlock_move
+                .or_else(|| redlock_move::held(&validated.redis_edit, found));
             let open = &applied.moves.open;
             let (moves, moving) = role_moves::role_moves(validated, open, found);
             status.moves = moves;
+            status.redis_edit = cabloy_plan::edit_step(validated, open, found);
             findings.extend(moving);
             status.accepted_requests = validated.requests.accepted.iter().cloned().collect();
             status.roles = roles(validated);
@@ -204,6 +211,9 @@ pub fn compute(
             .filter(|type_| types.contains(type_) || has_finding(**type_))
             .map(|type_| condition(*type_, &findings, found)),
     );
+    if let Result::Applied(validated, applied) = result {
+        role_moves::add_evidence(&mut drafts, validated, &applied.moves.former);
+    }
     if found.has_former_names {
         drafts.extend(repeated::conditions(
             result, &types, &status, &findings, found,
@@ -308,10 +318,7 @@ fn condition(type_: ConditionType, findings: &[Finding], found: &ObservedState) 
             "RolledOut",
             "all pods run the newest revision and are ready".to_owned(),
         ),
-        ConditionType::DataMoved => (
-            "Moved",
-            "no data is left on former Redis servers".to_owned(),
-        ),
+        ConditionType::DataMoved => ("Moved", "no role has data to move".to_owned()),
         ConditionType::StartupsDone => ("Done", "all startup tasks are done".to_owned()),
         ConditionType::RedisHealthy => (
             "Healthy",
@@ -383,10 +390,15 @@ fn summarize(findings: &[Finding]) -> Vec<Draft> {
     let mut messages = vec![worst.message.as_str()];
     if matches!(
         worst.kind,
-        ProblemKind::RollingOut | ProblemKind::RolloutFailed
+        ProblemKind::RollingOut
+            | ProblemKind::RolloutFailed
+            | ProblemKind::Unreachable
+            | ProblemKind::Timeout
+            | ProblemKind::NoLeader
     ) {
-        // The numbers of a rollout do not say what it waits for.
+        // The numbers of a rollout do not say what it waits for. After an edit, a dead server is not what to repair.
         let causes = [
+            ProblemKind::RedisNotChecked,
             ProblemKind::AppUnhealthy,
             ProblemKind::ContainerUnclear,
             ProblemKind::PortUnclear,
@@ -606,6 +618,7 @@ fn headline(status: &CabloyClusterStatus) -> impl PartialEq + '_ {
         conditions,
         status.leader.as_ref().map(|leader| &leader.pod),
         status.redlock_move.as_ref().map(|it| &it.to),
+        status.redis_edit,
         &status.accepted_requests,
         &status.requests,
     )

@@ -123,11 +123,13 @@ fn saved(rng: &mut StdRng, text: &str) -> Vec<u8> {
 /// Data of the `ConfigMaps` by name, or the reason of a refusal.
 type Outcome = Result<BTreeMap<String, Value>, String>;
 
-/// Returns name and data of a `ConfigMap`, without the epoch of the masters, which is the time of day.
+/// Returns name and data of a `ConfigMap`, without what only a cluster has: the epoch and the id from the UID.
 fn comparable(map: &Value) -> (String, Value) {
     let mut data = map["data"].clone();
     if let Some(file) = data.get_mut("agent.json") {
-        let lines = file.as_str().unwrap().lines();
+        let json: Value = serde_json::from_str(file.as_str().unwrap()).unwrap();
+        let anonymous = text(file).replace(json["installation"]["id"].as_str().unwrap(), "");
+        let lines = anonymous.lines();
         *file = lines.filter(|line| !line.contains("\"epoch\"")).collect();
     }
     (text(&map["metadata"]["name"]), data)

@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::task_id::TaskRevision;
 use cabloy_crds::{
-    agent_config::{AgentFile, App, PersistedState, Revision},
+    agent_config::{AgentFile, App, Installation, PersistedState, Revision},
     agent_status::StartupState,
     digest::hex,
     format::Format,
     former,
     names::{DEFAULT_APP_PORT, REDLOCK_ROLE},
     resource::StartupRun,
-    role_move::RoleMove,
 };
 
-use super::master_sets::{with_master_sets, without_abandoned};
+use super::master_sets::{epoch_clock, with_master_sets, without_abandoned};
+use super::role_moves::RoleMoves;
 use super::{containers, ports};
 use crate::receipts::settle_requests;
 use crate::{
@@ -34,7 +34,7 @@ pub(super) fn agent_file(
     validated: &ValidatedCluster,
     agent: &AgentSettings,
     found: &ObservedState,
-    moves: &[RoleMove],
+    moves: &RoleMoves,
 ) -> serde_json::Result<AgentFile> {
     let before = found.agent_file.as_ref();
     let masters = validated
@@ -42,7 +42,19 @@ pub(super) fn agent_file(
         .map_or(&[][..], ResolvedRole::clients);
     let floor_before = before.map(|file| file.floor.clone()).unwrap_or_default();
     let token = floor_before.token.max(highest_token(found));
-    let mut election = with_master_sets(&agent.election, masters, found);
+    let installation = Installation {
+        id: match before.and_then(|file| file.installation.as_ref()) {
+            Some(known) => known.id.clone(),
+            None => hex(&[validated.identity.uid.as_bytes()], 8),
+        },
+        keyspaces: validated.keyspaces(),
+    };
+    let mut election = with_master_sets(
+        &agent.election,
+        masters,
+        found,
+        epoch_clock(&installation, found.at),
+    );
     let written = validated.spec.agent.as_ref();
     if written
         .and_then(|agent| agent.election.as_ref()?.ttl)
@@ -67,6 +79,8 @@ pub(super) fn agent_file(
             "{}/{}",
             validated.identity.namespace, validated.identity.name
         ),
+        installation: Some(installation),
+        unproved: validated.redis_edit.unproved.clone(),
         app: App {
             port,
             fallback_port,
@@ -81,12 +95,14 @@ pub(super) fn agent_file(
         floor: PersistedState {
             token: floor_before.token,
             requests: Vec::new(),
+            redis: validated.redis_edit.state.clone(),
+            former_servers: moves.former.clone(),
             startups: finished_startups(validated, &floor_before, found),
         },
         schedules: validated.schedules.clone(),
         startups: validated.startups.clone(),
         ended: found.ended.clone(),
-        moves: moves.to_vec(),
+        moves: moves.open.clone(),
         guard: validated.guard.clone(),
         takeover: validated.takeover.clone(),
         revisions,

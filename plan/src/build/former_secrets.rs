@@ -6,54 +6,11 @@
 use cabloy_crds::object_names::FORMER_SECRETS_VOLUME;
 use std::collections::BTreeSet;
 
-use cabloy_crds::{
-    agent_config::RedisClient,
-    names::{FORMER_SECRETS_DIR, SECRETS_DIR},
-    object_names::SECRETS_VOLUME,
-    role_move::RoleMove,
-};
-use k8s_openapi::api::core::v1::ConfigMap;
+use cabloy_crds::{names::FORMER_SECRETS_DIR, redis_edit::secret_sources, role_move::RoleMove};
+
 use serde_json::{Value, json};
 
-use crate::{injected_fields::InjectedFields, workload::has_name};
-
-/// Returns the Redis server that pods with this boot `ConfigMap` use for a role.
-pub(super) fn former_client(boot: &ConfigMap, role: &str) -> Option<RedisClient> {
-    let text = boot.data.as_ref()?.get(&format!("{role}.json"))?;
-    let mut client: RedisClient = serde_json::from_str(text).ok()?;
-    let fields = InjectedFields::read(boot);
-    let sources = fields
-        .iter()
-        .flat_map(|fields| sources(fields, SECRETS_VOLUME));
-    let sources: Vec<_> = sources.collect();
-    for file in client.files_mut() {
-        let is_source = |secret: &&&Value| {
-            let path = secret["items"][0]["path"].as_str().unwrap_or_default();
-            file.file == format!("{SECRETS_DIR}/{path}")
-        };
-        if let Some(secret) = sources.iter().find(is_source)
-            && let Some(name) = secret["name"].as_str()
-            && let Some(key) = secret["items"][0]["key"].as_str()
-        {
-            file.file = format!("{FORMER_SECRETS_DIR}/{name}/{key}");
-        }
-    }
-    Some(client)
-}
-
-/// Returns the Secrets in a projected volume.
-fn sources<'a>(fields: &'a InjectedFields, volume: &str) -> impl Iterator<Item = &'a Value> {
-    let volumes = fields.0.pointer("/spec/volumes").and_then(Value::as_array);
-    let volume = volumes
-        .into_iter()
-        .flatten()
-        .find(|it| has_name(it, volume))
-        .and_then(|it| it.pointer("/projected/sources")?.as_array());
-    volume
-        .into_iter()
-        .flatten()
-        .filter_map(|source| source.get("secret"))
-}
+use crate::injected_fields::InjectedFields;
 
 /// Returns the files that agents need for these moves, as `<secret>/<key>`.
 pub(super) fn needed_files(moves: &[RoleMove]) -> BTreeSet<String> {
@@ -72,7 +29,7 @@ pub(super) fn needed_files(moves: &[RoleMove]) -> BTreeSet<String> {
 
 /// Returns the files that the pod template already mounts, as `<secret>/<key>`.
 pub(super) fn mounted_files(fields: &InjectedFields) -> impl Iterator<Item = String> + '_ {
-    sources(fields, FORMER_SECRETS_VOLUME)
+    secret_sources(&fields.0, FORMER_SECRETS_VOLUME)
         .filter_map(|secret| Some(secret["items"][0]["path"].as_str()?.to_owned()))
 }
 

@@ -110,14 +110,22 @@ fn injection(
         && is_same_workload
         && (is_same_redis || validated.on_redis_change == OnRedisChange::Manual)
         && !(is_same_redis && updates_now(&target, live, found));
-    let (fields, config_map) = match injected.filter(|_| is_kept) {
-        Some(injected) => (injected, None),
-        None => (
-            InjectedFields(target.fields(&rendered.name_any())),
-            Some(rendered),
-        ),
-    };
-    if config_map.is_none() && !is_same_redis && !notes.contains(&WorkloadNotice::RolloutPending) {
+    // Other parts of an edit wait for the result of its test, so that pods restart once.
+    let waits = validated.redis_edit.is_pending() && present.is_some();
+    let stored = injected.filter(|_| is_kept || waits);
+    let (fields, config_map) =
+        match stored.or_else(|| reverted_fields(&target, live, found).filter(|_| !is_same_redis)) {
+            Some(stored) => (stored, None),
+            None => (
+                InjectedFields(target.fields(&rendered.name_any())),
+                Some(rendered),
+            ),
+        };
+    if is_kept
+        && config_map.is_none()
+        && !is_same_redis
+        && !notes.contains(&WorkloadNotice::RolloutPending)
+    {
         notes.push(WorkloadNotice::RolloutPending);
     }
 
@@ -142,6 +150,40 @@ fn injection(
         notes,
     };
     Ok((plan, config_map))
+}
+
+/// Returns the fields of the running pods if an edit is reverted before any pod has worked with it.
+///
+/// New fields could differ from those, for example in the agent's version, and would replace the pods.
+fn reverted_fields(
+    target: &Target<'_>,
+    live: &LiveWorkload,
+    found: &ObservedState,
+) -> Option<InjectedFields> {
+    let used = found.used_boots();
+    let has_worked = |boot: &str| used.get(boot) == Some(&true);
+    if has_worked(live.boot()?) {
+        return None;
+    }
+    let own = found
+        .revisions
+        .iter()
+        .rev()
+        .filter(|revision| revision.owner == live.uid());
+    let boot = own
+        .filter_map(|revision| revision.boot.as_deref())
+        .find(|boot| has_worked(boot))?;
+    let boot = found.config_maps.get(boot)?;
+    let is_same = target
+        .inputs()
+        .iter()
+        .all(|(name, digest)| boot.annotations().get(name) == Some(digest));
+    InjectedFields::read(boot).filter(|fields| {
+        is_same
+            && target
+                .former_files
+                .is_subset(&former_secrets::mounted_files(fields).collect())
+    })
 }
 
 /// Returns whether the workload gets the present agent now.

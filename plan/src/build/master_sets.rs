@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use cabloy_crds::{
-    agent_config::{Election, RedisClient},
+    agent_config::{Election, Installation, RedisClient},
     master_sets::{self, PolledAgent},
     names::REDLOCK_ROLE,
 };
+use jiff::Timestamp;
 
 use crate::observed::{ObservedState, PollResult};
 
@@ -15,6 +16,7 @@ pub(super) fn with_master_sets(
     wanted: &Election,
     masters: &[RedisClient],
     found: &ObservedState,
+    clock: Timestamp,
 ) -> Election {
     let agents = found.pods.iter().map(|pod| {
         let status = found.reports.get(&pod.uid).and_then(PollResult::status);
@@ -26,7 +28,14 @@ pub(super) fn with_master_sets(
     });
     let before = found.agent_file.as_ref().map(|file| &file.election);
     let agents: Vec<_> = agents.collect();
-    master_sets::with_master_sets(wanted, masters, before, &agents, found.at)
+    master_sets::with_master_sets(wanted, masters, before, &agents, clock)
+}
+
+/// Returns the time that numbers new sets. Each installation is behind by its own amount. Otherwise two with one name
+/// would share an election if a tool applied both in the same second.
+pub(super) fn epoch_clock(installation: &Installation, now: Timestamp) -> Timestamp {
+    let lag = i64::from_str_radix(&installation.id, 16).unwrap_or_default() % (1 << 24);
+    Timestamp::from_second(now.as_second() - lag).unwrap_or(now)
 }
 
 /// Drops the former masters if the user has abandoned them.
@@ -313,5 +322,13 @@ mod tests {
                 file = next;
             }
         }
+    }
+
+    fn with_master_sets(
+        wanted: &Election,
+        masters: &[RedisClient],
+        found: &ObservedState,
+    ) -> Election {
+        super::with_master_sets(wanted, masters, found, found.at)
     }
 }

@@ -46,6 +46,10 @@ pub struct CheckedRequests {
     pub runs: Vec<(Request, bool)>,
     /// Moves to abandon: role and id.
     pub abandoned_moves: BTreeSet<(String, u64)>,
+    /// Moves that a person has confirmed: role and id.
+    pub confirmed_moves: BTreeSet<(String, u64)>,
+    /// Ids of edits of Redis that need no test.
+    pub skipped_tests: BTreeSet<String>,
 }
 
 impl Requests<'_> {
@@ -149,6 +153,8 @@ impl CheckedRequests {
                     schedule.rewind = Some(id.clone());
                 }
             }
+            Request::ConfirmMove(role, id) => _ = self.confirmed_moves.insert((role.clone(), *id)),
+            Request::SkipRedisTest(id) => _ = self.skipped_tests.insert(id.clone()),
             Request::AbandonMove(role, id) => _ = self.abandoned_moves.insert((role.clone(), *id)),
         }
         Ok(())

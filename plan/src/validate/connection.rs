@@ -24,6 +24,14 @@ pub struct Secret {
     pub key: SecretKeyRef,
 }
 
+impl Secret {
+    /// Returns the path of the file in a pod.
+    #[must_use]
+    pub fn path(&self) -> String {
+        format!("{SECRETS_DIR}/{}/{}", self.folder, self.file)
+    }
+}
+
 /// Secrets that a client refers to.
 #[derive(Default)]
 struct Secrets(Vec<Secret>);

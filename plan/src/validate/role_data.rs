@@ -1,9 +1,10 @@
 //! Resolves which data moves when the server of a role changes.
 
 use cabloy_crds::{
-    names::{BROADCAST_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE},
-    resource::{App, DataMove, Framework, Redis},
-    role_move::MovedData,
+    agent_config::Keyspace,
+    names::{BROADCAST_ROLE, DEFAULT_CONNECTION, KEY_PREFIX, QUEUE_ROLE, REDLOCK_ROLE},
+    resource::{App, CabloyClusterSpec, DataMove, Framework},
+    role_move::{MovedData, Ownership},
 };
 
 use super::{ResolvedRole, ValidationError, guard::escape, roles::has_one_connection};
@@ -23,42 +24,42 @@ pub struct RoleData {
     pub role: String,
     /// Data of the role.
     pub data: MovedData,
+    /// Source of the knowledge that the data is the app's.
+    pub ownership: Ownership,
 }
 
 /// Returns the data that moves when somebody edits the server of a role.
 pub(super) fn resolve(
-    app: &App,
+    spec: &CabloyClusterSpec,
     app_name: &str,
-    redis: &Redis,
     roles: &[ResolvedRole],
     refusals: &mut Vec<ValidationError>,
 ) -> Vec<RoleData> {
-    let mut moved = Vec::new();
+    let (app, redis, mut moved) = (&spec.app, &spec.redis, Vec::new());
     for role in roles {
         let name = role.name.as_str();
         let wanted = redis.roles.get(name).and_then(|role| role.data_move);
-        // A Vona app with one connection uses it for everything.
-        let holds = |role: &str| {
-            app.framework != Framework::Generic
-                && (name == role || has_one_connection(app) && name == DEFAULT_CONNECTION)
+        let entry = |data, ownership| RoleData {
+            role: name.to_owned(),
+            data,
+            ownership,
         };
-        let mut add = |data| {
-            let role = name.to_owned();
-            moved.push(RoleData { role, data });
-        };
-        if holds(QUEUE_ROLE) && wanted != Some(DataMove::None) {
-            add(MovedData::Jobs {
-                prefix: format!("bull_{app_name}:queue"),
-            });
+        if let Some((prefix, ownership)) = jobs(spec, app_name, roles, name)
+            && wanted != Some(DataMove::None)
+        {
+            moved.push(entry(MovedData::Jobs { prefix }, ownership));
         }
-        if holds(BROADCAST_ROLE) {
+        let mut add = |data| moved.push(entry(data, Ownership::Declared));
+        if holds(app, name, BROADCAST_ROLE) {
             add(MovedData::Messages {
                 channel: format!("broadcast_{app_name}:"),
             });
         }
         if wanted == Some(DataMove::Copy) {
-            match key_patterns(app, app_name, role) {
-                Ok(patterns) => add(MovedData::Keys { patterns }),
+            match key_prefixes(app, app_name, role) {
+                Ok(prefixes) => add(MovedData::Keys {
+                    patterns: prefixes.iter().map(|prefix| escape(prefix) + "*").collect(),
+                }),
                 Err(message) => refusals.push(ValidationError::invalid(
                     format!("redis.roles.{name}.move"),
                     message,
@@ -69,8 +70,67 @@ pub(super) fn resolve(
     moved
 }
 
-/// Returns the patterns of all keys of a role, or the reason why they are unknown.
-fn key_patterns(
+/// Returns the keyspaces of the app, as far as the resource names them. `cluster` is `<namespace>/<name>`.
+pub(super) fn keyspaces(
+    spec: &CabloyClusterSpec,
+    app_name: &str,
+    roles: &[ResolvedRole],
+    cluster: &str,
+) -> Vec<Keyspace> {
+    let of_roles = roles.iter().flat_map(|role| {
+        let mut prefixes = Vec::new();
+        if let Some((prefix, Ownership::Declared)) = jobs(spec, app_name, roles, &role.name) {
+            prefixes.push(prefix + ":");
+        }
+        if role.name == REDLOCK_ROLE {
+            prefixes.push(format!("{KEY_PREFIX}{{{cluster}}}:"));
+        } else {
+            prefixes.extend(
+                key_prefixes(&spec.app, app_name, role)
+                    .unwrap_or_default()
+                    .into_iter()
+                    .take(1),
+            );
+        }
+        prefixes.into_iter().map(|prefix| Keyspace {
+            role: role.name.clone(),
+            prefix,
+        })
+    });
+    of_roles.collect()
+}
+
+/// Returns whether role `name` does the framework's work of `role`. A Vona app with one connection uses it for everything.
+fn holds(app: &App, name: &str, role: &str) -> bool {
+    app.framework != Framework::Generic
+        && (name == role || has_one_connection(app) && name == DEFAULT_CONNECTION)
+}
+
+/// Returns the prefix of the app's queues if they are in role `name`.
+fn jobs(
+    spec: &CabloyClusterSpec,
+    app_name: &str,
+    roles: &[ResolvedRole],
+    name: &str,
+) -> Option<(String, Ownership)> {
+    if spec.app.framework != Framework::Generic {
+        return holds(&spec.app, name, QUEUE_ROLE)
+            .then(|| (format!("bull_{app_name}:queue"), Ownership::Declared));
+    }
+    let stands_in = name == DEFAULT_CONNECTION && roles.iter().all(|role| role.name != QUEUE_ROLE);
+    match spec
+        .queues
+        .as_ref()
+        .and_then(|queues| queues.prefix.as_ref())
+    {
+        Some(prefix) => (name == QUEUE_ROLE || stands_in)
+            .then(|| (prefix.trim_end_matches(':').to_owned(), Ownership::Declared)),
+        None => (name == QUEUE_ROLE).then(|| ("bull".to_owned(), Ownership::Guessed)),
+    }
+}
+
+/// Returns the prefixes of all keys of a role, or the reason why they are unknown.
+fn key_prefixes(
     app: &App,
     app_name: &str,
     role: &ResolvedRole,
@@ -95,8 +155,7 @@ fn key_patterns(
             "Copy needs keyPrefix, which tells the keys of this role from others: add it, or remove move",
         );
     }
-    let pattern = |prefix: &String| format!("{}*", escape(prefix));
-    Ok(prefixes.iter().map(pattern).collect())
+    Ok(prefixes)
 }
 
 #[cfg(test)]

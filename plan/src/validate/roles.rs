@@ -8,6 +8,7 @@ use cabloy_crds::{
     names::{
         BROADCAST_ROLE, CACHE_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE, WORKER_ROLE,
     },
+    redis_edit::{RoleConnection, named_path},
     resource::{App, Connection, Framework, Redis, Role},
 };
 
@@ -62,10 +63,20 @@ impl ResolvedRole {
     /// Returns the Redis servers of the role.
     #[must_use]
     pub fn clients(&self) -> &[RedisClient] {
-        match &self.file {
-            RoleFile::Masters(masters) => masters,
-            RoleFile::Client(client) => std::slice::from_ref(client),
-        }
+        self.file.clients()
+    }
+
+    /// Returns the connections of the role.
+    pub(crate) fn connections(&self) -> impl Iterator<Item = RoleConnection> {
+        let paths = self
+            .secrets
+            .iter()
+            .map(|secret| (secret.path(), named_path(&secret.key.name, &secret.key.key)))
+            .collect();
+        self.clients().iter().map(move |client| RoleConnection {
+            role: self.name.clone(),
+            client: client.with_paths(&paths),
+        })
     }
 }
 

@@ -55,8 +55,8 @@ async fn an_edited_role_reaches_agents_at_once_and_rolls_only_what_must() {
         .collect();
     assert_eq!(
         changed,
-        BTreeSet::from(["shop-redis-cache"]),
-        "no other role's ConfigMap, and no agent's"
+        BTreeSet::from(["shop-agent", "shop-redis-cache"]),
+        "no other role's ConfigMap; that of the agents carries the test"
     );
 
     // With Manual, no pod is replaced. A new pod of the old ReplicaSet starts with the old endpoints too.

@@ -85,7 +85,7 @@ fn read_tls(files: &TlsFiles, field: &str) -> Result<Tls, Problem> {
 }
 
 /// Returns the client without its secrets.
-pub(super) fn without_secrets(client: &RedisClient) -> RedisClient {
+pub(crate) fn without_secrets(client: &RedisClient) -> RedisClient {
     let mut client = client.clone();
     client.password = None;
     client.username = None;

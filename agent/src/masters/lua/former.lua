@@ -44,7 +44,7 @@ if memory[9] and not memory[8] then
     local function keep_former_agents_out(ttl)
         local revision = '999999999999'
         redis.call('SET', string.sub(KEYS[1], 1, -#'lock' - 1) .. 'stand', revision, 'PX', ttl)
-        redis.call('PUBLISH', ARGV[1], string.format('stand %d %s', ttl, revision))
+        redis.call('PUBLISH', channel, string.format('stand %d %s', ttl, revision))
     end
 
     local present_publish, present_take = publish, take

@@ -1,4 +1,4 @@
--- Start of every script. KEYS: 1 lock, 2 node, 3 records. ARGV: 1 wake channel, from 2 on: arguments of the script.
+-- Start of every script. KEYS: 1 lock, 2 node, 3 records. ARGV: 1 wake channel and database, then its own.
 -- Numbers are stored as text, because Lua formats large ones as floating point. Tokens stay below 2^53, so comparisons
 -- are exact.
 local time = redis.call('TIME')
@@ -48,8 +48,14 @@ local function take(value, ttl)
     end
 end
 
+local channel, database = string.match(ARGV[1], '^(.-) ?(%d*)$')
+
+-- All databases share their channels. So a first message names the database of the next. Earlier releases ignore it.
 local function publish(message)
-    redis.call('PUBLISH', ARGV[1], message)
+    if database ~= '' then
+        redis.call('PUBLISH', channel, 'db ' .. database)
+    end
+    redis.call('PUBLISH', channel, message)
 end
 
 -- Records that an agent has led with this state. If the state is lost, the loss must be reported.

@@ -534,6 +534,12 @@ impl Start<'_> {
         self
     }
 
+    /// Sets the folder with the Redis settings of the app.
+    pub fn boot_dir(mut self, dir: &Path) -> Self {
+        self.args.push(format!("--boot-dir={}", dir.display()));
+        self
+    }
+
     /// Sets the folder with the addresses of receivers.
     pub fn notify_dir(mut self, dir: &Path) -> Self {
         self.args.push(format!("--notify-dir={}", dir.display()));

@@ -3,6 +3,7 @@
 mod copies;
 mod evidence;
 mod property;
+mod wrong_edits;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -7,9 +7,9 @@ use cabloy_crds::{
     agent_config::Schedule,
     agent_status::{self, AgentStatus, Problem, StartupState},
     judge::is_judged,
-    names::{AGENT_PORT, SECRETS_DIR},
+    names::AGENT_PORT,
     problem::ProblemKind,
-    resource::{LeaderStatus, SecretKeyRef, StartupStatus},
+    resource::{LeaderStatus, StartupStatus},
 };
 use cabloy_plan::{AgentPod, LiveWorkload, ObservedState, PollResult, ValidatedCluster};
 
@@ -68,8 +68,13 @@ pub(super) fn findings(found: &ObservedState, needs_leader: bool) -> Vec<Finding
         let next = status.election.iter().flat_map(|it| &it.next);
         let next = next.flat_map(|next| &next.masters);
         let next = next.filter_map(|master| master.problem.as_ref());
+        // The operator combines the results of a test itself.
+        let more = status
+            .more_problems
+            .iter()
+            .filter(|problem| problem.reason != ProblemKind::RedisTestFailed);
         let own = status.problems.iter().filter(|it| !is_judged(it.reason));
-        for problem in own.chain(&status.more_problems).chain(next) {
+        for problem in own.chain(more).chain(next) {
             // Only new pods can have the Secrets that a role has needed since the last edit.
             if problem.reason != ProblemKind::MissingSecret || !is_outdated(found, pod) {
                 problems.entry(problem).or_default().push(&pod.name);
@@ -135,16 +140,9 @@ pub(super) fn name_secrets(findings: &mut [Finding], validated: &ValidatedCluste
         .iter_mut()
         .filter(|it| it.kind == ProblemKind::MissingSecret)
     {
-        let mut secrets = validated.roles.iter().flat_map(|role| &role.secrets);
-        let missing = secrets.find(|it| {
-            finding
-                .message
-                .starts_with(&format!("{SECRETS_DIR}/{}/{}:", it.folder, it.file))
-        });
-        if let Some(SecretKeyRef { name, key }) = missing.map(|it| &it.key) {
-            let advice =
-                format!("create Secret {name} with a value for key {key}, or correct its name: ");
-            finding.message.insert_str(0, &advice);
+        let path = finding.message.split(':').next().unwrap_or_default();
+        if let Some(advice) = validated.secret_advice(path) {
+            finding.message = format!("{advice}: {}", finding.message);
         }
     }
 }
@@ -169,15 +167,35 @@ fn from_problem(problem: &Problem, pods: &[&str]) -> Finding {
 
 fn unreachable(found: &ObservedState) -> Option<Finding> {
     let failed = expected(found).filter_map(|pod| match found.reports.get(&pod.uid) {
-        Some(PollResult::Failed(error)) => Some(format!("{}: {error}", pod.name)),
+        Some(PollResult::Failed(error)) => Some((pod, error)),
         _ => None,
     });
     let failed: Vec<_> = failed.collect();
+    // A policy concerns all pods of a workload.
+    let is_alone = |pod: &AgentPod| {
+        answers(found).any(|(other, _)| other.boot_config_map == pod.boot_config_map)
+            || is_outdated(found, pod) && have_answered(found)
+    };
+    let advice = match failed.first()? {
+        (pod, _) if is_alone(pod) => format!("other agents answer; {}", if_lost(pod)),
+        _ => "allow it in the network policy or service mesh".to_owned(),
+    };
+    let errors: Vec<_> = failed
+        .iter()
+        .map(|(pod, error)| format!("{}: {error}", pod.name))
+        .collect();
     let message = format!(
-        "the operator gets no answer from agents on port {AGENT_PORT}: allow it in the network policy or service mesh: {}",
-        failed.join("; ")
+        "the operator gets no answer from agents on port {AGENT_PORT}: {advice}: {}",
+        errors.join("; ")
     );
-    (!failed.is_empty()).then(|| finding(ProblemKind::NoAnswer, message))
+    Some(finding(ProblemKind::NoAnswer, message))
+}
+
+/// Returns the way out for a pod that neither answers nor ends.
+pub(super) fn if_lost(AgentPod { name, node, .. }: &AgentPod) -> String {
+    format!(
+        "if pod {name} hangs or its Kubernetes node {node} is lost, make sure that it has stopped, and run kubectl delete pod {name} --force"
+    )
 }
 
 fn no_leader(found: &ObservedState) -> Finding {

@@ -7,7 +7,7 @@ use cabloy_crds::{
     object_names::ABANDON_MOVE,
     resource::RedlockMoveStatus,
 };
-use cabloy_plan::{ObservedState, PollResult};
+use cabloy_plan::{ObservedState, PollResult, RedisEdit, ValidatedCluster};
 
 /// Returns the running move, according to `agent.json` and the agents.
 pub(super) fn redlock_move(found: &ObservedState) -> Option<RedlockMoveStatus> {
@@ -29,6 +29,38 @@ pub(super) fn redlock_move(found: &ObservedState) -> Option<RedlockMoveStatus> {
         from: former.iter().flat_map(places).collect(),
         to: places(newest).collect(),
         message: message + &way_out.unwrap_or_default(),
+    })
+}
+
+/// Returns the move that waits for the test of its edit. Scripts keep the old masters while the status has a move.
+pub(super) fn held(edit: &RedisEdit, found: &ObservedState) -> Option<RedlockMoveStatus> {
+    let from: Vec<_> = places(found.agent_file.as_ref()?.election.sets.last()?).collect();
+    let (to, failure) = (
+        edit.held_masters.clone(),
+        edit.state.test.as_ref()?.failure.as_ref(),
+    );
+    let cause = failure.map_or("agents test it", |failure| &failure.message);
+    let message = format!("the election stays on the former masters until the edit works: {cause}");
+    to.iter()
+        .any(|master| !from.contains(master))
+        .then_some(RedlockMoveStatus { from, to, message })
+}
+
+/// Returns the move that this reconciliation has just written. `found` still has the file before it.
+pub(super) fn beginning(
+    applied: &ValidatedCluster,
+    found: &ObservedState,
+) -> Option<RedlockMoveStatus> {
+    let from: Vec<_> = places(found.agent_file.as_ref()?.election.sets.last()?).collect();
+    let role = applied
+        .role(REDLOCK_ROLE)
+        .filter(|_| applied.agent.is_some())?;
+    let to: Vec<_> = role.clients().iter().map(RedisClient::server).collect();
+    let is_edited = to.len() != from.len() || to.iter().any(|master| !from.contains(master));
+    is_edited.then(|| RedlockMoveStatus {
+        from,
+        to,
+        message: "waits for a leader that knows the new masters".to_owned(),
     })
 }
 

@@ -1,14 +1,18 @@
 //! Reports moves of data to other Redis servers.
 
-use cabloy_crds::{
-    object_names::ABANDON_MOVE,
-    problem::ProblemKind,
-    resource::{RedlockMoveStatus, RoleMoveStatus},
-    role_move::{MovedData, RoleMove, RoleMoveProgress},
-};
-use cabloy_plan::{ObservedState, ValidatedCluster, progress};
+use std::collections::BTreeMap;
 
-use super::{Finding, finding};
+use cabloy_crds::{
+    object_names::{ABANDON_MOVE, CONFIRM_MOVE},
+    problem::{ConditionType, ProblemKind},
+    resource::{RedlockMoveStatus, RoleMoveStatus},
+    role_move::{FormerServer, MoveEnd, MovedData, RoleMove},
+};
+use cabloy_plan::{
+    AgentPod, ObservedState, PollResult, ValidatedCluster, pods_on_old_server, progress,
+};
+
+use super::{Draft, Finding, agents::if_lost, draft, finding};
 
 /// Error of a move that only an agent of release 0.1.0-alpha.2 calls done.
 const UNVERIFIED: &str = "the move is not verified, because the agents are of an earlier release, which leaves failed \
@@ -20,7 +24,7 @@ pub(super) fn role_moves(
     moves: &[RoleMove],
     found: &ObservedState,
 ) -> (Vec<RoleMoveStatus>, Vec<Finding>) {
-    let report = |role_move| report(validated, role_move, progress(found, role_move));
+    let report = |role_move| report(validated, role_move, found);
     // Only a typing error was corrected, unless an agent has found jobs there.
     let has_jobs = |it| progress(found, it).is_some_and(|it| it.left > 0);
     let moves = moves.iter().filter(|it| !it.unused || has_jobs(*it));
@@ -41,8 +45,9 @@ pub(super) fn of_redlock(redlock_move: &RedlockMoveStatus) -> Finding {
 fn report(
     validated: &ValidatedCluster,
     role_move: &RoleMove,
-    progress: Option<&RoleMoveProgress>,
+    found: &ObservedState,
 ) -> (RoleMoveStatus, Finding) {
+    let progress = progress(found, role_move);
     let RoleMove {
         id,
         role,
@@ -51,6 +56,7 @@ fn report(
         to,
         rolling,
         unused: _,
+        ownership: _,
     } = role_move;
     let details = progress
         .and_then(|it| it.details.clone())
@@ -70,15 +76,24 @@ fn report(
                        edit the server";
         (ProblemKind::DataNotMoved, message.to_owned())
     } else if let Some(error) = error {
-        let cluster = &validated.identity.name;
+        let annotate = format!(
+            "kubectl annotate cabloycluster {} --overwrite",
+            validated.identity.name
+        );
+        let confirm = if details.needs_confirmation {
+            format!(
+                "; if they are this app's, confirm the move: {annotate} {CONFIRM_MOVE}={role}/{id}"
+            )
+        } else {
+            String::new()
+        };
         let message = format!(
-            "{error}; or, to leave them on {from}, abandon the move: kubectl annotate cabloycluster {cluster} --overwrite \
-             {ABANDON_MOVE}={role}/{id}"
+            "{error}{confirm}; or, to leave them on {from}, abandon the move: {annotate} {ABANDON_MOVE}={role}/{id}"
         );
         (ProblemKind::DataNotMoved, message)
     } else {
         let mut message = match (rolling, progress, &details.awaited) {
-            (true, ..) => "pods still use the old server".to_owned(),
+            (true, ..) => waiting_for(pods_on_old_server(validated, found, role_move), found),
             (false, _, Some(work)) => format!("waits for {work}"),
             (false, Some(_), None) => "in progress".to_owned(),
             (false, None, None) => "waits for a leader".to_owned(),
@@ -108,4 +123,79 @@ fn report(
         message,
     };
     (status, finding)
+}
+
+/// Names the pods for whose end a move waits, and the way out if one seems lost.
+fn waiting_for(mut pods: Vec<&AgentPod>, found: &ObservedState) -> String {
+    let seems_lost = |pod: &AgentPod| {
+        pod.is_overdue
+            || pod.terminating && matches!(found.reports.get(&pod.uid), Some(PollResult::Failed(_)))
+    };
+    pods.sort_by_key(|pod| !seems_lost(pod));
+    let mut parts = vec!["pods still use the old server".to_owned()];
+    if let Some(first) = pods.first() {
+        let names: Vec<_> = pods.iter().take(3).map(|pod| pod.name.as_str()).collect();
+        parts.push(
+            names.join(", ")
+                + if pods.len() > names.len() {
+                    " and others"
+                } else {
+                    ""
+                },
+        );
+        parts.extend(seems_lost(first).then(|| if_lost(first)));
+    }
+    parts.join(": ")
+}
+
+/// Lets `DataMoved` say why it is True. During the test of an edit it is not, because the app needs the old servers.
+pub(super) fn add_evidence(
+    drafts: &mut [Draft],
+    applied: &ValidatedCluster,
+    former: &[FormerServer],
+) {
+    let type_ = ConditionType::DataMoved.as_str();
+    let Some(moved) = drafts
+        .iter_mut()
+        .find(|draft| draft.type_ == type_ && draft.status == "True")
+    else {
+        return;
+    };
+    let mut roles = BTreeMap::<_, Vec<_>>::new();
+    for server in former {
+        roles
+            .entry((server.end, &server.from))
+            .or_default()
+            .push(server.role.as_str());
+    }
+    let parts = roles.iter().map(|((end, from), roles)| {
+        let reason = match end {
+            MoveEnd::Verified => {
+                format!("an agent searched {from}, and found nothing left to move")
+            }
+            MoveEnd::Abandoned => format!("data stays on {from}, because the move was abandoned"),
+            MoveEnd::NotWanted => {
+                format!("data stays on {from}, because the resource asks for no move")
+            }
+            MoveEnd::NeverUsed => {
+                format!("nothing was taken from {from}, because no pod has worked with it")
+            }
+        };
+        format!("role {}: {reason}", roles.join(", "))
+    });
+    if applied.redis_edit.is_held() {
+        *moved = draft(
+            type_,
+            "Unknown",
+            "EditWaits",
+            "an edit of Redis has not passed its test: keep the old servers",
+        );
+    } else if !former.is_empty() {
+        *moved = draft(
+            type_,
+            "True",
+            &moved.reason,
+            parts.collect::<Vec<_>>().join("; "),
+        );
+    }
 }

@@ -600,6 +600,10 @@ fn agents_that_do_not_answer_are_named_and_leave_the_resource_ready() {
     let status = status_of(&json!({}), &found, &rolled_out());
     assert_eq!(condition(&status, "Ready"), "True:Ready");
     assert_eq!(condition(&status, "AgentsHealthy"), "False:NoAnswer");
+    assert!(message(&status, "AgentsHealthy").contains("kubectl delete pod web-1 --force"));
+    // A network policy is the likely cause only if no agent answers.
+    found.pods.remove(0);
+    let status = status_of(&json!({}), &found, &rolled_out());
     let message = message(&status, "AgentsHealthy");
     assert!(
         message.contains("web-1: no connection") && message.contains("network policy"),

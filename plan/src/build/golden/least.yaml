@@ -138,6 +138,31 @@ data:
     {
       "format": 2,
       "cluster": "prod/mall",
+      "installation": {
+        "id": "4d975977",
+        "keyspaces": [
+          {
+            "role": "auth",
+            "prefix": "auth_shop:"
+          },
+          {
+            "role": "cache",
+            "prefix": "cache_shop:"
+          },
+          {
+            "role": "io",
+            "prefix": "io_shop:"
+          },
+          {
+            "role": "queue",
+            "prefix": "bull_shop:queue:"
+          },
+          {
+            "role": "redlock",
+            "prefix": "cabloy:{prod/mall}:"
+          }
+        ]
+      },
       "app": {
         "name": "shop",
         "framework": "cabloy4",
@@ -464,6 +489,9 @@ spec:
           name: cabloy-state
         - mountPath: /etc/cabloy/signing
           name: cabloy-signing
+          readOnly: true
+        - mountPath: /etc/cabloy/boot
+          name: cabloy-boot
           readOnly: true
       volumes:
       - configMap:

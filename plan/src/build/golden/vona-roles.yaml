@@ -43,6 +43,19 @@ data:
     {
       "format": 2,
       "cluster": "prod/mall",
+      "installation": {
+        "id": "4d975977",
+        "keyspaces": [
+          {
+            "role": "default",
+            "prefix": "default_shop:"
+          },
+          {
+            "role": "queue",
+            "prefix": "bull_shop:queue:"
+          }
+        ]
+      },
       "app": {
         "name": "shop",
         "framework": "vona",
@@ -259,6 +272,9 @@ spec:
           name: cabloy-state
         - mountPath: /etc/cabloy/signing
           name: cabloy-signing
+          readOnly: true
+        - mountPath: /etc/cabloy/boot
+          name: cabloy-boot
           readOnly: true
       volumes:
       - configMap:

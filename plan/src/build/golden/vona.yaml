@@ -43,6 +43,23 @@ data:
     {
       "format": 2,
       "cluster": "prod/mall",
+      "installation": {
+        "id": "4d975977",
+        "keyspaces": [
+          {
+            "role": "default",
+            "prefix": "bull_shop:queue:"
+          },
+          {
+            "role": "default",
+            "prefix": "cache_shop:"
+          },
+          {
+            "role": "redlock",
+            "prefix": "cabloy:{prod/mall}:"
+          }
+        ]
+      },
       "app": {
         "name": "shop",
         "framework": "vona",
@@ -310,6 +327,9 @@ spec:
           name: cabloy-state
         - mountPath: /etc/cabloy/signing
           name: cabloy-signing
+          readOnly: true
+        - mountPath: /etc/cabloy/boot
+          name: cabloy-boot
           readOnly: true
       volumes:
       - configMap:

@@ -227,6 +227,7 @@ impl Target<'_> {
             mount(CONFIG_VOLUME, SERVICE_ACCOUNT_DIR),
             json!({ "name": STATE_VOLUME, "mountPath": STATE_DIR }),
             mount(SIGNING_VOLUME, SIGNING_DIR),
+            mount(BOOT_VOLUME, BOOT_DIR),
         ];
         if has_secrets {
             mounts.push(mount(SECRETS_VOLUME, SECRETS_DIR));

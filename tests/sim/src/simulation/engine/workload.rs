@@ -90,6 +90,8 @@ impl Workload {
             }
         }
         let file = AgentFile {
+            installation: None,
+            unproved: Vec::new(),
             format: cabloy_crds::format::Format,
             cluster: "prod/shop".to_owned(),
             app: App {

@@ -1,0 +1,22 @@
+//! Identity of an installation, and the keys that its app uses.
+
+use serde::{Deserialize, Serialize};
+
+/// One resource in one Kubernetes cluster. Others may have the same namespace, name and Redis.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Installation {
+    /// Hash of the resource's first UID. A restored resource keeps it with its `ConfigMaps`.
+    pub id: String,
+    /// Keyspaces that the leader marks.
+    #[serde(default)]
+    pub keyspaces: Vec<Keyspace>,
+}
+
+/// Keys with one prefix in the database of a role.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Keyspace {
+    /// Name of the role.
+    pub role: String,
+    /// Start of the keys.
+    pub prefix: String,
+}

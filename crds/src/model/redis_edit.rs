@@ -1,0 +1,135 @@
+//! Edits of the Redis settings: what agents test, and what the operator remembers.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::model::names::{FORMER_SECRETS_DIR, SECRETS_DIR};
+use crate::model::object_names::SECRETS_VOLUME;
+use crate::model::redis_client::RedisClient;
+use crate::syntax::{digest::hex, is_default};
+
+/// Step of an edit of Redis. `Test`: agents try the new connections. `Switch`: pods are replaced. `Move`: data moves.
+/// `Verify`: an agent searches the old server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+pub enum EditStep {
+    /// Agents try the new connections.
+    Test,
+    /// Pods are replaced.
+    Switch,
+    /// Data moves.
+    Move,
+    /// An agent searches the old server.
+    Verify,
+}
+
+/// Connection of a role. Its files have the [paths that name their Secrets](named_path), so all pods can compare it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoleConnection {
+    /// Name of the role.
+    pub role: String,
+    /// Server and login.
+    pub client: RedisClient,
+}
+
+impl RoleConnection {
+    /// Returns the name of the connection in the reports of agents.
+    #[must_use]
+    pub fn id(&self) -> String {
+        hex(&[json!(self).to_string().as_bytes()], 12)
+    }
+}
+
+/// Connection that no pod has used yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Unproved {
+    /// The connection.
+    pub connection: RoleConnection,
+    /// Start of the role's keys, if it is known.
+    pub prefix: Option<String>,
+    /// What waits for its proof.
+    pub blocks: Blocks,
+    /// Whether the resource no longer names it. Then only pods that have it try it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub withdrawn: bool,
+}
+
+/// What waits for the proof of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Blocks {
+    /// Workloads keep the old settings.
+    Edit,
+    /// Pods with this connection stay unready.
+    Pods,
+    /// No pod was ready, so there is none to protect.
+    #[serde(other)]
+    Nothing,
+}
+
+/// What the operator remembers of the Redis settings. Agents do not use it.
+#[serde_with::skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct RedisState {
+    /// Field `redis` of the resource, as the workloads have it.
+    pub applied: Option<Value>,
+    /// Test of the settings in the resource, until they are proved.
+    pub test: Option<EditTest>,
+}
+
+/// Test of an edit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct EditTest {
+    /// Hash of all connections of the resource.
+    pub id: String,
+    /// Time at which the operator first saw them.
+    pub since: Timestamp,
+    /// Last failure. It stays while agents do not report.
+    pub failure: Option<TestFailure>,
+}
+
+/// Reason why an edit does not continue.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TestFailure {
+    /// Roles, servers and errors.
+    pub message: String,
+    /// Whether a server that is still starting fails in this way too.
+    pub may_pass: bool,
+}
+
+/// Returns a path that depends only on a Secret and its key. Pods mount the Secrets of former servers there.
+#[must_use]
+pub fn named_path(secret: &str, key: &str) -> String {
+    format!("{FORMER_SECRETS_DIR}/{secret}/{key}")
+}
+
+/// Returns the Secrets in a projected volume of the injected fields.
+pub fn secret_sources<'a>(
+    fields: &'a Value,
+    volume: &str,
+) -> impl Iterator<Item = &'a Value> + use<'a> {
+    let mut volumes = fields["spec"]["volumes"].as_array().into_iter().flatten();
+    let found = volumes.find(|other| other["name"] == volume);
+    let sources = found.and_then(|found| found["projected"]["sources"].as_array());
+    sources
+        .into_iter()
+        .flatten()
+        .filter_map(|source| source.get("secret"))
+}
+
+/// Returns the [`named_path`] of each Redis Secret in the injected fields, by its path in the pod.
+#[must_use]
+pub fn named_paths(fields: &Value) -> BTreeMap<String, String> {
+    let paths = secret_sources(fields, SECRETS_VOLUME).filter_map(|secret| {
+        let item = &secret["items"][0];
+        let named = named_path(secret["name"].as_str()?, item["key"].as_str()?);
+        Some((format!("{SECRETS_DIR}/{}", item["path"].as_str()?), named))
+    });
+    paths.collect()
+}

@@ -1,0 +1,67 @@
+//! Reports the test of an edit of Redis.
+
+use cabloy_crds::{object_names::SKIP_REDIS_TEST, problem::ProblemKind, redis_edit::Blocks};
+use cabloy_plan::ValidatedCluster;
+use jiff::{SignedDuration, Timestamp};
+
+use super::{Finding, finding};
+
+/// Maximum time in which a server starts that the same commit has created. Deploy tools give up at the first error.
+const SERVER_START: SignedDuration = SignedDuration::from_mins(2);
+
+/// Maximum length of the errors, so that a condition has room for the ways out.
+const MAX_ERRORS: usize = 600;
+
+/// Returns what the edit waits for, or that it was not checked.
+pub(super) fn of_test(applied: &ValidatedCluster, now: Timestamp) -> Option<Finding> {
+    let edit = &applied.redis_edit;
+    if edit.is_skipped {
+        let message = format!(
+            "the edit of Redis was not checked, because of the annotation {SKIP_REDIS_TEST}: you can remove it now"
+        );
+        return Some(finding(ProblemKind::RedisNotChecked, message));
+    }
+    let test = edit.state.test.as_ref()?;
+    let mut open = edit.unproved.iter().filter(|entry| !entry.withdrawn);
+    let mut roles: Vec<_> = open
+        .clone()
+        .map(|entry| entry.connection.role.as_str())
+        .collect();
+    roles.dedup();
+    let roles = roles.join(", ");
+    let effect = if edit.is_held() {
+        "pods keep the old settings"
+    } else if open.any(|entry| entry.blocks == Blocks::Pods) {
+        "new pods stay unready until they have connected"
+    } else {
+        "the edit was applied while no pod was ready"
+    };
+    let Some(failure) = &test.failure else {
+        return Some(if edit.is_held() {
+            finding(
+                ProblemKind::TestingRedis,
+                format!("agents test the edit of role {roles}; {effect}"),
+            )
+        } else {
+            finding(
+                ProblemKind::RedisNotChecked,
+                format!(
+                    "the edit of role {roles} is not checked, because no running agent could try it; {effect}"
+                ),
+            )
+        });
+    };
+    let is_starting = failure.may_pass && now.duration_since(test.since) < SERVER_START;
+    let kind = if is_starting {
+        ProblemKind::AwaitingRedis
+    } else {
+        ProblemKind::RedisTestFailed
+    };
+    let errors = &failure.message[..failure.message.floor_char_boundary(MAX_ERRORS)];
+    let message = format!(
+        "{errors}; {effect}: correct the edit or revert it. It continues by itself when the connection works, or with \
+         the annotation {SKIP_REDIS_TEST}={}",
+        test.id
+    );
+    Some(finding(kind, message))
+}

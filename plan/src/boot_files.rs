@@ -1,0 +1,53 @@
+//! Reads from a boot `ConfigMap` which Redis servers its pods use.
+
+use cabloy_crds::{
+    agent_config::{BootFile, RedisClient, RoleFile},
+    enums::Framework,
+    format,
+    names::{BOOT_FILE, DEFAULT_CONNECTION},
+    redis_edit::{RoleConnection, named_paths},
+};
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde::de::DeserializeOwned;
+
+use crate::injected_fields::InjectedFields;
+
+fn file<T: DeserializeOwned>(boot: &ConfigMap, name: &str) -> Option<T> {
+    format::read(boot.data.as_ref()?.get(name)?).ok()
+}
+
+/// Returns the connections of all roles.
+pub(crate) fn connections(boot: &ConfigMap) -> Vec<RoleConnection> {
+    let paths = InjectedFields::read(boot)
+        .map(|fields| named_paths(&fields.0))
+        .unwrap_or_default();
+    let mut connections = Vec::new();
+    for role in file::<BootFile>(boot, BOOT_FILE)
+        .into_iter()
+        .flat_map(|listed| listed.roles)
+    {
+        let servers: Option<RoleFile> = file(boot, &format!("{role}.json"));
+        connections.extend(servers.iter().flat_map(RoleFile::clients).map(|client| {
+            RoleConnection {
+                role: role.clone(),
+                client: client.with_paths(&paths),
+            }
+        }));
+    }
+    connections
+}
+
+/// Returns the server that does the work of a role. Without one of its own, that is the default of most apps.
+pub(crate) fn serving<'a>(
+    connections: &'a [RoleConnection],
+    role: &str,
+    framework: Framework,
+) -> Option<&'a RedisClient> {
+    let named = |role: &str| {
+        connections
+            .iter()
+            .find(|connection| connection.role == role)
+    };
+    let default = named(DEFAULT_CONNECTION).filter(|_| framework != Framework::Cabloy4);
+    named(role).or(default).map(|connection| &connection.client)
+}

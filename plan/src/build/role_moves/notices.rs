@@ -1,0 +1,109 @@
+//! Describes the start and the end of a move, for Events.
+
+use cabloy_crds::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
+
+/// Start or end of a move, for an Event.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MoveNotice {
+    /// Reason of the Event.
+    pub reason: &'static str,
+    /// Description for people.
+    pub note: String,
+    /// Whether data was left behind.
+    pub is_warning: bool,
+}
+
+/// Returns the notice about a new move. A rollout itself has Events, so messages need none.
+pub(super) fn start_notice(role_move: &RoleMove) -> Option<MoveNotice> {
+    let RoleMove { role, from, to, .. } = role_move;
+    let (from, to) = (from.server(), to.server());
+    let (reason, note) = match role_move.data {
+        _ if role_move.unused => return None,
+        MovedData::Jobs { .. } => (
+            "MovingJobs",
+            format!(
+                "role {role}: jobs that wait on {from} will move to {to} when no pod uses {from} any more: keep it until \
+                 the Event JobsMoved"
+            ),
+        ),
+        MovedData::Keys { .. } => (
+            "CopyingKeys",
+            format!(
+                "role {role}: keys are copied from {from} to {to}: keep {from} until the Event KeysCopied"
+            ),
+        ),
+        MovedData::Messages { .. } => return None,
+    };
+    Some(MoveNotice {
+        reason,
+        note,
+        is_warning: false,
+    })
+}
+
+pub(super) fn end_notice(
+    role_move: &RoleMove,
+    progress: Option<&RoleMoveProgress>,
+    is_needed: bool,
+) -> Option<MoveNotice> {
+    let RoleMove { role, from, to, .. } = role_move;
+    let (reason, data, verb) = match role_move.data {
+        _ if role_move.unused => return None,
+        MovedData::Jobs { .. } => ("JobsMoved", "jobs", "moved"),
+        MovedData::Keys { .. } => ("KeysCopied", "keys", "were copied"),
+        MovedData::Messages { .. } => return None,
+    };
+    let (from, to) = (from.server(), to.server());
+    let Some(progress) = progress.filter(|it| it.is_verified(&role_move.data)) else {
+        // The number is unknown if the server is unreachable.
+        let left = progress.filter(|it| it.left > 0);
+        let left = left.map_or_else(String::new, |it| format!("{} ", it.left));
+        return Some(MoveNotice {
+            reason: "MoveAbandoned",
+            note: format!("role {role}: {left}{data} stay on {from}"),
+            is_warning: true,
+        });
+    };
+    let mut note = format!(
+        "role {role}: {} {data} {verb} from {from} to {to}",
+        progress.moved
+    );
+    let details = progress.details.clone().unwrap_or_default();
+    if matches!(role_move.data, MovedData::Jobs { .. }) {
+        note += &other_jobs(&details);
+    }
+    if let Some(warning) = &details.warning {
+        note = format!("{note}; {warning}");
+    } else if !is_needed {
+        note += "; the app does not need the old server any more";
+    }
+    Some(MoveNotice {
+        reason,
+        note,
+        is_warning: details.warning.is_some(),
+    })
+}
+
+/// Returns the part of an Event about the jobs that did not simply move.
+fn other_jobs(details: &MoveDetails) -> String {
+    let stay = details.completed + details.native_schedules;
+    let parts = [
+        (details.completed, "jobs stay, because they are completed"),
+        (
+            details.native_schedules,
+            "native schedules stay, because the app adds them itself",
+        ),
+        (
+            details.duplicates,
+            "jobs were dropped, because the new server had them",
+        ),
+        (
+            details.renamed,
+            "jobs got a new ID, because theirs was taken",
+        ),
+    ];
+    let parts = parts.iter().filter(|(count, _)| *count > 0);
+    let parts = parts.map(|(count, text)| format!("; {count} {text}"));
+    let none = (stay == 0).then(|| "; none stays".to_owned());
+    none.into_iter().chain(parts).collect()
+}

@@ -1,0 +1,359 @@
+//! Tests of edits of Redis, from their test to the end of their moves.
+
+mod wrong_edits;
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use cabloy_crds::{agent_status::AgentStatus, role_move::MoveDetails};
+use jiff::{SignedDuration, Timestamp};
+use kube_core::ResourceExt as _;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::{
+    build::{
+        WorkloadPlan, build,
+        tests::{agent_file, settings},
+    },
+    observed::PollResult,
+    pod::AgentPod,
+    validate::tests::sound,
+    workload::{LiveWorkload, WorkloadRef},
+};
+
+/// App with its pods, and the servers where its queue has jobs.
+struct World {
+    spec: Value,
+    found: ObservedState,
+    with_jobs: BTreeSet<String>,
+    pods: usize,
+    tests_edits: bool,
+    skipped: Option<String>,
+    step: Option<cabloy_crds::redis_edit::EditStep>,
+    notices: Vec<MoveNotice>,
+    /// Details that agents report.
+    details: Option<MoveDetails>,
+}
+
+impl World {
+    /// Returns an app whose only pod is ready and uses `host`.
+    fn new(host: &str) -> Self {
+        let reference = WorkloadRef {
+            kind: cabloy_crds::resource::WorkloadKind::Deployment,
+            name: "web".into(),
+        };
+        let template = json!({ "spec": { "containers": [{ "name": "app" }] } });
+        let live = json!({ "metadata": { "uid": "w" }, "spec": { "template": template } });
+        let found = ObservedState {
+            workloads: [(reference, Some(LiveWorkload(live)))].into(),
+            at: Timestamp::from_second(1_767_225_600).unwrap(),
+            ..ObservedState::default()
+        };
+        let mut world = Self {
+            spec: json!({}),
+            found,
+            with_jobs: BTreeSet::new(),
+            pods: 0,
+            tests_edits: false,
+            skipped: None,
+            step: None,
+            notices: Vec::new(),
+            details: Some(MoveDetails::default()),
+        };
+        world.edit(host);
+        world.reconcile();
+        world.start();
+        world.become_ready();
+        world
+    }
+
+    fn edit(&mut self, host: &str) {
+        self.spec["redis"] = json!({ "host": host });
+    }
+
+    fn reconcile(&mut self) {
+        let mut applied = sound(&self.spec);
+        if self.tests_edits {
+            let requests = crate::Requests {
+                annotations: &BTreeMap::new(),
+                accepted: &[],
+            };
+            applied.requests.skipped_tests.extend(self.skipped.clone());
+            applied = crate::test_edit(applied, requests, &self.found);
+        }
+        let prepared = build(&applied, &self.found, &settings()).unwrap();
+        self.step = crate::edit_step(&applied, &prepared.moves.open, &self.found);
+        let WorkloadPlan::Apply { patch, .. } = &prepared.workloads[0].1 else {
+            panic!("{:?}", prepared.workloads);
+        };
+        let live = self.found.workloads.values_mut().flatten().next().unwrap();
+        live.0["spec"]["template"]["metadata"] = patch["spec"]["template"]["metadata"].clone();
+        if sound(&self.spec).agent.is_some() {
+            self.found.agent_file = Some(agent_file(&prepared));
+        }
+        let maps = prepared.config_maps.into_iter();
+        let maps = maps.map(|map| (map.name_any(), map));
+        self.found.config_maps.extend(maps);
+        self.found.at += SignedDuration::from_secs(1);
+        self.notices.extend(prepared.moves.notices);
+    }
+
+    /// Starts a pod, which is not ready yet.
+    fn start(&mut self) {
+        let live = self.found.workloads.values().flatten().next().unwrap();
+        self.pods += 1;
+        let pod = AgentPod {
+            uid: self.pods.to_string(),
+            boot_config_map: live.boot().map(str::to_owned),
+            ..AgentPod::default()
+        };
+        self.found.pods.push(pod);
+    }
+
+    /// Makes the newest pod ready. It adds a job, so earlier reports of agents do not count any more.
+    fn become_ready(&mut self) {
+        let Some(pod) = self.found.pods.last_mut() else {
+            return;
+        };
+        pod.was_ready = true;
+        let boot = pod.boot_config_map.as_deref().unwrap();
+        let client = crate::boot_files::connections(&self.found.config_maps[boot])
+            .into_iter()
+            .find(|connection| connection.role == "queue")
+            .unwrap()
+            .client;
+        self.with_jobs.insert(client.server());
+        let file = self.found.agent_file.as_mut().unwrap();
+        file.floor.token = 1_000;
+        self.found.reports.clear();
+    }
+
+    fn stop_oldest(&mut self) {
+        if !self.found.pods.is_empty() {
+            self.found.pods.remove(0);
+        }
+    }
+
+    /// Reports all moves as agents do. Servers without jobs do not answer.
+    fn report(&mut self) {
+        let file = self.found.agent_file.as_ref().unwrap();
+        let mut moves = Vec::new();
+        for it in &file.moves {
+            let is_there = self.with_jobs.contains(&it.from.server());
+            let done = is_there && !it.rolling;
+            moves.push(RoleMoveProgress {
+                id: it.id,
+                role: it.role.clone(),
+                done,
+                moved: 12,
+                left: 0,
+                error: (!is_there).then(|| "no connection".to_owned()),
+                details: self.details.clone(),
+            });
+            if done && it.role == "queue" {
+                self.with_jobs.remove(&it.from.server());
+                self.with_jobs.insert(it.to.server());
+            }
+        }
+        let status = AgentStatus {
+            moves,
+            ..AgentStatus::default()
+        };
+        let report = PollResult::Answered(Arc::new(status));
+        self.found.reports = [("agent".to_owned(), report)].into();
+    }
+
+    /// Replaces all pods by a new one that is ready.
+    fn roll(&mut self) {
+        self.start();
+        self.become_ready();
+        while self.found.pods.len() > 1 {
+            self.stop_oldest();
+        }
+    }
+
+    /// Returns the open moves of a role as `<from> <to>`, with `rolling` if pods use the old server.
+    fn moves(&self, role: &str) -> Vec<String> {
+        let moves = self.found.agent_file.iter().flat_map(|file| &file.moves);
+        let text = |it: &RoleMove| {
+            let rolling = if it.rolling { " rolling" } else { "" };
+            let text = format!("{} {}{rolling}", it.from.server(), it.to.server());
+            text.replace(":6379/0", "")
+        };
+        moves.filter(|it| it.role == role).map(text).collect()
+    }
+
+    fn reasons(&self) -> Vec<&'static str> {
+        self.notices.iter().map(|it| it.reason).collect()
+    }
+}
+
+#[test]
+fn jobs_follow_an_edit_when_the_last_old_pod_is_gone() {
+    let mut world = World::new("a");
+    world.reconcile();
+    assert_eq!(world.moves("queue"), [""; 0]);
+    world.edit("b");
+    world.reconcile();
+    assert_eq!(world.moves("queue"), ["a b rolling"]);
+    assert_eq!(world.moves("broadcast"), ["a b rolling"]);
+    assert_eq!(world.moves("cache"), [""; 0]);
+    world.report();
+    world.reconcile();
+    assert_eq!(world.moves("queue"), ["a b rolling"]);
+    world.roll();
+    world.reconcile();
+    assert_eq!(world.moves("queue"), ["a b"]);
+    assert_eq!(world.moves("broadcast"), [""; 0]);
+    world.report();
+    world.reconcile();
+    assert_eq!(world.moves("queue"), [""; 0]);
+    assert_eq!(world.reasons(), ["MovingJobs", "JobsMoved"]);
+    assert_eq!(
+        world.notices[1].note,
+        "role queue: 12 jobs moved from a:6379/0 to b:6379/0; none stays"
+    );
+}
+
+#[test]
+fn a_move_ends_only_after_a_search_and_says_what_stays() {
+    let mut world = World::new("a");
+    world.edit("b");
+    world.reconcile();
+    world.roll();
+    world.reconcile();
+    world.details = None;
+    world.report();
+    world.reconcile();
+    assert_eq!(world.moves("queue"), ["a b"]);
+    world.with_jobs.insert("a:6379/0".into());
+    world.details = Some(MoveDetails {
+        completed: 40,
+        native_schedules: 2,
+        renamed: 3,
+        ..MoveDetails::default()
+    });
+    world.report();
+    world.reconcile();
+    assert_eq!(
+        world.notices[1].note,
+        "role queue: 12 jobs moved from a:6379/0 to b:6379/0; 40 jobs stay, because they are completed; 2 native \
+             schedules stay, because the app adds them itself; 3 jobs got a new ID, because theirs was taken"
+    );
+}
+
+#[test]
+fn a_corrected_typing_error_leaves_no_trace() {
+    let mut world = World::new("a");
+    world.edit("typo");
+    world.reconcile();
+    world.start();
+    world.edit("b");
+    world.reconcile();
+    assert_eq!(world.moves("queue"), ["a b rolling", "typo b rolling"]);
+    world.roll();
+    world.reconcile();
+    world.report();
+    world.reconcile();
+    assert_eq!(world.moves("queue"), [""; 0]);
+    assert_eq!(world.reasons(), ["MovingJobs", "MovingJobs", "JobsMoved"]);
+}
+
+#[test]
+fn a_server_that_is_gone_for_good_can_be_abandoned() {
+    let mut world = World::new("a");
+    world.edit("b");
+    world.reconcile();
+    world.roll();
+    world.with_jobs.clear();
+    world.report();
+    world.reconcile();
+    assert_eq!(world.moves("queue"), ["a b"]);
+    let mut validated = sound(&world.spec);
+    let id = world.found.agent_file.as_ref().unwrap().moves[0].id;
+    validated
+        .requests
+        .abandoned_moves
+        .insert(("queue".into(), id));
+    let planned = plan(&validated, &world.found);
+    assert_eq!(planned.open, []);
+    assert_eq!(planned.notices[0].reason, "MoveAbandoned");
+    assert!(planned.notices[0].is_warning);
+}
+
+#[test]
+fn pods_without_an_agent_leave_jobs_behind_and_the_operator_knows_it() {
+    let mut world = World::new("a");
+    world.spec["agent"] = json!({ "enabled": false });
+    world.edit("b");
+    let planned = plan(&sound(&world.spec), &world.found);
+    let roles: Vec<_> = planned.open.iter().map(|it| it.role.as_str()).collect();
+    assert_eq!((roles, planned.notices), (vec!["queue"], vec![]));
+}
+
+#[test]
+fn a_lost_pod_does_not_hold_up_a_move() {
+    let mut world = World::new("a");
+    world.edit("b");
+    world.reconcile();
+    world.start();
+    world.become_ready();
+    world.found.pods[0].is_lost = true;
+    world.reconcile();
+    assert_eq!(world.moves("queue"), ["a b"]);
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    Edit(usize),
+    Reconcile,
+    Start,
+    BecomeReady,
+    StopOldest,
+    Report,
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    prop_oneof![
+        (0_usize..3).prop_map(Step::Edit),
+        Just(Step::Reconcile),
+        Just(Step::Start),
+        Just(Step::BecomeReady),
+        Just(Step::StopOldest),
+        Just(Step::Report),
+    ]
+}
+
+proptest! {
+    // Each step renders all files.
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    #[test]
+    fn no_server_with_jobs_is_forgotten(steps in prop::collection::vec(step(), 1..40)) {
+        let mut world = World::new("a");
+        for step in steps {
+            match step {
+                Step::Edit(host) => world.edit(["a", "b", "c"][host]),
+                Step::Reconcile => world.reconcile(),
+                Step::Start => world.start(),
+                Step::BecomeReady => world.become_ready(),
+                Step::StopOldest => world.stop_oldest(),
+                Step::Report => world.report(),
+            }
+        }
+        world.reconcile();
+        let to = sound(&world.spec).role("queue").unwrap().clients()[0].server();
+        let file = world.found.agent_file.as_ref().unwrap();
+        let moves = file.moves.iter().filter(|it| it.role == "queue");
+        let from: Vec<_> = moves.clone().map(|it| it.from.server()).collect();
+        for place in &world.with_jobs {
+            let is_known = *place == to || from.contains(place);
+            prop_assert!(is_known, "{place} is forgotten: {from:?}");
+        }
+        prop_assert!(moves.into_iter().all(|it| it.to.server() == to));
+        prop_assert!(!from.contains(&to));
+        let ids: BTreeSet<_> = file.moves.iter().map(|it| it.id).collect();
+        prop_assert_eq!(ids.len(), file.moves.len());
+    }
+}

@@ -1,0 +1,141 @@
+//! Combines what agents report about new connections.
+
+use std::collections::BTreeMap;
+
+use cabloy_crds::{
+    agent_status::{AgentStatus, ConnectionTest, Problem, TESTS_CONNECTIONS},
+    problem::{ProblemKind, Severity},
+    redis_edit::{RoleConnection, TestFailure},
+};
+
+use crate::{
+    observed::{ObservedState, PollResult},
+    validate::ValidatedCluster,
+};
+
+/// Answers of the agents that test connections.
+pub(super) struct Results<'a> {
+    found: &'a ObservedState,
+    /// Answers by boot `ConfigMap`. Each workload may have its own network policy, so one pod of each must succeed.
+    groups: BTreeMap<&'a str, Vec<&'a AgentStatus>>,
+}
+
+fn tests<'a>(agents: &[&'a AgentStatus], connection: &RoleConnection) -> Vec<&'a ConnectionTest> {
+    let id = connection.id();
+    agents
+        .iter()
+        .filter_map(|agent| agent.connection_tests.get(&id))
+        .collect()
+}
+
+impl<'a> Results<'a> {
+    pub(super) fn of(found: &'a ObservedState) -> Self {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for pod in found.pods.iter().filter(|pod| !pod.terminating) {
+            let status = found.reports.get(&pod.uid).and_then(PollResult::status);
+            if let Some(status) =
+                status.filter(|status| status.features.contains(TESTS_CONNECTIONS))
+            {
+                groups
+                    .entry(pod.boot_config_map.as_deref().unwrap_or_default())
+                    .or_default()
+                    .push(status);
+            }
+        }
+        Self { found, groups }
+    }
+
+    fn all(&self, connection: &RoleConnection) -> Vec<&'a ConnectionTest> {
+        self.groups
+            .values()
+            .flat_map(|agents| tests(agents, connection))
+            .collect()
+    }
+
+    /// Returns whether an agent has used the connection.
+    pub(super) fn prove(&self, connection: &RoleConnection) -> bool {
+        self.all(connection)
+            .into_iter()
+            .any(ConnectionTest::is_proof)
+    }
+
+    /// Returns whether each connection has a result.
+    pub(super) fn cover(&self, connections: &[RoleConnection]) -> bool {
+        connections
+            .iter()
+            .all(|connection| !self.all(connection).is_empty())
+    }
+
+    /// Returns whether a result is missing that agents are likely to report.
+    pub(super) fn are_awaited(&self, connections: &[RoleConnection]) -> bool {
+        let mut pods = self.found.pods.iter();
+        let is_early = self.found.reports.is_empty()
+            && pods.any(|pod| pod.address().is_some() && !pod.terminating);
+        let able = self
+            .groups
+            .values()
+            .filter(|agents| agents.iter().any(|agent| agent.config.hash.is_some()));
+        connections.iter().any(|connection| {
+            is_early
+                || able
+                    .clone()
+                    .any(|agents| tests(agents, connection).is_empty())
+        })
+    }
+
+    /// Returns the errors of these connections. Roles with the same server and error share a part.
+    pub(super) fn failure(
+        &self,
+        connections: &[RoleConnection],
+        wanted: &ValidatedCluster,
+    ) -> Option<TestFailure> {
+        let (mut parts, mut may_pass) = (BTreeMap::<_, Vec<_>>::new(), true);
+        for connection in connections {
+            let mut groups = self.groups.iter();
+            let Some(error) =
+                groups.find_map(|(boot, agents)| self.error(boot, agents, connection))
+            else {
+                continue;
+            };
+            may_pass &= error.reason.severity() == Severity::Transient;
+            let path = error
+                .path
+                .as_deref()
+                .filter(|_| error.reason == ProblemKind::MissingSecret);
+            let text = path
+                .and_then(|path| wanted.secret_advice(path))
+                .unwrap_or_else(|| error.message.clone());
+            parts
+                .entry((connection.client.server(), text))
+                .or_default()
+                .push(connection.role.as_str());
+        }
+        let parts = parts.iter().map(|((server, text), roles)| {
+            format!("role {} cannot use {server}: {text}", roles.join(", "))
+        });
+        let message = parts.collect::<Vec<_>>().join("; ");
+        (!message.is_empty()).then_some(TestFailure { message, may_pass })
+    }
+
+    /// Returns the error of a group in which no agent succeeds.
+    fn error(
+        &self,
+        boot: &str,
+        agents: &[&'a AgentStatus],
+        connection: &RoleConnection,
+    ) -> Option<&'a Problem> {
+        if let Some(best) = tests(agents, connection)
+            .into_iter()
+            .min_by_key(|test| test.error.is_some())
+        {
+            return best.error.as_ref();
+        }
+        // Without the password of the masters, a new agent loads nothing, and so it tests nothing.
+        let unloaded = agents.iter().filter(|agent| agent.config.hash.is_none());
+        let missing = unloaded
+            .flat_map(|agent| &agent.problems)
+            .find(|problem| problem.reason == ProblemKind::MissingSecret)?;
+        let own = self.found.connections([boot].into_iter());
+        own.get(boot)?.contains(connection).then_some(missing)
+    }
+}
