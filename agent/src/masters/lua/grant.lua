@@ -8,5 +8,6 @@ end
 promised = token
 redis.call('HSET', KEYS[2], 'promised', ARGV[2], 'format', FORMAT)
 take(ARGV[3], ARGV[5])
+omit_database()
 publish('held ' .. ARGV[5] .. ' ' .. ARGV[3])
 return answer(true)

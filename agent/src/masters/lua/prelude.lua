@@ -58,6 +58,12 @@ local function publish(message)
     redis.call('PUBLISH', channel, message)
 end
 
+-- In a hand-over, a second message would let more agents campaign before they hear of the winner. The grant or release
+-- of another database misleads an agent for one lease at most.
+local function omit_database()
+    database = ''
+end
+
 -- Records that an agent has led with this state. If the state is lost, the loss must be reported.
 local led = memory[6] == '1'
 local function note_led()

@@ -7,6 +7,7 @@ if ARGV[3] == '1' then
     -- The message contains the number of subscribers, so that they can spread their requests. If the user may not query
     -- it, use 8.
     local heard = redis.pcall('PUBSUB', 'NUMSUB', channel)
+    omit_database()
     publish('free ' .. (heard.err and 8 or heard[2]) .. ' ' .. ARGV[2])
 end
 return answer(true)

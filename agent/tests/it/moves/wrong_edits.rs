@@ -8,7 +8,7 @@ fn install(stage: &Stage, id: &str, queue: &Redis) {
     stage.files.role("queue", &client(queue.addr().port()));
     stage.files.edit(|file| {
         file["installation"] =
-            json!({"id": id, "keyspaces": [{"role": "queue", "prefix": "bull_shop:queue:"}]})
+            json!({"id": id, "keyspaces": [{"role": "queue", "prefix": "bull_shop:queue:"}]});
     });
 }
 
