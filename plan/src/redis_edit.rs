@@ -54,7 +54,7 @@ pub fn test_edit(
     };
     let (before, id, connections) = (&file.floor.redis, edit_id(&wanted), wanted.connections());
     let (results, working) = (Results::of(found), working_connections(found));
-    edit.unproved = still_unproved(&file.unproved, &connections, &working, found);
+    edit.unproved = still_unproved(&file.unproved, &connections, &working, &results, found);
     edit.is_skipped = wanted.requests.skipped_tests.contains(&id);
     if edit.is_skipped {
         edit.unproved.retain(|entry| entry.withdrawn);
@@ -139,6 +139,7 @@ fn still_unproved(
     before: &[Unproved],
     wanted: &[RoleConnection],
     working: &[RoleConnection],
+    results: &Results<'_>,
     found: &ObservedState,
 ) -> Vec<Unproved> {
     let revisions = found
@@ -146,7 +147,7 @@ fn still_unproved(
         .iter()
         .filter_map(|revision| revision.boot.as_deref());
     let existing = found.connections(found.used_boots().into_keys().chain(revisions));
-    let (results, mut unproved) = (Results::of(found), before.to_vec());
+    let mut unproved = before.to_vec();
     unproved.retain_mut(|entry| {
         entry.withdrawn = !wanted.contains(&entry.connection);
         let is_open = match entry.blocks {

@@ -24,7 +24,7 @@ pub(super) enum Error {
     /// A check has failed. The text says what to change.
     #[error("{0}")]
     Waits(String),
-    /// The data may belong to somebody else. A person can confirm the move.
+    /// The data may belong to another app. A person can confirm the move.
     #[error("{0}")]
     NotOurs(String),
 }

@@ -119,7 +119,7 @@ impl Links {
 
     pub(super) fn send(&self, Envelope { to, message }: &Envelope) {
         let text = match (to, &self.installation) {
-            (None, Some(id)) => signed(message, id),
+            (None, Some(id)) => with_installation(message, id),
             _ => serde_json::to_string(message).unwrap_or_default(),
         };
         let packet = Arc::new((to.clone(), text));
@@ -231,7 +231,7 @@ impl Link {
 }
 
 /// Returns a message to all agents with the id of its installation. Earlier releases ignore that field.
-fn signed(message: &Message, id: &str) -> String {
+fn with_installation(message: &Message, id: &str) -> String {
     let mut json = serde_json::json!(message);
     for fields in json
         .as_object_mut()

@@ -39,7 +39,7 @@ pub struct RoleMove {
 pub enum Ownership {
     /// The resource names no prefix. Agents only search for jobs with the usual one.
     Guessed,
-    /// The resource names the keys. Agents check that nobody else uses them.
+    /// The resource names the keys. Agents check that no other app uses them.
     #[default]
     Declared,
     /// A person has confirmed the move.
@@ -141,7 +141,7 @@ pub struct MoveDetails {
     pub awaited: Option<String>,
     /// Check that the new server does not allow.
     pub warning: Option<String>,
-    /// Whether the move waits because the data may be somebody else's.
+    /// Whether the move waits because the data may belong to another app.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_confirmation: bool,
 }

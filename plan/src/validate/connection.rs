@@ -39,14 +39,14 @@ struct Secrets(Vec<Secret>);
 impl Secrets {
     /// Adds a file for a key of a Secret, and returns its path.
     fn file(&mut self, folder: &str, file: &str, key: &SecretKeyRef) -> SecretFile {
-        self.0.push(Secret {
+        let secret = Secret {
             folder: folder.to_owned(),
             file: file.to_owned(),
             key: key.clone(),
-        });
-        SecretFile {
-            file: format!("{SECRETS_DIR}/{folder}/{file}"),
-        }
+        };
+        let file = secret.path();
+        self.0.push(secret);
+        SecretFile { file }
     }
 
     /// Adds the files of certificates. Those that `tls` does not name can be in the Secret of `connection`.

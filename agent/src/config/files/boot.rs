@@ -1,6 +1,6 @@
 //! Reads which Redis servers the app beside the agent uses. They stay the same for the life of the pod.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use cabloy_crds::agent_config::{BootFile, RedisClient, RoleFile};
@@ -37,7 +37,7 @@ impl AppRedis {
     pub(super) fn apply_to(
         &self,
         roles: &mut BTreeMap<String, Vec<RedisClient>>,
-        needed: &[&str],
+        needed: &BTreeSet<&str>,
         framework: Framework,
     ) {
         // The pod lacks the file of a role that an edit has added. Its app does that work on its default server.

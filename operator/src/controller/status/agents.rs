@@ -177,7 +177,7 @@ fn unreachable(found: &ObservedState) -> Option<Finding> {
             || is_outdated(found, pod) && have_answered(found)
     };
     let advice = match failed.first()? {
-        (pod, _) if is_alone(pod) => format!("other agents answer; {}", if_lost(pod)),
+        (pod, _) if is_alone(pod) => format!("other agents answer; {}", lost_pod_advice(pod)),
         _ => "allow it in the network policy or service mesh".to_owned(),
     };
     let errors: Vec<_> = failed
@@ -192,7 +192,7 @@ fn unreachable(found: &ObservedState) -> Option<Finding> {
 }
 
 /// Returns the way out for a pod that neither answers nor ends.
-pub(super) fn if_lost(AgentPod { name, node, .. }: &AgentPod) -> String {
+pub(super) fn lost_pod_advice(AgentPod { name, node, .. }: &AgentPod) -> String {
     format!(
         "if pod {name} hangs or its Kubernetes node {node} is lost, make sure that it has stopped, and run kubectl delete pod {name} --force"
     )

@@ -9,6 +9,8 @@ use cabloy_crds::{
 };
 use cabloy_plan::{ObservedState, PollResult, RedisEdit, ValidatedCluster};
 
+const AWAITS_LEADER: &str = "waits for a leader that knows the new masters";
+
 /// Returns the running move, according to `agent.json` and the agents.
 pub(super) fn redlock_move(found: &ObservedState) -> Option<RedlockMoveStatus> {
     let election = &found.agent_file.as_ref()?.election;
@@ -60,7 +62,7 @@ pub(super) fn beginning(
     is_edited.then(|| RedlockMoveStatus {
         from,
         to,
-        message: "waits for a leader that knows the new masters".to_owned(),
+        message: AWAITS_LEADER.to_owned(),
     })
 }
 
@@ -91,7 +93,7 @@ fn waits_for_masters(found: &ObservedState, newest: &MasterSet) -> String {
     let mut next: Vec<_> = next.collect();
     next.sort_by_key(|next| !next.stuck);
     let Some(next) = next.first() else {
-        return "waits for a leader that knows the new masters".to_owned();
+        return AWAITS_LEADER.to_owned();
     };
     let problems = next
         .masters

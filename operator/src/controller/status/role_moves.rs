@@ -12,7 +12,7 @@ use cabloy_plan::{
     AgentPod, ObservedState, PollResult, ValidatedCluster, pods_on_old_server, progress,
 };
 
-use super::{Draft, Finding, agents::if_lost, draft, finding};
+use super::{Draft, Finding, agents::lost_pod_advice, draft, finding};
 
 /// Error of a move that only an agent of release 0.1.0-alpha.2 calls done.
 const UNVERIFIED: &str = "the move is not verified, because the agents are of an earlier release, which leaves failed \
@@ -143,7 +143,7 @@ fn waiting_for(mut pods: Vec<&AgentPod>, found: &ObservedState) -> String {
                     ""
                 },
         );
-        parts.extend(seems_lost(first).then(|| if_lost(first)));
+        parts.extend(seems_lost(first).then(|| lost_pod_advice(first)));
     }
     parts.join(": ")
 }
