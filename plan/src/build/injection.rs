@@ -113,14 +113,17 @@ fn injection(
     // Other parts of an edit wait for the result of its test, so that pods restart once.
     let waits = validated.redis_edit.is_pending() && present.is_some();
     let stored = injected.filter(|_| is_kept || waits);
-    let (fields, config_map) =
-        match stored.or_else(|| reverted_fields(&target, live, found).filter(|_| !is_same_redis)) {
-            Some(stored) => (stored, None),
-            None => (
-                InjectedFields(target.fields(&rendered.name_any())),
-                Some(rendered),
-            ),
-        };
+    let reverted = (stored.is_none() && !is_same_redis)
+        .then(|| reverted_fields(&target, live, found))
+        .flatten();
+    let is_reverted = reverted.is_some();
+    let (fields, config_map) = match stored.or(reverted) {
+        Some(stored) => (stored, None),
+        None => (
+            InjectedFields(target.fields(&rendered.name_any())),
+            Some(rendered),
+        ),
+    };
     if is_kept
         && config_map.is_none()
         && !is_same_redis
@@ -141,9 +144,10 @@ fn injection(
     }
     notes.extend(hints(&target, live, &container, &fields, found));
     fields.add_to(&mut template);
-    let is_new = config_map
-        .as_ref()
-        .is_some_and(|it| live.boot() != Some(&it.name_any()));
+    let is_new = is_reverted
+        || config_map
+            .as_ref()
+            .is_some_and(|it| live.boot() != Some(&it.name_any()));
     let plan = WorkloadPlan::Apply {
         patch: patch(validated, workload, live, &fields),
         template: is_new.then_some(template),
