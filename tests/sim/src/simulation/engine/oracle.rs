@@ -383,6 +383,16 @@ impl Simulation {
         self.plan.clocks != Clocks::Jump && !has_slept
     }
 
+    /// Returns whether a call may start beside an attempt with this deadline: the earlier of both has reached its own.
+    ///
+    /// If clocks drift beyond the bound, a runner may still start in the moment in which the leader sees the deadline.
+    fn may_meet(&mut self, start: &CallRequest, deadline: Timestamp) -> bool {
+        let own = start.attempt.deadline;
+        let is_at_deadline = (self.now_by_median() - own.as_nanosecond()).abs() <= self.slack();
+        self.is_past(deadline)
+            || self.plan.clocks == Clocks::Loose && own < deadline && is_at_deadline
+    }
+
     /// Records that an app starts an attempt, by a call or a query.
     pub(super) fn attempt_begins(
         &mut self,
@@ -423,7 +433,7 @@ impl Simulation {
             .find(|it| it.runs && timely)
             .map(|it| (it.number, it.deadline));
         if let Some((other, deadline)) = other
-            && !self.is_past(deadline)
+            && !self.may_meet(start, deadline)
         {
             return broken(
                 Invariant::OneAttempt,
@@ -481,7 +491,7 @@ impl Simulation {
             .map(|(id, attempt)| (id.clone(), attempt.deadline))
             .collect();
         for (other, deadline) in busy {
-            if !self.is_past(deadline) {
+            if !self.may_meet(start, deadline) {
                 return broken(
                     Invariant::NoOverlap,
                     format!(
