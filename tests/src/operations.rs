@@ -5,13 +5,16 @@
 //!   and jobs. Visitors send it requests.
 //! * [`harm`] holds the operations that end badly. [`views`] reads what people see, and [`truth`] compares that with the
 //!   app's log.
+//! * [`wrong_edit`] makes mistakes that must do no harm, and nothing may touch the [`neighbour`].
 
 mod checks;
 mod harm;
+mod neighbour;
 pub mod operation;
 mod setup;
 mod truth;
 mod views;
+mod wrong_edit;
 
 use std::{
     fmt::Write as _,
@@ -32,7 +35,7 @@ use serde_json::Value;
 use crate::{
     cluster::{Cluster, Output},
     images, load,
-    testbed::{POD, Testbed},
+    testbed::{POD, Testbed, redis_manifest},
 };
 use operation::NEXT_VERSION;
 pub use operation::{Kind, Operation, Operations};
@@ -80,6 +83,7 @@ pub struct Step {
 /// The app and the steps so far.
 struct World {
     stage: Testbed,
+    neighbour: neighbour::Neighbour,
     settle: Duration,
     steps: Vec<Step>,
     /// Part of the Deployment's spec that its owner wrote.
@@ -114,6 +118,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
     stage.apply(&setup).await;
 
     let mut world = World {
+        neighbour: neighbour::Neighbour::start(&stage).await?,
         written: Value::Null,
         cabloy: process::program("cabloy")?,
         settle: POD,
@@ -144,7 +149,13 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
         if let Err(error) = world.step(operations).await {
             let path = std::env::temp_dir().join(format!("operations-{}.yaml", config.seed));
             std::fs::write(&path, setup)?;
+            let neighbour = neighbour::manifests(world.stage.namespace());
+            std::fs::write(
+                path.with_extension("neighbour.yaml"),
+                [redis_manifest("audit", "[]"), neighbour].join("\n---\n"),
+            )?;
             world.stage.keep();
+            world.neighbour.stage.keep();
             // The error comes last, because logs of CI are read from their end.
             println!(
                 "\nNamespace {} is as it was. These commands repeat it:\n\n{}\n{error:#}",
@@ -153,6 +164,10 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
             );
             return Ok(false);
         }
+    }
+    if config.duration.is_some() {
+        // The last jobs still wait.
+        world.settled(TICKS + checks::LATER).await?;
     }
     println!(
         "{} steps in {} s, and all was well after each",
@@ -314,6 +329,10 @@ impl World {
         checks::shards(&calls, until, &self.steps)?;
         checks::jobs(&calls, until, &self.steps)?;
         checks::later_jobs(&calls, until, &self.steps)?;
+        self.neighbour
+            .check(until)
+            .await
+            .map_err(|error| format!("the neighbour: {error}"))?;
         let app = &now["template"]["spec"]["containers"][0];
         let version = app["env"][0]["value"].as_str().unwrap_or_default();
         checks::startups(&calls, version, &self.steps)?;
@@ -335,6 +354,11 @@ impl World {
         let mut script = format!(
             "kubectl apply --filename={}\nkubectl wait --for=condition=Ready cabloycluster/shop --timeout=5m\n",
             setup.display()
+        );
+        let _ = writeln!(
+            script,
+            "kubectl create namespace neighbour\nkubectl apply --namespace=neighbour --filename={}",
+            setup.with_extension("neighbour.yaml").display()
         );
         if let Some(socket) = &self.stage.cluster.info().containerd {
             let _ = writeln!(

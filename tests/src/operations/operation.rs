@@ -4,11 +4,16 @@
 use std::fmt::{self, Display};
 
 use clap::ValueEnum;
-use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
+use rand::{
+    RngExt as _, SeedableRng as _,
+    rngs::StdRng,
+    seq::{IndexedRandom as _, SliceRandom as _},
+};
 
 use super::{
     harm::{self, Masters},
     setup::{SERVERS, password},
+    wrong_edit::{Mistake, ROLES, WrongEdit},
 };
 
 /// Number of the app's images: `shop:1`, `shop:2` and so on.
@@ -26,10 +31,11 @@ const MASTERS: [&[&str]; 4] = [
 ];
 
 /// Redis servers for role `queue`, as merge patches of the role.
-const QUEUES: [&str; 3] = [
+const QUEUES: [&str; 4] = [
     r#"{"connection":null,"db":null}"#,
     r#"{"connection":null,"db":1}"#,
     r#"{"connection":"other","db":null}"#,
+    r#"{"connection":"beside","db":null}"#,
 ];
 
 /// Maximum time in seconds from the start of an operation to the start of a second one.
@@ -39,7 +45,7 @@ const MAX_DELAY: u32 = 30;
 const EDITS: [&str; 18] = [
     r#"{"redis":{"roles":{"cache":{"db":1}}}}"#,
     r#"{"redis":{"roles":{"cache":{"db":2,"keyPrefix":"cache_"}}}}"#,
-    r#"{"redis":{"roles":{"io":{"host":"redis-other"}}}}"#,
+    r#"{"redis":{"roles":{"io":{"connection":null,"host":"redis-other"}}}}"#,
     r#"{"redis":{"roles":{"io":null}}}"#,
     r#"{"agent":{"election":{"ttl":"2s"}}}"#,
     r#"{"agent":{"election":{"ttl":"4s"}}}"#,
@@ -74,6 +80,8 @@ pub enum Kind {
     MoveRedlock,
     /// Moves role `queue` with its jobs to another Redis server or database.
     MoveQueue,
+    /// Gives a role a connection that does not work, and then corrects or reverts the edit.
+    WrongEdit,
     /// Restarts a Redis server, which loses its data.
     RestartRedis,
     /// Moves Service `redis-main` to a replica, which becomes the master.
@@ -134,7 +142,12 @@ impl Kind {
         // Without the resource, pods do not pause before they stop.
         matches!(
             self,
-            Self::KillLeader | Self::Drain | Self::Recreate | Self::AppDown | Self::NoPods
+            Self::KillLeader
+                | Self::Drain
+                | Self::Recreate
+                | Self::AppDown
+                | Self::NoPods
+                | Self::WrongPassword
         )
     }
 
@@ -149,7 +162,12 @@ impl Kind {
     pub fn edits_workload(self) -> bool {
         matches!(
             self,
-            Self::Deploy | Self::RollBack | Self::Restart | Self::Scale | Self::NoPods
+            Self::Deploy
+                | Self::RollBack
+                | Self::Restart
+                | Self::Scale
+                | Self::NoPods
+                | Self::WrongEdit
         )
     }
 
@@ -171,6 +189,11 @@ impl Kind {
             }
             // The old or the new set of masters may consist of this one server.
             Self::MoveRedlock => another == Self::RestartRedis,
+            // It brings its own deploy, and checks that nothing else replaces a pod.
+            Self::WrongEdit => !matches!(
+                another,
+                Self::KillOperator | Self::KillAgent | Self::UpgradeChart
+            ),
             // These run commands on the server.
             Self::FailOver | Self::ChangePassword => {
                 matches!(another, Self::RestartRedis | Self::FailOver)
@@ -221,6 +244,8 @@ pub struct Operations {
     passwords: u32,
     /// Whether the last operation on the chart was an upgrade.
     upgraded: bool,
+    /// Mistakes that are next. Each is made once before any repeats.
+    mistakes: Vec<Mistake>,
 }
 
 impl Operations {
@@ -236,6 +261,7 @@ impl Operations {
             main: ["redis-main", "redis-standby"],
             passwords: 0,
             upgraded: false,
+            mistakes: Vec::new(),
         }
     }
 
@@ -256,6 +282,65 @@ impl Operations {
             None => (self.harmless(kind), None),
         };
         Operation { kind, script, cure }
+    }
+
+    /// Draws a right edit of a role, and returns it as a merge patch of the role.
+    fn next_server(&mut self, role: &str) -> String {
+        let random = &mut self.random;
+        match role {
+            "redlock" => {
+                let others: Vec<_> = MASTERS
+                    .iter()
+                    .filter(|masters| **masters != self.masters)
+                    .collect();
+                self.masters = others
+                    .choose(random)
+                    .map_or(MASTERS[0], |masters| **masters);
+                format!(r#"{{"connections":{:?}}}"#, self.masters)
+            }
+            "queue" => {
+                let others: Vec<_> = QUEUES
+                    .iter()
+                    .filter(|queue| **queue != self.queue)
+                    .collect();
+                self.queue = others.choose(random).map_or(QUEUES[0], |queue| **queue);
+                self.queue.to_owned()
+            }
+            _ => (*QUEUES.choose(random).unwrap_or(&QUEUES[0])).to_owned(),
+        }
+    }
+
+    fn right_edit(&mut self, role: &str) -> String {
+        let server = self.next_server(role);
+        patch(&format!(
+            r#"{{"redis":{{"connections":{{"typo":null}},"roles":{{"{role}":{server}}}}}}}"#
+        ))
+    }
+
+    fn wrong_edit(&mut self) -> String {
+        if self.mistakes.is_empty() {
+            self.mistakes.extend(Mistake::ALL);
+            self.mistakes.shuffle(&mut self.random);
+        }
+        let mistake = self.mistakes.pop().unwrap_or(Mistake::Host);
+        let role = ROLES
+            .choose(&mut self.random)
+            .filter(|_| mistake != Mistake::Neighbour);
+        let role = *role.unwrap_or(&"queue");
+        let edit = WrongEdit {
+            role,
+            mistake,
+            deploy: self
+                .random
+                .random_ratio(1, 4)
+                .then(|| self.harmless(Kind::Deploy)),
+            ends_at_once: self.random.random_ratio(1, 4),
+            correction: self
+                .random
+                .random_ratio(1, 2)
+                .then(|| self.right_edit(role)),
+        };
+        edit.script()
     }
 
     #[expect(
@@ -285,20 +370,9 @@ kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revision
                 format!("kubectl scale deployment/shop-web --replicas={replicas}")
             }
             Kind::Edit => patch(EDITS.choose(random).unwrap_or(&EDITS[0])),
-            Kind::MoveRedlock => {
-                let others: Vec<_> = MASTERS.iter().filter(|it| **it != self.masters).collect();
-                self.masters = others.choose(random).map_or(MASTERS[0], |masters| **masters);
-                let masters = format!("{:?}", self.masters).replace(' ', "");
-                patch(&format!(
-                    r#"{{"redis":{{"roles":{{"redlock":{{"connections":{masters}}}}}}}}}"#
-                ))
-            }
-            Kind::MoveQueue => {
-                let others: Vec<_> = QUEUES.iter().filter(|it| **it != self.queue).collect();
-                self.queue = others.choose(random).map_or(QUEUES[0], |queue| **queue);
-                let queue = self.queue;
-                patch(&format!(r#"{{"redis":{{"roles":{{"queue":{queue}}}}}}}"#))
-            }
+            Kind::MoveRedlock => self.right_edit("redlock"),
+            Kind::MoveQueue => self.right_edit("queue"),
+            Kind::WrongEdit => self.wrong_edit(),
             Kind::RestartRedis => {
                 // If the only master loses its data, runs may repeat: see docs/operate/backup.md.
                 let servers = ["lock-a", "lock-b", "lock-c", "redis-other", self.main[0]];
@@ -331,11 +405,12 @@ kubectl patch service redis-main --patch='{{"spec":{{"selector":{{"app":"{new}"}
                 let servers = SERVERS.join(" ");
                 // Kubelet updates the files of a pod at once if the pod changes, and otherwise each minute.
                 format!(
-                    r#"kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{old}","NEW":">{new}"}}}}'
+                    r#"pods=$(kubectl get pods --selector=app=shop-web --output=name)
+kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{old}","NEW":">{new}"}}}}'
 for server in {servers}; do kubectl exec deployment/$server -- redis-cli ACL SETUSER shop '>{new}'; done
 kubectl patch secret redis --patch='{{"stringData":{{"password":"{new}"}}}}'
 kubectl annotate pods --selector=app=shop-web --overwrite password={new}
-kubectl wait pods --selector=app=shop-web --for=delete --timeout=5m
+kubectl wait $pods --for=delete --timeout=5m
 kubectl rollout status deployment/shop-web --timeout=5m
 kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{new}"}}}}'
 for server in {servers}; do kubectl exec deployment/$server -- redis-cli ACL SETUSER shop '<{old}'; done"#
@@ -372,7 +447,7 @@ for server in {servers}; do kubectl exec deployment/$server -- redis-cli ACL SET
                 format!("until kubectl delete pod {LEADER}; do sleep 1; done")
             }
             Kind::Drain => "node=$(kubectl get nodes --output=name)\n\
-                kubectl drain $node --pod-selector=app=shop-web --delete-emptydir-data; kubectl uncordon $node"
+                kubectl drain $node --pod-selector='app=shop-web,!neighbour' --delete-emptydir-data; kubectl uncordon $node"
                 .into(),
             Kind::Recreate => {
                 "kubectl get cabloycluster shop --output=yaml | kubectl replace --force --filename=-"
@@ -387,7 +462,14 @@ impl Iterator for Operations {
     type Item = Vec<Operation>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let first = *self.kinds.choose(&mut self.random)?;
+        let weight = |kind: &Kind| {
+            if *kind == Kind::WrongEdit {
+                Mistake::ALL.len()
+            } else {
+                1
+            }
+        };
+        let first = *self.kinds.choose_weighted(&mut self.random, weight).ok()?;
         let second = *self.kinds.choose(&mut self.random)?;
         let mut operations = vec![self.operation(first)];
         if self.random.random_ratio(1, 3) && first.goes_with(second) {

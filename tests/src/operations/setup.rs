@@ -49,13 +49,8 @@ pub fn manifests(faketime: &Path) -> String {
     let others = [
         secret("acl", &json!({"OLD": accepted, "NEW": accepted})),
         secret("redis", &json!({"password": password(0)})),
-        json!({
-            "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "shop-code"},
-            "data": {
-                "server.js": include_str!("../../fixtures/server.js"),
-                "bootstrap.js": include_str!("../../fixtures/bootstrap.js"),
-            }
-        }),
+        secret("redis-outdated", &json!({"password": "outdated"})),
+        code(),
         app(),
         json!({
             "apiVersion": "v1", "kind": "Service", "metadata": {"name": "shop-web"},
@@ -63,13 +58,16 @@ pub fn manifests(faketime: &Path) -> String {
         }),
     ];
     // The server that records the calls exists already, except when somebody repeats a failed run.
-    [redis_manifest("audit", "[]")]
-        .into_iter()
-        .chain(servers)
-        .chain(others.iter().map(Value::to_string))
-        .chain([shop()])
-        .collect::<Vec<_>>()
-        .join("\n---\n")
+    [
+        redis_manifest("audit", "[]"),
+        redis_manifest("redis-replica", r#"[--replicaof, 127.0.0.1, "1"]"#),
+    ]
+    .into_iter()
+    .chain(servers)
+    .chain(others.iter().map(Value::to_string))
+    .chain([shop()])
+    .collect::<Vec<_>>()
+    .join("\n---\n")
 }
 
 /// Makes the server of a manifest read its time from [`CLOCK`], as `cabloy_testkit::redis::clock` does.
@@ -95,7 +93,19 @@ fn secret(name: &str, data: &Value) -> Value {
     json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data})
 }
 
-fn app() -> Value {
+/// Returns the app's code.
+pub fn code() -> Value {
+    json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "shop-code"},
+        "data": {
+            "server.js": include_str!("../../fixtures/server.js"),
+            "bootstrap.js": include_str!("../../fixtures/bootstrap.js"),
+        }
+    })
+}
+
+/// Returns the app's Deployment.
+pub fn app() -> Value {
     let container = json!({
         "name": "app",
         "image": "shop:1",
@@ -129,23 +139,14 @@ fn app() -> Value {
 /// Returns the resource. It has a startup task and three schedules that tick each second: one calls the app, one has
 /// shards on all pods, and one adds a job to its queue. Schedule `report` is not retried, so that each harm shows in its state.
 fn shop() -> String {
-    let schedule = |name: &str, target: Value| {
-        json!({
-            "name": name, "every": "1s", "overlap": "AllowAll", "timeout": "5s", "onTimeout": "Retry",
-            "retry": {"limit": 20}, "target": target
-        })
-    };
-    let mut part = schedule("part", json!({"http": {"path": "/part"}}));
+    let mut part = schedule("part", &json!({"http": {"path": "/part"}}));
     (part["shards"], part["runOn"]) = (json!(SHARDS), json!("AnyPod"));
-    let connection = |host: &str| json!({"host": host, "username": "shop", "passwordSecretRef": {"name": "redis", "key": "password"}});
     shop_manifest(&json!({
-        "app": {"name": "shop", "framework": "vona", "configMerge": true, "healthPath": "/healthz"},
+        "app": app_settings(),
         "schedules": [
-            schedule("tick", json!({"http": {"path": "/tick"}})),
+            schedule("tick", &json!({"http": {"path": "/tick"}})),
             part,
-            schedule("job", json!({"queue": {
-                "module": "shop-report", "queueName": "render", "jobOptions": {"removeOnComplete": true}
-            }})),
+            job_schedule(),
             {
                 "name": "report", "every": format!("{REPORT_EVERY}s"), "timeout": format!("{REPORT_TIMEOUT}s"),
                 "retry": {"limit": 0}, "catchUp": {"policy": "Latest", "window": format!("{REPORT_WINDOW}s")},
@@ -157,6 +158,7 @@ fn shop() -> String {
             "connections": {
                 "default": connection("redis-main"),
                 "other": connection("redis-other"),
+                "beside": {"host": "audit", "db": 2},
                 "lock-a": connection("lock-a"),
                 "lock-b": connection("lock-b"),
                 "lock-c": connection("lock-c"),
@@ -164,4 +166,27 @@ fn shop() -> String {
             "roles": {"redlock": {"connections": ["lock-a", "lock-b", "lock-c"]}, "cache": {}, "queue": {}}
         }
     }))
+}
+
+/// Returns the field `app` of the resource.
+pub fn app_settings() -> Value {
+    json!({"name": "shop", "framework": "vona", "configMerge": true, "healthPath": "/healthz"})
+}
+
+/// Returns a connection with the app's login.
+pub fn connection(host: &str) -> Value {
+    json!({"host": host, "username": "shop", "passwordSecretRef": {"name": "redis", "key": "password"}})
+}
+
+/// Returns the schedule that adds a job to the app's queue.
+pub fn job_schedule() -> Value {
+    let queue = json!({"module": "shop-report", "queueName": "render", "jobOptions": {"removeOnComplete": true}});
+    schedule("job", &json!({"queue": queue}))
+}
+
+fn schedule(name: &str, target: &Value) -> Value {
+    json!({
+        "name": name, "every": "1s", "overlap": "AllowAll", "timeout": "5s", "onTimeout": "Retry",
+        "retry": {"limit": 20}, "target": target
+    })
 }

@@ -78,7 +78,10 @@ fn metrics(output: &str, resource: &str) -> Result<View, String> {
         "Running" | "NotRunYet" => Says::Wait,
         _ => Says::Alarm,
     };
-    let is_well = !lines.contains(&"cabloy_operator_resources_ready 0.0");
+    // It is a share, and the neighbour counts too.
+    let is_well = !lines
+        .iter()
+        .any(|line| line.starts_with("cabloy_operator_resources_ready 0."));
     Ok(View {
         text,
         says,
