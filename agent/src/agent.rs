@@ -166,7 +166,8 @@ impl Agent {
         let environment = shared.identity.environment.clone();
         let files = reload::watch_files(paths, environment, config, signing, end.clone());
         tasks.spawn("files", files);
-        let checks = health::watch_app(app_seen, health, worker, end.clone());
+        let processes = shared.processes.subscribe();
+        let checks = health::watch_app(app_seen, health, worker, processes, end.clone());
         tasks.spawn("health", checks);
         let warm_up = keep_warm::keep_warm(shared.clone(), worker_seen, end.clone());
         tasks.spawn("warm-up", warm_up);
@@ -205,7 +206,7 @@ impl Agent {
             intervals: options.duty_intervals,
             end: &end,
         };
-        work.spawn(options.notify_dir);
+        work.spawn(options.notify_dir, options.state_dir);
         if may_have_calls {
             let recovered = recovery::recover_calls(shared.clone(), calls.clone(), end.clone());
             let end = end.clone();
@@ -250,7 +251,7 @@ struct SideWork<'a> {
 }
 
 impl SideWork<'_> {
-    fn spawn(mut self, notify_dir: Option<PathBuf>) {
+    fn spawn(mut self, notify_dir: Option<PathBuf>, state_dir: Option<PathBuf>) {
         let (shared, end) = (self.shared, self.end);
         let (roles, metrics, environment) =
             (&shared.roles, &shared.metrics, &shared.identity.environment);
@@ -259,6 +260,8 @@ impl SideWork<'_> {
             environment: environment.clone(),
             put_back: metrics.native_put_back.clone(),
             trimmed: metrics.native_trimmed.clone(),
+            history: shared.history.clone(),
+            processes: shared.processes.subscribe(),
         });
         self.duty(takeover::Remover {
             roles: roles.clone(),
@@ -289,6 +292,14 @@ impl SideWork<'_> {
         let tests = test_connections(shared.config.clone(), shared.connection_tests.clone());
         let tests = end.clone().run_until_cancelled_owned(Box::pin(tests));
         tasks.spawn("connection tests", async { _ = tests.await });
+        if let Some(dir) = state_dir {
+            let orders = Box::pin(crate::native_schedules::orders::direct_processes(
+                shared.clone(),
+                dir,
+            ));
+            let orders = end.clone().run_until_cancelled_owned(orders);
+            tasks.spawn("processes", async { _ = orders.await });
+        }
         tasks.spawn("traces", export_spans(shared.clone(), end.clone()));
         tasks.spawn("heartbeat", send_heartbeats(shared.clone(), end.clone()));
         tasks.spawn("moves", moves::carry_out_moves(shared.clone(), end.clone()));

@@ -4,7 +4,7 @@
 //!
 //! * `call` has calls and outcomes for all targets. `headers` and `transport` send them, and `response` reads answers.
 //! * `user_headers` reads the headers that the user has configured.
-//! * [`health`] checks the app.
+//! * [`health`] checks the app, and [`processes`] hears of its startups.
 //! * [`signing`] signs calls, which use the connections of [`connection_pool`].
 //! * [`warm_up`] sends the first requests to the worker processes of `CabloyJS` 4.
 
@@ -14,6 +14,7 @@ mod call;
 pub mod connection_pool;
 mod headers;
 pub mod health;
+pub mod processes;
 mod response;
 pub mod signing;
 mod transport;

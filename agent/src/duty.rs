@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cabloy_crds::agent_status::ScheduleStatus;
 use cabloy_crds::agent_status::{GuardStatus, Problem, ReceiverStatus};
 use cabloy_crds::queue_report::QueueCounts;
 use cabloy_crds::redis_load::ServerLoad;
@@ -54,6 +55,8 @@ pub(crate) enum Next {
     AfterInterval,
     /// After this time, if the interval is longer.
     Within(Duration),
+    /// After this time, if the interval is shorter.
+    NotBefore(Duration),
     AfterEdit,
     InNextTerm,
 }
@@ -66,6 +69,7 @@ pub(crate) struct Report {
     pub problems: Vec<Problem>,
     pub more_problems: Vec<Problem>,
     pub guard: Option<GuardStatus>,
+    pub native_schedules: Option<Arc<[ScheduleStatus]>>,
     pub queues: Option<Arc<[QueueCounts]>>,
     pub redis_servers: Vec<ServerLoad>,
     pub receivers: Vec<ReceiverStatus>,
@@ -93,6 +97,7 @@ impl Reports {
             problems: [all.problems, one.problems].concat(),
             more_problems: [all.more_problems, one.more_problems].concat(),
             guard: all.guard.or(one.guard),
+            native_schedules: all.native_schedules.or(one.native_schedules),
             queues: all.queues.or(one.queues),
             redis_servers: [all.redis_servers, one.redis_servers].concat(),
             receivers: [all.receivers, one.receivers].concat(),
@@ -153,6 +158,7 @@ impl Leadership {
                         let pause = match report.next {
                             Next::AfterInterval => interval,
                             Next::Within(pause) => pause.min(interval),
+                            Next::NotBefore(pause) => pause.max(interval),
                             Next::AfterEdit => Duration::MAX,
                             Next::InNextTerm => return Some(()),
                         };

@@ -70,6 +70,8 @@ struct State {
     short: BTreeMap<String, Instant>,
     /// Addresses of masters that keep fewer rows, because their memory is unknown.
     unmeasured: BTreeSet<String>,
+    /// Names of the native schedules, as this agent has last seen them.
+    native: Vec<String>,
 }
 
 impl State {
@@ -94,6 +96,31 @@ impl HistoryLog {
             memory: memory.map(|it| it.history.clone()),
             ..Self::default()
         }
+    }
+
+    /// Records which native schedules exist, so that their lists are trimmed and copied too.
+    pub(crate) fn set_native(&self, names: Vec<String>) {
+        self.state.lock().native = names;
+    }
+
+    /// Returns the names of the histories of all schedules and startup tasks.
+    fn names(&self, file: &AgentFile) -> Vec<Arc<str>> {
+        let schedules = file
+            .schedules
+            .iter()
+            .map(|schedule| &schedule.name)
+            .chain(&file.unusable_schedules);
+        let startups = file
+            .startups
+            .iter()
+            .map(|task| TaskId::Startup(&task.name).to_string());
+        let native = self.state.lock().native.clone();
+        schedules
+            .cloned()
+            .chain(startups)
+            .chain(native)
+            .map(Arc::from)
+            .collect()
     }
 
     /// Adds a row to the history `name`. It returns at once.
@@ -138,7 +165,7 @@ impl HistoryLog {
         now: Timestamp,
     ) -> Result<History, String> {
         let mut history = self.read_own(loaded, name.clone(), now).await?;
-        let (present, mut former) = (names(&loaded.file), BTreeSet::new());
+        let (present, mut former) = (self.names(&loaded.file), BTreeSet::new());
         if let Some(memory) = &self.memory {
             former.extend(memory.lock().keys().map(|(name, _)| name.clone()));
         }
@@ -307,20 +334,6 @@ fn masters(loaded: &LoadedConfig) -> Vec<Server> {
     let all = loaded.masters.sets.values().flatten();
     let by_address: BTreeMap<_, _> = all.map(|it| (it.address(), it.clone())).collect();
     by_address.into_values().collect()
-}
-
-/// Returns the names of the histories of all schedules and startup tasks.
-fn names(file: &AgentFile) -> Vec<Arc<str>> {
-    let schedules = file
-        .schedules
-        .iter()
-        .map(|schedule| &schedule.name)
-        .chain(&file.unusable_schedules);
-    let startups = file
-        .startups
-        .iter()
-        .map(|task| TaskId::Startup(&task.name).to_string());
-    schedules.cloned().chain(startups).map(Arc::from).collect()
 }
 
 fn explain(error: &NodeError) -> String {

@@ -4,6 +4,7 @@
 //! beside them. Any agent counts the queues in that hash. `backlog` decides what the numbers mean.
 
 mod backlog;
+pub(crate) mod failed;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -145,6 +146,39 @@ async fn census(
         is_cut,
         problem: problems.into_iter().flatten().next(),
     })
+}
+
+/// Reader of the tenants that have a queue.
+#[derive(Debug, Default)]
+pub(crate) struct Tenants {
+    /// Number of queues at the last read.
+    queues: usize,
+}
+
+impl Tenants {
+    /// Returns the tenants if they may have changed. The leader reports errors.
+    pub(crate) async fn changed(
+        &mut self,
+        roles: &RoleConnections,
+        loaded: &LoadedConfig,
+    ) -> Option<std::collections::BTreeSet<String>> {
+        let mut store = Store::open(roles, loaded).await.ok()?;
+        let queues: usize = store
+            .connection
+            .hlen(store.key())
+            .await
+            .ok()
+            .filter(|queues| *queues != self.queues)?;
+        let notes = store.notes().await.ok()?;
+        self.queues = queues;
+        Some(
+            notes
+                .keys()
+                .filter_map(|queue| crate::bullmq::version::tenant_of(queue))
+                .map(str::to_owned)
+                .collect(),
+        )
+    }
 }
 
 /// Queues of the app on their server.

@@ -23,7 +23,7 @@ use self::long_answer::long_answer;
 use crate::queues::{QueueCache, report};
 use crate::state::AgentState;
 
-/// Limits the reads of the history, which load the masters.
+/// Limits the reads of the history and of failed jobs, which load Redis.
 static HISTORY_READS: Semaphore = Semaphore::const_new(1);
 
 /// Error: the agent cannot listen on its port.
@@ -70,6 +70,7 @@ pub async fn serve_status(listener: TcpListener, shared: Arc<AgentState>, stop: 
             "/queues",
             get(queues).layer(Extension(Arc::<QueueCache>::default())),
         )
+        .route("/queues/failed", get(failed_jobs))
         .route("/metrics", get(metrics))
         .with_state(shared);
     serve(listener, router, stop).await;
@@ -171,6 +172,38 @@ async fn queues(
             .await
         }
         Err(error) => error.into_response(),
+    }
+}
+
+async fn failed_jobs(
+    State(shared): State<Arc<AgentState>>,
+    Extension(client): Extension<Client>,
+    RawQuery(query): RawQuery,
+) -> Response {
+    let mut jobs = cabloy_crds::native_requests::JobSelector::default();
+    for (field, value) in
+        url::form_urlencoded::parse(query.unwrap_or_default().as_bytes()).into_owned()
+    {
+        match &*field {
+            "name" => jobs.queue = value,
+            "tenant" => jobs.tenant = Some(value),
+            "id" => jobs.id = Some(value),
+            _ => {
+                return (
+                    StatusCode::BAD_REQUEST,
+                    "write name=QUEUE, and perhaps tenant and id",
+                )
+                    .into_response();
+            }
+        }
+    }
+    let listed = match (HISTORY_READS.acquire().await, shared.loaded()) {
+        (_permit, Some(loaded)) => crate::queues::failed::list(&shared.roles, &loaded, &jobs).await,
+        (_, None) => Err(crate::queues::CountError::NotWatched),
+    };
+    match listed {
+        Ok(jobs) => long_answer(client, "application/json", || serde_json::to_string(&jobs)).await,
+        Err(error) => (StatusCode::SERVICE_UNAVAILABLE, error.to_string()).into_response(),
     }
 }
 

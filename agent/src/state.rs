@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use self::mailbox::Mailbox;
 use self::step_down::FailureStreak;
 use crate::app::connection_pool::ConnectionPool;
+use crate::app::processes::Processes;
 use crate::app::signing::SigningKeys;
 use crate::clock::{Clock, Instant, SystemClock, steady_time};
 use crate::config::files::LoadedConfig;
@@ -37,6 +38,9 @@ use crate::telemetry::traces::Traces;
 use cabloy_engine::any_pod::{Envelope, Member, Message};
 use cabloy_engine::runs::{OutcomeKind, Run};
 use cabloy_engine::startup::{RuntimeEnvironment, is_outdated};
+
+/// Timeout after which a pod becomes ready although its app neither reports nor passes the health check.
+const FIRST_REPORT_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(2);
 
 /// Identity of the agent. It does not change while the process runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,6 +72,8 @@ pub struct AgentState {
     pub signing: watch::Receiver<SigningKeys>,
     /// Health of the app. Written by [`crate::app::health`].
     pub app: watch::Receiver<AppStatus>,
+    /// Reports of the app's processes.
+    pub processes: watch::Sender<Processes>,
     /// Whether the pod is about to end. Never reset.
     pub draining: watch::Sender<bool>,
     /// Whether the pod's gate is open. It never closes again.
@@ -97,7 +103,7 @@ pub struct AgentState {
     /// Messages of runners for the engine.
     pub to_engine: Mailbox<Message>,
     /// History of runs.
-    pub history: HistoryLog,
+    pub history: Arc<HistoryLog>,
     /// Metrics of the agent.
     pub metrics: Metrics,
     /// Traces of runs.
@@ -150,6 +156,7 @@ impl AgentState {
             signing,
             app,
             draining: watch::Sender::new(false),
+            processes: watch::Sender::default(),
             gate: watch::Sender::new(false),
             gate_candidacy: watch::Sender::default(),
             startup_runs: watch::Sender::default(),
@@ -163,7 +170,7 @@ impl AgentState {
             duties: Reports::default(),
             to_runners: Mailbox::new(),
             to_engine: Mailbox::new(),
-            history,
+            history: Arc::new(history),
             metrics,
             traces,
             board: Mutex::default(),
@@ -357,10 +364,20 @@ impl AgentState {
         self.board.lock().moves.remove(&move_key(hidden));
     }
 
-    /// Returns the answer of `/readyz`: whether the gate is open. An open gate never depends on Redis or on the leader.
+    /// Returns the answer of `/readyz`: whether the gate is open, and the app's own startups have succeeded. It never
+    /// depends on the leader.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        *self.gate.borrow()
+        let guarded = self.loaded().filter(|loaded| loaded.file.guard.is_some());
+        let has_started = guarded.is_none_or(|loaded| {
+            // Vona opens its port before its tenants have started, and kubelet would notice a change too late.
+            let may_report = loaded.file.app.framework == cabloy_crds::enums::Framework::Vona
+                && loaded.app_redis.is_injected()
+                && !self.app.borrow().healthy
+                && SystemClock.now().since(self.started) < FIRST_REPORT_TIMEOUT;
+            self.processes.borrow().are_ready().unwrap_or(!may_report)
+        });
+        has_started && *self.gate.borrow()
     }
 
     /// Returns a view of whether this agent leads.

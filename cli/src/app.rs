@@ -58,6 +58,9 @@ pub struct App {
     pub moves: Vec<RoleMoveStatus>,
     pub masters: Vec<MasterStatus>,
     pub native_schedules: Option<NativeSchedulesStatus>,
+    /// What the list of schedules leaves out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub not_watched: Vec<String>,
     /// Whether the agents count the queues of the app.
     #[serde(skip)]
     pub has_queues: bool,
@@ -101,7 +104,9 @@ impl App {
     /// Returns the pod that makes the attempt of an open run.
     pub fn pod_of<'a>(&'a self, run: &'a RunStatus) -> &'a str {
         let leader = self.leader.as_ref().map(|it| it.pod.as_str());
-        run.pod.as_deref().or(leader).unwrap_or_default()
+        // Redis does not show which pod has a native run.
+        run.deadline
+            .map_or("-", |_| run.pod.as_deref().or(leader).unwrap_or_default())
     }
 
     /// Returns a warning if the leader is of a release without this feature.
@@ -285,6 +290,7 @@ pub fn app(
         moves: status.moves.clone(),
         masters: leading.map_or_else(Vec::new, |(_, election)| election.masters.clone()),
         native_schedules: status.native_schedules.clone(),
+        not_watched: not_watched(cluster, leading.map(|(agent, _)| agent)),
         receivers: leading.map_or_else(Vec::new, |(agent, _)| agent.receivers.clone()),
         problems,
     };
@@ -296,6 +302,32 @@ pub fn app(
         };
     }
     app
+}
+
+/// Returns whether the app may have native schedules of which the status lists none.
+pub fn hides_native(cluster: &CabloyCluster) -> bool {
+    let is_listed = |status: &CabloyClusterStatus| {
+        !status.native_names(None).is_empty()
+            || status
+                .native_schedules
+                .as_ref()
+                .is_some_and(|guard| guard.schedules == 0)
+    };
+    cluster.spec.app.framework != cabloy_crds::enums::Framework::Generic
+        && !cluster.status.as_ref().is_some_and(is_listed)
+}
+
+fn not_watched(cluster: &CabloyCluster, leader: Option<&AgentStatus>) -> Vec<String> {
+    let hints = leader
+        .iter()
+        .flat_map(|agent| &agent.more_problems)
+        .filter(|hint| hint.reason == ProblemKind::NotWatched);
+    let is_blind =
+        leader.is_some_and(|agent| agent.native_schedules.is_none()) && hides_native(cluster);
+    hints
+        .map(message)
+        .chain(is_blind.then(|| cabloy_crds::texts::EN.not_watched.to_owned()))
+        .collect()
 }
 
 /// Validates the resource as the operator does, with the annotations.
@@ -446,7 +478,8 @@ fn problems(
         .into_iter()
         .flat_map(|(agent, _)| agent.problems.iter().chain(&agent.more_problems));
     let is_own = |kind: ProblemKind| {
-        kind.condition() == of_schedules && !is_judged(kind) || is_of_leader(kind)
+        kind.condition() == of_schedules && !is_judged(kind) && kind != ProblemKind::NotWatched
+            || is_of_leader(kind)
     };
     problems.extend(reported.filter(|it| is_own(it.reason)).map(|it| Problem {
         reason: it.reason.to_string(),
@@ -460,6 +493,8 @@ fn is_of_leader(kind: ProblemKind) -> bool {
     [
         ProblemKind::NotDelivered,
         ProblemKind::QueueStuck,
+        ProblemKind::JobsFailing,
+        ProblemKind::NativeStartupFailed,
         ProblemKind::QueuesUnknown,
     ]
     .contains(&kind)
@@ -506,7 +541,20 @@ fn schedules(
         };
         Schedule::new(&name, spec, &sources, now)
     });
-    schedules.collect()
+    let native = status.native_names(leader).into_iter().map(|name| {
+        let stored = status.schedules.iter().find(|stored| stored.name == name);
+        Schedule::reported(
+            &name,
+            &Sources {
+                plan: None,
+                report: reports.get(name.as_str()),
+                stored,
+                has_pod,
+            },
+            now,
+        )
+    });
+    schedules.chain(native).collect()
 }
 
 #[cfg(test)]

@@ -80,6 +80,9 @@ pub fn open_until(app: &App, name: &str) -> Result<Option<Timestamp>, Failure> {
         let message = "a startup task cannot be cancelled: undo its rollout, or delete its pod";
         return Err(Failure::Usage(message.to_owned()));
     }
+    if let TaskId::Native(_) = TaskId::parse(name) {
+        return Err(user_request::needs_takeover("be cancelled"));
+    }
     let shards = app.shards(name)?;
     if !app.is_led() {
         let why = app.summary_only.as_deref().unwrap_or("no pod leads");

@@ -9,6 +9,9 @@ use cabloy_crds::{
     CabloyCluster, agent_status::AgentStatus, history::History, names::AGENT_PORT,
     object_names::CLUSTER_LABEL,
 };
+use cabloy_crds::{
+    agent_status::WATCHES_NATIVE, native_requests::JobSelector, queue_report::FailedJobs,
+};
 use cabloy_plan::StoredCluster;
 use clap::Args;
 use futures::future::join_all;
@@ -292,7 +295,10 @@ impl Cluster {
     pub async fn history(&self, app: &App, name: &str) -> Result<History, String> {
         // The name becomes a part of a path of the API server.
         let own = TaskId::parse(name).name();
-        if own.is_empty() || own.contains(|char: char| !char.is_ascii_alphanumeric() && char != '-')
+        let is_native = matches!(TaskId::parse(name), TaskId::Native(_)) && !name.contains("..");
+        let signs = if is_native { "-_./$" } else { "-" };
+        if own.is_empty()
+            || own.contains(|char: char| !char.is_ascii_alphanumeric() && !signs.contains(char))
         {
             return Err(format!("{name:?} is no name of a schedule"));
         }
@@ -305,6 +311,23 @@ impl Cluster {
             .ask_any(app, &format!("queues?tenants={by_tenant}"))
             .await;
         report.map_err(|error| app.ignored("queues").unwrap_or(error))
+    }
+
+    /// Reads the last failed jobs of a queue.
+    pub async fn failed_jobs(&self, app: &App, jobs: &JobSelector) -> Result<FailedJobs, String> {
+        let fields = [
+            ("name", Some(&jobs.queue)),
+            ("tenant", jobs.tenant.as_ref()),
+            ("id", jobs.id.as_ref()),
+        ];
+        let fields = fields
+            .into_iter()
+            .filter_map(|(field, value)| Some((field, value?)));
+        let query = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs(fields)
+            .finish();
+        let read = self.ask_any(app, &format!("queues/failed?{query}")).await;
+        read.map_err(|error| app.ignored(WATCHES_NATIVE).unwrap_or(error))
     }
 
     /// Reads an endpoint that any agent answers from Redis.

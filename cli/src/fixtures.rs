@@ -99,6 +99,7 @@ pub fn leader() -> AgentStatus {
             "masters": [] },
         "problems": [{ "reason": "TickFailed", "message": "nightly-report failed",
             "path": "schedules.nightly-report" }],
+        "nativeSchedules": [],
         "schedules": [
             schedule("nightly-report", std::iter::once(failed).chain(nights).collect()),
             restock,
@@ -181,6 +182,7 @@ pub fn moving() -> App {
     let moves = json!([{ "role": "queue", "data": "jobs", "from": "a", "to": "b", "moved": 50_000, "left": 150_000,
         "secondsLeft": 12, "message": "in progress" }]);
     App {
+        redis_edit: Some(cabloy_crds::redis_edit::EditStep::Move),
         moves: serde_json::from_value(moves).unwrap(),
         ..state(&json!({}))
     }

@@ -15,6 +15,7 @@ mod manifest;
 mod plan;
 mod queues;
 mod redis;
+mod retry;
 mod rewind;
 mod run;
 mod schedule;
@@ -62,6 +63,8 @@ enum Command {
     Rewind(rewind::RewindArgs),
     /// Shows the jobs that wait in the queues of the app
     Queues(queues::QueuesArgs),
+    /// Gives failed jobs of a queue one more attempt
+    Retry(retry::RetryArgs),
     /// Shows the load of each Redis server, and which role to move
     Redis(redis::RedisArgs),
     /// Checks the cluster, the operator and the apps of a namespace
@@ -115,6 +118,7 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Resume(args) => suspend::resume(args).await,
         Command::Rewind(args) => rewind::run(args).await,
         Command::Queues(args) => queues::run(args).await,
+        Command::Retry(args) => retry::run(args).await,
         Command::Redis(args) => redis::run(args).await,
         Command::Doctor(args) => doctor::run(args).await,
         Command::Plan(args) => plan::run(*args).await,

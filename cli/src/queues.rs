@@ -4,16 +4,23 @@ use std::fmt::Write as _;
 
 use cabloy_crds::queue_report::{QueueCounts, QueueLimit, QueueReport};
 use cabloy_crds::texts::{EN, Texts};
+use cabloy_crds::{native_requests::JobSelector, queue_report::FailedJobs};
 use clap::Args;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::cluster::ClusterArgs;
 use crate::failure::Failure;
 use crate::text::{self, Output};
+use crate::{app::App, cluster::Cluster, lookup::find};
 
 /// Options of `cabloy queues`.
 #[derive(Debug, Args)]
 pub struct QueuesArgs {
+    /// Name of a queue. Default: all
+    name: Option<String>,
+    /// List the last failed jobs of that queue, with their reasons
+    #[arg(long, requires = "name")]
+    failed: bool,
     /// Show each tenant in its own row
     #[arg(long)]
     tenants: bool,
@@ -28,20 +35,87 @@ pub struct QueuesArgs {
 pub async fn run(args: QueuesArgs) -> Result<(), Failure> {
     let cluster = args.cluster.connect().await?;
     let app = cluster.read(&cluster.resource().await?, 1).await?;
+    let report = read(&cluster, &app, args.name.as_deref(), args.tenants).await?;
+    if let Some(queue) = args.name.filter(|_| args.failed) {
+        let retry = format!("{} {}", args.cluster.command("retry"), text::quoted(&queue));
+        let failed = cluster
+            .failed_jobs(
+                &app,
+                &JobSelector {
+                    queue,
+                    ..JobSelector::default()
+                },
+            )
+            .await
+            .map_err(Failure::Cluster)?;
+        if let Some(Output::Json) = args.output {
+            return text::print_json(&failed);
+        }
+        text::print(&failed_table(&failed, &retry));
+        return Ok(());
+    }
+    if let Some(Output::Json) = args.output {
+        return text::print_json(&report);
+    }
+    text::print(&table(&report, Timestamp::now()));
+    Ok(())
+}
+
+/// Reads the counts of one queue, or of all.
+pub async fn read(
+    cluster: &Cluster,
+    app: &App,
+    name: Option<&str>,
+    by_tenant: bool,
+) -> Result<QueueReport, Failure> {
     if !app.has_queues {
         return Err(Failure::Usage(format!(
             "the queues of {} are not watched: they need the roles queue and redlock, and queues.prefix for framework generic",
             app.name
         )));
     }
-    let report = cluster.queues(&app, args.tenants).await;
+    let report = cluster.queues(app, by_tenant).await;
     let report =
         report.map_err(|why| Failure::Cluster(format!("the queues cannot be read: {why}")))?;
-    if let Some(Output::Json) = args.output {
-        return text::print_json(&report);
+    let Some(name) = name else { return Ok(report) };
+    find(
+        "queue",
+        report.queues.iter().map(|queue| (queue.name.as_str(), ())),
+        name,
+    )?;
+    let own = report.queues.into_iter().filter(|queue| queue.name == name);
+    Ok(QueueReport {
+        problem: report.problem,
+        ..QueueReport::new(own, by_tenant)
+    })
+}
+
+fn failed_table(failed: &FailedJobs, retry: &str) -> String {
+    if failed.jobs.is_empty() {
+        return format!("{}\n", EN.no_failed_jobs);
     }
-    text::print(&table(&report, Timestamp::now()));
-    Ok(())
+    let (mut rows, zone) = (
+        vec![
+            ["JOB", "TENANT", "TIME", "REASON"]
+                .map(str::to_owned)
+                .to_vec(),
+        ],
+        text::local_zone(),
+    );
+    rows.extend(failed.jobs.iter().cloned().map(|job| {
+        vec![
+            job.id,
+            job.tenant.unwrap_or_default(),
+            text::time(job.failure.at, &zone),
+            job.failure.message,
+        ]
+    }));
+    format!(
+        "{}\n{} of {} failed jobs. Retry with: {retry} JOB, or --all\n",
+        text::table(&rows),
+        failed.jobs.len(),
+        number(failed.total)
+    )
 }
 
 /// Returns a number with commas between its thousands.

@@ -159,6 +159,9 @@ fn request(
         (TaskId::Startup(_), ..) => Err(Failure::Usage(
             "a startup task has no ticks: remove --tick, --from and --to".into(),
         )),
+        (TaskId::Native(_), Some(_), _) | (TaskId::Native(_), _, Some(_)) => {
+            Err(user_request::needs_takeover("run a past tick"))
+        }
         (_, Some(tick), _) => Ok(user_request::tick(name.into(), id, tick)),
         (_, _, Some((from, to))) => Ok(Request::backfill(name.into(), id, from, to)),
         _ => Ok(Request::Trigger(name.into(), id)),

@@ -13,6 +13,7 @@ use cabloy_crds::{
     resource::{self, Target},
     schedule_view::Judged,
 };
+use cabloy_crds::{agent_status::NativeTimetable, task_id::is_native};
 use cabloy_engine::schedule::Timetable;
 use jiff::Timestamp;
 use serde::Serialize;
@@ -130,6 +131,29 @@ impl Schedule {
         sources: &Sources<'_>,
         now: Timestamp,
     ) -> Self {
+        Self {
+            description: spec
+                .description
+                .as_deref()
+                .map(one_line)
+                .filter(|text| !text.is_empty()),
+            when: match (&spec.cron, &spec.every) {
+                (Some(cron), _) => cron.trim().to_owned(),
+                (None, Some(every)) => format!("every {every}"),
+                (None, None) => String::new(),
+            },
+            time_zone: spec
+                .cron
+                .as_ref()
+                .map(|_| spec.time_zone.clone().unwrap_or_else(|| "UTC".to_owned())),
+            calendar: spec.calendar.clone(),
+            target: target(&spec.target),
+            ..Self::reported(name, sources, now)
+        }
+    }
+
+    /// Describes a schedule without its spec. A native schedule has none.
+    pub fn reported(name: &str, sources: &Sources<'_>, now: Timestamp) -> Self {
         let Sources {
             plan,
             report,
@@ -168,24 +192,20 @@ impl Schedule {
         let is_stopped = [Health::Suspended, Health::Paused, Health::Disabled]
             .contains(&judgement.health)
             || judgement.problem == Some(ProblemKind::ClockAhead);
+        let (when, time_zone) = match facts.timetable {
+            Some(NativeTimetable::Cron { pattern, time_zone }) => (pattern, time_zone),
+            Some(NativeTimetable::Every(interval)) => {
+                (format!("every {}", Duration::from_millis(interval)), None)
+            }
+            None => (String::new(), None),
+        };
         Self {
             name: name.to_owned(),
-            description: spec
-                .description
-                .as_deref()
-                .map(one_line)
-                .filter(|it| !it.is_empty()),
-            when: match (&spec.cron, &spec.every) {
-                (Some(cron), _) => cron.trim().to_owned(),
-                (None, Some(every)) => format!("every {every}"),
-                (None, None) => String::new(),
-            },
-            time_zone: spec
-                .cron
-                .as_ref()
-                .map(|_| spec.time_zone.clone().unwrap_or_else(|| "UTC".to_owned())),
-            calendar: spec.calendar.clone(),
-            target: target(&spec.target),
+            description: None,
+            when,
+            time_zone,
+            calendar: None,
+            target: "its bean, for each tenant".to_owned(),
             settings: plan.map(|plan| Settings {
                 retries: plan.retry.limit,
                 timeout: Duration::from_millis(plan.timeout_ms),
@@ -193,10 +213,11 @@ impl Schedule {
             }),
             state: state_name(&judgement, !facts.results.is_empty()),
             judgement,
-            next: plan
-                .filter(|_| !is_stopped)
-                .map(|plan| next_ticks(plan, now, NEXT_TICKS))
-                .unwrap_or_default(),
+            next: match plan {
+                _ if is_stopped => Vec::new(),
+                Some(plan) => next_ticks(plan, now, NEXT_TICKS),
+                None => Vec::from_iter(facts.next.filter(|_| is_native(name))),
+            },
             runs: facts.runs,
             retry: facts.retry,
             waiting: facts.waiting,
@@ -252,6 +273,12 @@ impl Schedule {
     /// Returns a warning for a person who starts another run while one is open.
     pub fn open_run_warning(&self) -> Option<String> {
         let run = self.runs.first()?;
+        if is_native(&self.name) {
+            return Some(format!(
+                "warning: the run of {} is still open; a manual run waits for it",
+                run.tick
+            ));
+        }
         let pod = run.pod.as_ref().map(|pod| format!(" in pod {pod}"));
         Some(format!(
             "warning: the run of {} is still open{}; a manual run starts beside it, whatever `overlap` says",

@@ -63,6 +63,9 @@ pub async fn suspend(args: SuspendArgs) -> Result<(), Failure> {
         args.subject(),
         args.cluster.command("resume"),
     ));
+    if args.all && crate::app::hides_native(&cluster.resource().await?) {
+        text::print(&format!("{}\n", cabloy_crds::texts::EN.not_watched));
+    }
     Ok(())
 }
 

@@ -249,6 +249,11 @@ pub fn status(app: &App, zone: &TimeZone, command: &dyn Fn(&str) -> String) -> S
             .iter()
             .map(|it| vec![it.reason.clone(), it.message.clone()]),
     );
+    details.extend(
+        app.not_watched
+            .iter()
+            .map(|hint| vec![ProblemKind::NotWatched.to_string(), hint.clone()]),
+    );
     let abandoned = app.requests.iter().filter_map(RequestStatus::hint);
     details.extend(abandoned.map(|hint| vec![ProblemKind::RequestAbandoned.to_string(), hint]));
     for pod in app.pods.iter().filter(|pod| !pod.draining) {
@@ -302,7 +307,10 @@ pub fn schedule(
                 start.unwrap_or_else(|| "-".to_owned()),
                 run.attempt.to_string(),
                 app.pod_of(run).to_owned(),
-                format!("{} (in {})", clock(run.deadline), span(now, run.deadline)),
+                run.deadline.map_or_else(
+                    || "-".to_owned(),
+                    |at| format!("{} (in {})", clock(at), span(now, at)),
+                ),
             ]
         }));
         let _ = write!(text, "\n{}", table(&rows));
@@ -312,6 +320,9 @@ pub fn schedule(
         .filter_map(|mut it| it.pop())
         .collect();
     lines.push(match &app.summary_only {
+        _ if schedule.is_open() && cabloy_crds::task_id::is_native(name) => {
+            "Only the end of its pod stops a native run.".to_owned()
+        }
         _ if schedule.is_open() => format!("cancel: {} {name}", command("cancel")),
         _ if app.is_led() => "No run is open.".to_owned(),
         why => format!(

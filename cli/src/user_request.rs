@@ -16,6 +16,7 @@ use cabloy_crds::{
     },
     resource::Schedule,
 };
+use cabloy_crds::{native_requests::ALL_NATIVE, task_id::is_native};
 use cabloy_engine::schedule::Timetable;
 use jiff::{SignedDuration, Timestamp, ToSpan as _};
 use kube::ResourceExt as _;
@@ -50,6 +51,13 @@ pub fn cancel(schedule: &str, at: Timestamp, person: &str) -> UserRequest {
     UserRequest::Add(Request::Cancel(
         schedule.into(),
         Cancel { at, by: Some(by) },
+    ))
+}
+
+/// Returns the refusal of what only schedules of the resource can do.
+pub fn needs_takeover(action: &str) -> Failure {
+    Failure::Usage(format!(
+        "a native schedule cannot {action}: a schedule of the resource can, and replaces it with takesOver"
     ))
 }
 
@@ -129,7 +137,19 @@ pub fn edit(
             }
             (request.annotation(), append(cluster, request, now))
         }
-        UserRequest::Suspend(Names::All) => (SUSPEND, vec![ALL.to_owned()]),
+        UserRequest::Suspend(Names::All) => {
+            // Operators of earlier releases refuse the second part, and list no native schedule.
+            let has_native = known.iter().any(|name| is_native(name))
+                || parts(cluster.annotations(), SUSPEND).any(is_native);
+            (
+                SUSPEND,
+                [ALL]
+                    .into_iter()
+                    .chain(has_native.then_some(ALL_NATIVE))
+                    .map(str::to_owned)
+                    .collect(),
+            )
+        }
         UserRequest::Resume(Names::All) => (SUSPEND, Vec::new()),
         UserRequest::Suspend(Names::These(names)) | UserRequest::Resume(Names::These(names)) => {
             let chosen: Result<Vec<_>, _> = names.iter().map(|name| shards(name)).collect();
@@ -154,6 +174,12 @@ pub fn names(cluster: &CabloyCluster, now: Timestamp) -> Vec<String> {
             .schedules
             .iter()
             .flat_map(Schedule::names)
+            .chain(
+                cluster
+                    .status
+                    .iter()
+                    .flat_map(|status| status.native_names(None)),
+            )
             .collect();
     }
     let stored = cluster.status.iter().flat_map(|status| &status.schedules);
@@ -192,6 +218,7 @@ fn append(cluster: &CabloyCluster, new: &Request, now: Timestamp) -> Vec<String>
         (Ok(Request::Cancel(schedule, old)), Request::Cancel(name, _)) => {
             schedule != *name && now.duration_since(old.at).abs() < 2 * MAX_AGE
         }
+        (Ok(Request::Retry(old)), Request::Retry(retry)) => old.jobs != retry.jobs,
         (_, Request::Cancel(..) | Request::Rewind(_)) => false,
         (Ok(old), _) => {
             let is_recent = |asked| now.duration_since(asked) <= MAX_AGE;
@@ -201,7 +228,7 @@ fn append(cluster: &CabloyCluster, new: &Request, now: Timestamp) -> Vec<String>
     };
     let kept = parts(cluster.annotations(), new.annotation()).filter(stays);
     let mut parts: Vec<_> = kept.map(str::to_owned).chain([new.to_string()]).collect();
-    if let Request::Cancel(..) = new {
+    if let Request::Cancel(..) | Request::Retry(_) = new {
         parts.drain(..parts.len().saturating_sub(MAX_PARTS));
     }
     parts
@@ -215,24 +242,35 @@ fn suspensions(
     suspends: bool,
 ) -> Vec<String> {
     let written: Vec<_> = parts(cluster.annotations(), SUSPEND).collect();
-    if suspends && written.contains(&ALL) {
-        return vec![ALL.to_owned()];
-    }
-    let (suspended, running): (Vec<_>, Vec<_>) = known.iter().partition(|name| {
-        let includes = |part: &&str| *part == ALL || TaskId::parse(part).includes(name);
-        if named.contains(&name.as_str()) {
-            suspends
-        } else {
-            written.iter().any(includes)
-        }
+    // `*` and `app/*` stay until one of their schedules is resumed.
+    let all_of = |name: &str| if is_native(name) { ALL_NATIVE } else { ALL };
+    let mut wildcards = vec![ALL, ALL_NATIVE];
+    wildcards.retain(|all| {
+        written.contains(all) && (suspends || named.iter().all(|name| all_of(name) != *all))
     });
+    let (suspended, running): (Vec<_>, Vec<_>) = known
+        .iter()
+        .filter(|name| !wildcards.contains(&all_of(name)))
+        .partition(|name| {
+            let includes =
+                |part: &&str| *part == all_of(name) || TaskId::parse(part).includes(name);
+            if named.contains(&name.as_str()) {
+                suspends
+            } else {
+                written.iter().any(includes)
+            }
+        });
     // The name of a schedule stays valid when the number of its shards changes.
     let parts = suspended.into_iter().map(|name| {
         let task = TaskId::parse(name);
         let is_whole = !running.iter().any(|other| task.whole().includes(other));
         if is_whole { task.whole() } else { task }.to_string()
     });
-    Vec::from_iter(parts.collect::<BTreeSet<_>>())
+    Vec::from_iter(
+        parts
+            .chain(wildcards.into_iter().map(str::to_owned))
+            .collect::<BTreeSet<_>>(),
+    )
 }
 
 /// Checks a request as the operator does, before it is sent.
@@ -480,6 +518,26 @@ mod tests {
                     .value
                     .unwrap()
                     .starts_with("restock")
+            );
+        }
+    }
+
+    #[test]
+    fn each_wildcard_suspends_only_its_own_kind_of_schedules() {
+        let known = ["pay", "app/shop.bill", "app/shop.mail"].map(String::from);
+        for (written, named, suspends, result) in [
+            ("*", "app/shop.bill", true, "*,app/shop.bill"),
+            ("*,app/*", "app/shop.bill", false, "*,app/shop.mail"),
+            ("*,app/*", "pay", false, "app/*"),
+            ("*", "pay", false, ""),
+        ] {
+            let mut cluster = CabloyCluster::new("shop", cabloy_crds::CabloyClusterSpec::default());
+            cluster
+                .annotations_mut()
+                .insert(SUSPEND.into(), written.into());
+            assert_eq!(
+                suspensions(&cluster, &known, &[named], suspends).join(","),
+                result
             );
         }
     }

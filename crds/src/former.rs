@@ -49,7 +49,7 @@ pub fn reported_kind(kind: ProblemKind) -> ProblemKind {
 /// their problems.
 #[must_use]
 pub fn reports(leader: &AgentStatus) -> BTreeMap<&str, ScheduleStatus> {
-    let reports = leader.schedules.iter();
+    let reports = leader.all_schedules();
     let mut reports: BTreeMap<_, _> = reports.map(|it| (it.name.as_str(), it.clone())).collect();
     let problems = leader.problems.iter();
     for problem in problems.filter(|it| it.reason == ProblemKind::ScheduleDisabled) {

@@ -10,6 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::former;
 use crate::model::problem::ProblemKind;
+use crate::model::task_id::is_native;
 use crate::reports::agent_status::{FinishedRun, MAX_RESULTS, ScheduleStatus, Verdict};
 
 /// Maximum delay of a tick that is not overdue. It covers a change of the leader, and small differences of clocks.
@@ -350,7 +351,8 @@ fn failed(name: &str, last: &FinishedRun) -> Judgement {
     };
     let message = format!("{name} at {}: {}: {}", last.tick, last.reason, last.message);
     Judgement {
-        tick: last.trigger.is_none().then_some(last.tick),
+        // A native schedule cannot run a past tick.
+        tick: (last.trigger.is_none() && !is_native(name)).then_some(last.tick),
         ..Judgement::problem(health, kind, message)
     }
 }

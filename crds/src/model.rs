@@ -4,6 +4,7 @@ pub mod condition;
 pub mod enums;
 pub mod finished_run;
 pub mod names;
+pub mod native_requests;
 pub mod object_names;
 pub mod problem;
 pub mod redis_client;

@@ -181,6 +181,15 @@ texts! {
     last_delivery: "Last delivery", "上次送达";
     none_yet: "none yet", "尚未送达";
     no_such_run: "No such run is in the history.", "没有这样的记录。";
+    failed_jobs: "Failed jobs", "失败的作业";
+    no_failed_jobs: "Redis keeps no such failed job.", "Redis 中没有这样的失败作业。";
+    job: "Job", "作业";
+    tenant: "Tenant", "租户";
+    retry: "Retry", "重试";
+    retry_all: "Retry all", "全部重试";
+    explain_retry: "Each of these jobs gets one more attempt, with its old data.", "这些作业将使用原有数据各重试一次。";
+    edit_code: "The app declares it. To change it, edit the app's code.", "此任务由应用声明。如需修改，请编辑应用代码。";
+    not_watched: "Native schedules of the app are not watched: they are not listed, and no suspension stops them.", "应用自带的任务未受监控：这里不会列出，暂停对它们也无效。";
     shard: "Shard", "分片";
     rate_limit: "At its rate limit: more pods do not help", "已达速率限制：增加 Pod 没有帮助";
     possible_rate_limit: "Has a rate limit: the backlog may be too high", "设有速率限制：积压量可能偏高";
@@ -381,6 +390,10 @@ fn chinese_reason(reason: &str) -> &str {
         ProblemKind::ScheduleDisabled => "任务已停用",
         ProblemKind::SchedulePaused => "任务已暂停",
         ProblemKind::InstanceLocked => "租户已停用或未配置",
+        ProblemKind::NativeStartupFailed => "应用自带的启动项失败",
+        ProblemKind::JobsFailing => "作业持续失败",
+        ProblemKind::NotWatched => "部分应用自带的任务未受监控",
+        ProblemKind::SchedulesRestored => "应用自带的任务已恢复",
         ProblemKind::NotGuarded => "应用自带的任务未受守护",
         ProblemKind::NotTakenOver => "应用自带的任务仍在执行",
         ProblemKind::Other => chinese_result(reason),
@@ -407,6 +420,8 @@ fn chinese_result(reason: &str) -> &str {
         "UnreadableResult" => "结果无法读取",
         "UnreadableState" => "任务状态无法读取",
         "UnclearAnswer" => "无法判断应用的响应",
+        "Skipped" => "被应用跳过",
+        "NoResult" => "没有结果",
         "Gone" => "应用不再需要",
         "NotInThisVersion" => "此版本没有该路由",
         "PodEnded" => "Pod 已结束",

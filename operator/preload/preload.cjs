@@ -105,6 +105,12 @@ function orExit(f) {
   }
 }
 
+/** Returns the adapter for a framework. A copy of this script alone works without it. */
+function adapter(framework) {
+  const file = path.join(__dirname, `${framework}.cjs`);
+  return fs.existsSync(file) ? require(file) : undefined;
+}
+
 // ---- Reading ----
 
 const SEE_STATUS = 'see the conditions of the CabloyCluster (kubectl describe cabloycluster)';
@@ -196,7 +202,7 @@ function readBoot() {
   if (boot.takesOver !== undefined && !strings(boot.takesOver)) refuse('takesOver', 'is not a list of schedules');
   const { app, framework, roles, configFrom = [], configMerge = false, guardsStartups = false, takesOver = [] } = boot;
   const assumesDatabase = boot.assumesDatabase === true;
-  return { dir, app, framework, roles, configFrom, configMerge, guardsStartups, takesOver, assumesDatabase };
+  return { dir, app, framework, roles, configFrom, configMerge, guardsStartups, takesOver, assumesDatabase, defaultRole: boot.defaultRole };
 }
 
 /**
@@ -361,7 +367,7 @@ function eggConfig(boot) {
     // CabloyJS does not start with a schedule that has no bean, and the app may not have this schedule.
     merge(config, { modules: { [module]: { schedules: { [name]: { disable: true, bean: name } } } } });
   }
-  return { config, clients, secrets, app: boot.app, assumesDatabase: boot.assumesDatabase };
+  return { config, clients, secrets, app: boot.app, assumesDatabase: boot.assumesDatabase, defaultRole: boot.defaultRole };
 }
 
 /** Checks the app's name, which CabloyJS reads from package.json. */
@@ -448,6 +454,7 @@ function hookEggCore(readBoot4, drain) {
         load.apply(this, arguments);
         const boot = orExit(readBoot4);
         if (boot) hookStartups(loader.app, boot);
+        if (boot && drain && adapter('cabloy4')) adapter('cabloy4').watch(loader.app, drain);
       };
     } else if (drain && /bullmq[\\/]dist[\\/]cjs[\\/]classes[\\/]worker\.js$/.test(filename)) {
       hookQueues(module.exports.Worker, drain);
@@ -504,7 +511,8 @@ function hookLoader(loader, filename, readBoot4, drain) {
 }
 
 /** Replaces the server settings of the image. */
-function applyClients(config, { clients, secrets, app, assumesDatabase }) {
+function applyClients(config, { clients, secrets, app, assumesDatabase, defaultRole }) {
+  if (defaultRole && adapter('cabloy4')) adapter('cabloy4').applyDefault(config.redis, clients, defaultRole);
   for (const name of assumesDatabase ? Object.keys(clients) : []) {
     const { db = (config.redis.default || {}).db } = config.redis.clients[name];
     warnOfDatabase(`redis.clients.${name}.db`, db, clients[name].db);
@@ -659,7 +667,7 @@ function vonaConfig(boot) {
  * Adds the variables of `read` to `process.env`. The proxy calls `read` at first use. Enumeration skips these
  * variables, so child processes do not inherit them. Each child process loads this script itself.
  */
-function hookEnv(read, checkDeclared) {
+function hookEnv(read, checkDeclared, isMerged) {
   const hidden = new Set(VONA_ENV.concat(VONA_CONFIG));
   const requested = new Set();
   let values;
@@ -675,7 +683,7 @@ function hookEnv(read, checkDeclared) {
   const recordRequest = key => {
     // Vona reads all variables that its build declares at once.
     if (checkDeclared && hidden.has(key) && requested.size === 0 && valueOf(VONA_CONFIG) !== undefined) {
-      process.nextTick(() => orExit(() => { if (!requested.has(VONA_CONFIG)) throw notDeclared(); }));
+      process.nextTick(() => orExit(() => { if (!requested.has(VONA_CONFIG) && !isMerged()) throw notDeclared(); }));
     }
     if (hidden.has(key)) requested.add(key);
   };
@@ -716,6 +724,8 @@ class Drain {
     this.responses = new Set();
     this.jobs = 0;
     this.pendingPops = 0;
+    // An adapter holds further queues.
+    this.holds = () => false;
     setInterval(() => this.poll(), DRAIN_POLL_MS).unref();
   }
 
@@ -795,17 +805,21 @@ function workerName() {
  * seconds, and its job runs.
  */
 function hookQueues(Worker, drain) {
-  const { getNextJob, processJob } = Worker.prototype;
-  Worker.prototype.getNextJob = async function cabloyGetNextJob(token, options) {
-    while (drain.draining && !this.closing) {
+  // The loop of BullMQ 5 calls the private method. It starts the jobs that it has only after that call has returned.
+  const fetch = Worker.prototype._getNextJob ? '_getNextJob' : 'getNextJob';
+  const { [fetch]: getNextJob, processJob } = Worker.prototype;
+  const isHeld = worker => drain.draining || drain.holds(worker.name);
+  Worker.prototype[fetch] = async function cabloyGetNextJob(token, options) {
+    while (isHeld(this) && !this.closing) {
       if (options && options.block === false) return undefined;
       await new Promise(resolve => setTimeout(resolve, DRAIN_POLL_MS));
+      if (fetch === '_getNextJob') return undefined;
     }
     return drain.count('pendingPops', () => getNextJob.apply(this, arguments));
   };
-  Worker.prototype.processJob = function cabloyProcessJob(job, token, fetchNext = () => true) {
+  Worker.prototype.processJob = function cabloyProcessJob(job, token, fetchNext = () => true, ...more) {
     // The end of a job can return the next one.
-    return drain.count('jobs', () => processJob.call(this, job, token, () => !drain.draining && fetchNext()));
+    return drain.count('jobs', () => processJob.call(this, job, token, () => !isHeld(this) && fetchNext(), ...more));
   };
 }
 
@@ -880,7 +894,16 @@ function start() {
   if (drain) hookServers(drain, worker ? workerName() : undefined);
   if (framework !== 'vona') hookEggCore(readCabloy4, drain);
   else hookClients();
-  if (framework !== 'cabloy4' && !(boot && boot.roles.length === 0 && !boot.configMerge)) hookEnv(readEnv, app);
+  let merged = false;
+  if (framework !== 'cabloy4' && !(boot && boot.roles.length === 0 && !boot.configMerge)) hookEnv(readEnv, app, () => merged);
+  if (framework !== 'vona' || !isMainThread || !adapter('vona')) return;
+  const configure = built => {
+    const role = boot.assumesDatabase && !(app && vonaDatabase()) && orExit(() => readRoles(boot, new Set())).get('default');
+    if (role) warnOfDatabase('REDIS_DEFAULT_DB', ENV.REDIS_DEFAULT_DB || built.REDIS_DEFAULT_DB, role.client.db || 0);
+    merged = boot.configMerge && !(VONA_CONFIG in built);
+    return merged ? () => orExit(() => vonaConfig(boot)) : undefined;
+  };
+  adapter('vona').install({ configure, drain: () => drain || new Drain(), hookQueues });
 }
 
 start();

@@ -304,7 +304,11 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     status.config.roles.clear();
     status.redis_servers.clear();
     status.schedules.truncate(MAX_ITEMS);
-    for schedule in &mut status.schedules {
+    status
+        .native_schedules
+        .iter_mut()
+        .for_each(|native| native.truncate(MAX_ITEMS));
+    for schedule in status.all_schedules_mut() {
         // Earlier leaders show the progress of requests only in their runs and results.
         let (runs, is_earlier) = (&mut schedule.runs, schedule.requests.is_none());
         runs.sort_by_key(|run| run.trigger.is_none() && run.backfill.is_none());

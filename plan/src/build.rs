@@ -27,7 +27,7 @@ use kube_core::ObjectMeta;
 use serde_json::Value;
 
 pub use agent_resources::is_quota_used_up;
-pub use boot::BootConfig;
+pub use boot::{BootConfig, PRELOAD};
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_moves::{RoleMoves, pods_on_old_server, progress};
 pub use roles::FLAT_KEYS;
@@ -42,7 +42,7 @@ use crate::{
     limits::MAX_FILES,
     observed::ObservedState,
     receipts::settle_requests,
-    validate::{ClusterRef, Requests, ValidatedCluster, size},
+    validate::{ClusterRef, Requests, ValidatedCluster, Watched, size},
     workload::{LiveWorkload, WorkloadRef},
 };
 
@@ -237,7 +237,15 @@ pub fn build_requests(
 ) -> Option<Prepared> {
     let mut file = found.agent_file.clone()?;
     file.schedules.iter_mut().for_each(Schedule::clear_requests);
-    let requests = requests.apply(&mut file.schedules, &file.startups, found.at);
+    let requests = requests.apply(
+        &mut file.schedules,
+        &file.startups,
+        Watched {
+            schedules: file.guard.is_some(),
+            queues: file.queues.is_some(),
+        },
+        found.at,
+    );
     settle_requests(&mut file, &requests, identity, found);
     let changed = Some(file).filter(|file| found.agent_file.as_ref() != Some(file))?;
     let texts = texts(changed).ok()?;

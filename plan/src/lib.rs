@@ -26,8 +26,9 @@ mod validate;
 mod workload;
 
 pub use build::{
-    Blocked, BuildError, FLAT_KEYS, Prepared, RoleMoves, Settings, WorkloadNotice, WorkloadPlan,
-    build, build_requests, is_quota_used_up, labels, pods_on_old_server, progress, refusal_hint,
+    Blocked, BuildError, FLAT_KEYS, PRELOAD, Prepared, RoleMoves, Settings, WorkloadNotice,
+    WorkloadPlan, build, build_requests, is_quota_used_up, labels, pods_on_old_server, progress,
+    refusal_hint,
 };
 pub use error::{ValidationError, instead};
 pub use injected_fields::InjectedFields;

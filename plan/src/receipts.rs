@@ -6,6 +6,7 @@
 use cabloy_crds::agent_config::{AgentFile, Schedule};
 use cabloy_crds::agent_status::{ScheduleStatus, StartupState};
 use cabloy_crds::request::{MAX_AGE, Receipt, Request, RequestState};
+use cabloy_crds::task_id::is_native;
 use cabloy_crds::task_id::{TaskId, TaskRevision};
 
 use crate::former;
@@ -26,6 +27,8 @@ enum Abandoned {
     StateLost,
     #[error("an edit has changed or removed what it names")]
     Edited,
+    #[error("the leader knows no such native schedule")]
+    NotDeclared,
 }
 
 /// Updates the receipts in `file`, and removes the requests that have ended from its schedules.
@@ -39,6 +42,16 @@ pub fn settle_requests(
     let mut known = before.map_or_else(Vec::new, |file| file.floor.requests.clone());
     for (_, text) in newest_tasks(file) {
         *text = TaskRevision::parse(text).code.to_owned();
+    }
+    if let Some(guard) = &mut file.guard {
+        guard.requests.triggers.clear();
+        guard
+            .requests
+            .suspended
+            .clone_from(&requests.native_suspensions);
+    }
+    if let Some(queues) = &mut file.queues {
+        queues.retries.clone_from(&requests.retries);
     }
     let mut receipts = Vec::new();
     for (request, was_accepted) in &requests.runs {
@@ -117,7 +130,10 @@ fn follow_runs(
     let is_bound = |name: &str| task.includes(name) && position(name).1 == shards;
     let schedule = carriers(file, request).find(|schedule| is_bound(&schedule.name));
     let count = shards.filter(|_| task.shard().is_none()).unwrap_or(1) as usize;
-    let reports = found.leader.iter().flat_map(|leader| &leader.schedules);
+    let reports = found
+        .leader
+        .iter()
+        .flat_map(|leader| leader.all_schedules());
     let reports: Vec<_> = reports.filter(|report| is_bound(&report.name)).collect();
     if receipt.accepted_at.is_none() && reports.len() == count {
         // The clock of Redis may be ahead.
@@ -129,6 +145,13 @@ fn follow_runs(
         (Some(ids), _) => ids.finished_backfills.contains(&id.to_owned()),
         (None, _) => former::has_finished(report, request, schedule),
     };
+    let knows_native = found
+        .leader
+        .iter()
+        .any(|leader| leader.native_schedules.is_some());
+    if is_native(name) && (file.guard.is_none() || knows_native && reports.is_empty()) {
+        return Err(Abandoned::NotDeclared);
+    }
     for report in reports {
         let (index, _) = position(&report.name);
         if receipt.finished_shards.contains(&index) || has_finished(report) {
@@ -142,8 +165,8 @@ fn follow_runs(
     if receipt.finished_shards.len() == count {
         return Ok(RequestState::Finished);
     }
-    schedule
-        .and(Some(RequestState::Open))
+    (schedule.is_some() || is_native(name))
+        .then_some(RequestState::Open)
         .ok_or(Abandoned::Edited)
 }
 
@@ -192,6 +215,19 @@ fn hand_out(request: &Request, receipt: &Receipt, file: &mut AgentFile) {
             *code = TaskRevision { code, rerun }.to_string();
         }
         return;
+    }
+    if let (true, RequestState::Open, Some(at), Some(guard)) = (
+        is_native(name),
+        receipt.state,
+        receipt.accepted_at,
+        &mut file.guard,
+    ) {
+        guard
+            .requests
+            .triggers
+            .entry(name.to_owned())
+            .or_default()
+            .insert(id.to_owned(), at);
     }
     let schedules = file.schedules.iter_mut();
     for schedule in schedules.filter(|schedule| TaskId::parse(name).includes(&schedule.name)) {

@@ -65,10 +65,11 @@ pub fn test_edit(
     }
     // Other fields of the edit may need its roles. Then there are no old settings to keep.
     let old = before.applied.clone().and_then(|redis| {
-        let spec = CabloyClusterSpec {
+        let mut spec = CabloyClusterSpec {
             redis: serde_json::from_value(redis).ok()?,
             ..wanted.spec.clone()
         };
+        spec.app.config_merge.take_if(|_| wanted.implies_merge);
         validate(&wanted.identity, &spec, requests, found.at).ok()
     });
     let applied = old

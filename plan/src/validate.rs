@@ -41,6 +41,7 @@ use k8s_openapi::{
     api::core::v1::ResourceRequirements, apimachinery::pkg::apis::meta::v1::ObjectMeta,
 };
 
+pub(crate) use annotations::Watched;
 pub use annotations::{CheckedRequests, Requests};
 pub use connection::Secret;
 pub use role_data::RoleData;
@@ -151,6 +152,8 @@ pub struct ValidatedCluster {
     pub config_from: Vec<String>,
     /// Whether a Vona app merges the provided configuration into its own.
     pub config_merge: bool,
+    /// Whether `spec` has `configMerge` only because other fields need it.
+    pub implies_merge: bool,
     /// Pause in seconds before the app gets SIGTERM. `None` if the resource does not set it.
     pub pause: Option<i64>,
     /// Workloads that run the app.
@@ -247,7 +250,12 @@ pub fn validate(
 ) -> Result<ValidatedCluster, Vec<ValidationError>> {
     let mut validated = resolve(identity, spec)?;
     headers::check_secrets(&validated).map_err(|it| vec![it])?;
-    validated.requests = requests.apply(&mut validated.schedules, &validated.startups, now);
+    let watched = Watched {
+        schedules: validated.guard.is_some(),
+        queues: validated.queues.is_some(),
+    };
+    validated.requests =
+        requests.apply(&mut validated.schedules, &validated.startups, watched, now);
     calendars::warn_of_missing_years(&mut validated, now);
     validated
         .warnings
@@ -256,7 +264,25 @@ pub fn validate(
     Ok(validated)
 }
 
+/// Resolves a spec. A Vona app keeps the variables `REDIS_DEFAULT_*` as long as they can serve it.
 fn resolve(
+    identity: &ClusterRef,
+    spec: &CabloyClusterSpec,
+) -> Result<ValidatedCluster, Vec<ValidationError>> {
+    let may_merge = spec.app.framework == Framework::Vona && spec.app.config_merge.is_none();
+    let written = resolve_as_written(identity, spec);
+    if !may_merge || written.is_ok() && spec.app.config_from.is_empty() {
+        return written;
+    }
+    let mut merged = spec.clone();
+    merged.app.config_merge = Some(true);
+    Ok(ValidatedCluster {
+        implies_merge: true,
+        ..resolve_as_written(identity, &merged)?
+    })
+}
+
+fn resolve_as_written(
     identity: &ClusterRef,
     spec: &CabloyClusterSpec,
 ) -> Result<ValidatedCluster, Vec<ValidationError>> {
@@ -338,6 +364,7 @@ fn resolve(
         app: called,
         config_from: config_secrets(app),
         config_merge: app.config_merge(),
+        implies_merge: false,
         pause: pause(app),
         workloads,
         roles,

@@ -343,6 +343,17 @@ story(
   [fires('CabloyNotificationsFailing', { ...SHOP, receiver: 'ops' }, 40, 62)],
 );
 
+// CabloyWorkAtRisk
+
+story(
+  'a shared keyspace alerts until it ends, and a hint does not',
+  [
+    [operator(0, END), leader('a', 'Ok', 0, END)],
+    ['KeyspaceShared', 'NotWatched'].map(reason => agent('problems', 'a', { reason }, 1, 10, 40)),
+  ],
+  [fires('CabloyWorkAtRisk', { ...SHOP, reason: 'KeyspaceShared' }, 15, 42)],
+);
+
 // CabloyClusterNotReady
 
 story(

@@ -6,6 +6,7 @@ use cabloy_crds::agent_status::{AppFailure, AppStatus};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use super::processes::Processes;
 use crate::app::{AppClient, Worker};
 
 /// Interval of checks while the last check failed.
@@ -52,11 +53,13 @@ pub async fn watch_app(
     mut app: watch::Receiver<Option<AppClient>>,
     status: watch::Sender<AppStatus>,
     worker: watch::Sender<Option<Worker>>,
+    mut processes: watch::Receiver<Processes>,
     stop: CancellationToken,
 ) {
     let mut failures = 0;
     loop {
         let present = app.borrow_and_update().clone();
+        let mut blocker = processes.borrow().blocker();
         let pause = match present {
             None => Duration::MAX,
             Some(app) => {
@@ -68,7 +71,15 @@ pub async fn watch_app(
                     Err(error) => Err((error.kind(), error.to_string())),
                 };
                 let before = status.borrow().clone();
-                let (now, failed) = next_status(&before, failures, check);
+                let (mut now, failed) = next_status(&before, failures, check);
+                blocker = processes.borrow().blocker();
+                if blocker.is_some() {
+                    now = AppStatus {
+                        healthy: false,
+                        message: blocker.clone(),
+                        failure: now.failure.or(Some(AppFailure::BadAnswer)),
+                    };
+                }
                 failures = failed;
                 if now.healthy != before.healthy {
                     let message = now.message.as_deref().unwrap_or_default();
@@ -84,17 +95,25 @@ pub async fn watch_app(
                         true
                     }
                 });
-                if failures == 0 {
+                // Each check of `CabloyJS` 4 repeats a failed startup.
+                if failures == 0 || blocker.is_some() {
                     CHECK_INTERVAL
                 } else {
                     RETRY_INTERVAL
                 }
             }
         };
+        let has_changed = async {
+            processes
+                .wait_for(|all| all.blocker().is_some() != blocker.is_some())
+                .await
+                .is_ok()
+        };
         tokio::select! {
             () = stop.cancelled() => return,
             changed = app.changed() => if changed.is_err() { return },
             () = tokio::time::sleep(pause) => {}
+            true = has_changed => {}
         }
     }
 }

@@ -97,6 +97,12 @@ local function count(root)
     if queue.failedLastHour > 0 then
         local job = read({}, 'ZRANGE', root .. 'failed', -1, -1, 'WITHSCORES')
         queue.failedAt = tonumber(job[2])
+    -- Only the events show the success of a job that is removed at once.
+    local events = redis.pcall('XRANGE', root .. 'events', whole(queue.failedAt), '+', 'COUNT', 50)
+    queue.isFailing = #events > 0 and #events < 50
+    for _, event in ipairs(events) do
+      if event[2][2] == 'completed' then queue.isFailing = false end
+    end
         queue.failedReason = string.sub(read(false, 'HGET', root .. job[1], 'failedReason') or '', 1, 800)
     end
     return cjson.encode(queue)

@@ -30,10 +30,17 @@ pub struct Counted {
     pub next: String,
     /// Whether a living worker has a job of the queue.
     pub has_worker: bool,
+    /// Whether no job has succeeded since a failure in the last hour.
+    pub is_failing: bool,
     /// Maximum number of active jobs of all workers together.
     pub concurrency: Option<u64>,
     failed_at: Option<i64>,
     failed_reason: String,
+}
+
+/// Returns the error of a job as people see it.
+pub(crate) fn job_error(reason: &str) -> String {
+    one_line(reason).chars().take(MAX_MESSAGE).collect()
 }
 
 /// Counts the queues with these names, in their order.
@@ -61,10 +68,7 @@ pub async fn count(
             let at = queue
                 .failed_at
                 .and_then(|it| Timestamp::from_millisecond(it).ok());
-            let message = one_line(&queue.failed_reason)
-                .chars()
-                .take(MAX_MESSAGE)
-                .collect();
+            let message = job_error(&queue.failed_reason);
             queue.counts.last_failure = at.map(|at| JobFailure { at, message });
             all.push(queue);
         }

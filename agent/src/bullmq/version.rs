@@ -89,6 +89,13 @@ impl BullMqVersion {
         }
     }
 
+    /// Reads the result of [`Self::job_name`].
+    #[must_use]
+    pub fn schedule_name(self, job_name: &str) -> Option<String> {
+        self.is_schedule(job_name)
+            .then(|| job_name.replacen(VONA_SCHEDULE, ".", 1))
+    }
+
     /// Returns the member of the set `repeat` for a schedule.
     #[must_use]
     pub fn repeat_member(self, key: &str) -> &str {
@@ -136,6 +143,16 @@ impl BullMqVersion {
             }
             Self::V5 => concat!(include_str!("put_back.lua"), include_str!("scheduler.lua")),
         }
+    }
+}
+
+/// Returns the tenant of a queue of `CabloyJS`. The default tenant has an empty name.
+#[must_use]
+pub fn tenant_of(queue: &str) -> Option<&str> {
+    match queue.split_once("||")?.0 {
+        "~" => None,
+        "-" => Some(""),
+        tenant => Some(tenant),
     }
 }
 

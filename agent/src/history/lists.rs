@@ -195,7 +195,8 @@ impl Lists {
         for name in self.former_names(names).await? {
             let schedule = TaskId::parse(&name).whole();
             let has_other_shards = names.iter().any(|present| schedule.includes(present));
-            let kept = if has_other_shards {
+            // A new leader may not know the native schedules yet.
+            let kept = if has_other_shards || matches!(schedule, TaskId::Native(_)) {
                 retention
             } else {
                 retention.of_removed()

@@ -9,8 +9,8 @@ use tokio::time::{Instant, sleep};
 
 use super::HistoryLog;
 use super::lists::{Batch, Lists};
+use super::masters;
 use super::trim::Trims;
-use super::{masters, names};
 use crate::config::files::LoadedConfig;
 use crate::duty::Leadership;
 use crate::redis::Server;
@@ -79,7 +79,7 @@ async fn repair(
     masters: &[Server],
     sources: &[&Server],
 ) {
-    let names = names(&loaded.file);
+    let names = log.names(&loaded.file);
     let epoch = loaded
         .masters
         .sets

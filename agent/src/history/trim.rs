@@ -8,7 +8,6 @@ use futures::future::join_all;
 use tokio::time::Instant;
 
 use super::HistoryLog;
-use super::names;
 use super::retention::{Memory, Retention};
 use crate::config::files::LoadedConfig;
 use crate::duty::Leadership;
@@ -38,7 +37,7 @@ impl Trims {
         masters: &[Server],
     ) {
         self.0.retain(|_, trim| trim.at.elapsed() < INTERVAL);
-        let (limits, names) = (loaded.file.history, names(&loaded.file));
+        let (limits, names) = (loaded.file.history, log.names(&loaded.file));
         let trims = masters.iter().map(async |master| {
             let last = self
                 .0

@@ -5,12 +5,15 @@
 //!
 //! * [`state`] decides which schedules are missing. No I/O.
 //! * [`store`] reads and writes Redis.
+//! * `watch` reads their results, and `pod_notes` the state of all pods.
 //! * [`heartbeat`] and [`startup_flags`] are the part that runs in each pod.
 
 pub mod heartbeat;
+pub(super) mod pod_notes;
 pub mod startup_flags;
 pub mod state;
 pub mod store;
+mod watch;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,13 +22,17 @@ use std::time::Duration;
 use cabloy_crds::agent_config::{AgentFile, Guard as GuardFile};
 use cabloy_crds::agent_status::{GuardStatus, Problem, PutBackStatus};
 use cabloy_crds::problem::ProblemKind;
+use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
 use prometheus_client::metrics::counter::Counter;
 use tokio::time::Instant;
 
+use self::watch::{Sight, Watch};
+use crate::app::processes::Processes;
 use crate::bullmq::version::BullMqVersion;
 use crate::config::files::LoadedConfig;
 use crate::duty::{Duty, Next, Report, Round};
+use crate::history::HistoryLog;
 use crate::keyspaces::Users;
 use crate::redis::dial::Connection;
 use crate::redis::error::{NodeError, classify, reason};
@@ -36,6 +43,12 @@ use store::{Keys, PutBack, PutBackLog, Store};
 
 /// Interval between polls during a rollout.
 const ROLLOUT_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Minimum interval between other polls, for each schedule of each tenant. So many tenants do not load Redis.
+const REST_PER_SCHEDULE: Duration = Duration::from_millis(1);
+
+/// Maximum interval between polls. An older report would look like an overdue tick.
+const MAX_REST: Duration = Duration::from_secs(15);
 
 /// Interval between removals of old jobs.
 const TRIM_INTERVAL: Duration = Duration::from_mins(1);
@@ -109,6 +122,7 @@ pub(crate) struct GuardSession {
     state: GuardState,
     log: PutBackLog,
     trimmed: u64,
+    watch: Option<Watch>,
 }
 
 /// Duty that guards native schedules.
@@ -117,6 +131,8 @@ pub(crate) struct Guard {
     pub environment: RuntimeEnvironment,
     pub put_back: Counter,
     pub trimmed: Counter,
+    pub history: Arc<HistoryLog>,
+    pub processes: tokio::sync::watch::Receiver<Processes>,
 }
 
 impl Duty for Guard {
@@ -177,6 +193,7 @@ impl Guard {
                 state,
                 log,
                 trimmed: 0,
+                watch: None,
                 trim_at: Instant::now(),
             }
         };
@@ -217,16 +234,82 @@ impl Guard {
             }
         }
         let rolling = open.state.rolling_since(revisions).is_some();
+        let status = status(open, &seen, rolling);
+        let process = self.processes.borrow().reports.values().next().cloned();
+        let sight = Sight {
+            file: &round.loaded.file,
+            requests: &file.requests,
+            keys: &open.keys,
+            seen: &seen,
+            state: &open.state,
+            revisions,
+            process,
+            history: &self.history,
+        };
+        let watched = Box::pin(watch_results(&mut open.watch, connection, &sight, round)).await?;
         Ok(Report {
             next: if rolling {
                 Next::Within(ROLLOUT_POLL_INTERVAL)
             } else {
-                Next::AfterInterval
+                Next::NotBefore(
+                    (REST_PER_SCHEDULE * u32::try_from(status.schedules).unwrap_or(u32::MAX))
+                        .min(MAX_REST),
+                )
             },
-            guard: Some(status(open, &seen, rolling)),
-            ..Report::default()
+            guard: Some(status),
+            ..watched
         })
     }
+}
+
+/// Reads the results of the schedules. The guard continues if Redis refuses that.
+async fn watch_results(
+    slot: &mut Option<Watch>,
+    connection: &mut Connection,
+    sight: &Sight<'_>,
+    round: Round<'_>,
+) -> redis::RedisResult<Report> {
+    let watched = async {
+        let mut watch = match slot.take() {
+            Some(watch) => watch,
+            None => Watch::load(connection, sight.keys).await?,
+        };
+        let found = watch.round(connection, sight).await?;
+        // A full server still shows results. The next round saves them.
+        if let Ok(Some(token)) = slot
+            .insert(watch)
+            .save(connection, sight.keys, round.term.token())
+            .await
+        {
+            round.elector.raise_token_floor(token);
+        }
+        redis::RedisResult::Ok(found)
+    };
+    let (schedules, more_problems) = match watched.await {
+        Ok(found) => found,
+        Err(error)
+            if [ErrorKind::NoPermission, ErrorKind::Protocol].contains(&classify(&error).kind) =>
+        {
+            let message = format!(
+                "the results of native schedules are not watched: {}",
+                classify(&error)
+            );
+            (
+                Vec::new(),
+                vec![Problem {
+                    reason: ProblemKind::NotWatched,
+                    message,
+                    path: None,
+                }],
+            )
+        }
+        Err(error) => return Err(error),
+    };
+    Ok(Report {
+        native_schedules: Some(schedules.into()),
+        more_problems,
+        ..Report::default()
+    })
 }
 
 /// Calls a function with a connection to the Redis server of a role.

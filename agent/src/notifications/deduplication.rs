@@ -84,6 +84,15 @@ pub(super) fn news(
         }
         next.open.extend(open.map(|it| (key.clone(), it)));
     }
+    // A new leader knows the native schedules only after a moment.
+    for (key, reported) in &heard.open {
+        if matches!(TaskId::parse(key), TaskId::Native(_))
+            && now.duration_since(reported.at).abs() < REMINDER
+            && subjects.iter().all(|subject| subject.key != *key)
+        {
+            next.open.insert(key.clone(), reported.clone());
+        }
+    }
     bad.append(&mut good);
     (bad, next)
 }

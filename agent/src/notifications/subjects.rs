@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_config::{AgentFile, Schedule};
+use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AgentStatus, FinishedRun, RemovedRun, ScheduleStatus, Verdict};
 use cabloy_crds::enums::StartupRun;
-use cabloy_crds::judge::{Health, Judgement, is_judged, judge_own};
+use cabloy_crds::judge::{Health, is_judged, judge_own};
 use cabloy_crds::problem::{ProblemKind, Severity};
 use cabloy_crds::schedule_view::Judged;
 use cabloy_crds::task_id::TaskId;
+use cabloy_crds::{agent_status::NativeTimetable, task_id::is_native};
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::{NextStep, Run};
 use cabloy_engine::startup::Task;
@@ -17,6 +18,13 @@ use serde::Serialize;
 
 /// Time for which a problem must last before it is reported, and be over before its end is.
 pub(super) const SETTLED: SignedDuration = SignedDuration::from_mins(5);
+
+/// Problems that are reported at once, because they are results and no passing states.
+const URGENT: [ProblemKind; 3] = [
+    ProblemKind::NativeStartupFailed,
+    ProblemKind::SchedulesRestored,
+    ProblemKind::JobsFailing,
+];
 
 /// Runs of startup tasks by the id of their record.
 pub(super) type StartupRuns = BTreeMap<String, Run>;
@@ -109,9 +117,24 @@ pub(super) fn of_schedules(file: &AgentFile, status: &AgentStatus, now: Timestam
     let (reports, mut subjects) = (reports.collect::<BTreeMap<_, _>>(), Vec::new());
     for schedule in &file.schedules {
         subjects.push(match reports.get(&schedule.name) {
-            Some(report) => of_schedule(schedule, report, &judge_own(report, now)),
+            Some(report) => of_schedule(
+                schedule.description.clone(),
+                &schedule.time_zone,
+                report,
+                now,
+            ),
             None => named(Kind::Schedule, &schedule.name),
         });
+    }
+    for report in status.native_schedules.iter().flatten() {
+        let zone = match &report.timetable {
+            Some(NativeTimetable::Cron {
+                time_zone: Some(zone),
+                ..
+            }) => zone,
+            _ => "UTC",
+        };
+        subjects.push(of_schedule(None, zone, report, now));
     }
     let unusable = file.unusable_schedules.iter();
     subjects.extend(unusable.map(|name| named(Kind::Schedule, name)));
@@ -142,11 +165,16 @@ fn named(kind: Kind, name: &str) -> Subject {
     }
 }
 
-fn of_schedule(schedule: &Schedule, report: &ScheduleStatus, judgement: &Judgement) -> Subject {
-    let name = &schedule.name;
+fn of_schedule(
+    description: Option<String>,
+    zone: &str,
+    report: &ScheduleStatus,
+    now: Timestamp,
+) -> Subject {
+    let (name, judgement) = (&report.name, judge_own(report, now));
     let plain = Item {
-        description: schedule.description.clone(),
-        zone: schedule.time_zone.clone(),
+        description,
+        zone: zone.to_owned(),
         ..named(Kind::Schedule, name).plain
     };
     let failed = report.results.iter().find(|it| it.has_failed());
@@ -229,7 +257,9 @@ pub(super) fn missed(plain: &Item, ticks: u64, last: Option<Timestamp>) -> Item 
 }
 
 fn run_again(name: &str, tick: Option<Timestamp>) -> String {
-    let tick = tick.map(|it| format!(" --tick {it}"));
+    let tick = tick
+        .filter(|_| !is_native(name))
+        .map(|it| format!(" --tick {it}"));
     format!("run {name}{}", tick.unwrap_or_default())
 }
 
@@ -350,9 +380,9 @@ impl Problems {
         }
         let subjects = self.seen.iter().map(|(key, (first, _))| {
             let mut subject = of_problem(key);
-            let lasting = present
-                .get(key)
-                .filter(|_| now.duration_since(*first) >= SETTLED);
+            let lasting = present.get(key).filter(|problem| {
+                URGENT.contains(&problem.reason) || now.duration_since(*first) >= SETTLED
+            });
             subject.trouble = lasting.map(|it| {
                 let item = Item {
                     state: State::Warning,

@@ -29,6 +29,8 @@ pub(super) struct Note {
     locked_at: Option<Timestamp>,
     /// Jobs that are next while no worker is seen, and the time since which they are.
     unattended: Option<(String, Timestamp)>,
+    /// Time since which the last job has always been a failure.
+    failing_since: Option<Timestamp>,
 }
 
 /// Queue with its name in `BullMQ`.
@@ -73,6 +75,10 @@ impl Queue {
     /// Returns the note after this round.
     pub(super) fn next_note(&self, is_locked: bool, now: Timestamp) -> Note {
         Note {
+            failing_since: self
+                .counted
+                .is_failing
+                .then(|| self.note.failing_since.unwrap_or(now)),
             locked_at: if is_locked {
                 Some(now)
             } else {
@@ -86,7 +92,7 @@ impl Queue {
 }
 
 /// Returns the tenant and the name that people know, from the name of a queue in `BullMQ`.
-fn split(name: &str, framework: Framework) -> (Option<&str>, String) {
+pub(super) fn split(name: &str, framework: Framework) -> (Option<&str>, String) {
     match (framework, name.split_once("||")) {
         (Framework::Cabloy4, Some((tenant, rest))) => (Some(tenant), rest.replacen("||", ".", 1)),
         (Framework::Vona, Some((tenant, rest))) => (Some(tenant), rest.replacen(".queue.", ".", 1)),
@@ -125,6 +131,41 @@ pub(super) fn judge(queues: &[Queue], framework: Framework, now: Timestamp) -> V
         }
     });
     judged.collect()
+}
+
+/// Returns a warning for each queue whose jobs keep failing for a tenant.
+pub(super) fn failing<'a>(
+    queues: impl Iterator<Item = &'a Queue>,
+    framework: Framework,
+    now: Timestamp,
+) -> Vec<Problem> {
+    let mut problems = std::collections::BTreeMap::new();
+    for queue in queues.filter(|queue| {
+        queue
+            .note
+            .failing_since
+            .is_some_and(|since| now.duration_since(since) >= STUCK_AFTER)
+    }) {
+        let (_, name) = split(&queue.name, framework);
+        let error = queue
+            .counted
+            .counts
+            .last_failure
+            .as_ref()
+            .map_or("", |failure| &failure.message);
+        let message = format!(
+            "no job has succeeded for 5 minutes; see cabloy queues {name} --failed: {error}"
+        );
+        problems.insert(
+            name.clone(),
+            Problem {
+                reason: ProblemKind::JobsFailing,
+                message,
+                path: Some(format!("queues.{name}")),
+            },
+        );
+    }
+    problems.into_values().collect()
 }
 
 /// Returns the warning about a queue that is stuck. It has no numbers, so that it does not change with each round.
@@ -221,5 +262,29 @@ mod tests {
         queue.note = queue.next_note(false, minute(0));
         let counts = judge(&[queue], Framework::Generic, minute(30)).remove(0);
         assert_eq!((counts.backlog, counts.stuck.len()), (1, 0));
+    }
+
+    #[test]
+    fn jobs_that_fail_for_five_minutes_are_a_problem_until_one_succeeds() {
+        let mut queue = Queue {
+            name: "acme||shop||mail".into(),
+            ..Queue::default()
+        };
+        for (second, is_failing, problems) in [
+            (0, true, 0),
+            (299, true, 0),
+            (300, true, 1),
+            (310, false, 0),
+            (320, true, 0),
+        ] {
+            let now = Timestamp::from_second(second).unwrap();
+            queue.counted.is_failing = is_failing;
+            queue.note = queue.next_note(false, now);
+            assert_eq!(
+                failing([&queue].into_iter(), Framework::Cabloy4, now).len(),
+                problems,
+                "{second}"
+            );
+        }
     }
 }

@@ -128,11 +128,26 @@ async fn count(
         .queues
         .iter()
         .filter_map(|it| backlog::warning(it, framework));
-    let mut problems: Vec<_> = stuck.take(MAX_WARNINGS).collect();
+    // Native schedules have their own states.
+    let of_jobs = queues.iter().filter(|queue| {
+        store
+            .guard
+            .is_none_or(|guard| !queue.name.ends_with(&guard.queue))
+    });
+    let mut problems: Vec<_> = stuck
+        .chain(backlog::failing(of_jobs, framework, now))
+        .take(MAX_WARNINGS)
+        .collect();
     problems.sort();
     for (verb, error) in [
         ("counted", is_cut.then_some(CountError::TooMany)),
         ("watched", searched.and(noted).err()),
+        (
+            "retried",
+            super::failed::retry(&mut store, &queues, framework, now)
+                .await
+                .err(),
+        ),
         (
             "removed",
             remove_old_jobs(&mut store, &queues, loaded).await.err(),

@@ -40,7 +40,7 @@ pub(super) struct App {
     /// Whether the agents move its jobs to a new server.
     moves_jobs: bool,
     /// Whether all roles share one connection, as in a Vona app that does not merge its configuration.
-    has_one_connection: bool,
+
     /// Numbers of finished jobs, of those that the advice would remove, and of all. `None` if none is known.
     jobs: Option<[u64; 3]>,
 }
@@ -68,8 +68,6 @@ impl App {
         Self {
             queue_role: own.map_or(QUEUE_ROLE, |it| &it.role).to_owned(),
             moves_jobs: is_cabloy,
-            has_one_connection: file.app.framework == Framework::Vona
-                && !loaded.clients.contains_key(QUEUE_ROLE),
             jobs: (!queues.is_empty()).then_some(jobs),
         }
     }
@@ -81,13 +79,9 @@ impl App {
             "auth" if self.moves_jobs => (". Users stay signed in", ", move: Copy"),
             _ => (". It starts empty there", ""),
         };
-        let first = if self.has_one_connection {
-            ". First let the app merge its configuration, and set app.configMerge"
-        } else {
-            ""
-        };
+
         format!(
-            "give role {role} its own server{effect}{first}{BEFORE_EDIT}redis: {{roles: {{{role}: {{host: NEW-SERVER{more}}}}}}}"
+            "give role {role} its own server{effect}{BEFORE_EDIT}redis: {{roles: {{{role}: {{host: NEW-SERVER{more}}}}}}}"
         )
     }
 }

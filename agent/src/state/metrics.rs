@@ -22,6 +22,21 @@ impl AgentState {
         self.add_schedules(&mut scrape);
         add_queues(&mut scrape, &duties.queues.unwrap_or_default());
         add_servers(&mut scrape, &duties.redis_servers);
+        let help = "Problems that the leader finds beside its schedules, by reason";
+        let open = scrape.many("problems", help, ["reason"]);
+        let reasons = || {
+            duties
+                .problems
+                .iter()
+                .chain(&duties.more_problems)
+                .map(|problem| problem.reason)
+        };
+        for reason in reasons() {
+            open(
+                [reason.as_str()],
+                reasons().filter(|other| *other == reason).count() as u64,
+            );
+        }
         let help = "Whether the last message to a receiver was not delivered";
         let failing = scrape.many("receiver_failing", help, ["receiver"]);
         for receiver in &duties.receivers {

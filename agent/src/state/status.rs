@@ -56,8 +56,10 @@ impl AgentState {
                 let path = Some(TaskId::parse(name).path());
                 problem(reported_kind(kind), judgement.advice(name, ""), path)
             }));
-            schedules.push(status);
+            schedules.extend(status.timetable.is_none().then_some(status));
         }
+
+        let ready = self.is_ready();
         let (mut awaits, mut removed_runs) = (BTreeSet::new(), Vec::new());
         if let Some(ShownTerm { engine, .. }) = term {
             let engine = engine.lock();
@@ -108,7 +110,7 @@ impl AgentState {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             cluster: config.loaded.as_ref().map(|it| it.file.cluster.clone()),
             pod: self.identity.pod.clone(),
-            ready: self.is_ready(),
+            ready,
             draining: *self.draining.borrow(),
             revision: RevisionStatus {
                 hash: self.identity.environment.hash().to_owned(),
@@ -124,6 +126,7 @@ impl AgentState {
             receivers: duties.receivers,
             election,
             schedules,
+            native_schedules: duties.native_schedules.map(|native| native.to_vec()),
             removed_runs,
             startups: board.startups.clone(),
             awaits,
@@ -163,11 +166,15 @@ impl AgentState {
             return Vec::new();
         };
         let now = self.time();
+        let native = self.duties.merged().native_schedules.unwrap_or_default();
         let engine = engine.lock();
-        let judged = engine.schedules().map(|status| {
-            let judgement = judge_own(&status, now);
-            (status, judgement)
-        });
+        let judged = engine
+            .schedules()
+            .chain(native.iter().cloned())
+            .map(|status| {
+                let judgement = judge_own(&status, now);
+                (status, judgement)
+            });
         judged.collect()
     }
 

@@ -12,6 +12,7 @@ use cabloy_crds::json_text::JsonText;
 use redis::{FromRedisValue, ParsingError, RedisResult, Value as RedisValue};
 use serde::Serialize;
 
+use crate::bullmq::schedule::JobTemplate;
 use crate::bullmq::version::BullMqVersion;
 use crate::redis::dial::Connection;
 
@@ -200,6 +201,26 @@ impl Job {
             options,
             id,
         })
+    }
+
+    /// Creates a job like those of a native schedule, which adds no further tick. `queue` is the start of its keys.
+    pub(crate) fn of_template(
+        queue: String,
+        version: BullMqVersion,
+        template: &JobTemplate,
+        id: String,
+    ) -> Self {
+        let mut options = template.options.clone();
+        options.retain(|option, _| !matches!(option.as_str(), "repeat" | "repeatJobKey"));
+        let options = serde_json::Value::Object(options).to_string();
+        Self {
+            id,
+            queue,
+            version,
+            name: template.name.clone(),
+            data: template.data.clone(),
+            options,
+        }
     }
 
     fn key(&self, name: &str) -> String {

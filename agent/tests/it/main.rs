@@ -29,6 +29,7 @@ mod moves;
 mod moving;
 mod native_schedules;
 mod native_startups;
+mod native_work;
 mod notifications;
 mod preload;
 mod probe;

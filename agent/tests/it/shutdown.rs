@@ -95,12 +95,12 @@ async fn a_draining_app_finishes_its_work_and_starts_none() {
     let (project, redis, stage) = (Project::new(), Redis::start(), Stage::new(1));
     let database = cabloy::database().await;
     let (boot, marks) = (stage.dir().join("boot"), stage.dir().join("state"));
-    fs::create_dir(&boot).unwrap();
+
     fs::create_dir(&marks).unwrap();
     let preload = boot.join("preload.cjs");
-    fs::copy(
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../operator/preload/preload.cjs"),
-        &preload,
+    cabloy_testkit::npm::copy(
+        &Path::new(env!("CARGO_MANIFEST_DIR")).join("../operator/preload"),
+        &boot,
     )
     .unwrap();
     fs::write(

@@ -200,8 +200,8 @@ spec:
                     type: array
                   configMerge:
                     description: |-
-                      True if the `config.ts` of a Vona app merges the configuration that the preload passes to it. Then each role
-                      can use its own Redis server, and configFrom works. Default `false`.
+                      Whether Vona gets a whole configuration, or only the variables `REDIS_DEFAULT_*`. Default: true if the resource
+                      needs more than those, such as a server for each role.
                     nullable: true
                     type: boolean
                   drain:
@@ -360,7 +360,7 @@ spec:
                 - message: 'configMerge is for framework vona: remove it'
                   rule: '!(has(self.configMerge) || has(self.mergesConfig)) || !(has(self.mergesConfig) ? (self.mergesConfig) : self.configMerge) || (has(self.generation) ? (self.generation == ''v4'' ? ''cabloy4'' : self.generation) : self.framework) == ''vona'''
                 - message: 'configFrom is merged into the configuration of framework cabloy4, and of vona with configMerge: remove it, or set one of these'
-                  rule: '!has(self.configFrom) || size(self.configFrom) == 0 || (has(self.generation) ? (self.generation == ''v4'' ? ''cabloy4'' : self.generation) : self.framework) == ''cabloy4'' || ((has(self.configMerge) || has(self.mergesConfig)) && (has(self.mergesConfig) ? (self.mergesConfig) : self.configMerge))'
+                  rule: '!has(self.configFrom) || size(self.configFrom) == 0 || (has(self.generation) ? (self.generation == ''v4'' ? ''cabloy4'' : self.generation) : self.framework) == ''cabloy4'' || ((has(self.generation) ? (self.generation == ''v4'' ? ''cabloy4'' : self.generation) : self.framework) == ''vona'' && (!(has(self.configMerge) || has(self.mergesConfig)) || (has(self.mergesConfig) ? (self.mergesConfig) : self.configMerge)))'
                 - message: 'beanPath is the route of CabloyJS'' integration module, and framework generic has none: remove it, or set another framework'
                   rule: '!has(self.beanPath) || (has(self.generation) ? (self.generation == ''v4'' ? ''cabloy4'' : self.generation) : self.framework) != ''generic'''
                 - message: 'warmUp and tenants are for framework cabloy4, whose processes wait for a first request: remove them'

@@ -91,6 +91,17 @@ groups:
             unless on (namespace, cabloy_io_cluster) cabloy:leader == 1
           )
 
+      - record: cabloy:work_problems
+        expr: |
+          max by (namespace, cabloy_io_cluster, reason) (
+            cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"JobsFailing|KeyspaceShared|NativeStartupFailed|NotGuarded|QueueStuck"}
+          )
+          or (
+            cabloy:work_problems{namespace!=""}
+            and on (namespace, cabloy_io_cluster) cabloy:app_expected:timestamp_seconds
+            unless on (namespace, cabloy_io_cluster) cabloy:leader == 1
+          )
+
       - alert: CabloyScheduleNeedsAttention
         expr: cabloy:schedule_failing{namespace!=""} == 1
         for: 2m
@@ -158,6 +169,19 @@ groups:
             This command shows the roles of the server, and the error:
             cabloy redis --namespace {{ $labels.namespace }} --app {{ $labels.cabloy_io_cluster }}
           runbook_url: docs/guides/troubleshooting.md#cabloyroleunreachable
+
+      - alert: CabloyWorkAtRisk
+        expr: cabloy:work_problems{namespace!=""} > 0
+        for: 5m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.namespace }}/{{ $labels.cabloy_io_cluster }} has the problem {{ $labels.reason }}'
+          description: >-
+            Jobs or startups of the app do not work as they should. This command shows the cause:
+            cabloy status --namespace {{ $labels.namespace }} --app {{ $labels.cabloy_io_cluster }}
+          runbook_url: docs/guides/troubleshooting.md#cabloyworkatrisk
 
       - alert: CabloyNotificationsFailing
         expr: cabloy:receiver_failing{namespace!=""} == 1

@@ -96,7 +96,7 @@ impl<'a> Follower<'a> {
             (_, Some(bar)) if open.is_some() || finished > 0 => Progress::Range(bar),
             (Some(run), _) => Progress::Runs {
                 attempt: run.attempt,
-                deadline: Some(run.deadline),
+                deadline: run.deadline,
             },
             (None, _) => Progress::Waiting,
         }

@@ -2,8 +2,10 @@
 
 use askama::Template;
 use cabloy_crds::queue_report::QueueReport;
+use cabloy_crds::queue_report::{FailedJob, FailedJobs};
 use jiff::Timestamp;
 
+use super::frame::query;
 use super::view::Page;
 use crate::queues::{failed, limits, number, oldest};
 
@@ -16,6 +18,49 @@ pub struct QueuesPage {
     pub report: Result<QueueReport, String>,
     pub by_tenant: bool,
     pub now: Timestamp,
+}
+
+fn failed_link(queue: &str) -> String {
+    format!(
+        "failed{}",
+        query(&[("name".to_owned(), queue.to_owned())].into())
+    )
+}
+
+/// Page with the last failed jobs of a queue.
+#[derive(Template)]
+#[template(path = "failed.html")]
+pub struct FailedPage {
+    pub page: Page,
+    pub queue: String,
+    pub failed: FailedJobs,
+    pub now: Timestamp,
+}
+
+impl FailedPage {
+    /// Returns the link that retries this job, alone or with all that failed before it.
+    fn retry_link(&self, job: &FailedJob, is_alone: bool) -> String {
+        let mut fields = vec![
+            ("do", "retry".to_owned()),
+            ("name", self.queue.clone()),
+            ("at", job.failure.at.to_string()),
+        ];
+        if is_alone {
+            fields.extend([
+                ("job", job.id.clone()),
+                ("tenant", job.tenant.clone().unwrap_or_default()),
+            ]);
+        }
+        format!(
+            "ask{}",
+            query(
+                &fields
+                    .into_iter()
+                    .map(|(name, value)| (name.to_owned(), value))
+                    .collect()
+            )
+        )
+    }
 }
 
 #[cfg(test)]

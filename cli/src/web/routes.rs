@@ -3,6 +3,7 @@
 use super::cache::Shared;
 use super::frame::{LANGUAGE, View, fields, query, redirect, render};
 use super::past::PastRuns;
+use super::queues::FailedPage;
 use super::queues::QueuesPage;
 use super::source::Source;
 use super::view::{self, AppsPage, AskPage, Filter, PodsPage, SchedulePage, SchedulesPage};
@@ -18,6 +19,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use cabloy_crds::history::History;
+use cabloy_crds::native_requests::{JobRetry, JobSelector};
 use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::schedule_view::ScheduleView;
 use jiff::Timestamp;
@@ -40,8 +42,9 @@ pub(super) fn router(shared: Arc<Shared>) -> Router {
     Router::new()
         .route("/", get(index))
         .route("/{app}/", get(schedules))
-        .route("/{app}/schedules/{name}", get(schedule))
+        .route("/{app}/schedules/{*name}", get(schedule))
         .route("/{app}/queues", get(queues))
+        .route("/{app}/failed", get(failed_jobs))
         .route("/{app}/pods", get(pods))
         .route("/{app}/ask", get(request_page).post(post_request))
         .route(
@@ -175,6 +178,26 @@ async fn queues(view: View, Path(app): Path<String>) -> Result<Response, Respons
     }))
 }
 
+async fn failed_jobs(view: View, Path(app): Path<String>) -> Result<Response, Response> {
+    let known = view.app(&app).await?;
+    let Source::Cluster { cluster, .. } = &view.shared.source else {
+        return Err(view.message(StatusCode::NOT_FOUND, view.w.not_found, ""));
+    };
+    let jobs = JobSelector {
+        queue: view.field("name").to_owned(),
+        ..JobSelector::default()
+    };
+    let failed = cluster.failed_jobs(&known.app, &jobs).await;
+    let failed =
+        failed.map_err(|why| view.message(StatusCode::BAD_GATEWAY, view.w.unavailable, &why))?;
+    Ok(render(&FailedPage {
+        page: view.page(view.w.failed_jobs, Some(&known.app)),
+        queue: jobs.queue,
+        failed,
+        now: Timestamp::now(),
+    }))
+}
+
 async fn pods(view: View, Path(app): Path<String>) -> Result<Response, Response> {
     let known = view.app(&app).await?;
     let is_laptop = view.shared.source.is_laptop();
@@ -193,7 +216,8 @@ async fn pods(view: View, Path(app): Path<String>) -> Result<Response, Response>
 
 /// Reads a request from the fields of a query or of a form. `None`: they make no request.
 fn parse(fields: &BTreeMap<String, String>, id: String, user: &str) -> Option<UserRequest> {
-    let name = fields.get("name").filter(|name| !name.is_empty()).cloned();
+    let field = |name: &str| fields.get(name).filter(|value| !value.is_empty()).cloned();
+    let name = field("name");
     let names = || {
         name.clone()
             .map_or(Names::All, |name| Names::These(vec![name]))
@@ -206,6 +230,14 @@ fn parse(fields: &BTreeMap<String, String>, id: String, user: &str) -> Option<Us
             fields.get("tick")?.parse().ok()?,
         )),
         "cancel" => user_request::cancel(&name?, fields.get("at")?.parse().ok()?, user),
+        "retry" => UserRequest::Add(Request::Retry(JobRetry {
+            jobs: JobSelector {
+                queue: name?,
+                tenant: field("tenant"),
+                id: field("job"),
+            },
+            until: field("at")?.parse().ok()?,
+        })),
         "startup" => UserRequest::Add(Request::Rerun(name?, id)),
         "suspend" => UserRequest::Suspend(names()),
         "resume" => UserRequest::Resume(names()),
@@ -221,6 +253,8 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
         ("run", false) => (w.run_now, w.explain_run),
         ("tick", false) => (w.run_again, w.explain_tick),
         ("startup", false) => (w.run_again, w.explain_startup),
+        ("retry", false) if view.field("job").is_empty() => (w.retry_all, w.explain_retry),
+        ("retry", false) => (w.retry, w.explain_retry),
         ("cancel", false) => (w.cancel, w.explain_cancel),
         ("suspend", false) => (w.suspend, w.explain_suspend),
         ("suspend", true) => (w.suspend_all, w.explain_suspend),
@@ -245,6 +279,9 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
         ("name", name.clone()),
         ("id", id.clone()),
     ];
+    if view.field("do") == "retry" {
+        hidden.extend(["at", "tenant", "job"].map(|field| (field, view.field(field).to_owned())));
+    }
     if view.field("do") == "cancel" {
         // The form names the runs that the user has seen, so that it never cancels a later one.
         let at = cancel::open_until(&known.app, &name).map_err(|failure| view.failure(&failure))?;
@@ -261,7 +298,8 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
     Ok(render(&AskPage {
         page: view.page(format!("{verb}{}{subject}", w.colon), Some(&known.app)),
         explanation,
-        has_open_run: matches!(view.field("do"), "run" | "tick")
+        has_open_run: !cabloy_crds::task_id::is_native(&name)
+            && matches!(view.field("do"), "run" | "tick")
             && schedule
                 .is_some_and(|found| found.shards.iter().any(|shard| !shard.runs.is_empty())),
         verb,
@@ -287,12 +325,16 @@ async fn post_request(view: View, Path(app): Path<String>, body: String) -> Resp
         .get("name")
         .filter(|name| !is_task && !name.is_empty())
         .cloned();
+    let next = match request {
+        UserRequest::Add(Request::Retry(_)) => format!("/{app}/queues"),
+        _ => place(&app, schedule.as_deref()),
+    };
     if let Err(failure) = view.shared.source.request(&app, request).await {
         return view.failure(&failure);
     }
     // The next page shows the effect of the request.
     view.shared.apps().remove(&app);
-    redirect(&place(&app, schedule.as_deref()))
+    redirect(&next)
 }
 
 /// Returns the page of a schedule, or of all.

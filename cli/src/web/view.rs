@@ -6,6 +6,7 @@ use cabloy_crds::judge::{Health, is_judged};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::resource::{RequestStatus, StartupStatus};
 use cabloy_crds::schedule_view::ScheduleView;
+use cabloy_crds::task_id::is_native;
 use cabloy_crds::texts::fill;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -142,6 +143,7 @@ pub struct SchedulePage {
     failure: Option<String>,
     is_suspended: bool,
     has_ticks: bool,
+    is_native: bool,
     coming: Vec<String>,
     /// Time zone of the coming ticks. `None`: the one of this computer.
     zone: Option<String>,
@@ -328,7 +330,8 @@ impl SchedulePage {
                 .collect(),
             failure: cause(w, schedule),
             is_suspended: schedule.judgement.health == Health::Suspended,
-            has_ticks: !past_ticks(w, schedule, zone).is_empty(),
+            is_native: is_native(view.name),
+            has_ticks: !is_native(view.name) && !past_ticks(w, schedule, zone).is_empty(),
             coming: times(schedule.next.iter().copied(), &own_zone(schedule, zone)),
             zone: schedule.time_zone.clone(),
             open: view
@@ -424,6 +427,12 @@ fn summary(w: &'static Words, app: &App, is_laptop: bool) -> Summary {
     let abandoned = app.requests.iter().filter_map(RequestStatus::hint);
     let title = w.reason(ProblemKind::RequestAbandoned.as_str());
     problems.extend(abandoned.map(|hint| problem("none", title, hint)));
+    let title = w.reason(ProblemKind::NotWatched.as_str());
+    problems.extend(
+        app.not_watched
+            .iter()
+            .map(|hint| problem("none", title, hint.clone())),
+    );
     if let Some(why) = &app.summary_only {
         problems.push(problem("none", w.details_missing, why.clone()));
     }
@@ -483,7 +492,7 @@ fn row(w: &'static Words, view: &View<'_>, now: Timestamp, zone: &TimeZone) -> R
     }
     let when = match &schedule.time_zone {
         Some(zone) => format!("{} ({zone})", w.cron(schedule)),
-        None => w.when(&schedule.when),
+        None => w.when(&w.cron(schedule)),
     };
     let marks = schedule.marks().into_iter();
     let results: Vec<_> = marks.map(|past| looks(w, past.verdict())).collect();
@@ -527,7 +536,7 @@ fn open_runs(w: &'static Words, app: &App, schedule: &Schedule, zone: &TimeZone)
         start: run.start.map(clock).unwrap_or_default(),
         attempt: run.attempt,
         pod: app.pod_of(run).to_owned(),
-        deadline: clock(run.deadline),
+        deadline: run.deadline.map_or_else(|| "-".to_owned(), clock),
         by: started_by(run.trigger.as_ref().or(run.backfill.as_ref())),
     });
     runs.collect()
@@ -733,5 +742,54 @@ pub(super) mod tests {
             "{}",
             list.summary.text
         );
+    }
+
+    #[test]
+    fn page_and_terminal_show_the_step_of_an_edit() {
+        let app = crate::fixtures::moving();
+        let html = SchedulesPage::new(page(), &app, &Filter::default(), false, &zone())
+            .render()
+            .unwrap();
+        assert!(
+            html.contains("[move]")
+                && crate::text::status(&app, &zone(), &str::to_owned).contains("switch > [move]")
+        );
+    }
+
+    #[test]
+    fn native_schedules_are_listed_or_said_to_be_missing() {
+        use crate::fixtures::{leader, now, shop};
+        let mut report = leader()
+            .schedules
+            .into_iter()
+            .find(|report| report.failed > 0)
+            .unwrap();
+        report.name = "app/shop.bill".into();
+        report.timetable = Some(cabloy_crds::agent_status::NativeTimetable::Every(7_000));
+        for (native, on_page, in_terminal) in [
+            (
+                Some(vec![report]),
+                "every 7s",
+                "run it again: run app/shop.bill\n",
+            ),
+            (None, "no suspension stops them", "NotWatched"),
+        ] {
+            let mut leader = leader();
+            leader.native_schedules = native;
+            let app = crate::app::app(
+                &shop(&serde_json::json!({})),
+                None,
+                &[(leader.pod.clone(), leader)].into(),
+                now(),
+            );
+            let html = SchedulesPage::new(page(), &app, &Filter::default(), false, &zone())
+                .render()
+                .unwrap();
+            let text = crate::text::status(&app, &zone(), &str::to_owned);
+            assert!(
+                html.contains(on_page) && text.contains(in_terminal),
+                "{text}"
+            );
+        }
     }
 }

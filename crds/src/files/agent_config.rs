@@ -27,6 +27,7 @@ pub use tracing::Tracing;
 use crate::files::format::Format;
 use crate::model::enums::RunOn;
 use crate::model::enums::{CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, StartupRun};
+use crate::model::native_requests::{JobRetry, NativeRequests};
 pub use crate::model::redis_client::{
     ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
 };
@@ -284,6 +285,9 @@ pub struct Guard {
     pub queue: String,
     /// Location of the app's startup flags.
     pub startups: StartupFlags,
+    /// What people have asked for.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub requests: NativeRequests,
     /// Number of retained jobs in each queue. Without it, the guard removes none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<History>,
@@ -303,6 +307,9 @@ pub struct Queues {
     /// Whether the resource does not ask for the counts. Then it is no fault if Redis does not allow them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub optional: bool,
+    /// Requests to retry failed jobs.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub retries: Vec<JobRetry>,
 }
 
 /// Location of native schedules that can be taken over.
@@ -492,7 +499,7 @@ pub struct BootFile {
     /// Folders with additional configuration. The configuration of the roles takes precedence.
     #[serde(default)]
     pub config_from: Vec<String>,
-    /// Whether a Vona app merges the provided configuration into its own.
+    /// Whether the configuration is merged into a Vona app's own.
     #[serde(default, skip_serializing_if = "is_default")]
     pub config_merge: bool,
     /// Whether a `CabloyJS` 4 app repeats a startup with `debounce` after it failed or its process died.
@@ -501,6 +508,9 @@ pub struct BootFile {
     /// Whether database 0 is only the default. Then the preload warns if the app's own setting names another.
     #[serde(default, skip_serializing_if = "is_default")]
     pub assumes_database: bool,
+    /// Role that has the connection `default`. `CabloyJS` 4 uses its server for clients without a role.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub default_role: Option<String>,
     /// Native schedules, as `<module>.<schedule>`, that the app must not run, because schedules of the resource replace
     /// them.
     #[serde(default, skip_serializing_if = "is_default")]

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub enum Framework {
     /// CabloyJS 4. Each role can have a Redis server of its own.
     Cabloy4,
-    /// CabloyJS 5 (Vona). All roles use one Redis server, unless `configMerge` is true.
+    /// CabloyJS 5 (Vona).
     Vona,
     /// Any other HTTP app. It reads its Redis configuration from files.
     #[default]

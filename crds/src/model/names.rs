@@ -106,3 +106,6 @@ pub const APP_CONFIG_DIR: &str = "/etc/cabloy/app-config";
 pub fn role_file(role: &str) -> String {
     format!("redis/{role}/{CLIENT_FILE}")
 }
+
+/// Socket in [`STATE_DIR`] on which the app's processes report to the agent.
+pub const APP_SOCKET: &str = "app.sock";

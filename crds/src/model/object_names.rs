@@ -33,6 +33,9 @@ pub const CANCEL: &str = "cabloy.io/cancel";
 /// Annotation of the resource: sets schedules back whose state is ahead of the clock. Each id counts once.
 pub const REWIND: &str = "cabloy.io/rewind";
 
+/// Annotation that retries failed jobs of a queue.
+pub const RETRY: &str = "cabloy.io/retry";
+
 /// Annotation of the resource: abandons moves of data to other Redis servers. Comma-separated list of `<role>/<id>`.
 pub const ABANDON_MOVE: &str = "cabloy.io/abandon-move";
 

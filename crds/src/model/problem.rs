@@ -158,6 +158,8 @@ problems! {
         StartupRunning: Transient,
         /// All attempts of a startup task failed.
         StartupFailed: Error,
+        /// A startup that the app itself declares has failed.
+        NativeStartupFailed: Warning,
     }
     RedisHealthy {
         /// The agent cannot connect to a master.
@@ -236,6 +238,8 @@ problems! {
         OutdatedLeader: Warning,
         /// Jobs wait, and no worker has taken one for five minutes.
         QueueStuck: Warning,
+        /// Jobs of a queue fail, and none has succeeded for five minutes.
+        JobsFailing: Warning,
         /// The leader cannot count the queues, or cannot remove their old jobs.
         QueuesUnknown: Warning,
         /// Redis does not allow counting the queues, and the resource does not ask for it.
@@ -272,6 +276,10 @@ problems! {
         InstanceLocked: Warning,
         /// The native schedules are not guarded.
         NotGuarded: Warning,
+        /// A part of the native schedules or startups is not watched.
+        NotWatched: Hint,
+        /// Redis has lost the native schedules, and the app has added them again.
+        SchedulesRestored: Warning,
         /// A native schedule was taken over but cannot be removed, so both run.
         NotTakenOver: Warning,
     }

@@ -6,13 +6,16 @@ use std::fmt;
 use jiff::{SignedDuration, Timestamp, civil::DateTime, tz::TimeZone};
 use serde::{Deserialize, Serialize};
 
+use super::native_requests::JobRetry;
 use super::object_names::{
-    ABANDON_MOVE, BACKFILL, CANCEL, CONFIRM_MOVE, RERUN, REWIND, SKIP_REDIS_TEST, SUSPEND, TRIGGER,
+    ABANDON_MOVE, BACKFILL, CANCEL, CONFIRM_MOVE, RERUN, RETRY, REWIND, SKIP_REDIS_TEST, SUSPEND,
+    TRIGGER,
 };
+use super::task_id::{is_native, native_name};
 use crate::syntax::is_default;
 
 /// Annotations with requests.
-pub const ANNOTATIONS: [&str; 9] = [
+pub const ANNOTATIONS: [&str; 10] = [
     TRIGGER,
     BACKFILL,
     RERUN,
@@ -22,9 +25,10 @@ pub const ANNOTATIONS: [&str; 9] = [
     ABANDON_MOVE,
     CONFIRM_MOVE,
     SKIP_REDIS_TEST,
+    RETRY,
 ];
 
-/// Name by which a suspension means all schedules.
+/// Name by which a suspension means all schedules of the resource.
 pub const ALL: &str = "*";
 
 /// Maximum number of requests in one annotation, other than suspensions.
@@ -63,6 +67,8 @@ pub enum Request {
     ConfirmMove(String, u64),
     /// `<id>` applies an edit of Redis without a test.
     SkipRedisTest(String),
+    /// `shop.mail/<time>` retries the jobs of a queue that failed up to that time.
+    Retry(JobRetry),
 }
 
 impl Request {
@@ -76,6 +82,15 @@ impl Request {
             .collect();
         let form = match (annotation, &fields[..]) {
             (TRIGGER, &[name, id]) => return Ok(Self::Trigger(name.into(), checked_id(id)?)),
+            (TRIGGER, &[_, name, id]) if is_native(part) => {
+                return Ok(Self::Trigger(native_name(name), checked_id(id)?));
+            }
+            (RETRY, _) if let Some(retry) = JobRetry::parse(&fields) => {
+                return Ok(Self::Retry(retry));
+            }
+            (RETRY, _) => {
+                "<queue>/<time>[/<tenant>[/<job>]], such as shop.mail/2026-11-23T03:20:00Z"
+            }
             (RERUN, &[name, id]) => return Ok(Self::Rerun(name.into(), checked_id(id)?)),
             (BACKFILL, &[name, id, from, to]) => {
                 return Ok(Self::backfill(
@@ -140,6 +155,7 @@ impl Request {
             Self::Suspend(_) => SUSPEND,
             Self::Cancel(..) => CANCEL,
             Self::Rewind(_) => REWIND,
+            Self::Retry(_) => RETRY,
             Self::AbandonMove(..) => ABANDON_MOVE,
             Self::ConfirmMove(..) => CONFIRM_MOVE,
             Self::SkipRedisTest(_) => SKIP_REDIS_TEST,
@@ -158,7 +174,8 @@ impl Request {
             | Self::Rewind(_)
             | Self::AbandonMove(..)
             | Self::ConfirmMove(..)
-            | Self::SkipRedisTest(_) => None,
+            | Self::SkipRedisTest(_)
+            | Self::Retry(_) => None,
         }
     }
 
@@ -188,6 +205,7 @@ impl fmt::Display for Request {
             Self::Cancel(name, Cancel { at, by }) => {
                 write!(formatter, "{name}/{at}/{}", by.as_deref().unwrap_or(""))
             }
+            Self::Retry(retry) => retry.fmt(formatter),
             Self::Suspend(text) | Self::Rewind(text) | Self::SkipRedisTest(text) => {
                 formatter.write_str(text)
             }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+const NATIVE: &str = "app/";
 const STARTUP: &str = "startup/";
 const SCHEDULE_PATH: &str = "schedules.";
 const STARTUP_PATH: &str = "startups.";
@@ -15,6 +16,20 @@ pub enum TaskId<'a> {
     Shard(&'a str, Shard),
     /// Startup task.
     Startup(&'a str),
+    /// Schedule that the app itself declares, with its whole name: `app/<module>.<name>`.
+    Native(&'a str),
+}
+
+/// Returns the name of the native schedule `<module>.<name>`.
+#[must_use]
+pub fn native_name(schedule: &str) -> String {
+    format!("{NATIVE}{schedule}")
+}
+
+/// Returns whether this is the name of a native schedule.
+#[must_use]
+pub fn is_native(name: &str) -> bool {
+    matches!(TaskId::parse(name), TaskId::Native(_))
 }
 
 /// Position of a shard.
@@ -30,6 +45,9 @@ impl<'a> TaskId<'a> {
     /// Reads a name. Any text that names no shard and no startup task names a schedule.
     #[must_use]
     pub fn parse(text: &'a str) -> Self {
+        if text.starts_with(NATIVE) {
+            return Self::Native(text);
+        }
         let number = |digits: &str| {
             digits
                 .parse()
@@ -49,7 +67,10 @@ impl<'a> TaskId<'a> {
     /// Returns the name in the resource.
     #[must_use]
     pub fn name(self) -> &'a str {
-        let (Self::Schedule(name) | Self::Shard(name, _) | Self::Startup(name)) = self;
+        let (Self::Schedule(name)
+        | Self::Shard(name, _)
+        | Self::Startup(name)
+        | Self::Native(name)) = self;
         name
     }
 
@@ -58,7 +79,7 @@ impl<'a> TaskId<'a> {
     pub fn shard(self) -> Option<Shard> {
         match self {
             Self::Shard(_, shard) => Some(shard),
-            Self::Schedule(_) | Self::Startup(_) => None,
+            Self::Schedule(_) | Self::Startup(_) | Self::Native(_) => None,
         }
     }
 
@@ -80,7 +101,9 @@ impl<'a> TaskId<'a> {
     pub fn path(self) -> String {
         match self {
             Self::Startup(name) => format!("{STARTUP_PATH}{name}"),
-            Self::Schedule(_) | Self::Shard(..) => format!("{SCHEDULE_PATH}{self}"),
+            Self::Schedule(_) | Self::Shard(..) | Self::Native(_) => {
+                format!("{SCHEDULE_PATH}{self}")
+            }
         }
     }
 
@@ -95,7 +118,7 @@ impl<'a> TaskId<'a> {
 impl fmt::Display for TaskId<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Schedule(name) => formatter.write_str(name),
+            Self::Schedule(name) | Self::Native(name) => formatter.write_str(name),
             Self::Shard(name, Shard { index, total }) => {
                 write!(formatter, "{name}.{index}of{total}")
             }

@@ -55,6 +55,8 @@ pub struct AgentStatus {
     /// Schedules. Only the leader reports them.
     #[serde(default)]
     pub schedules: Vec<ScheduleStatus>,
+    /// Schedules that the app itself declares. Absent unless this agent leads and has read them.
+    pub native_schedules: Option<Vec<ScheduleStatus>>,
     /// Runs that finished after their schedule was renamed or removed, newest first. Only the leader reports them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed_runs: Vec<RemovedRun>,
@@ -79,6 +81,22 @@ pub struct AgentStatus {
     pub connection_tests: BTreeMap<String, ConnectionTest>,
 }
 
+impl AgentStatus {
+    /// Returns the schedules of the resource, and then the native ones.
+    pub fn all_schedules(&self) -> impl Iterator<Item = &ScheduleStatus> {
+        self.schedules
+            .iter()
+            .chain(self.native_schedules.iter().flatten())
+    }
+
+    /// Returns the same schedules for a change.
+    pub fn all_schedules_mut(&mut self) -> impl Iterator<Item = &mut ScheduleStatus> {
+        self.schedules
+            .iter_mut()
+            .chain(self.native_schedules.iter_mut().flatten())
+    }
+}
+
 /// Last attempt of an agent to use a connection.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -100,8 +118,11 @@ impl ConnectionTest {
 /// Feature of agents that test connections.
 pub const TESTS_CONNECTIONS: &str = "unproved";
 
+/// Feature of agents that watch native schedules and retry jobs.
+pub const WATCHES_NATIVE: &str = "native schedules and failed jobs";
+
 /// Fields of `agent.json` that agents of earlier releases ignore.
-pub const FEATURES: [&str; 7] = [
+pub const FEATURES: [&str; 8] = [
     "cancel",
     "headers",
     "history",
@@ -109,6 +130,7 @@ pub const FEATURES: [&str; 7] = [
     "queues",
     "runOn",
     TESTS_CONNECTIONS,
+    WATCHES_NATIVE,
 ];
 
 /// Last delivery to a receiver of messages.
@@ -353,6 +375,23 @@ pub struct ScheduleStatus {
     pub retry: Option<String>,
     /// What the leader has done about requests. Agents before 0.2.0 leave it out.
     pub requests: Option<RequestReport>,
+    /// Timetable of a native schedule. The resource has those of the others.
+    pub timetable: Option<NativeTimetable>,
+}
+
+/// Timetable that the app has stored for a native schedule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum NativeTimetable {
+    /// Interval in milliseconds.
+    Every(u64),
+    /// Cron expression.
+    Cron {
+        /// The expression.
+        pattern: String,
+        /// Its time zone. Without it, the app uses its own.
+        time_zone: Option<String>,
+    },
 }
 
 /// What a leader has done about the requests for a schedule.
@@ -457,8 +496,8 @@ pub struct RunStatus {
     pub attempt: u32,
     /// Start of the attempt. Agents of 0.1.0-alpha.2 leave it out.
     pub start: Option<Timestamp>,
-    /// Deadline of the attempt. Without a result, no other attempt starts earlier.
-    pub deadline: Timestamp,
+    /// Deadline of the attempt. Without a result, no other attempt starts earlier. A native run has none.
+    pub deadline: Option<Timestamp>,
     /// Pod that makes the attempt. Absent if it is the leader's.
     pub pod: Option<String>,
 }

@@ -87,6 +87,29 @@ pub struct JobFailure {
     pub message: String,
 }
 
+/// Response of `/queues/failed`. It has no data of any job.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedJobs {
+    /// Number of all selected jobs.
+    pub total: u64,
+    /// Time of the first failure among them.
+    pub oldest: Option<Timestamp>,
+    /// The last of them, newest first.
+    pub jobs: Vec<FailedJob>,
+}
+
+/// Job whose attempts have all failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedJob {
+    /// Id in the queue of its tenant.
+    pub id: String,
+    /// See [`QueueCounts::tenant`].
+    pub tenant: Option<String>,
+    /// Time and error.
+    #[serde(flatten)]
+    pub failure: JobFailure,
+}
+
 impl QueueReport {
     /// Creates a report of these queues. With `by_tenant`, each tenant keeps its own row.
     #[must_use]

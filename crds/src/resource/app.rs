@@ -16,7 +16,7 @@ use crate::syntax::duration::Duration;
 #[x_kube(
     validation = Rule::new("!has(self.configMerge) || !self.configMerge || self.framework == 'vona'")
         .message("configMerge is for framework vona: remove it"),
-    validation = Rule::new("!has(self.configFrom) || size(self.configFrom) == 0 || self.framework == 'cabloy4' || (has(self.configMerge) && self.configMerge)")
+    validation = Rule::new("!has(self.configFrom) || size(self.configFrom) == 0 || self.framework == 'cabloy4' || (self.framework == 'vona' && (!has(self.configMerge) || self.configMerge))")
         .message("configFrom is merged into the configuration of framework cabloy4, and of vona with configMerge: remove it, or set one of these"),
     validation = Rule::new("!has(self.beanPath) || self.framework != 'generic'")
         .message("beanPath is the route of CabloyJS' integration module, and framework generic has none: remove it, or set another framework"),
@@ -61,8 +61,8 @@ pub struct App {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8))]
     pub config_from: Vec<ConfigSource>,
-    /// True if the `config.ts` of a Vona app merges the configuration that the preload passes to it. Then each role
-    /// can use its own Redis server, and configFrom works. Default `false`.
+    /// Whether Vona gets a whole configuration, or only the variables `REDIS_DEFAULT_*`. Default: true if the resource
+    /// needs more than those, such as a server for each role.
     pub config_merge: Option<bool>,
     /// Send a first request to each worker process before its pod becomes ready. Without it, a CabloyJS 4 process
     /// takes no jobs. Default `true` for cabloy4. Other frameworks do not need it.

@@ -9,6 +9,8 @@ use crate::model::finished_run::ReportedVerdict;
 use crate::model::problem::ProblemKind;
 use crate::model::redis_edit::EditStep;
 use crate::model::request::{Receipt, RequestState};
+use crate::model::task_id::is_native;
+use crate::reports::agent_status::{AgentStatus, WATCHES_NATIVE};
 use crate::reports::agent_status::{FinishedRun, StartupState};
 
 /// Observed state of the `CabloyCluster`.
@@ -62,6 +64,27 @@ pub struct CabloyClusterStatus {
 pub(super) const NO_GENERATION: i64 = -1;
 
 impl CabloyClusterStatus {
+    /// Returns the names of the native schedules. Those in the status count while no leader has read them.
+    #[must_use]
+    pub fn native_names(&self, leader: Option<&AgentStatus>) -> Vec<String> {
+        match leader.map(|leader| {
+            (
+                &leader.native_schedules,
+                leader.features.contains(WATCHES_NATIVE),
+            )
+        }) {
+            Some((Some(reports), _)) => reports.iter().map(|report| report.name.clone()).collect(),
+            Some((None, false)) => Vec::new(),
+            Some((None, true)) | None => {
+                let stored = self
+                    .schedules
+                    .iter()
+                    .filter(|stored| is_native(&stored.name));
+                stored.map(|stored| stored.name.clone()).collect()
+            }
+        }
+    }
+
     /// Returns whether an operator has written this status. Otherwise it is the default of the schema.
     #[must_use]
     pub fn is_written(&self) -> bool {

@@ -35,11 +35,12 @@ impl ActiveSchedule {
                 backfill: run_key.backfill().map(str::to_owned),
                 attempt: attempt.number,
                 start: open.run.origin().map(|(at, _)| at),
-                deadline: attempt.deadline,
+                deadline: Some(attempt.deadline),
                 pod: open.run.awaited_pod().map(|it| it.pod.clone()),
             })
         });
         ScheduleStatus {
+            timetable: None,
             name: self.schedule.name.clone(),
             created: *created,
             next: self.next.map(|tick| self.timetable.due(tick)),

@@ -280,7 +280,7 @@ pub(super) fn leading_token(status: &AgentStatus) -> Option<u64> {
 fn significant_part(status: &AgentStatus) -> AgentStatus {
     let mut part = status.clone();
     // A schedule is news when the leader first reports on it, after its first run, and when a request proceeds.
-    for schedule in &mut part.schedules {
+    for schedule in part.all_schedules_mut() {
         schedule.results.retain(FinishedRun::is_manual);
         *schedule = ScheduleStatus {
             created: schedule.created,

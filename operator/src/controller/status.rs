@@ -619,6 +619,8 @@ fn headline(status: &CabloyClusterStatus) -> impl PartialEq + '_ {
         status.leader.as_ref().map(|leader| &leader.pod),
         status.redlock_move.as_ref().map(|it| &it.to),
         status.redis_edit,
+        // Commands take the names of native schedules from the status.
+        status.schedules.len(),
         &status.accepted_requests,
         &status.requests,
     )

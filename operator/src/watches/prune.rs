@@ -1,7 +1,7 @@
 //! Removes the fields of watched objects that reconciliations do not need.
 
 use super::list_items::Watched;
-use cabloy_crds::names::{AGENT_CONTAINER, PRELOAD_FILE};
+use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::object_names::{
     BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RESTARTED_AT, WORKLOAD_INPUTS,
     boot_prefix, prefix,
@@ -130,7 +130,9 @@ impl Watched for ConfigMap {
         if self.name_any().starts_with(&boot_prefix(&cluster))
             && let Some(data) = &mut self.data
         {
-            data.remove(PRELOAD_FILE);
+            for (script, _) in cabloy_plan::PRELOAD {
+                data.remove(script);
+            }
         }
         self.annotations_mut()
             .retain(|name, _| [REDIS_INPUTS, WORKLOAD_INPUTS].contains(&name.as_str()));

@@ -352,7 +352,9 @@ async fn invalid_resources_are_rejected_with_the_field_and_the_fix() {
             "begins with '/'",
         ),
         (
-            app(&json!({"framework": "vona", "configFrom": [{"secretRef": {"name": "x"}}]})),
+            app(
+                &json!({"framework": "vona", "configMerge": false, "configFrom": [{"secretRef": {"name": "x"}}]}),
+            ),
             "spec.app",
             "of vona with configMerge",
         ),

@@ -400,10 +400,15 @@ async fn changed_passwords_roll_pods_once_and_not_those_that_started_after() {
 /// Applies each overlay as `kubectl apply --kustomize` does, but in the namespace of the test.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_overlays_of_the_examples_are_taken() {
-    for (environment, with_agent) in [("local", true), ("unittest", false), ("prod", true)] {
+    let environments = [("local", true), ("unittest", false), ("prod", true)];
+    for (overlays, (environment, with_agent)) in ["overlays", "vona-overlays"]
+        .into_iter()
+        .flat_map(|overlays| environments.map(|each| (overlays, each)))
+    {
         let stage = Stage::set(environment).await;
         let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("../examples/overlays")
+            .join("../examples")
+            .join(overlays)
             .join(environment);
         let manifests = stage
             .cluster
@@ -426,7 +431,9 @@ async fn the_overlays_of_the_examples_are_taken() {
             .await;
         let web = stage.get("deployment", "shop-web").await;
         assert_eq!(agent(&web).is_some(), with_agent, "{environment}");
-        assert_eq!(env(&web, "EGG_SERVER_ENV"), environment);
+        if overlays == "overlays" {
+            assert_eq!(env(&web, "EGG_SERVER_ENV"), environment);
+        }
         assert!(
             text(env(&web, "NODE_OPTIONS")).contains("preload.cjs"),
             "{environment}"

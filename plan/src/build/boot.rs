@@ -6,16 +6,28 @@ use cabloy_crds::{
     agent_config::{BootFile, to_text},
     digest::hex,
     format::Format,
-    names::{APP_CONFIG_DIR, BOOT_FILE, PRELOAD_FILE},
+    names::{APP_CONFIG_DIR, BOOT_FILE, REDLOCK_ROLE},
     object_names::{INJECTED_FIELDS, boot_prefix},
-    resource::Framework,
+    resource::{Framework, Role},
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use crate::validate::{ClusterRef, ValidatedCluster};
 
-/// Preload script for `CabloyJS` apps.
-const PRELOAD: &str = include_str!("../../../operator/preload/preload.cjs");
+macro_rules! scripts {
+    ($($name:literal),+) => { [$(($name, include_str!(concat!("../../../operator/preload/", $name)))),+] };
+}
+
+/// Preload script for `CabloyJS` apps, and the files that it loads.
+pub const PRELOAD: [(&str, &str); 7] = scripts!(
+    "preload.cjs",
+    "agent.cjs",
+    "cabloy4.cjs",
+    "hooks.cjs",
+    "startups.cjs",
+    "vona.cjs",
+    "workers.cjs"
+);
 
 /// Files that the app's processes read at startup.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +81,7 @@ pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfi
         config_merge: validated.config_merge,
         guards_startups: validated.app.framework == Framework::Cabloy4 && validated.guard.is_some(),
         assumes_database: assumes_database(validated),
+        default_role: default_role(validated),
         takes_over: validated
             .schedules
             .iter()
@@ -80,7 +93,7 @@ pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfi
         files.insert(format!("{}.json", role.name), to_text(&role.file)?);
     }
     if has_preload(validated.app.framework) {
-        files.insert(PRELOAD_FILE.to_owned(), PRELOAD.to_owned());
+        files.extend(PRELOAD.map(|(name, script)| (name.to_owned(), script.to_owned())));
     }
     let parts = files
         .iter()
@@ -90,6 +103,25 @@ pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfi
         takes_over: file.takes_over,
         files,
     })
+}
+
+/// Returns a role of `CabloyJS` 4 that has the connection `default` as it is.
+fn default_role(validated: &ValidatedCluster) -> Option<String> {
+    let written = &validated.spec.redis.roles;
+    let is_plain = |name: &&String| {
+        *name != REDLOCK_ROLE
+            && written.get(*name).is_none_or(|role| {
+                *role
+                    == Role {
+                        data_move: role.data_move,
+                        ..Role::default()
+                    }
+            })
+    };
+    let plain = validated.roles.iter().map(|role| &role.name).find(is_plain);
+    plain
+        .filter(|_| validated.app.framework == Framework::Cabloy4)
+        .cloned()
 }
 
 /// Returns whether the app gets a connection `default` whose database the resource does not name.

@@ -146,8 +146,10 @@ fn render(spec: &Value) -> String {
             *fields = json!("the fields of the pod template\n");
         }
         // The script has its own tests, so the golden files do not contain it.
-        if let Some(script) = map.pointer_mut("/data/preload.cjs") {
-            *script = json!("the preload script\n");
+        for (name, _) in PRELOAD {
+            if let Some(script) = map["data"].get_mut(name) {
+                *script = json!("the preload script\n");
+            }
         }
         writeln!(
             text,

@@ -252,3 +252,38 @@ fn requests_reach_the_last_valid_file_while_the_spec_is_invalid() {
     assert_eq!((pay.suspend, pay.triggers.len()), (false, 1));
     assert!(build_requests(&world.identity, requests, &world.found).is_none());
 }
+
+#[test]
+fn requests_reach_only_the_native_schedules_that_they_name() {
+    let mut world = World::asked(TRIGGER, "app/shop.bill/once,app/shop.typo/once");
+    world.spec["nativeSchedules"] = json!("Guard");
+    world.annotations.insert(SUSPEND.into(), "*".into());
+    for (finished_triggers, open, state) in
+        [(vec![], 1, Open), (vec!["once".to_owned()], 0, Finished)]
+    {
+        let requests = Some(RequestReport {
+            finished_triggers,
+            ..RequestReport::default()
+        });
+        let report = ScheduleStatus {
+            name: "app/shop.bill".into(),
+            requests,
+            ..ScheduleStatus::default()
+        };
+        world.found.leader = Some(Arc::new(AgentStatus {
+            native_schedules: Some(vec![report]),
+            ..AgentStatus::default()
+        }));
+        world.reconcile();
+        let requests = world.file().guard.clone().unwrap().requests;
+        assert_eq!(
+            (
+                requests.triggers.len(),
+                requests.suspended.len(),
+                world.state()
+            ),
+            (open, 0, state)
+        );
+        assert_eq!(world.file().floor.requests[1].state, Abandoned);
+    }
+}

@@ -11,6 +11,7 @@ use cabloy_crds::request::{
     ALL, ANNOTATIONS, Backfill, MAX_PARTS, MAX_PERSON, Request, Trigger, parts,
 };
 use cabloy_crds::{judge::is_ahead, resource::StartupRun, task_id::TaskId};
+use cabloy_crds::{native_requests::JobRetry, task_id::is_native};
 use cabloy_engine::schedule::Timetable;
 use jiff::Timestamp;
 
@@ -23,6 +24,9 @@ const MAX_SUSPENDED: usize = 1_000;
 /// Maximum number of invalid requests that are reported for one annotation.
 const MAX_REFUSALS: usize = 10;
 
+/// Maximum size of the name of a native schedule, in bytes.
+const MAX_NATIVE_NAME: usize = 128;
+
 /// Maximum number of ticks in one backfill.
 const MAX_BACKFILL_TICKS: usize = 1_000;
 
@@ -33,6 +37,13 @@ pub struct Requests<'a> {
     pub annotations: &'a BTreeMap<String, String>,
     /// Requests that were valid before, from the status.
     pub accepted: &'a [String],
+}
+
+/// Work of the app itself that agents watch, so that requests can name it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Watched {
+    pub schedules: bool,
+    pub queues: bool,
 }
 
 /// Requests after their check.
@@ -50,6 +61,10 @@ pub struct CheckedRequests {
     pub confirmed_moves: BTreeSet<(String, u64)>,
     /// Ids of edits of Redis that need no test.
     pub skipped_tests: BTreeSet<String>,
+    /// Suspensions of native schedules. Only the leader knows which of them exist.
+    pub native_suspensions: BTreeSet<String>,
+    /// Requests to retry failed jobs.
+    pub retries: Vec<JobRetry>,
 }
 
 impl Requests<'_> {
@@ -58,6 +73,7 @@ impl Requests<'_> {
         self,
         schedules: &mut [Schedule],
         startups: &[Startup],
+        watched: Watched,
         now: Timestamp,
     ) -> CheckedRequests {
         let mut checked = CheckedRequests::default();
@@ -83,7 +99,7 @@ impl Requests<'_> {
                 let was_accepted = self.accepted.contains(&text);
                 let taken = match Request::parse(annotation, part) {
                     _ if surplus.contains(&(annotation, part)) => Err("the agents' file has no space for a copy in each shard: remove requests that are done".to_owned()),
-                    Ok(request) if let Err(message) = checked.take(&request, schedules, startups, now) && !was_accepted => Err(message),
+                    Ok(request) if let Err(message) = checked.take(&request, schedules, startups, watched, now) && !was_accepted => Err(message),
                     parsed => parsed,
                 };
                 match taken {
@@ -114,6 +130,7 @@ impl CheckedRequests {
         request: &Request,
         schedules: &mut [Schedule],
         startups: &[Startup],
+        watched: Watched,
         now: Timestamp,
     ) -> Result<(), String> {
         let suspend = |schedule: &mut Schedule| {
@@ -121,6 +138,25 @@ impl CheckedRequests {
             schedule.suspend = true;
         };
         match request {
+            Request::Trigger(name, _) | Request::Suspend(name) if is_native(name) => {
+                if !watched.schedules {
+                    return Err(
+                        "native schedules are not watched: set nativeSchedules to Guard".to_owned(),
+                    );
+                }
+                if name.len() > MAX_NATIVE_NAME {
+                    return Err("write app/<module>.<name>, as cabloy status lists it".to_owned());
+                }
+                self.native_suspensions
+                    .extend(request.run().is_none().then(|| name.clone()));
+            }
+            Request::Retry(_) if !watched.queues => {
+                return Err("the queues are not watched: see the field queues".to_owned());
+            }
+            Request::Retry(JobRetry { until, .. }) if is_ahead(*until, now) => {
+                return Err(format!("{until} is in the future: write the present time"));
+            }
+            Request::Retry(retry) => self.retries.push(retry.clone()),
             Request::Trigger(name, id) => {
                 for schedule in find(name, schedules)? {
                     let (id, accepted_at) = (id.clone(), None);

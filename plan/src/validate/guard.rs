@@ -63,6 +63,7 @@ pub(super) fn resolve(
         .and_then(|client| client.key_prefix.clone())
         .unwrap_or_else(own);
     Some(agent_config::Guard {
+        requests: cabloy_crds::native_requests::NativeRequests::default(),
         role: places.queue.to_owned(),
         prefix: format!("bull_{app_name}:queue"),
         queue: schedules.to_owned(),

@@ -45,7 +45,10 @@ fn receiver(
     };
     if kind == ReceiverType::Heartbeat && !schedules.is_empty() {
         refuse("a heartbeat says only that the leader lives: remove it".to_owned());
-    } else if let Some(unknown) = schedules.iter().find(|it| !names.contains(&it.as_str())) {
+    } else if let Some(unknown) = schedules
+        .iter()
+        .find(|name| !names.contains(&name.as_str()) && !cabloy_crds::task_id::is_native(name))
+    {
         // With a mistyped name, the receiver would silently get no messages.
         let (unknown, names) = (shortened(unknown), some_of(names));
         refuse(format!(

@@ -92,6 +92,7 @@ fn place(
         failed: it.failed.map(i32::unsigned_abs),
     });
     Ok(Some(agent_config::Queues {
+        retries: Vec::new(),
         optional: spec.queues.is_none(),
         role: role.name.clone(),
         prefix,

@@ -122,7 +122,7 @@ pub(super) fn resolve(
         if has_one_connection(app) && !OTHER_ROLES.contains(&name) {
             refusals.push(ValidationError::invalid(
                 format!("redis.roles.{name}"),
-                "Vona takes one connection for all it does: remove the role, and write its server at redis.connections.default, or have the app merge its configuration and set app.configMerge",
+                "Vona takes one connection for all it does: remove the role, and write its server at redis.connections.default, or set app.configMerge",
             ));
         }
         let resolved = match &role.connections {
@@ -303,7 +303,7 @@ fn check_one_connection(roles: &[ResolvedRole], refusals: &mut Vec<ValidationErr
             )
         } else if client != first {
             Some(format!(
-                "Vona takes one connection, and this is not the one of role {first_name}: let both use the same server, db and password, or have the app merge its configuration and set app.configMerge"
+                "Vona takes one connection, and this is not the one of role {first_name}: let both use the same server, db and password, or set app.configMerge"
             ))
         } else {
             None

@@ -36,7 +36,7 @@ pub(super) fn resolve(
             )),
             Framework::Vona if !app.config_merge() => refusals.push(ValidationError::invalid(
                 field,
-                "works with Vona only if the app merges its configuration: change config.ts as docs/preload.md shows, and set app.configMerge to true",
+                "works with Vona only if the app merges its configuration: set app.configMerge to true",
             )),
             Framework::Cabloy4 | Framework::Vona if !roles.iter().any(|role| role.name == QUEUE_ROLE) => {
                 refusals.push(ValidationError::invalid(
@@ -118,7 +118,7 @@ mod tests {
                 "remove it",
             ),
             (
-                json!({ "schedules": one(), "app": app("vona") }),
+                json!({ "schedules": one(), "app": { "name": "shop", "framework": "vona", "configMerge": false } }),
                 "schedules[s0].takesOver",
                 "set app.configMerge to true",
             ),

@@ -826,7 +826,7 @@ fn errors_name_the_field_and_the_fix() {
             "workloads[web].nodeOptions",
         ),
         (
-            json!({ "app": { "name": "shop", "framework": "vona", "configFrom": [{ "secretRef": { "name": "x" } }] } }),
+            json!({ "app": { "name": "shop", "framework": "vona", "configMerge": false, "configFrom": [{ "secretRef": { "name": "x" } }] } }),
             "Invalid",
             "app.configFrom",
         ),
@@ -850,9 +850,20 @@ fn tasks_that_wait_for_each_other_are_named() {
 }
 
 #[test]
+fn vona_gets_a_whole_configuration_only_if_it_needs_one() {
+    let merges = |redis: Value| {
+        sound(&json!({ "app": { "name": "shop", "framework": "vona" }, "redis": redis }))
+            .config_merge
+    };
+    assert!(!merges(json!({ "host": "a" })));
+    assert!(merges(
+        json!({ "host": "a", "roles": { "queue": { "host": "b" } } })
+    ));
+}
+
+#[test]
 fn vona_takes_one_connection() {
-    let vona =
-        |redis: Value| json!({ "app": { "name": "shop", "framework": "vona" }, "redis": redis });
+    let vona = |redis: Value| json!({ "app": { "name": "shop", "framework": "vona", "configMerge": false }, "redis": redis });
     let message = |redis: Value| {
         refusals(&vona(redis))
             .iter()
@@ -1074,7 +1085,7 @@ fn targets_have_the_names_that_their_framework_uses() {
         named(&cabloy4, "t1"),
         texts("t1||shop-report||render", "queue", "broadcast")
     );
-    let mut vona = json!({ "name": "shop", "framework": "vona" });
+    let mut vona = json!({ "name": "shop", "framework": "vona", "configMerge": false });
     assert_eq!(
         named(&vona, ""),
         texts("-||shop-report.queue.render", "default", "default")
@@ -1239,5 +1250,13 @@ pub(crate) fn apply(
         annotations,
         accepted,
     }
-    .apply(&mut validated.schedules, &validated.startups, now);
+    .apply(
+        &mut validated.schedules,
+        &validated.startups,
+        Watched {
+            schedules: validated.guard.is_some(),
+            queues: validated.queues.is_some(),
+        },
+        now,
+    );
 }

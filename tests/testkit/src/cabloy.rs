@@ -289,12 +289,8 @@ impl Builder<'_> {
 /// that load it.
 pub(crate) fn preload(pod: &Path, boot: &Value) -> io::Result<String> {
     let folder = pod.join("boot");
-    fs::create_dir(&folder)?;
+    npm::copy(&cache::checkout().join("operator/preload"), &folder)?;
     let preload = folder.join("preload.cjs");
-    fs::copy(
-        cache::checkout().join("operator/preload/preload.cjs"),
-        &preload,
-    )?;
     fs::write(folder.join("boot.json"), boot.to_string())?;
     Ok(format!("--require {}", preload.display()))
 }

@@ -67,6 +67,18 @@ async fn a_schedule_takes_the_place_of_a_native_one_with_one_tick_at_risk() {
     })
     .await;
 
+    let user = crate::cli::User {
+        kubeconfig: &cluster.info().kubeconfig,
+        namespace: stage.namespace(),
+    };
+    let name = &format!("app/{NATIVE}");
+    user.await_answer(&["history", name], 0, &[" ok"]).await;
+    user.await_answer(&["suspend", "app/fx-probe.tick"], 0, &["is suspended"])
+        .await;
+    user.expect(&["run", "app/fx-probe.tick"], 0, "ok").await;
+    user.expect(&["resume", "--all"], 0, "no longer").await;
+    user.expect(&["cancel", name], 2, "takesOver").await;
+
     let taking = json!({"schedules": [{
         "name": "night", "every": "2s", "tenants": "All", "takesOver": NATIVE,
         "target": {"bean": {"module": "fx-probe", "name": "schedule.report"}},

@@ -68,6 +68,11 @@ impl AppRedis {
         }
     }
 
+    /// Returns whether the operator has configured the app.
+    pub(crate) fn is_injected(&self) -> bool {
+        !self.roles.is_empty()
+    }
+
     /// Returns whether the app has this connection.
     pub(crate) fn has(&self, connection: &RoleConnection) -> bool {
         let mut own = self.roles.get(&connection.role).into_iter().flatten();

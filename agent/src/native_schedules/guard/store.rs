@@ -74,11 +74,11 @@ impl Keys {
         self.version
     }
 
-    fn own(&self, name: &str) -> String {
+    pub(crate) fn own(&self, name: &str) -> String {
         format!("{}:cabloy-agent:{name}", self.prefix)
     }
 
-    fn of(&self, queue: &str, name: &str) -> String {
+    pub(crate) fn of(&self, queue: &str, name: &str) -> String {
         format!("{}:{queue}:{name}", self.prefix)
     }
 }
@@ -194,6 +194,32 @@ pub async fn save(
     Ok((higher > 0).then_some(higher))
 }
 
+/// Works like [`save`], but writes only what differs from `saved`, and updates that.
+pub(super) async fn save_changes(
+    connection: &mut Connection,
+    key: &str,
+    token: u64,
+    saved: &mut BTreeMap<String, String>,
+    fields: BTreeMap<String, String>,
+) -> RedisResult<Option<u64>> {
+    let changed: Vec<_> = fields
+        .iter()
+        .filter(|(field, text)| saved.get(*field) != Some(*text))
+        .collect();
+    let gone: Vec<_> = saved
+        .keys()
+        .filter(|field| !fields.contains_key(*field))
+        .collect();
+    if changed.is_empty() && gone.is_empty() {
+        return Ok(None);
+    }
+    let higher = save(connection, key, token, &changed, &gone).await?;
+    if higher.is_none() {
+        *saved = fields;
+    }
+    Ok(higher)
+}
+
 /// Access to the queues of one app during one term.
 #[derive(Debug)]
 pub struct Store {
@@ -272,30 +298,14 @@ impl Store {
                 .iter()
                 .map(|(name, queue)| (format!("{QUEUE_FIELD}{name}"), write(queue))),
         );
-        let changed: Vec<_> = fields
-            .iter()
-            .filter(|(field, text)| self.saved.get(*field) != Some(*text))
-            .collect();
-        let gone: Vec<_> = self
-            .saved
-            .keys()
-            .filter(|field| !fields.contains_key(*field))
-            .collect();
-        if changed.is_empty() && gone.is_empty() {
-            return Ok(None);
-        }
-        let higher = save(
+        save_changes(
             connection,
             &self.keys.own("guard"),
             self.token,
-            &changed,
-            &gone,
+            &mut self.saved,
+            fields,
         )
-        .await?;
-        if higher.is_none() {
-            self.saved = fields;
-        }
-        Ok(higher)
+        .await
     }
 
     /// Observes all pods and queues. Reads the jobs that were added since `since`, if it is set.

@@ -181,7 +181,7 @@ fn the_advice_knows_what_each_framework_can_move() {
         (
             "vona",
             "queue",
-            "set app.configMerge. Write redis: {roles: {queue",
+            "Its jobs follow. Write redis: {roles: {queue",
         ),
         (
             "generic",

@@ -132,3 +132,31 @@ async fn a_move_waits_until_workers_without_an_agent_have_left() {
         assert_eq!(world.done(&agent).await.moved, 1);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_installations_with_one_name_keep_their_runs_and_histories_apart() {
+    let (live, copy, mut agents) = (Stage::new(1), Stage::new(1), Vec::new());
+    for (stage, id, epoch) in [(&live, "live", 1), (&copy, "copy", 2)] {
+        install(stage, id, &live.redis[0]);
+        let mut schedule = crate::harness::schedule("tick", 200);
+        schedule["runOn"] = json!("AnyPod");
+        stage.files.edit(|file| {
+            file["election"]["sets"] =
+                json!([{"epoch": epoch, "masters": [client(live.redis[0].addr().port())]}]);
+            file["schedules"] = json!([schedule]);
+        });
+        agents.push(stage.agent(id).start());
+    }
+    for agent in &agents {
+        agent
+            .until("runs", |status| {
+                status.schedules.iter().any(|tick| tick.done >= 10)
+            })
+            .await;
+        let history: cabloy_crds::history::History =
+            serde_json::from_str(&agent.get("/history/tick").await.1).unwrap();
+        let mut pods: Vec<_> = history.rows.into_iter().filter_map(|row| row.pod).collect();
+        pods.dedup();
+        assert_eq!(pods, [agent.name()]);
+    }
+}

@@ -237,3 +237,27 @@ fn egg_redis_makes_a_client_of_each_topology() {
         }
     }
 }
+
+#[test]
+fn a_client_without_a_role_and_a_host_gets_the_default_connection() {
+    let mut pod = Pod::new("cabloy4");
+    pod.role(
+        "queue",
+        &json!({"host": "main", "port": 6379, "db": 2, "password": "of main"}),
+    );
+    pod.boot(|boot| boot["defaultRole"] = json!("queue"));
+    let clients = json!({"summer": {"keyPrefix": "summer:"}, "partner": {"host": "partner"}});
+    pod.env(
+        "EGG_APP_CONFIG",
+        &json!({"redis": {"clients": clients}}).to_string(),
+    );
+    for node in NODES {
+        let seen = facts(&pod.node(node, &["../load.js", "worker", "egg-core"]).stdout);
+        let given = &seen[0]["redis"]["clients"];
+        assert_eq!(
+            json!(["host", "db", "keyPrefix"].map(|field| &given["summer"][field])),
+            json!(["main", 2, "summer:"])
+        );
+        assert_eq!(given["partner"], clients["partner"]);
+    }
+}

@@ -65,8 +65,14 @@ impl Pod {
         }
         symlink(modules(), dir.path().join("node_modules")).unwrap();
         symlink(modules(), dir.path().join("app/node_modules")).unwrap();
-        let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join("../operator/preload/preload.cjs");
-        fs::copy(preload, dir.path().join("boot/preload.cjs")).unwrap();
+        let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join("../operator/preload");
+        for script in fs::read_dir(preload).unwrap().flatten() {
+            fs::copy(
+                script.path(),
+                dir.path().join("boot").join(script.file_name()),
+            )
+            .unwrap();
+        }
         let pod = Self {
             env: Vec::new(),
             dir,

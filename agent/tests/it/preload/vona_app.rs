@@ -130,7 +130,17 @@ fn server() -> Redis {
 
 #[test]
 fn each_role_is_on_its_own_server() {
-    let mut pod = merging();
+    assert_each_role_is_on_its_own_server(merging());
+}
+
+#[test]
+fn an_unchanged_image_gets_a_server_for_each_role() {
+    let pod = plain();
+    pod.boot(|boot| boot["configMerge"] = true.into());
+    assert_each_role_is_on_its_own_server(pod);
+}
+
+fn assert_each_role_is_on_its_own_server(mut pod: Pod) {
     let password = pod.secret("shop/password", "secret of shop");
     let user = json!({"username": "shop", "password": password});
     let masters = [server(), server(), server()];
@@ -310,8 +320,9 @@ fn assert_serves_all_roles(redis: Builder, more: impl Fn(&Pod) -> Value) {
 }
 
 #[test]
-fn an_app_that_does_not_declare_the_variable_is_refused() {
+fn an_app_is_refused_if_neither_it_nor_the_adapter_merges() {
     let pod = plain();
+    fs::remove_file(pod.path("boot/vona.cjs")).unwrap();
     pod.boot(|boot| boot["configMerge"] = true.into());
     pod.role("queue", &json!({"host": "queue", "port": 6379}));
     let message = "environment variable CABLOY_APP_CONFIG: is not declared in the app's build; declare it in env/.env and merge it in config.ts (docs/preload.md), or take spec.app.configMerge out of the CabloyCluster";

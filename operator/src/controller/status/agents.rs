@@ -148,6 +148,10 @@ pub(super) fn name_secrets(findings: &mut [Finding], validated: &ValidatedCluste
 }
 
 fn from_problem(problem: &Problem, pods: &[&str]) -> Finding {
+    if problem.reason == ProblemKind::NativeStartupFailed {
+        // The leader reports it for the pod that the message names.
+        return finding(problem.reason, &problem.message);
+    }
     let place = problem
         .path
         .as_deref()

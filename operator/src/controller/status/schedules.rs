@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::native_requests::suspends;
 use cabloy_crds::schedule_view::{Judged, ScheduleView};
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
@@ -41,11 +42,23 @@ pub(super) fn update(
     found: &ObservedState,
     now: Timestamp,
 ) -> Vec<Finding> {
+    let guard = found
+        .agent_file
+        .as_ref()
+        .and_then(|file| file.guard.as_ref());
+    let native = status.native_names(found.leader.as_deref());
+    let native = native
+        .iter()
+        .filter_map(|name| Some((name, suspends(&guard?.requests.suspended, name))));
     let before = std::mem::take(&mut status.schedules);
     let is_suspended =
         |it: &ScheduleStatus| it.state.as_deref() == Some(Health::Suspended.as_str());
     let wanted: Vec<_> = match wanted {
-        Some(wanted) => wanted.iter().map(|it| (&it.name, it.suspend)).collect(),
+        Some(wanted) => wanted
+            .iter()
+            .map(|it| (&it.name, it.suspend))
+            .chain(native)
+            .collect(),
         None => before
             .iter()
             .map(|it| (&it.name, is_suspended(it)))
@@ -88,9 +101,18 @@ pub(super) fn update(
         status.requests = RequestStatus::of(&file.floor.requests);
     }
     let mut findings = findings(&judged, identity, found.leader.is_some());
+    findings.extend(found.leader.as_deref().and_then(not_watched));
     let abandoned = status.requests.iter().filter_map(RequestStatus::hint);
     findings.extend(abandoned.map(|hint| finding(ProblemKind::RequestAbandoned, hint)));
     findings
+}
+
+/// Returns a hint if the leader only counts the native schedules.
+fn not_watched(leader: &agent_status::AgentStatus) -> Option<Finding> {
+    let message = "native schedules are not watched, because the leader's agent is of an earlier release: update it with kubectl rollout restart";
+    let is_blind = leader.guard.as_ref()?.schedules > 0
+        && !leader.features.contains(agent_status::WATCHES_NATIVE);
+    is_blind.then(|| finding(ProblemKind::NotWatched, message))
 }
 
 /// Returns whether the workloads have a pod. The pods of a new resource count before they have their agent.

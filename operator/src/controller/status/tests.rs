@@ -528,7 +528,11 @@ fn a_warning_is_shown_and_leaves_the_resource_ready() {
         );
         assert_eq!(
             message(&status, "Ready"),
-            ": what is wrong (pod web-0)",
+            if *kind == ProblemKind::NativeStartupFailed {
+                "what is wrong"
+            } else {
+                ": what is wrong (pod web-0)"
+            },
             "{kind}"
         );
         let own = condition(&status, kind.condition().as_str());

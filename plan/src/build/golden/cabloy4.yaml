@@ -506,6 +506,8 @@ metadata:
 ---
 apiVersion: v1
 data:
+  agent.cjs: |
+    the preload script
   auth.json: |
     {
       "host": "redis-main",
@@ -535,6 +537,7 @@ data:
       ],
       "guardsStartups": true,
       "assumesDatabase": true,
+      "defaultRole": "auth",
       "takesOver": [
         "shop-report.sync"
       ]
@@ -548,6 +551,8 @@ data:
         "$file": "/etc/cabloy/secrets/role.broadcast/password"
       }
     }
+  cabloy4.cjs: |
+    the preload script
   cache.json: |
     {
       "host": "redis-main",
@@ -558,6 +563,8 @@ data:
         "$file": "/etc/cabloy/secrets/default/password"
       }
     }
+  hooks.cjs: |
+    the preload script
   injected-fields: |
     the fields of the pod template
   io.json: |
@@ -614,6 +621,12 @@ data:
         "db": 0
       }
     ]
+  startups.cjs: |
+    the preload script
+  vona.cjs: |
+    the preload script
+  workers.cjs: |
+    the preload script
 immutable: true
 kind: ConfigMap
 metadata:

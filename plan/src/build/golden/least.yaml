@@ -280,6 +280,8 @@ metadata:
 ---
 apiVersion: v1
 data:
+  agent.cjs: |
+    the preload script
   auth.json: |
     {
       "host": "redis",
@@ -302,7 +304,8 @@ data:
       ],
       "configFrom": [],
       "guardsStartups": true,
-      "assumesDatabase": true
+      "assumesDatabase": true,
+      "defaultRole": "auth"
     }
   broadcast.json: |
     {
@@ -310,12 +313,16 @@ data:
       "port": 6379,
       "db": 0
     }
+  cabloy4.cjs: |
+    the preload script
   cache.json: |
     {
       "host": "redis",
       "port": 6379,
       "db": 0
     }
+  hooks.cjs: |
+    the preload script
   injected-fields: |
     the fields of the pod template
   io.json: |
@@ -346,6 +353,12 @@ data:
         "db": 0
       }
     ]
+  startups.cjs: |
+    the preload script
+  vona.cjs: |
+    the preload script
+  workers.cjs: |
+    the preload script
 immutable: true
 kind: ConfigMap
 metadata:

@@ -96,6 +96,8 @@ metadata:
 ---
 apiVersion: v1
 data:
+  agent.cjs: |
+    the preload script
   boot.json: |
     {
       "format": 2,
@@ -110,12 +112,16 @@ data:
       ],
       "configMerge": true
     }
+  cabloy4.cjs: |
+    the preload script
   default.json: |
     {
       "host": "a",
       "port": 6379,
       "db": 0
     }
+  hooks.cjs: |
+    the preload script
   injected-fields: |
     the fields of the pod template
   preload.cjs: |
@@ -126,6 +132,12 @@ data:
       "port": 6379,
       "db": 0
     }
+  startups.cjs: |
+    the preload script
+  vona.cjs: |
+    the preload script
+  workers.cjs: |
+    the preload script
 immutable: true
 kind: ConfigMap
 metadata:

@@ -154,6 +154,8 @@ metadata:
 ---
 apiVersion: v1
 data:
+  agent.cjs: |
+    the preload script
   boot.json: |
     {
       "format": 2,
@@ -166,12 +168,16 @@ data:
       "configFrom": [],
       "assumesDatabase": true
     }
+  cabloy4.cjs: |
+    the preload script
   default.json: |
     {
       "host": "redis",
       "port": 6379,
       "db": 0
     }
+  hooks.cjs: |
+    the preload script
   injected-fields: |
     the fields of the pod template
   preload.cjs: |
@@ -184,6 +190,12 @@ data:
         "db": 0
       }
     ]
+  startups.cjs: |
+    the preload script
+  vona.cjs: |
+    the preload script
+  workers.cjs: |
+    the preload script
 immutable: true
 kind: ConfigMap
 metadata:

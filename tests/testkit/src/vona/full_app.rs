@@ -47,6 +47,8 @@ pub fn database() -> MariaDb {
 #[derive(Debug)]
 pub struct Project {
     dir: TempDir,
+    /// Further environment variables of its pods.
+    pub env: Vec<(&'static str, String)>,
 }
 
 impl Project {
@@ -74,7 +76,10 @@ impl Project {
              export default async app => deepExtend({config}, JSON.parse(app.meta.env.CABLOY_APP_CONFIG || '{{}}'));\n"
         );
         fs::write(dir.path().join("config/config.prod.ts"), merged)?;
-        Ok(Self { dir })
+        Ok(Self {
+            dir,
+            env: Vec::new(),
+        })
     }
 
     /// Returns the root folder of the project.
@@ -129,7 +134,11 @@ impl Project {
         serving(name, self.spawn(name, 1, database, redis, Some(&all))).await
     }
 
-    fn spawn(
+    /// Starts a pod without waiting. With `boot`, it has the preload script.
+    ///
+    /// # Errors
+    /// The process cannot be started.
+    pub fn spawn(
         &self,
         name: &str,
         workers: u32,
@@ -144,6 +153,7 @@ impl Project {
             .arg("server.mjs")
             .current_dir(self.dir.path())
             .env("HOME", dir.path())
+            .envs(self.env.clone())
             .env("SERVER_WORKERS", workers.to_string())
             .env("SERVER_LISTEN_PORT", port.to_string())
             .env("REDIS_DEFAULT_HOST", redis.ip().to_string())

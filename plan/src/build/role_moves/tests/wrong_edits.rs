@@ -154,3 +154,36 @@ fn the_annotation_skips_the_test_of_one_edit() {
     world.reconcile();
     assert_eq!(world.step, Some(EditStep::Test));
 }
+
+#[test]
+fn a_revert_writes_the_template_of_the_working_pods_even_after_an_upgrade_of_the_operator() {
+    let mut world = World::edited("b");
+    let boot = world.found.pods[0].boot_config_map.clone();
+    world.found.revisions.push(crate::ObservedRevision {
+        owner: "w".into(),
+        boot: boot.clone(),
+        ..Default::default()
+    });
+    world.answer(true, None);
+    world.edit("a");
+    let upgraded = crate::Settings {
+        agent_version: "next".into(),
+        ..settings()
+    };
+    let plan = build(&sound(&world.spec), &world.found, &upgraded)
+        .unwrap()
+        .workloads
+        .remove(0)
+        .1;
+    let WorkloadPlan::Apply {
+        template: Some(template),
+        ..
+    } = plan
+    else {
+        panic!("{plan:?}")
+    };
+    assert_eq!(
+        template["metadata"]["annotations"]["cabloy.io/boot"],
+        json!(boot)
+    );
+}

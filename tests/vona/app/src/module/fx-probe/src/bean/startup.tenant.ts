@@ -1,3 +1,4 @@
+import fs from 'node:fs';
 import { BeanBase } from 'vona';
 import { Startup } from 'vona-module-a-startup';
 import { note, ofRun } from '../lib/note.ts';
@@ -7,5 +8,6 @@ export class StartupTenant extends BeanBase {
   async execute(options?) {
     const { inTransaction } = this.bean.database.current;
     note('startup.tenant', { subdomain: this.ctx.instanceName, inTransaction, run: ofRun(options?.agentRun) });
+    if (fs.existsSync(process.env.FX_STARTUP_FAIL ?? '')) throw new Error('startup tenant is told to fail');
   }
 }

@@ -1,0 +1,158 @@
+//! Notes in Redis by which the leader knows the processes of other pods. A pod without news has none.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cabloy_crds::{agent_status::Problem, native_requests::suspends, problem::ProblemKind};
+use jiff::{SignedDuration, Timestamp};
+use redis::{AsyncCommands as _, RedisResult};
+use serde::{Deserialize, Serialize};
+
+use super::{state::POD_TIMEOUT_MS, store::Keys};
+use crate::app::processes::{Processes, StartupFailure};
+use crate::redis::dial::Connection;
+
+/// Maximum number of failures in a note, and of tenants in a message.
+const MAX_NAMED: usize = 5;
+
+/// Time for which restored schedules are reported.
+const RESTORE_SHOWN_FOR: SignedDuration = SignedDuration::from_mins(1);
+
+/// State of the app in one pod.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct PodNote {
+    pod: String,
+    /// Suspensions that the pod obeys.
+    suspended: BTreeSet<String>,
+    failures: Vec<StartupFailure>,
+    restored: bool,
+}
+
+impl PodNote {
+    pub(crate) fn new(
+        pod: &str,
+        processes: &Processes,
+        suspended: BTreeSet<String>,
+        is_up: bool,
+    ) -> Self {
+        let reports = || processes.reports.values();
+        // A process that starts waits for its orders.
+        let obeys = reports().all(|report| !report.missing.contains("ticks"))
+            && (!is_up || reports().len() > 0);
+        let restored_at = reports().filter_map(|report| report.restored_at).max();
+        Self {
+            pod: pod.to_owned(),
+            suspended: if obeys { suspended } else { BTreeSet::new() },
+            failures: processes
+                .failures()
+                .into_iter()
+                .take(MAX_NAMED + 1)
+                .cloned()
+                .collect(),
+            restored: restored_at
+                .is_some_and(|at| Timestamp::now().duration_since(at) < RESTORE_SHOWN_FOR),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.suspended.is_empty() && self.failures.is_empty() && !self.restored
+    }
+
+    pub(crate) async fn write(
+        &self,
+        connection: &mut Connection,
+        keys: &Keys,
+        uid: &str,
+    ) -> RedisResult<()> {
+        if self.is_empty() {
+            return connection.hdel(keys.own("notes"), uid).await;
+        }
+        connection
+            .hset(keys.own("notes"), uid, serde_json::json!(self).to_string())
+            .await
+    }
+}
+
+/// Notes of all living pods. The list is empty if no pod has one.
+#[derive(Debug, Default)]
+pub(super) struct PodNotes(Vec<PodNote>);
+
+impl PodNotes {
+    /// Reads the notes, and removes those of pods without a heartbeat.
+    pub(super) async fn read(
+        connection: &mut Connection,
+        keys: &Keys,
+        now: i64,
+    ) -> RedisResult<Self> {
+        let mut texts: BTreeMap<String, String> = connection.hgetall(keys.own("notes")).await?;
+        if texts.is_empty() {
+            return Ok(Self::default());
+        }
+        let living: Vec<String> = connection
+            .zrevrangebyscore(keys.own("pods"), "+inf", now - POD_TIMEOUT_MS)
+            .await?;
+        let mut note =
+            |pod: &str| serde_json::from_str(&texts.remove(pod.split_once(' ')?.1)?).ok();
+        let mut notes: Vec<PodNote> = living
+            .iter()
+            .map(|pod| note(pod).unwrap_or_default())
+            .collect();
+        notes.sort_by(|one, other| one.pod.cmp(&other.pod));
+        for uid in texts.keys() {
+            let () = connection.hdel(keys.own("notes"), uid).await?;
+        }
+        Ok(Self(notes))
+    }
+
+    /// Returns whether each pod has stopped a schedule. Pods of earlier releases never do.
+    pub(super) fn all_suspend(&self, name: &str) -> bool {
+        !self.0.is_empty() && self.0.iter().all(|note| suspends(&note.suspended, name))
+    }
+
+    /// Returns one problem for each failed startup, and one if schedules were restored.
+    pub(super) fn problems(&self) -> Vec<Problem> {
+        let mut startups = BTreeMap::new();
+        for note in &self.0 {
+            for failure in &note.failures {
+                let (.., tenants) = startups.entry(&failure.startup).or_insert((
+                    failure,
+                    &note.pod,
+                    BTreeSet::new(),
+                ));
+                tenants.extend(failure.tenant.clone());
+            }
+        }
+        let failed = startups
+            .into_values()
+            .map(|(failure, pod, tenants)| Problem {
+                reason: ProblemKind::NativeStartupFailed,
+                message: if failure.blocks {
+                    format!("{failure}; pod {pod} is not ready: fix the app, or undo the rollout")
+                } else {
+                    format!(
+                        "{failure}; pod {pod} takes no jobs of tenant {}",
+                        named(&tenants)
+                    )
+                },
+                path: Some(failure.startup.clone()),
+            });
+        let restored = self.0.iter().any(|note| note.restored).then(|| Problem {
+            reason: ProblemKind::SchedulesRestored,
+            message: "the Redis of the queues has lost its data: native schedules were added again, but waiting jobs and the ticks in between are lost".to_owned(),
+            path: None,
+        });
+        failed.chain(restored).collect()
+    }
+}
+
+/// Returns the first tenants for a message.
+pub(super) fn named(tenants: &BTreeSet<String>) -> String {
+    let names = tenants
+        .iter()
+        .take(MAX_NAMED)
+        .map(|tenant| if tenant.is_empty() { "default" } else { tenant });
+    names
+        .chain((tenants.len() > MAX_NAMED).then_some("and more"))
+        .collect::<Vec<_>>()
+        .join(", ")
+}

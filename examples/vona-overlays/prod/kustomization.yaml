@@ -1,0 +1,27 @@
+# Three pods behind an Ingress. You provide Redis, MySQL and the Secrets shop, redis-main and shop-tls.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: shop-prod
+resources: [../../vona, uploads.yaml, ingress.yaml]
+replicas: [{name: shop-web, count: 3}]
+images: [{name: shop, newName: registry.example.com/shop, newTag: "42"}]
+patches:
+  - patch: |
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: {name: shop-web}
+      spec:
+        template:
+          spec:
+            volumes: [{name: home, emptyDir: null, persistentVolumeClaim: {claimName: shop-uploads}}]
+  - patch: |
+      apiVersion: cabloy.io/v1alpha1
+      kind: CabloyCluster
+      metadata: {name: shop}
+      spec:
+        redis:
+          host: redis-main
+          passwordSecretRef: {name: redis-main, key: password}
+          roles:
+            cache: {host: redis-cache}
+        nativeScheduleHistory: {completed: 100, failed: 100}

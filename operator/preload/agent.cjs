@@ -1,0 +1,70 @@
+// Connects a process of the app to the agent in its pod. Each side sends its whole state as a line of JSON whenever it
+// changes. Requests from outside the pod cannot reach the socket.
+'use strict';
+
+const fs = require('fs');
+const net = require('net');
+const path = require('path');
+
+const SOCKET = path.join(process.env.CABLOY_STATE_DIR || '/etc/cabloy/state', 'app.sock');
+
+/** Interval between two checks of the connection and of the report. */
+const INTERVAL_MS = 250;
+
+/** Timeout for the first orders. After it, the app works as without an agent. */
+const ORDERS_TIMEOUT_MS = 15000;
+
+/**
+ * @typedef {object} Orders
+ * @property {boolean} [watches] Whether the agent watches native work. Otherwise the app is left alone.
+ * @property {boolean} [ready] Whether the pod is ready.
+ * @property {boolean} [outdated] Whether the workload has a newer revision.
+ * @property {string[]} [suspended] Schedules whose ticks must not run. `app/*` means all.
+ * @property {string[]} [tenants] Tenants to start.
+ * @property {string} [incarnation] Changes when the Redis of the queues has lost its data.
+ */
+
+class AgentLink {
+  /** @param {() => object} report Returns the state of this process. */
+  constructor(report) {
+    this.report = report;
+    /** @type {Orders} They stay in force while the agent restarts. */
+    this.orders = {};
+    /** @type {net.Socket | undefined} */
+    this.socket = undefined;
+    this.sent = '';
+    this.ordersDue = fs.existsSync(SOCKET) ? Date.now() + ORDERS_TIMEOUT_MS : 0;
+    this.connect();
+    setInterval(() => this.send(), INTERVAL_MS).unref();
+  }
+
+  /** @returns {boolean} Whether the first orders may still arrive. */
+  awaitsOrders() {
+    return this.orders.watches === undefined && Date.now() < this.ordersDue;
+  }
+
+  /** Sends the report if it has changed. */
+  send() {
+    if (!this.socket) this.connect();
+    if (!this.socket) return;
+    const text = JSON.stringify(this.report());
+    if (text !== this.sent) this.socket.write(`${text}\n`);
+    this.sent = text;
+  }
+
+  connect() {
+    if (!fs.existsSync(SOCKET)) return;
+    let rest = '';
+    this.sent = '';
+    this.socket = net.connect(SOCKET).setEncoding('utf8').unref();
+    // Each error also closes the socket.
+    this.socket.on('error', () => {}).on('close', () => { this.socket = undefined; });
+    this.socket.on('data', text => {
+      const lines = (rest + text).split('\n');
+      rest = lines.pop() || '';
+      if (lines.length > 0) this.orders = JSON.parse(lines[lines.length - 1]);
+    });
+  }
+}
+
+module.exports = { AgentLink };

@@ -1,0 +1,188 @@
+// Follows the startups of one process, starts tenants, and adds schedules again that Redis has lost.
+'use strict';
+
+const { AgentLink } = require('./agent.cjs');
+const { attempt, log, missing } = require('./hooks.cjs');
+
+/** Interval between two searches for work. */
+const INTERVAL_MS = 500;
+
+/** Minimum and maximum delay before a tenant is tried again. */
+const RETRY_MS = { first: 10000, last: 300000 };
+
+/** Timeout after which the start of one tenant no longer delays the others. */
+const START_TIMEOUT_MS = 30000;
+
+const MAX_MESSAGE = 300;
+
+/**
+ * @typedef {object} Adapter What differs between the frameworks.
+ * @property {string} name Name of the app.
+ * @property {string} scheduleQueue End of the names of the queues that have only ticks.
+ * @property {() => boolean} isUp Whether the startups of the whole app are done.
+ * @property {() => string[]} mainTenants Tenants of which one must start before the process serves.
+ * @property {(tenant: string) => Promise<boolean>} start Resolves to false if the tenant is unknown or disabled.
+ * @property {(tenants: string[]) => Promise<void>} restore Adds the missing schedules.
+ * @property {(job: any) => string | undefined} scheduleOf Returns `<module>.<name>` for a job of a schedule.
+ * @property {(job: any) => 'retired' | 'skipped' | undefined} skipOf Returns why the app has not run such a job.
+ */
+
+class Startups {
+  /** @param {Adapter} adapter */
+  constructor(adapter) {
+    this.adapter = adapter;
+    /** @type {Set<string>} Tenants whose startups have all succeeded. */
+    this.started = new Set();
+    /** @type {Set<string>} */
+    this.starting = new Set();
+    /** @type {Set<string>} Tenants that are unknown or disabled. */
+    this.closed = new Set();
+    /** @type {Map<string | undefined, {startup: string, message: string}>} By tenant. The whole app has none. */
+    this.failures = new Map();
+    /** @type {Map<string, {at: number, delay: number}>} */
+    this.retries = new Map();
+    /** @type {string | undefined} */
+    this.incarnation = undefined;
+    /** @type {Date | undefined} */
+    this.restoredAt = undefined;
+    this.link = new AgentLink(() => this.report());
+    this.scheduleRound();
+  }
+
+  /**
+   * Runs one startup, and records its error.
+   * @param {string} startup
+   * @param {string | undefined} tenant
+   * @param {() => Promise<unknown>} run
+   */
+  async ofStartup(startup, tenant, run) {
+    try {
+      return await run();
+    } catch (error) {
+      this.fail(startup, tenant, error);
+      throw error;
+    }
+  }
+
+  /**
+   * Runs all startups of a tenant, and records their success.
+   * @param {string} tenant
+   * @param {() => Promise<unknown>} run
+   */
+  async ofTenant(tenant, run) {
+    this.starting.add(tenant);
+    try {
+      await run();
+      this.started.add(tenant);
+      this.closed.delete(tenant);
+      this.failures.delete(tenant);
+    } finally {
+      this.starting.delete(tenant);
+    }
+  }
+
+  /**
+   * @param {string} startup
+   * @param {string | undefined} tenant
+   * @param {any} error
+   */
+  fail(startup, tenant, error) {
+    log(`startup ${startup}${tenant ? ` of tenant ${tenant}` : ''} failed: ${(error && error.stack) || error}`);
+    // An app that repeats a startup continues to work if that fails.
+    if (tenant === undefined ? this.started.size > 0 : this.started.has(tenant)) return;
+    const message = Buffer.from(String((error && error.message) || error).slice(0, MAX_MESSAGE)).toString();
+    this.failures.set(tenant, { startup, message });
+    if (tenant !== undefined && !this.retries.has(tenant)) this.postpone(tenant);
+    this.link.send();
+  }
+
+  /** @returns {string[]} Tenants for one of which the process still waits. */
+  awaited() {
+    const main = (!missing.has('startups') && attempt('startups', this.adapter.mainTenants)) || [];
+    return main.some(tenant => this.started.has(tenant)) ? [] : main.filter(tenant => !this.closed.has(tenant));
+  }
+
+  /**
+   * @param {string | undefined} tenant
+   * @returns {boolean} Whether a failure of this tenant concerns the whole process.
+   */
+  blocks(tenant) {
+    return !tenant || this.awaited().includes(tenant);
+  }
+
+  /**
+   * @param {string} queue Name of a queue in BullMQ.
+   * @returns {boolean} Whether its workers must take no job now.
+   */
+  holds(queue) {
+    const { watches, ready } = this.link.orders;
+    const hasTicks = queue.endsWith(this.adapter.scheduleQueue);
+    if (!watches) return this.link.awaitsOrders();
+    // A startup may wait for a job that it has added.
+    if (!hasTicks && this.starting.size > 0) return false;
+    const own = queue.split('||')[0];
+    return (hasTicks && !ready) || [...this.failures.keys()].some(tenant => tenant === own || this.blocks(tenant));
+  }
+
+  /** @returns {object} State of this process for the agent. */
+  report() {
+    return {
+      app: this.adapter.name,
+      started: missing.has('startups') || (this.adapter.isUp() && this.awaited().length === 0),
+      failures: [...this.failures].map(([tenant, failure]) => ({ ...failure, tenant, blocks: this.blocks(tenant) })),
+      closed: [...this.closed],
+      missing: [...missing],
+      restoredAt: this.restoredAt,
+    };
+  }
+
+  /** @param {number} [delay] */
+  scheduleRound(delay = INTERVAL_MS) {
+    setTimeout(() => this.round().then(() => this.scheduleRound(), error => {
+      log(`warning: lost schedules cannot be added again: ${error}`);
+      this.scheduleRound(RETRY_MS.first);
+    }), delay).unref();
+  }
+
+  async round() {
+    const { watches, incarnation, tenants = [] } = this.link.orders;
+    if (!watches || missing.has('startups') || !this.adapter.isUp()) return;
+    if (incarnation && this.incarnation && incarnation !== this.incarnation) {
+      await this.adapter.restore([...this.started]);
+      this.restoredAt = new Date();
+      log('Redis has lost its data, and the schedules were added again');
+    }
+    this.incarnation = incarnation || this.incarnation;
+    // The app itself makes the first attempt for these.
+    this.awaited().filter(tenant => !this.retries.has(tenant)).forEach(tenant => this.postpone(tenant));
+    for (const tenant of new Set([...this.retries.keys(), ...tenants])) {
+      const retry = this.retries.get(tenant);
+      if (this.started.has(tenant) || this.starting.has(tenant) || (retry && Date.now() < retry.at)) continue;
+      await Promise.race([this.start(tenant), new Promise(resolve => setTimeout(resolve, START_TIMEOUT_MS).unref())]);
+    }
+  }
+
+  /** @param {string} tenant */
+  async start(tenant) {
+    if (missing.has('tenants')) return;
+    this.postpone(tenant);
+    try {
+      if (await this.adapter.start(tenant)) return;
+      this.closed.add(tenant);
+      this.failures.delete(tenant);
+    } catch (error) {
+      if (this.failures.has(tenant)) return;
+      if (error instanceof TypeError) attempt('tenants', () => { throw error; });
+      else this.fail('a-instance', tenant, error);
+    }
+  }
+
+  /** @param {string} tenant */
+  postpone(tenant) {
+    const last = this.retries.get(tenant);
+    const delay = last && !this.blocks(tenant) ? Math.min(2 * last.delay, RETRY_MS.last) : RETRY_MS.first;
+    this.retries.set(tenant, { at: Date.now() + delay, delay });
+  }
+}
+
+module.exports = { Startups };

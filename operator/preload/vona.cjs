@@ -1,0 +1,159 @@
+// Adapter for Vona. Its build is a bundle without files to hook, but Vona stores its app in a global variable.
+'use strict';
+
+const { attempt, wrap } = require('./hooks.cjs');
+const { Startups } = require('./startups.cjs');
+const { hookWorkers } = require('./workers.cjs');
+
+/** @type {WeakSet<object>} Jobs that Vona has refused to run. */
+const refused = new WeakSet();
+
+/**
+ * @typedef {object} Drain
+ * @property {(queue: string) => boolean} holds
+ * @property {() => Promise<void>} end
+ */
+
+/**
+ * @typedef {object} Preload What the main script provides.
+ * @property {(env: Record<string, string>) => (() => object) | undefined} configure Takes the variables of the build.
+ *   Returns a reader of the configuration to merge, unless the app merges it itself or needs none.
+ * @property {() => Drain} drain
+ * @property {(Worker: Function, drain: Drain) => void} hookQueues
+ */
+
+/** @type {(app: any, name: string) => any} */
+const service = (app, name) => app.bean._getBean(`a-${name}.service.${name}`);
+
+/**
+ * @param {any} app
+ * @returns {import('./startups.cjs').Adapter}
+ */
+function adapterOf(app) {
+  /** @type {(instanceName: string | null, use: () => any) => Promise<any>} */
+  const withContext = (instanceName, use) => app.bean.executor.newCtx(use, { dbInfo: { level: 1 }, instanceName });
+  /** @type {() => {name: string, beanOptions: any}[]} */
+  const declared = () => app.bean.onion.schedule.getOnionsEnabledCached();
+  /** @param {string} tenant */
+  async function addMissing(tenant) {
+    for (const { name, beanOptions } of declared()) {
+      const queue = service(app, 'queue').getQueue(beanOptions.options.queue || 'a-schedule:schedule', tenant);
+      const key = service(app, 'schedule').getScheduleKey(tenant, name);
+      if (await (await queue.client).zscore(queue.toKey('repeat'), key) === null) await service(app, 'schedule').addSchedule(name, tenant);
+    }
+  }
+  return {
+    name: app.name,
+    scheduleQueue: '||a-schedule.queue.schedule',
+    isUp: () => Boolean(app.meta.appStarted),
+    mainTenants() {
+      const { instances } = app.config.instance;
+      const names = Object.keys(instances).filter(name => instances[name]);
+      return names.includes('') ? [''] : names;
+    },
+    async start(tenant) {
+      if (app.config.instance.instances[tenant] === false) return false;
+      const instance = await withContext(null, () => app.bean.instance.get(tenant));
+      if (!instance || instance.disabled) return false;
+      const options = { force: false, configInstanceBase: app.config.instance.instances[tenant] };
+      // Vona counts a tenant as started before its last startups.
+      if (app.meta.appReadyInstances[tenant]) await withContext(tenant, () => service(app, 'startup').runStartupInstance(tenant, options));
+      else await service(app, 'instance').instanceStartupIsolate(tenant, options);
+      return true;
+    },
+    async restore(tenants) {
+      // Each `addSchedule` runs a schedule with `every` at once, so processes take turns.
+      for (const tenant of tenants) {
+        await withContext(tenant, () => service(app, 'redlock').lock('cabloy.restore', () => addMissing(tenant), { instanceName: tenant }));
+      }
+    },
+    scheduleOf(job) {
+      const name = job.data && job.data.data && job.data.data.scheduleName;
+      return typeof name === 'string' && job.name.endsWith(name.replace(':', '.schedule.')) ? name.replace(':', '.') : undefined;
+    },
+    skipOf(job) {
+      if (!refused.has(job)) return undefined;
+      return declared().some(({ name }) => name === job.data.data.scheduleName) ? 'skipped' : 'retired';
+    },
+  };
+}
+
+/**
+ * Watches a process whose modules are loaded, and whose startups have not run yet.
+ * @param {any} app
+ * @returns {Startups}
+ */
+function watch(app) {
+  const startups = new Startups(adapterOf(app));
+  const methodsOf = (/** @type {string} */ name) => Object.getPrototypeOf(service(app, name));
+  attempt('startups', () => {
+    wrap(methodsOf('startup'), 'runStartupInstance', (run, [tenant]) => startups.ofTenant(tenant, run));
+    wrap(methodsOf('startup'), 'runStartup', (run, [name, tenant]) => startups.ofStartup(name, tenant === null ? undefined : tenant, run));
+  });
+  // Vona keeps the flag of a failed startup with `debounce`, so the next attempt would skip it.
+  attempt('startups with debounce', () => wrap(methodsOf('startup'), '_runStartupLock', async (run, [{ name }, tenant], self) => {
+    try {
+      return await run();
+    } catch (error) {
+      const forget = () => self.scope.cacheRedis.startupDebounce.del(`startupDebounce:${name}${typeof tenant === 'string' ? `:${self.ctx.instance.id}` : ''}`);
+      if (startups.link.orders.watches) await attempt('startups with debounce', forget);
+      throw error;
+    }
+  }));
+  attempt('skipped ticks', () => wrap(methodsOf('schedule'), 'checkScheduleValid', async (check, [job]) => {
+    const isValid = await check();
+    if (!isValid) refused.add(job);
+    return isValid;
+  }));
+  return startups;
+}
+
+/**
+ * Passes a signal to the worker processes, which Vona does not do, and waits for their end.
+ * @param {NodeJS.Signals} signal
+ */
+function stopWorkers(signal) {
+  /** @type {import('cluster').Worker[]} */
+  const workers = Object.values(/** @type {any} */ (require('cluster')).workers || {});
+  return Promise.all(workers.map(worker => new Promise(resolve => worker.once('exit', resolve).process.kill(signal))));
+}
+
+/**
+ * Hooks the app of this process as soon as Vona creates it.
+ * @param {Preload} preload
+ */
+function install({ configure, drain: drainOf, hookQueues }) {
+  /** @type {Drain | undefined} */
+  let drain;
+  // Vona ends the process five seconds after a signal. Node.js binds `emit` when the first listener is added.
+  wrap(process, 'emit', (emit, [event]) => {
+    if (!drain || (event !== 'SIGINT' && event !== 'SIGTERM')) return emit();
+    Promise.all([drain.end(), stopWorkers(event)]).then(emit);
+    return true;
+  });
+  /** @param {any} app */
+  function set(app) {
+    Object.defineProperty(globalThis, '__app__', { value: app, writable: true, enumerable: true });
+    const own = drainOf();
+    drain = own;
+    attempt('Redis settings', () => {
+      wrap(app.options, 'config', async load => {
+        const files = await load();
+        return read ? { default: [...files.default, read] } : files;
+      });
+      /** @type {(() => object) | undefined} */
+      const read = attempt('Redis settings', () => configure(/** @type {any} */ (globalThis).__bootstrapOptions__.env));
+    });
+    attempt('startups', () => wrap(app.util, 'monkeyModule', (proceed, args) => {
+      if (args.includes('appStart')) {
+        const startups = watch(app);
+        own.holds = queue => startups.holds(queue);
+        hookWorkers(startups, Worker => hookQueues(Worker, own));
+      }
+      return proceed();
+    }));
+  }
+  Object.defineProperty(globalThis, '__app__', { configurable: true, get: () => undefined, set });
+}
+
+module.exports = { install };

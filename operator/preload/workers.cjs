@@ -1,0 +1,42 @@
+// Finds the workers of BullMQ, also in a bundle. Stops suspended ticks, and marks those that the app has skipped.
+'use strict';
+
+const EventEmitter = require('events');
+const { attempt, wrap } = require('./hooks.cjs');
+
+/**
+ * Runs a job. The agent reads a result that begins with `cabloy:`; the frameworks store none for a schedule.
+ * @param {import('./startups.cjs').Startups} startups
+ * @param {any} job
+ * @param {() => Promise<unknown>} run
+ */
+async function runJob({ adapter, link }, job, run) {
+  const { watches, outdated, suspended = [] } = link.orders;
+  const schedule = watches && attempt('ticks', () => adapter.scheduleOf(job));
+  if (!schedule) return run();
+  if (job.opts.repeat && suspended.some(name => name === 'app/*' || name === `app/${schedule}`)) return 'cabloy:suspended';
+  const result = await run();
+  const skip = attempt('skipped ticks', () => adapter.skipOf(job));
+  // Old code does not decide which schedules have retired.
+  return skip ? `cabloy:${outdated ? 'skipped' : skip}` : result;
+}
+
+/**
+ * Hooks each class of workers when its first worker is created.
+ * @param {import('./startups.cjs').Startups} startups
+ * @param {(Worker: Function) => void} [onClass] Adds further hooks.
+ */
+function hookWorkers(startups, onClass) {
+  const known = new WeakSet();
+  wrap(EventEmitter, 'init', (proceed, _, emitter) => {
+    const methods = Object.getPrototypeOf(emitter);
+    if (methods && 'getNextJob' in methods && 'moveToActive' in methods && !known.has(methods)) {
+      known.add(methods);
+      attempt('ticks', () => wrap(methods, 'callProcessJob', (run, [job]) => runJob(startups, job, run)));
+      if (onClass) attempt('jobs at shutdown', () => onClass(methods.constructor));
+    }
+    return proceed();
+  });
+}
+
+module.exports = { hookWorkers };
