@@ -122,6 +122,7 @@ impl World {
         self.a_failure_names_its_tenant().await;
         self.only_requests_run_a_suspended_schedule(queue).await;
         self.schedules_return_to_an_empty_redis().await;
+        self.another_name_in_the_build_is_reported().await;
         self.a_long_job_outlasts_the_signal().await;
     }
 
@@ -293,6 +294,19 @@ impl World {
         })
         .await;
         self.both_tenants_run().await;
+    }
+
+    async fn another_name_in_the_build_is_reported(&self) {
+        self.stage
+            .files
+            .edit(|file| file["app"]["name"] = json!("typo"));
+        self.until("a warning", |status| {
+            status
+                .more_problems
+                .iter()
+                .any(|problem| problem.message.contains("write it in app.name"))
+        })
+        .await;
     }
 
     async fn a_long_job_outlasts_the_signal(&mut self) {

@@ -38,3 +38,34 @@ fn the_module_for_vona_fits_the_types_of_vona() {
     assert!(of("module/").is_empty(), "{said}");
     assert_eq!(of("wrong.ts").len(), 3, "what is wrong is seen: {said}");
 }
+
+#[test]
+fn module_and_dockerfile_work_without_files_that_the_builder_does_not_write() {
+    let (root, dir) = (
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples"),
+        tempfile::tempdir().unwrap(),
+    );
+    npm::copy(
+        &root.join("vona-module"),
+        &dir.path().join("node_modules/vona-module-cabloy-agent"),
+    )
+    .unwrap();
+    fs::create_dir_all(dir.path().join("dist/docker")).unwrap();
+    // `npm run dev` imports each module by its name, before any is built.
+    let find =
+        "import fs from 'node:fs'; const entry = import.meta.resolve('vona-module-cabloy-agent');
+        for (const file of [entry, '../tsconfig.json']) fs.accessSync(new URL(file, entry));";
+    fs::write(dir.path().join("dist/docker/bootstrap.js"), find).unwrap();
+    let dockerfile = fs::read_to_string(root.join("vona/Dockerfile")).unwrap();
+    let step = dockerfile
+        .lines()
+        .find_map(|line| line.strip_prefix("RUN "))
+        .unwrap();
+    let script = format!("({step}) && node dist/docker/bootstrap.js");
+    let output = child_command("sh")
+        .args(["-c", &script])
+        .current_dir(&dir)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+}

@@ -253,7 +253,7 @@ fn a_client_without_a_role_and_a_host_gets_the_default_connection() {
     );
     for node in NODES {
         let seen = facts(&pod.node(node, &["../load.js", "worker", "egg-core"]).stdout);
-        let given = &seen[0]["redis"]["clients"];
+        let given = &seen[0]["redis"];
         assert_eq!(
             json!(["host", "db", "keyPrefix"].map(|field| &given["summer"][field])),
             json!(["main", 2, "summer:"])

@@ -418,3 +418,16 @@ fn every_topology_has_a_complete_configuration() {
         "no role default: clients that only the image knows stay"
     );
 }
+
+#[test]
+fn a_database_that_only_the_build_names_causes_a_warning() {
+    let (pod, redis) = (plain(), Redis::start());
+    pod.role("default", &client(&redis));
+    pod.boot(|boot| boot["assumesDatabase"] = true.into());
+    let app = start(&pod);
+    app.wait("the warning", || {
+        fs::read_to_string(&app.log)
+            .unwrap()
+            .contains("REDIS_DEFAULT_DB is 7")
+    });
+}
