@@ -8,6 +8,7 @@ mod fleet;
 mod load;
 mod machine;
 mod moves;
+mod native;
 mod operator;
 mod pods;
 mod program;
@@ -64,6 +65,8 @@ enum Part {
     Move,
     /// Runs on eight pods, and the cost of watching queues and load
     Spread,
+    /// The cost of the native schedules of 200 tenants
+    Native,
 }
 
 /// Settings that all parts share.
@@ -105,6 +108,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Election => vec![election::run(&settings)?],
             Part::Operator => vec![operator::run(&settings).await?],
             Part::Fleet => vec![fleet::run(&settings).await?],
+            Part::Native => vec![native::run(&settings).await?],
             Part::Move => vec![moves::run(&settings).await?],
             Part::Spread => vec![
                 spread::run(&settings).await?,

@@ -111,14 +111,14 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
 }
 
 /// Replaces a file in one step, so that the agent never reads a part of it.
-fn write(path: &Path, json: &Value) -> anyhow::Result<()> {
+pub fn write(path: &Path, json: &Value) -> anyhow::Result<()> {
     fs::create_dir_all(path.parent().context("no folder")?)?;
     let new = path.with_extension("new");
     fs::write(&new, json.to_string())?;
     Ok(fs::rename(new, path)?)
 }
 
-async fn await_status(port: u16, enough: impl Fn(&AgentStatus) -> bool) -> anyhow::Result<()> {
+pub async fn await_status(port: u16, enough: impl Fn(&AgentStatus) -> bool) -> anyhow::Result<()> {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     let status = try_until("the report of the leader", TIMEOUT, async || {
         let text = get(address, "/status").await?;
@@ -137,7 +137,7 @@ fn cpu(server: &Redis) -> anyhow::Result<f64> {
 }
 
 /// Returns the share of a core that a server uses in the next `span`.
-async fn share(server: &Redis, span: Duration) -> anyhow::Result<f64> {
+pub async fn share(server: &Redis, span: Duration) -> anyhow::Result<f64> {
     let (before, started) = (cpu(server)?, Instant::now());
     tokio::time::sleep(span).await;
     Ok((cpu(server)? - before) / started.elapsed().as_secs_f64())

@@ -1,0 +1,104 @@
+//! Measures what it costs to guard and watch the native schedules of many tenants.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use cabloy_crds::agent_status::AgentStatus;
+use cabloy_crds::names::{AGENT_FILE, role_file};
+use cabloy_testkit::process::{Process, child_command};
+use cabloy_testkit::{http::get, port::free_port, redis::Redis, wait::try_until};
+use serde_json::json;
+use tempfile::TempDir;
+
+use crate::Settings;
+use crate::program::{node, peak_memory};
+use crate::report::{OURS, Section};
+use crate::watching::{await_status, share, write};
+
+const TENANTS: u16 = 200;
+const SCHEDULES: u16 = 50;
+
+/// Interval between two ticks of a schedule.
+const PERIOD: Duration = Duration::from_mins(1);
+
+/// Default memory limit of the agent, in megabytes.
+const MEMORY_LIMIT: f64 = 67.1;
+
+const APP: &str = "Redis with the app alone: % of a core";
+const MORE: &str = "Redis with a leader, beyond that: % of a core";
+const MEMORY: &str = "peak memory of the leader: MB";
+
+/// Runs all rounds.
+pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
+    let mut section = Section::new("50 native schedules for each of 200 tenants").with_method("BullMQ runs each once a minute, with the names and data of Vona. Each figure covers one minute.");
+    let (server, dir) = (Redis::start(), TempDir::with_prefix("cabloy-bench-")?);
+    let (port, app_port, config) = (free_port()?, free_port()?, dir.path().join("config"));
+    let mut command = node("tenants.js")?;
+    command.args(
+        [app_port, server.addr().port(), TENANTS, SCHEDULES].map(|number| number.to_string()),
+    );
+    let _app = Process::spawn("app", command, &dir.path().join("app.log"))?;
+    try_until("the app", 2 * PERIOD, async || {
+        get(SocketAddr::from((Ipv4Addr::LOCALHOST, app_port)), "/").await
+    })
+    .await?;
+    for role in ["default", "redlock"] {
+        write(
+            &config.join(role_file(role)),
+            &json!({"host": "127.0.0.1", "port": server.addr().port(), "db": 0}),
+        )?;
+    }
+    let file = json!({
+        "cluster": "bench/shop",
+        "app": {"name": "shop", "framework": "vona", "port": app_port, "health": {"tcp": {}}},
+        "election": {"ttlMs": 10_000},
+        "queues": {"role": "default", "prefix": "bull_shop:queue"},
+        "guard": {
+            "role": "default", "prefix": "bull_shop:queue", "queue": "||a-schedule.queue.schedule",
+            "startups": {"role": "default", "keys": "worker_shop:*startupDebounce:*"}
+        },
+    });
+    write(&config.join(AGENT_FILE), &file)?;
+    for _ in 0..settings.rounds {
+        let alone = share(&server, PERIOD).await?;
+        let mut command = child_command(settings.programs.join("cabloy-agent"));
+        command
+            .args([
+                "run",
+                "--name=bench",
+                &format!("--listen=127.0.0.1:{port}"),
+                "--config-dir",
+            ])
+            .arg(&config);
+        let agent = Process::spawn("agent", command, &dir.path().join("agent.log"))?;
+        await_status(port, |status| {
+            status.guard.as_ref().is_some_and(|guard| !guard.rolling)
+        })
+        .await?;
+        let watched = share(&server, PERIOD).await?;
+        let has_one_row_each = |status: &AgentStatus| {
+            status
+                .all_schedules()
+                .filter(|schedule| schedule.done > 0 && schedule.failed == 0)
+                .count()
+                == usize::from(SCHEDULES)
+        };
+        await_status(port, has_one_row_each).await?;
+        section.record(APP, OURS, alone * 100.0);
+        section.record(MORE, OURS, (watched - alone) * 100.0);
+        section.record(MEMORY, OURS, peak_memory(agent.pid())?);
+    }
+    section.below(
+        "native schedules cost Redis less than 2 % of a core",
+        section.median(MORE, OURS),
+        2.0,
+        "the guard reads each timetable".to_owned(),
+    );
+    section.below(
+        "the leader stays within its memory limit",
+        section.maximum(MEMORY, OURS),
+        MEMORY_LIMIT,
+        "the guard keeps a job of each schedule".to_owned(),
+    );
+    Ok(section)
+}
