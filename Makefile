@@ -42,7 +42,7 @@ e2e-operations: build
 
 # All parts below. `make nightly-helm` runs one. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-rollouts vona scale-out files upgrades alpha-2 oldest-kubernetes ipv6 \
-	election engine any-pod chaos moves operations
+	election engine any-pod chaos moves operations operations-cabloy4 operations-vona
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-rust test-node e2e-simulator e2e-tests e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly:
@@ -77,6 +77,8 @@ nightly-moves:
 	$(MAKE) --no-print-directory moves FROM=$(NIGHT)000
 nightly-operations:
 	$(MAKE) --no-print-directory operations MINUTES=20 SEED=$(NIGHT)
+nightly-operations-cabloy4 nightly-operations-vona: nightly-operations-%:
+	$(MAKE) --no-print-directory operations MINUTES=10 SEED=$(NIGHT) OPERATIONS='--app $*'
 
 # Everything that tests need: programs, Kubernetes, npm packages, images. No test compiles or downloads.
 build: setup
@@ -135,6 +137,7 @@ operations: build
 
 # Compares agent and operator with their alternatives. WHAT=ticks runs one part, and BENCH=--help lists all options.
 WHAT ?=
+measured-native = cabloy-agent
 MEASURED = $(if $(WHAT),$(measured-$(WHAT)),cabloy-agent cabloy-bench-elector cabloy-operator)
 measured-node = cabloy-agent cabloy-bench-elector
 measured-ticks = cabloy-agent cabloy-bench-elector

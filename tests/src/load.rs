@@ -45,7 +45,15 @@ pub struct Failure {
 /// # Panics
 /// Panics if they do not start.
 pub async fn start(stage: &Testbed) {
-    stage.apply(&manifest()).await;
+    start_on(stage, "").await;
+}
+
+/// Starts visitors that ask only for this path. If it is empty, they also sign in and add jobs.
+///
+/// # Panics
+/// Panics if they do not start.
+pub async fn start_on(stage: &Testbed, path: &str) {
+    stage.apply(&manifest(path)).await;
     let args = [
         "wait",
         "--for=condition=Ready",
@@ -72,7 +80,7 @@ pub async fn seen(stage: &Testbed) -> Seen {
     .await
 }
 
-fn manifest() -> String {
+fn manifest(path: &str) -> String {
     let code = serde_json::to_string(LOAD).unwrap_or_default();
     format!(
         "
@@ -90,7 +98,7 @@ spec:
     - name: load
       image: shop:1
       command: [node, /code/load.js]
-      env: [{{name: TARGET, value: shop-web}}]
+      env: [{{name: TARGET, value: shop-web}}, {{name: ONLY_PATH, value: '{path}'}}]
       resources: {{requests: {{cpu: 50m}}}}
       readinessProbe: {{tcpSocket: {{port: 8080}}, periodSeconds: 1}}
       volumeMounts: [{{name: code, mountPath: /code}}]

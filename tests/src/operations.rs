@@ -11,6 +11,7 @@ mod checks;
 mod harm;
 mod neighbour;
 pub mod operation;
+mod real_app;
 mod setup;
 mod truth;
 mod views;
@@ -39,6 +40,7 @@ use crate::{
 };
 use operation::NEXT_VERSION;
 pub use operation::{Kind, Operation, Operations};
+pub use real_app::RealApp;
 use truth::{Log, Says};
 
 /// Delay between two checks of the cluster.
@@ -67,6 +69,8 @@ pub struct Config {
     pub kinds: Vec<Kind>,
     /// Timeout for all checks to pass after a step.
     pub settle: Duration,
+    /// App in place of the stand-in.
+    pub app: Option<RealApp>,
 }
 
 /// Operations that start together.
@@ -82,6 +86,7 @@ pub struct Step {
 
 /// The app and the steps so far.
 struct World {
+    app: Option<RealApp>,
     stage: Testbed,
     neighbour: neighbour::Neighbour,
     settle: Duration,
@@ -101,8 +106,11 @@ struct World {
 /// Panics if the cluster fails.
 pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<bool> {
     let stage = Testbed::new(cluster, "operations", &[]).await;
+    let image = &match config.app {
+        Some(app) => app.prepare(&stage).await?,
+        None => "docker.io/library/node:20-slim".to_owned(),
+    };
     for version in 1..=operation::VERSIONS {
-        let image = "docker.io/library/node:20-slim";
         let name = format!("docker.io/library/shop:{version}");
         cluster.tag_image(image, &name).await;
     }
@@ -111,7 +119,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
         let [present, next] = [images::VERSION, NEXT_VERSION].map(|tag| format!("{image}:{tag}"));
         cluster.tag_image(&present, &next).await;
     }
-    let setup = setup::manifests(&clock::library()?);
+    let setup = setup::manifests(&clock::library()?, config.app);
     let namespace = format!("--namespace={}", stage.namespace());
     let context = ["config", "set-context", "--current", &namespace];
     let _ = cluster.kubectl(&context).await.success();
@@ -120,6 +128,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
     let mut world = World {
         neighbour: neighbour::Neighbour::start(&stage).await?,
         written: Value::Null,
+        app: config.app,
         cabloy: process::program("cabloy")?,
         settle: POD,
         steps: Vec::new(),
@@ -129,7 +138,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
     let first = world.settled(TICKS).await;
     first.context("before the first step")?;
     world.settle = config.settle;
-    load::start(&world.stage).await;
+    load::start_on(&world.stage, config.app.map_or("", RealApp::route)).await;
 
     let begun = Instant::now();
     let operations = Operations::new(config.seed, &config.kinds);
@@ -325,17 +334,21 @@ impl World {
                 .map_err(|error| error.to_string())?;
         checks::status(&shop, &self.stage.agents().await)?;
         let calls = self.stage.calls().await;
-        checks::ticks(&calls, until, &self.steps)?;
-        checks::shards(&calls, until, &self.steps)?;
-        checks::jobs(&calls, until, &self.steps)?;
+        if self.app.is_some() {
+            checks::native_ticks(&calls, until, &self.steps)?;
+        } else {
+            checks::ticks(&calls, until, &self.steps)?;
+            checks::shards(&calls, until, &self.steps)?;
+            checks::jobs(&calls, until, &self.steps)?;
+            let version = now["template"]["spec"]["containers"][0]["env"][0]["value"].as_str();
+            checks::startups(&calls, version.unwrap_or_default(), &self.steps)?;
+        }
         checks::later_jobs(&calls, until, &self.steps)?;
         self.neighbour
             .check(until)
             .await
             .map_err(|error| format!("the neighbour: {error}"))?;
-        let app = &now["template"]["spec"]["containers"][0];
-        let version = app["env"][0]["value"].as_str().unwrap_or_default();
-        checks::startups(&calls, version, &self.steps)?;
+
         for view in views::read(self).await {
             let view = view?;
             if !view.is_green() {

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use cabloy_testkit::skip::not_run;
 use cabloy_tests::cluster::{Cluster, Shape};
-use cabloy_tests::operations::{self, Config, Kind};
+use cabloy_tests::operations::{self, Config, Kind, RealApp};
 use cabloy_tests::supervisor::check_node;
 use clap::{Parser, ValueEnum as _};
 
@@ -29,9 +29,12 @@ struct Args {
     /// Kinds of operations. Default: all.
     #[arg(long, value_delimiter = ',')]
     only: Vec<Kind>,
-    /// Timeout for all checks to pass after an operation, in seconds.
-    #[arg(long, default_value_t = 60)]
-    settle: u64,
+    /// Timeout for all checks to pass after an operation, in seconds. Default: 60, or 180 with `--app`.
+    #[arg(long)]
+    settle: Option<u64>,
+    /// Runs a real app with only native work, in place of the stand-in.
+    #[arg(long)]
+    app: Option<RealApp>,
 }
 
 #[tokio::main]
@@ -51,11 +54,14 @@ async fn main() -> anyhow::Result<ExitCode> {
             .seed
             .unwrap_or(if args.each { 0 } else { since_1970.as_secs() }),
         kinds: if args.only.is_empty() {
-            Kind::value_variants().to_vec()
+            args.app
+                .map_or(Kind::value_variants(), |_| &RealApp::KINDS)
+                .to_vec()
         } else {
             args.only
         },
-        settle: Duration::from_secs(args.settle),
+        settle: Duration::from_secs(args.settle.unwrap_or(args.app.map_or(60, |_| 180))),
+        app: args.app,
     };
     println!("operations: SEED={}", config.seed);
     // Each lane has its own cluster, because the checks also read the operator's totals.

@@ -6,8 +6,8 @@ use cabloy_crds::{agent_status::AgentStatus, resource::CabloyCluster};
 use k8s_openapi::{api::apps::v1::Deployment, jiff::Timestamp};
 use serde_json::Value;
 
-use super::setup::SHARDS;
-use super::{Operation, Step};
+use super::setup::{REPORT_EVERY, SHARDS};
+use super::{Kind, Operation, Step};
 use crate::{
     load::{Failure, Seen},
     testbed::Call,
@@ -95,9 +95,38 @@ pub fn shards(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> 
     })
 }
 
+/// Checks the same for the native schedule `report`. The app catches no tick up, and ticks on both servers of a move.
+pub fn native_ticks(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
+    let rule = Rule {
+        every: REPORT_EVERY,
+        delay: 0,
+        may_be_lost: |step| {
+            step.kind.stops_reports()
+                || step.kind.cuts_requests()
+                || matches!(step.kind, Kind::RestartRedis | Kind::FailOver)
+        },
+        may_be_repeated: |step| {
+            matches!(step.kind, Kind::KillLeader | Kind::MoveQueue) || step.loses_jobs()
+        },
+    };
+    // Each start counts as an attempt of its own.
+    let numbered = calls.iter().zip(1..).map(|(call, number)| Call {
+        attempt: Some(number),
+        ..call.clone()
+    });
+    each_once(
+        &numbered.collect::<Vec<_>>(),
+        "/report",
+        until,
+        steps,
+        &rule,
+    )
+}
+
 /// Checks that each tick added a job to the queue, and that a worker did it exactly once.
 pub fn jobs(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
     let rule = Rule {
+        every: 1,
         delay: 0,
         may_be_lost: |it| it.kind.stops_schedules() || it.loses_jobs(),
         may_be_repeated: |it| it.kind.cuts_calls() || it.kind.cuts_locks() || it.loses_jobs(),
@@ -108,6 +137,7 @@ pub fn jobs(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
 /// Checks that workers did each job exactly once that the app itself added and that was due at second `until`.
 pub fn later_jobs(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
     let rule = Rule {
+        every: 1,
         delay: LATER,
         may_be_lost: Operation::loses_jobs,
         may_be_repeated: |it| it.kind.cuts_calls() || it.kind.cuts_locks() || it.loses_jobs(),
@@ -130,6 +160,8 @@ pub fn later_jobs(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), Stri
 
 /// Operations that may harm a run.
 struct Rule {
+    /// Interval between two runs, in seconds.
+    every: i64,
     /// Time in seconds for which the run waits.
     delay: i64,
     may_be_lost: fn(&Operation) -> bool,
@@ -138,6 +170,7 @@ struct Rule {
 
 /// Rule for schedules that call the app.
 const TICKS: Rule = Rule {
+    every: 1,
     delay: 0,
     may_be_lost: |it| it.kind.stops_schedules(),
     may_be_repeated: |it| it.kind.cuts_calls() || it.kind.cuts_locks(),
@@ -189,6 +222,7 @@ fn each_once(
     }
     let run = |second| runs.get(&second).map_or(&[][..], |run| run);
     let wrong: Vec<_> = (*first..=until)
+        .filter(|second| second % rule.every == 0)
         .filter_map(|second| rule.check(path, second, run(second), steps))
         .collect();
     none(&wrong)
@@ -300,7 +334,6 @@ fn none(wrong: &[String]) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::operations::Kind;
 
     const FIRST: i64 = 1_800_000_000;
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use cabloy_testkit::npm;
 use serde_json::{Value, json};
 
+use super::RealApp;
 use crate::testbed::{redis_manifest, shop_manifest};
 
 /// Redis servers of the app. Service `redis-main` leads to `redis-main` or `redis-standby`, which swap roles in a
@@ -39,7 +40,7 @@ pub fn password(changes: u32) -> String {
 }
 
 /// Returns all manifests. `faketime` is the library that shifts clocks.
-pub fn manifests(faketime: &Path) -> String {
+pub fn manifests(faketime: &Path, real: Option<RealApp>) -> String {
     // A server that restarts accepts the passwords in Secret `acl`.
     let user = r#"[--user, shop, "on", $(OLD), $(NEW), "~*", "&*", "+@all"]"#;
     let servers = SERVERS
@@ -50,8 +51,6 @@ pub fn manifests(faketime: &Path) -> String {
         secret("acl", &json!({"OLD": accepted, "NEW": accepted})),
         secret("redis", &json!({"password": password(0)})),
         secret("redis-outdated", &json!({"password": "outdated"})),
-        code(),
-        app(),
         json!({
             "apiVersion": "v1", "kind": "Service", "metadata": {"name": "shop-web"},
             "spec": {"selector": {"app": "shop-web"}, "ports": [{"port": 7002}]}
@@ -65,7 +64,10 @@ pub fn manifests(faketime: &Path) -> String {
     .into_iter()
     .chain(servers)
     .chain(others.iter().map(Value::to_string))
-    .chain([shop()])
+    .chain(real.map_or_else(
+        || [code().to_string(), app().to_string(), shop()],
+        RealApp::manifests,
+    ))
     .collect::<Vec<_>>()
     .join("\n---\n")
 }
@@ -154,17 +156,7 @@ fn shop() -> String {
             },
         ],
         "startups": [{"name": "migrate", "target": {"http": {"path": "/migrate"}}}],
-        "redis": {
-            "connections": {
-                "default": connection("redis-main"),
-                "other": connection("redis-other"),
-                "beside": {"host": "audit", "db": 2},
-                "lock-a": connection("lock-a"),
-                "lock-b": connection("lock-b"),
-                "lock-c": connection("lock-c"),
-            },
-            "roles": {"redlock": {"connections": ["lock-a", "lock-b", "lock-c"]}, "cache": {}, "queue": {}}
-        }
+        "redis": redis(),
     }))
 }
 
@@ -188,5 +180,20 @@ fn schedule(name: &str, target: &Value) -> Value {
     json!({
         "name": name, "every": "1s", "overlap": "AllowAll", "timeout": "5s", "onTimeout": "Retry",
         "retry": {"limit": 20}, "target": target
+    })
+}
+
+/// Returns the field `redis` of the resource.
+pub fn redis() -> Value {
+    json!({
+        "connections": {
+            "default": connection("redis-main"),
+            "other": connection("redis-other"),
+            "beside": {"host": "audit", "db": 2},
+            "lock-a": connection("lock-a"),
+            "lock-b": connection("lock-b"),
+            "lock-c": connection("lock-c"),
+        },
+        "roles": {"redlock": {"connections": ["lock-a", "lock-b", "lock-c"]}, "cache": {}, "queue": {}}
     })
 }

@@ -16,11 +16,12 @@ pub(super) async fn read(world: &World) -> [Result<View, String>; 3] {
         let output = world.shell(command).await;
         format!("{}{}", output.stdout, output.stderr)
     };
+    let schedule = world.app.map_or("report", |_| "app/shop-jobs.report");
     let resource = format!("resource=\"{}/shop\"", world.stage.namespace());
     [
         table(&output("kubectl get cabloycluster shop --output=wide").await),
-        status(&output("cabloy status").await),
-        metrics(&output(METRICS).await, &resource),
+        status(&output("cabloy status").await, schedule),
+        metrics(&output(METRICS).await, &resource, schedule),
     ]
 }
 
@@ -48,10 +49,12 @@ fn table(output: &str) -> Result<View, String> {
     })
 }
 
-fn status(output: &str) -> Result<View, String> {
+fn status(output: &str, schedule: &str) -> Result<View, String> {
     let text = format!("cabloy status:\n{output}");
     let line = |start: &str| output.lines().find(|line| line.starts_with(start));
-    let (titles, row) = line("SCHEDULE").zip(line("report ")).ok_or(&text)?;
+    let (titles, row) = line("SCHEDULE")
+        .zip(line(&format!("{schedule} ")))
+        .ok_or(&text)?;
     let says = match cell(titles, row, "RESULT").ok_or(&text)? {
         result if result.starts_with("ok") => Says::Ok,
         // What needs attention is in capitals.
@@ -66,12 +69,14 @@ fn status(output: &str) -> Result<View, String> {
     })
 }
 
-fn metrics(output: &str, resource: &str) -> Result<View, String> {
+fn metrics(output: &str, resource: &str, schedule: &str) -> Result<View, String> {
     let is_ours =
         |line: &&str| line.contains(resource) || line.starts_with("cabloy_operator_resources");
     let lines: Vec<_> = output.lines().filter(is_ours).collect();
     let text = format!("metrics:\n{}", lines.join("\n"));
-    let report = lines.iter().find(|it| it.contains("schedule=\"report\""));
+    let report = lines
+        .iter()
+        .find(|it| it.contains(&format!("schedule=\"{schedule}\"")));
     let state = report.and_then(|it| it.split("state=\"").nth(1)?.split('"').next());
     let says = match state.ok_or(&text)? {
         "Ok" => Says::Ok,
