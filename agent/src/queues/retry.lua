@@ -19,7 +19,8 @@ for _, id in ipairs(only and {only} or redis.call('ZRANGE', failed, 0, tonumber(
   redis.call('ZREM', failed, id)
   redis.call('HDEL', job, 'finishedOn', 'processedOn', 'failedReason')
   local parent = redis.call('HGET', job, 'parentKey')
-  if parent and redis.call('ZREM', parent .. ':unsuccessful', job) + redis.call('HDEL', parent .. ':failed', job) > 0 then
+  if parent and redis.call('ZREM', parent .. ':unsuccessful', job) + redis.call('HDEL', parent .. ':failed', job) > 0
+  then
     redis.call('SADD', parent .. ':dependencies', job)
   end
   count = count + 1
