@@ -273,13 +273,8 @@ async fn commands_show_and_control_the_schedules_of_a_cluster() {
     admin
         .expect(&plan, 0, "Deployment shop-web   1 pod restarts")
         .await;
-    admin
-        .expect(
-            &plan,
-            0,
-            "move from redis-main:6379/0 to redis-other:6379/0",
-        )
-        .await;
+    let route = "move from redis-main:6379/0 to redis-other:6379/0";
+    admin.expect(&plan, 0, route).await;
 
     assert_history(&admin).await;
     assert_range(&admin, &stage).await;
