@@ -23,7 +23,30 @@ pub struct JobTemplate {
     /// Data for the app, exactly as the job contains it.
     pub data: String,
     /// Options that all jobs of the schedule share.
-    pub options: Map<String, Value>,
+    pub options: PackedOptions,
+}
+
+/// Options of a job, kept as text. A map takes ten times the memory, and each schedule of each tenant has one.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(from = "Map<String, Value>", into = "Map<String, Value>")]
+pub struct PackedOptions(Box<str>);
+
+impl PackedOptions {
+    pub(crate) fn unpack(&self) -> Map<String, Value> {
+        serde_json::from_str(&self.0).unwrap_or_default()
+    }
+}
+
+impl From<Map<String, Value>> for PackedOptions {
+    fn from(options: Map<String, Value>) -> Self {
+        Self(Value::Object(options).to_string().as_str().into())
+    }
+}
+
+impl From<PackedOptions> for Map<String, Value> {
+    fn from(options: PackedOptions) -> Self {
+        options.unpack()
+    }
 }
 
 /// Existing job of a schedule.
@@ -88,7 +111,7 @@ impl ScheduleJob {
                 ids: ids.to_owned(),
                 name,
                 data: data?,
-                options,
+                options: options.into(),
             },
         })
     }
@@ -99,7 +122,8 @@ impl JobTemplate {
     /// epoch. Returns `None` if there is no further tick, or if the timetable is invalid.
     #[must_use]
     pub fn next_after(&self, time: i64, known: Option<i64>) -> Option<i64> {
-        let repeat = self.options.get("repeat")?.as_object()?;
+        let options = self.options.unpack();
+        let repeat = options.get("repeat")?.as_object()?;
         let text = |name: &str| repeat.get(name).and_then(Value::as_str);
         let from = Timestamp::from_millisecond(time).ok()?;
         let next = match (
@@ -135,7 +159,8 @@ impl JobTemplate {
 
     /// Returns whether the schedule still runs at `tick`.
     fn has_next(&self, tick: i64) -> bool {
-        let repeat = self.options.get("repeat");
+        let options = self.options.unpack();
+        let repeat = options.get("repeat");
         let end = repeat
             .and_then(|it| it.get("endDate"))
             .and_then(moment)
@@ -153,7 +178,8 @@ impl JobTemplate {
     /// Returns the fields that are stored for the schedule itself.
     #[must_use]
     pub(crate) fn fields(&self, version: BullMqVersion, job: &Job) -> Vec<(&'static str, String)> {
-        let repeat = self.options.get("repeat").and_then(Value::as_object);
+        let mut options = self.options.unpack();
+        let repeat = options.get("repeat").and_then(Value::as_object);
         let (BullMqVersion::V5, Some(repeat)) = (version, repeat) else {
             return Vec::new();
         };
@@ -171,7 +197,6 @@ impl JobTemplate {
                 .map_or(0, |every| job.tick.rem_euclid(every))
                 .to_string(),
         ));
-        let mut options = self.options.clone();
         options.retain(|option, _| !matches!(option.as_str(), "repeat" | "repeatJobKey"));
         if !options.is_empty() {
             fields.push(("opts", Value::Object(options).to_string()));
@@ -190,7 +215,7 @@ impl JobTemplate {
         }
         let id = format!("{}{tick}", self.ids);
         let delay = tick.saturating_sub(now).max(0);
-        let mut options = self.options.clone();
+        let mut options = self.options.unpack();
         let repeat = options.get_mut("repeat").and_then(Value::as_object_mut)?;
         let count = repeat
             .get("count")

@@ -10,6 +10,7 @@
 
 pub mod heartbeat;
 pub(super) mod pod_notes;
+mod saved;
 pub mod startup_flags;
 pub mod state;
 pub mod store;
@@ -278,7 +279,7 @@ async fn watch_results(
         // A full server still shows results. The next round saves them.
         if let Ok(Some(token)) = slot
             .insert(watch)
-            .save(connection, sight.keys, round.term.token())
+            .save(connection, round.term.token())
             .await
         {
             round.elector.raise_token_floor(token);

@@ -210,7 +210,7 @@ impl Job {
         template: &JobTemplate,
         id: String,
     ) -> Self {
-        let mut options = template.options.clone();
+        let mut options = template.options.unpack();
         options.retain(|option, _| !matches!(option.as_str(), "repeat" | "repeatJobKey"));
         let options = serde_json::Value::Object(options).to_string();
         Self {

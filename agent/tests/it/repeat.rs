@@ -10,7 +10,7 @@ use crate::election_harness::masters;
 use cabloy_agent::bullmq::schedule::{Job, ScheduleJob};
 use cabloy_agent::bullmq::version::BullMqVersion;
 use cabloy_agent::native_schedules::guard::state::{GuardState, QueueSnapshot};
-use cabloy_agent::native_schedules::guard::store::{Keys, PutBack, Store};
+use cabloy_agent::native_schedules::guard::store::{Keys, PutBack, PutBackLog, Store};
 use cabloy_agent::native_schedules::takeover::NativeSchedules;
 use cabloy_agent::redis::dial::Connection;
 use cabloy_agent::redis::role_connections::RoleConnections;
@@ -513,4 +513,82 @@ async fn a_native_schedule_that_is_taken_over_is_removed_and_no_other() {
         assert_eq!(left[0]["name"], json!(jobs("shop.nightly2")));
         assert_eq!(bench.delayed(), [other.as_str().unwrap()]);
     }
+}
+
+#[tokio::test]
+async fn the_state_of_many_tenants_is_saved_in_parts_and_loaded_whole() {
+    let Bench {
+        server,
+        mut connection,
+        mut store,
+        ..
+    } = Bench::new(VONA).await;
+    let template = json!({"ids": "repeat:a:", "name": "a", "data": "x".repeat(50_000), "options": {"repeat": {"every": 5}}});
+    let queue = json!({"templates": {"a": template}, "declared": {}});
+    let (mut state, log) = (GuardState::default(), PutBackLog::default());
+    state.queues = (0..40)
+        .map(|tenant| {
+            (
+                tenant.to_string(),
+                serde_json::from_value(queue.clone()).unwrap(),
+            )
+        })
+        .collect();
+    let writes = || {
+        let stats: String = server.run(&["INFO", "commandstats"]);
+        let calls = stats.split_once("cmdstat_hget:calls=").unwrap().1;
+        calls.split_once(',').unwrap().0.parse::<u32>().unwrap()
+    };
+    assert_eq!(store.save(&mut connection, &state, &log).await, Ok(None));
+    assert_eq!(writes(), 7);
+
+    let mut next = VONA.store(8);
+    assert!(next.load(&mut connection).await.unwrap().0 == state);
+    assert_eq!(next.save(&mut connection, &state, &log).await, Ok(None));
+    assert_eq!(writes(), 7);
+
+    let before = state.clone();
+    state.queues.remove("3");
+    assert_eq!(next.save(&mut connection, &state, &log).await, Ok(None));
+    assert_eq!(
+        VONA.store(7).save(&mut connection, &before, &log).await,
+        Ok(Some(8))
+    );
+    assert!(next.load(&mut connection).await.unwrap().0 == state);
+    let stored: String = server.run(&["HGET", "bull_shop:queue:cabloy-agent:guard", "queue 0"]);
+    assert!(serde_json::from_str::<Value>(&stored).unwrap() == queue);
+}
+
+#[tokio::test]
+async fn a_long_rollout_yields_only_the_first_and_the_last_job_of_each_schedule() {
+    let mut bench = Bench::new(CABLOY4).await;
+    let (events, repeat) = (bench.key("events"), bench.key("repeat"));
+    let () = bench
+        .server
+        .run(&["HSET", &bench.key("meta"), "opts.maxLenEvents", "10000"]);
+    for count in 1..=5 {
+        for name in [".shop.a", ".shop.b"] {
+            let (id, key) = (format!("repeat:{name}:{count}"), format!("{name}::::1"));
+            let options = json!({"repeat": {"every": 1, "count": count}}).to_string();
+            let job = bench.key(&id);
+            let () = bench.server.run(&[
+                "HSET", &job, "name", name, "data", "{}", "opts", &options, "rjk", &key,
+            ]);
+            let () = bench.server.run(&["ZADD", &repeat, "5", &key]);
+            let () = bench
+                .server
+                .run(&["XADD", &events, "*", "event", "added", "jobId", &id]);
+        }
+    }
+    let ids: Vec<_> = bench
+        .look()
+        .await
+        .added
+        .into_iter()
+        .map(|added| added.id)
+        .collect();
+    assert_eq!(
+        ids,
+        ["a:1", "b:1", "a:5", "b:5"].map(|job| format!("repeat:.shop.{job}"))
+    );
 }

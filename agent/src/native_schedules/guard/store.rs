@@ -10,6 +10,7 @@ use redis::AsyncCommands as _;
 use redis::{FromRedisValue, ParsingError, Pipeline, RedisResult, Script, Value};
 use serde::{Deserialize, Serialize};
 
+use super::saved::SavedHash;
 use super::state::{Added, GuardState, QueueSnapshot, QueueState, RevisionPhase, Snapshot};
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::schedule::{Job, JobTemplate, ScheduleJob, split_id};
@@ -28,6 +29,9 @@ const POD_RETENTION_MS: i64 = 3_600_000;
 
 /// Time after the last heartbeat for which an app can count as starting, in milliseconds.
 const STARTING_TIMEOUT_MS: i64 = 4_000;
+
+/// Size from which on the state is saved in several writes. The client makes several copies of a command.
+const BATCH_BYTES: usize = 256 << 10;
 
 /// Fields of the saved state. Each queue has a field with this prefix.
 const REVISIONS: &str = "revisions";
@@ -171,53 +175,19 @@ pub async fn record_started(
     connection.hset(keys.own("started"), workload, hash).await
 }
 
-/// Writes fields of a hash and deletes others. If a leader with a higher token has written, changes nothing and returns
-/// that token.
-///
-/// # Errors
-/// Returns an error if the Redis server does not answer, or answers with an error.
-pub async fn save(
-    connection: &mut Connection,
-    key: &str,
-    token: u64,
-    fields: &[(&String, &String)],
-    gone: &[&String],
-) -> RedisResult<Option<u64>> {
-    let script = Script::new(include_str!("save.lua"));
-    let mut call = script.prepare_invoke();
-    call.key(key).arg(token).arg(fields.len());
-    for (field, text) in fields {
-        call.arg(field).arg(text);
-    }
-    call.arg(gone);
-    let higher: u64 = call.invoke_async(connection).await?;
-    Ok((higher > 0).then_some(higher))
-}
-
-/// Works like [`save`], but writes only what differs from `saved`, and updates that.
-pub(super) async fn save_changes(
-    connection: &mut Connection,
-    key: &str,
-    token: u64,
-    saved: &mut BTreeMap<String, String>,
-    fields: BTreeMap<String, String>,
-) -> RedisResult<Option<u64>> {
-    let changed: Vec<_> = fields
-        .iter()
-        .filter(|(field, text)| saved.get(*field) != Some(*text))
-        .collect();
-    let gone: Vec<_> = saved
-        .keys()
-        .filter(|field| !fields.contains_key(*field))
-        .collect();
-    if changed.is_empty() && gone.is_empty() {
-        return Ok(None);
-    }
-    let higher = save(connection, key, token, &changed, &gone).await?;
-    if higher.is_none() {
-        *saved = fields;
-    }
-    Ok(higher)
+/// Drops the jobs that tell nothing new: those between the first and the last of a schedule. A new leader reads all
+/// jobs since the start of a rollout, which would not fit in its memory.
+fn first_and_last(mut added: Vec<Added>) -> Vec<Added> {
+    let mut seen = BTreeSet::new();
+    added.reverse();
+    added.retain(|Added { id, found, .. }| {
+        let ids = split_id(id).map(|(ids, _)| ids.to_owned());
+        let is_last = seen.insert((ids, found.as_ref().map(|job| job.key.clone())));
+        is_last || found.as_ref().is_some_and(|job| job.count == 1)
+    });
+    added.reverse();
+    added.shrink_to_fit();
+    added
 }
 
 /// Access to the queues of one app during one term.
@@ -228,8 +198,7 @@ pub struct Store {
     queues: QueueFinder,
     /// Position up to which the events of each queue have been read.
     read: BTreeMap<String, String>,
-    /// Saved fields, to write only changes.
-    saved: BTreeMap<String, String>,
+    saved: SavedHash,
 }
 
 impl Store {
@@ -241,11 +210,11 @@ impl Store {
             BullMqVersion::V5 => QueueFinder::with_schedules(&keys.prefix, &keys.queue),
         };
         Self {
+            saved: SavedHash::new(keys.own("guard")),
             keys,
             token,
             queues,
             read: BTreeMap::new(),
-            saved: BTreeMap::new(),
         }
     }
 
@@ -257,24 +226,20 @@ impl Store {
         &mut self,
         connection: &mut Connection,
     ) -> RedisResult<(GuardState, PutBackLog)> {
-        let fields: BTreeMap<String, String> = connection.hgetall(self.keys.own("guard")).await?;
+        let fields = self.saved.load(connection).await?;
         let parse = |name: &str| fields.get(name).map(String::as_str);
         let revisions: BTreeMap<String, RevisionPhase> =
             parse(REVISIONS).and_then(read).unwrap_or_default();
         let log = parse(JOURNAL).and_then(read).unwrap_or_default();
-        let queues = fields.iter().filter_map(|(field, text)| {
+        let queues = fields.into_iter().filter_map(|(field, text)| {
             let name = field.strip_prefix(QUEUE_FIELD)?;
-            Some((name.to_owned(), read::<QueueState>(text)?))
+            Some((name.to_owned(), read::<QueueState>(&text)?))
         });
         let state = GuardState {
             revisions,
             queues: queues.collect(),
         };
         self.queues.extend(state.queues.keys().cloned());
-        self.saved = fields
-            .into_iter()
-            .filter(|(field, _)| field != "token")
-            .collect();
         Ok((state, log))
     }
 
@@ -288,24 +253,18 @@ impl Store {
         state: &GuardState,
         log: &PutBackLog,
     ) -> RedisResult<Option<u64>> {
-        let mut fields = BTreeMap::from([
-            (REVISIONS.to_owned(), write(&state.revisions)),
+        let queues = state
+            .queues
+            .iter()
+            .map(|(name, queue)| (format!("{QUEUE_FIELD}{name}"), write(queue)));
+        // The phases come last. If the agent dies before, the next leader reads the events of the rollout again.
+        let mut fields = queues.chain([
             (JOURNAL.to_owned(), write(log)),
+            (REVISIONS.to_owned(), write(&state.revisions)),
         ]);
-        fields.extend(
-            state
-                .queues
-                .iter()
-                .map(|(name, queue)| (format!("{QUEUE_FIELD}{name}"), write(queue))),
-        );
-        save_changes(
-            connection,
-            &self.keys.own("guard"),
-            self.token,
-            &mut self.saved,
-            fields,
-        )
-        .await
+        self.saved
+            .save(connection, self.token, &mut fields, BATCH_BYTES)
+            .await
     }
 
     /// Observes all pods and queues. Reads the jobs that were added since `since`, if it is set.
@@ -438,7 +397,7 @@ impl Store {
         {
             added.found = found;
         }
-        Ok(added)
+        Ok(first_and_last(added))
     }
 
     /// Returns the next jobs of schedules that still wait for their tick.

@@ -12,15 +12,16 @@ use cabloy_crds::agent_status::{Problem, ScheduleStatus};
 use cabloy_crds::native_requests::{ALL_NATIVE, NativeRequests, suspends};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::task_id::{is_native, native_name};
-use redis::{AsyncCommands as _, RedisResult, Script};
+use redis::{RedisResult, Script};
 use serde_json::json;
 
 use self::jobs::{Cursor, Finish, Jobs, manual_id};
 use self::outlook::{TenantQueue, time};
 use self::record::{Outlook, Record};
 use super::pod_notes::PodNotes;
+use super::saved::SavedHash;
 use super::state::{GuardState, Revisions, Snapshot};
-use super::store::{self, Keys};
+use super::store::Keys;
 use crate::app::processes::ProcessReport;
 use crate::bullmq::version::{BullMqVersion, tenant_of};
 use crate::history::HistoryLog;
@@ -80,19 +81,17 @@ impl Sight<'_> {
 pub(super) struct Watch {
     records: BTreeMap<String, Record>,
     cursors: BTreeMap<String, Cursor>,
-    /// Fields as Redis has them.
-    saved: BTreeMap<String, String>,
+    saved: SavedHash,
 }
 
 impl Watch {
     /// Loads what earlier leaders have saved. Unreadable parts start anew.
     pub(super) async fn load(connection: &mut Connection, keys: &Keys) -> RedisResult<Self> {
         let mut watch = Self {
-            saved: connection.hgetall(keys.own("results")).await?,
+            saved: SavedHash::new(keys.own("results")),
             ..Self::default()
         };
-        watch.saved.remove("token");
-        for (field, text) in &watch.saved {
+        for (field, text) in &watch.saved.load(connection).await? {
             if is_native(field) {
                 watch
                     .records
@@ -110,7 +109,6 @@ impl Watch {
     pub(super) async fn save(
         &mut self,
         connection: &mut Connection,
-        keys: &Keys,
         token: u64,
     ) -> RedisResult<Option<u64>> {
         let records = self
@@ -121,16 +119,11 @@ impl Watch {
             .cursors
             .iter()
             .filter(|(_, cursor)| cursor.after.is_some());
-        let fields = records
+        let mut fields = records
             .chain(cursors.map(|(queue, cursor)| (queue.clone(), json!(cursor).to_string())));
-        store::save_changes(
-            connection,
-            &keys.own("results"),
-            token,
-            &mut self.saved,
-            fields.collect(),
-        )
-        .await
+        self.saved
+            .save(connection, token, &mut fields, usize::MAX)
+            .await
     }
 
     /// Returns the schedules and the problems of the app's own work. After an error, the watch must be loaded again.

@@ -33,7 +33,7 @@ fn found(key: &str, count: u64, vona: bool) -> ScheduleJob {
         },
         name: name_of(key).into(),
         data: "{}".into(),
-        options,
+        options: options.into(),
     };
     ScheduleJob {
         key: key.into(),

@@ -1,0 +1,95 @@
+//! Keeps a hash in Redis up to date, and writes only its changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, RandomState};
+
+use redis::{AsyncCommands as _, RedisResult, Script};
+
+use crate::redis::dial::Connection;
+
+/// Hash in Redis. Only digests of its values stay in memory.
+#[derive(Debug, Default)]
+pub(super) struct SavedHash {
+    key: String,
+    hasher: RandomState,
+    digests: BTreeMap<String, u64>,
+}
+
+impl SavedHash {
+    pub(super) fn new(key: String) -> Self {
+        Self {
+            key,
+            ..Self::default()
+        }
+    }
+
+    pub(super) async fn load(
+        &mut self,
+        connection: &mut Connection,
+    ) -> RedisResult<BTreeMap<String, String>> {
+        let mut fields: BTreeMap<String, String> = connection.hgetall(&self.key).await?;
+        fields.remove("token");
+        self.digests = fields
+            .iter()
+            .map(|(field, text)| (field.clone(), self.hasher.hash_one(text)))
+            .collect();
+        Ok(fields)
+    }
+
+    /// Makes `fields` the content, in their order. A further write begins after `batch_bytes` of changes. Stops at the
+    /// token of another leader that is higher, and returns it.
+    pub(super) async fn save(
+        &mut self,
+        connection: &mut Connection,
+        token: u64,
+        fields: &mut (dyn Iterator<Item = (String, String)> + Send),
+        batch_bytes: usize,
+    ) -> RedisResult<Option<u64>> {
+        let mut gone: BTreeSet<_> = self.digests.keys().cloned().collect();
+        let (mut changed, mut bytes) = (Vec::new(), 0);
+        for (field, text) in fields {
+            gone.remove(&field);
+            if self.digests.get(&field) == Some(&self.hasher.hash_one(&text)) {
+                continue;
+            }
+            if bytes > batch_bytes {
+                if let Some(higher) = self
+                    .write(connection, token, changed, BTreeSet::new())
+                    .await?
+                {
+                    return Ok(Some(higher));
+                }
+                (changed, bytes) = (Vec::new(), 0);
+            }
+            bytes += text.len();
+            changed.push((field, text));
+        }
+        if changed.is_empty() && gone.is_empty() {
+            return Ok(None);
+        }
+        self.write(connection, token, changed, gone).await
+    }
+
+    async fn write(
+        &mut self,
+        connection: &mut Connection,
+        token: u64,
+        changed: Vec<(String, String)>,
+        gone: BTreeSet<String>,
+    ) -> RedisResult<Option<u64>> {
+        let script = Script::new(include_str!("save.lua"));
+        let mut call = script.key(&self.key);
+        call.arg(token).arg(changed.len()).arg(&changed).arg(&gone);
+        let higher: u64 = call.invoke_async(connection).await?;
+        let higher = (higher > 0).then_some(higher);
+        if higher.is_none() {
+            self.digests.retain(|field, _| !gone.contains(field));
+            self.digests.extend(
+                changed
+                    .into_iter()
+                    .map(|(field, text)| (field, self.hasher.hash_one(text))),
+            );
+        }
+        Ok(higher)
+    }
+}
