@@ -1,5 +1,6 @@
 //! Each promise about the app's own schedules, startups and queues, on `CabloyJS` 4 and on Vona.
 
+use std::cell::Cell;
 use std::fs;
 use std::time::Duration;
 
@@ -79,7 +80,7 @@ async fn the_work_of_a_vona_app_is_seen_healed_and_controlled() {
     project.env = broken(&stage).into();
     let boot = json!({"app": "shop", "framework": "vona", "roles": []});
     let pod = project
-        .spawn("web", 1, &database, redis.addr(), Some(&boot))
+        .spawn("web", 2, &database, redis.addr(), Some(&boot))
         .unwrap();
     let world = World::new(
         stage,
@@ -90,6 +91,40 @@ async fn the_work_of_a_vona_app_is_seen_healed_and_controlled() {
     world
         .keeps_each_promise("fx-probe:tenant", "a-schedule.schedule")
         .await;
+}
+
+/// `BullMQ` 2 starts its whole wait again on each new connection, so here it would never see that a tick is due.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_of_cabloy4_that_keeps_losing_its_connection_is_woken() {
+    let (redis, project) = (Redis::start(), cabloy::Project::new());
+    let database = cabloy::database().await;
+    let schedules = json!({"tick": {"disable": true}, "report": {"disable": false, "repeat": {"cron": "*/5 * * * * *"}}});
+    let pod = project.pod("web", &database, redis.addr());
+    let pod = pod.config(&json!({"modules": {"fx-probe": {"schedules": schedules}}}));
+    let pod = pod
+        .preload(&json!({"guardsStartups": true}))
+        .spawn()
+        .unwrap();
+    let app = ["cabloy4", cabloy::APP, "||a-base||schedule"];
+    let world = World::new(Stage::new(1), redis, pod, app);
+    world.report(Health::Ok, |_| true).await;
+
+    let before = world.runs("job").len();
+    let drops = Cell::new(0);
+    world
+        .until("two more runs", |_| {
+            let clients: String = world.redis.run(&["CLIENT", "LIST"]);
+            for waiter in clients
+                .lines()
+                .filter(|client| client.contains("cmd=brpoplpush") && client.contains(" flags=b "))
+            {
+                let id = waiter.split([' ', '=']).nth(1).unwrap();
+                drops.set(drops.get() + world.redis.run::<u32>(&["CLIENT", "KILL", "ID", id]));
+            }
+            world.runs("job").len() >= before + 2
+        })
+        .await;
+    assert!(drops.get() >= 2);
 }
 
 impl World {
