@@ -1,6 +1,7 @@
 //! Measures what it costs to guard and watch the native schedules of many tenants.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::AgentStatus;
@@ -30,18 +31,12 @@ const MEMORY: &str = "peak memory of the leader: MB";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
-    let mut section = Section::new("50 native schedules for each of 200 tenants").with_method("BullMQ runs each once a minute, with the names and data of Vona. Each figure covers one minute.");
-    let (server, dir) = (Redis::start(), TempDir::with_prefix("cabloy-bench-")?);
-    let (port, app_port, config) = (free_port()?, free_port()?, dir.path().join("config"));
-    let mut command = node("tenants.js")?;
-    command.args(
-        [app_port, server.addr().port(), TENANTS, SCHEDULES].map(|number| number.to_string()),
-    );
-    let _app = Process::spawn("app", command, &dir.path().join("app.log"))?;
-    try_until("the app", 2 * PERIOD, async || {
-        get(SocketAddr::from((Ipv4Addr::LOCALHOST, app_port)), "/").await
-    })
-    .await?;
+    let mut section = Section::new("50 native schedules for each of 200 tenants").with_method("BullMQ runs each once a minute, with the names and data of Vona. Two such apps run during the same minute, each with its own Redis, and one has an agent.");
+    let dir = TempDir::with_prefix("cabloy-bench-")?;
+    let (port, config) = (free_port()?, dir.path().join("config"));
+    let (server, twin) = (Redis::start(), Redis::start());
+    let (_app, app_port) = start_app(&server, &dir.path().join("app.log")).await?;
+    let _twin_app = start_app(&twin, &dir.path().join("twin.log")).await?;
     for role in ["default", "redlock"] {
         write(
             &config.join(role_file(role)),
@@ -60,7 +55,6 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     });
     write(&config.join(AGENT_FILE), &file)?;
     for _ in 0..settings.rounds {
-        let alone = share(&server, PERIOD).await?;
         let mut command = child_command(settings.programs.join("cabloy-agent"));
         command
             .args([
@@ -75,7 +69,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
             status.guard.as_ref().is_some_and(|guard| !guard.rolling)
         })
         .await?;
-        let watched = share(&server, PERIOD).await?;
+        let (watched, alone) = tokio::try_join!(share(&server, PERIOD), share(&twin, PERIOD))?;
         let has_one_row_each = |status: &AgentStatus| {
             status
                 .all_schedules()
@@ -101,4 +95,17 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         "the guard keeps a job of each schedule".to_owned(),
     );
     Ok(section)
+}
+
+/// Returns the app and its port once it has added all schedules.
+async fn start_app(server: &Redis, log: &Path) -> anyhow::Result<(Process, u16)> {
+    let port = free_port()?;
+    let mut command = node("tenants.js")?;
+    command.args([port, server.addr().port(), TENANTS, SCHEDULES].map(|number| number.to_string()));
+    let app = Process::spawn("app", command, log)?;
+    try_until("the app", 2 * PERIOD, async || {
+        get(SocketAddr::from((Ipv4Addr::LOCALHOST, port)), "/").await
+    })
+    .await?;
+    Ok((app, port))
 }
