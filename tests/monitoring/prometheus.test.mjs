@@ -2,9 +2,10 @@
 // The tests are the steps of one story.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { monitoring, render } from './chart.mjs';
-import { killAll, until } from './programs.mjs';
+import { killAll, run, temporary, until, write } from './programs.mjs';
 import { schedule, SCRAPE_INTERVAL_S, startAgent, startApp, startPrometheus, startRedis } from './stage.mjs';
 
 const SCHEDULES = 300;
@@ -201,6 +202,18 @@ test('the alert of a schedule ends when a run succeeds', async () => {
   delete statuses['/report'];
   await untilFiring(ROBOT);
   await until(async () => assert.equal(await stat('Need attention'), 0));
+});
+
+test('native schedules that cannot be guarded alert until the problem ends', async () => {
+  const path = 'blog-0/config/agent.json';
+  const file = JSON.parse(readFileSync(temporary(path), 'utf8'));
+  run('redis-cli', '-h', '127.0.0.1', '-p', `${blogRedis.port}`, 'SET', 'bull:cabloy-agent:guard', 'no hash');
+  write('blog-0/config/redis/queue/client.json', { host: '127.0.0.1', port: blogRedis.port, db: 0 });
+  const startups = { role: 'queue', keys: 'none:*:startupDebounce:*' };
+  write(path, { ...file, guard: { role: 'queue', prefix: 'bull', queue: '||a-base||schedule', startups } });
+  await untilFiring(ROBOT, 'CabloyWorkAtRisk: test/blog has the problem NotGuarded');
+  write(path, file);
+  await untilFiring(ROBOT);
 });
 
 test('one app loses all pods and another its Redis, and each gets one more alert', async () => {
