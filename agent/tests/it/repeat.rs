@@ -535,8 +535,8 @@ async fn the_state_of_many_tenants_is_saved_in_parts_and_loaded_whole() {
         })
         .collect();
     let writes = || {
-        let stats: String = server.run(&["INFO", "commandstats"]);
-        let calls = stats.split_once("cmdstat_hget:calls=").unwrap().1;
+        let report: String = server.run(&["INFO", "commandstats"]);
+        let calls = report.split_once("cmdstat_hget:calls=").unwrap().1;
         calls.split_once(',').unwrap().0.parse::<u32>().unwrap()
     };
     assert_eq!(store.save(&mut connection, &state, &log).await, Ok(None));
@@ -555,8 +555,8 @@ async fn the_state_of_many_tenants_is_saved_in_parts_and_loaded_whole() {
         Ok(Some(8))
     );
     assert!(next.load(&mut connection).await.unwrap().0 == state);
-    let stored: String = server.run(&["HGET", "bull_shop:queue:cabloy-agent:guard", "queue 0"]);
-    assert!(serde_json::from_str::<Value>(&stored).unwrap() == queue);
+    let text: String = server.run(&["HGET", "bull_shop:queue:cabloy-agent:guard", "queue 0"]);
+    assert!(serde_json::from_str::<Value>(&text).unwrap() == queue);
 }
 
 #[tokio::test]
