@@ -4,7 +4,7 @@
 //!
 //! * `call` has calls and outcomes for all targets. `headers` and `transport` send them, and `response` reads answers.
 //! * `user_headers` reads the headers that the user has configured.
-//! * [`health`] checks the app, and [`processes`] hears of its startups.
+//! * [`health`] checks the app, and [`processes`] receives the results of its startups.
 //! * [`signing`] signs calls, which use the connections of [`connection_pool`].
 //! * [`warm_up`] sends the first requests to the worker processes of `CabloyJS` 4.
 

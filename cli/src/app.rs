@@ -304,7 +304,7 @@ pub fn app(
     app
 }
 
-/// Returns whether the app may have native schedules of which the status lists none.
+/// Returns whether the app may have native schedules, although the status lists none.
 pub fn hides_native(cluster: &CabloyCluster) -> bool {
     let is_listed = |status: &CabloyClusterStatus| {
         !status.native_names(None).is_empty()

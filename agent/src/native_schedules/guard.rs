@@ -45,7 +45,7 @@ use store::{Keys, PutBack, PutBackLog, Store};
 /// Interval between polls during a rollout.
 const ROLLOUT_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Minimum interval between other polls, for each schedule of each tenant. So many tenants do not load Redis.
+/// Minimum interval between other polls, for each schedule of each tenant. It limits the load on Redis.
 const REST_PER_SCHEDULE: Duration = Duration::from_millis(1);
 
 /// Maximum interval between polls. An older report would look like an overdue tick.

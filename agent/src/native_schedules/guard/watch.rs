@@ -85,7 +85,7 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    /// Loads what earlier leaders have saved. Unreadable parts start anew.
+    /// Loads what earlier leaders have saved. Unreadable parts are ignored.
     pub(super) async fn load(connection: &mut Connection, keys: &Keys) -> RedisResult<Self> {
         let mut watch = Self {
             saved: SavedHash::new(keys.own("results")),
