@@ -42,7 +42,7 @@ e2e-operations: build
 
 # All parts below. `make nightly-helm` runs one. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-rollouts vona scale-out files upgrades alpha-2 oldest-kubernetes ipv6 \
-	election engine any-pod chaos moves operations operations-cabloy4 operations-vona
+	election engine any-pod nights chaos moves operations operations-cabloy4 operations-vona
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-rust test-node e2e-simulator e2e-tests e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly:
@@ -71,6 +71,8 @@ nightly-engine:
 	$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$(NIGHT)000000 ENGINE=1
 nightly-any-pod:
 	$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$(NIGHT)000000 ANY_POD=1
+nightly-nights:
+	$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$(NIGHT)000000 NIGHTS=1
 nightly-chaos:
 	$(MAKE) --no-print-directory chaos MINUTES=5 SEED=$(NIGHT)
 nightly-moves:
@@ -97,12 +99,14 @@ tests/%/node_modules/.package-lock.json: tests/%/package-lock.json
 	npm ci --prefix tests/$* --ignore-scripts --no-audit --no-fund
 
 # The election in simulated worlds; one world with all that happens: cargo run -p cabloy-sim -- --seed N.
-# ENGINE=1: with the schedule engine on top of it. ANY_POD=1: also with runs on any pod. FROM is the first seed.
+# ENGINE=1: with the schedule engine on top of it. ANY_POD=1: also with runs on any pod. NIGHTS=1: with rare and long
+# jobs. FROM is the first seed.
 SEEDS ?= 1000000
 FROM ?= 0
 sim:
 	@cargo build --workspace --locked --bin cabloy-sim
-	@target/debug/cabloy-sim --seeds $(SEEDS) --from $(FROM) $(if $(ENGINE)$(ANY_POD),--engine) $(if $(ANY_POD),--spread)
+	@target/debug/cabloy-sim --seeds $(SEEDS) --from $(FROM) \
+		$(if $(ENGINE)$(ANY_POD)$(NIGHTS),--engine) $(if $(ANY_POD),--spread) $(if $(NIGHTS),--nights)
 
 # Our own parsers under libFuzzer, each for five minutes. TARGETS='cron ledger' selects some of tests/fuzz/seeds.
 fuzz:

@@ -1257,6 +1257,14 @@ spec:
                       x-kubernetes-validations:
                       - message: must be lower-case letters, digits and '-', such as nightly-report
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                    onInterrupt:
+                      description: |-
+                        What happens to a run whose pod or app has provably ended. `Fail`: only `retry` and `onTimeout` repeat it. `Retry`:
+                        it is repeated up to three times, without using up `retry`. Default `Fail`.
+                      enum:
+                      - Fail
+                      - Retry
+                      type: string
                     onTimeout:
                       description: |-
                         What happens to a run that passes its deadline without a result. `Fail`: it ends as Unknown and is not retried.

@@ -70,6 +70,7 @@ spec:
       jitter: 5s
       timeout: 5m
       onTimeout: Fail
+      onInterrupt: Retry
       retry: {limit: 3, initialDelay: 1s, factor: 2, maxDelay: 1m}
       suspend: false
       pauseOnFailure: false

@@ -24,6 +24,7 @@ use crate::former::{self, ControlPort};
 use crate::history::{HistoryLog, keep_history};
 use crate::keyspaces::Marker;
 use crate::leader::engine::Engine;
+use crate::ledger_copy::offer_copy;
 use crate::lifecycle::drain::DrainSocket;
 use crate::lifecycle::drain_file::DrainFile;
 use crate::lifecycle::gate;
@@ -39,6 +40,7 @@ use crate::recovery;
 use crate::redis::role_connections::RoleConnections;
 use crate::runner::serve_leader;
 use crate::server::{self, ListenError};
+use crate::signs_of_life::exchange_signs;
 use crate::state::{AgentState, Identity};
 use crate::telemetry::otlp;
 use crate::{app::health, lifecycle::keep_warm};
@@ -186,7 +188,7 @@ impl Agent {
         if let Some(port) = control_port {
             tasks.spawn("control", former::serve(port, drain.clone(), end.clone()));
         }
-        let memory = options.memory_master;
+        let memory = options.memory_master.clone();
         let runner = serve_leader(shared.clone(), memory.clone(), calls.clone(), end.clone());
         tasks.spawn("runner", runner);
         tasks.spawn(
@@ -206,7 +208,7 @@ impl Agent {
             intervals: options.duty_intervals,
             end: &end,
         };
-        work.spawn(options.notify_dir, options.state_dir);
+        work.spawn(options.notify_dir, options.state_dir, options.memory_master);
         if may_have_calls {
             let recovered = recovery::recover_calls(shared.clone(), calls.clone(), end.clone());
             let end = end.clone();
@@ -251,7 +253,12 @@ struct SideWork<'a> {
 }
 
 impl SideWork<'_> {
-    fn spawn(mut self, notify_dir: Option<PathBuf>, state_dir: Option<PathBuf>) {
+    fn spawn(
+        mut self,
+        notify_dir: Option<PathBuf>,
+        state_dir: Option<PathBuf>,
+        memory: Option<MemoryMaster>,
+    ) {
         let (shared, end) = (self.shared, self.end);
         let (roles, metrics, environment) =
             (&shared.roles, &shared.metrics, &shared.identity.environment);
@@ -281,6 +288,7 @@ impl SideWork<'_> {
                 sent: metrics.notifications.clone(),
                 status: Box::new(move || own.is_running_schedules().then(|| own.status())),
                 deliveries: BTreeMap::new(),
+                signs: shared.signs.clone(),
             });
         }
 
@@ -300,6 +308,14 @@ impl SideWork<'_> {
             let orders = end.clone().run_until_cancelled_owned(orders);
             tasks.spawn("processes", async { _ = orders.await });
         }
+        let signs = end
+            .clone()
+            .run_until_cancelled_owned(Box::pin(exchange_signs(shared.clone(), memory)));
+        tasks.spawn("signs of life", async { _ = signs.await });
+        let offers = end
+            .clone()
+            .run_until_cancelled_owned(offer_copy(shared.clone()));
+        tasks.spawn("ledger copy", async { _ = offers.await });
         tasks.spawn("traces", export_spans(shared.clone(), end.clone()));
         tasks.spawn("heartbeat", send_heartbeats(shared.clone(), end.clone()));
         tasks.spawn("moves", moves::carry_out_moves(shared.clone(), end.clone()));

@@ -14,6 +14,7 @@ mod call;
 pub mod connection_pool;
 mod headers;
 pub mod health;
+mod parts;
 pub mod processes;
 mod response;
 pub mod signing;
@@ -41,7 +42,8 @@ use tokio::sync::watch;
 
 pub use self::body::Body;
 pub(crate) use self::call::{
-    CONNECTION_BROKE, MISSING_SECRET, NOT_IN_THIS_VERSION, not_started, outcome_now,
+    CONNECTION_BROKE, MISSING_SECRET, NO_CONNECTION, NOT_IN_THIS_VERSION, UNAVAILABLE, not_started,
+    outcome_now,
 };
 pub use self::call::{Call, CallResult};
 use self::headers::{add_call_headers, add_headers};
@@ -55,6 +57,9 @@ use cabloy_engine::runs::{Outcome, OutcomeKind};
 
 /// Timeout of a health check.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Maximum time in which a process that ends closes all its sockets.
+const EXIT_DELAY: Duration = Duration::from_millis(50);
 
 /// Client for the app beside the agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,6 +90,10 @@ pub enum Unhealthy {
     /// The app did not respond in time.
     #[error("the health check is not answered within {} s", HEALTH_TIMEOUT.as_secs())]
     Timeout,
+}
+
+fn is_refused(error: &CallError) -> bool {
+    matches!(error, CallError::Connect { source, .. } if source.kind() == std::io::ErrorKind::ConnectionRefused)
 }
 
 fn port_hint(error: &CallError) -> &'static str {
@@ -175,6 +184,14 @@ impl AppClient {
             .unwrap_or(Err(Unhealthy::Timeout))
     }
 
+    /// Returns whether the port of the app is closed. A process closes its connections a moment before or after that.
+    pub(crate) async fn has_ended(&self) -> bool {
+        tokio::time::sleep(EXIT_DELAY).await;
+        let connected =
+            tokio::time::timeout(HEALTH_TIMEOUT, self.connect(Ipv4Addr::LOCALHOST)).await;
+        matches!(connected, Ok(Err(error)) if is_refused(&error))
+    }
+
     /// Sends an echo request to an app of `CabloyJS` 4. `host` selects the tenant. `from` is the local address of the
     /// connection.
     ///
@@ -222,7 +239,7 @@ impl AppClient {
         signing: &watch::Receiver<SigningKeys>,
         connections: &Arc<ConnectionPool>,
     ) -> Option<CallResult> {
-        let mut poll: Option<String> = None;
+        let (mut poll, mut app_restarted) = (None::<String>, false);
         let (mut reached, mut poll_kind, mut own) = (false, RequestKind::Poll, HeaderMap::new());
         loop {
             let answer = async {
@@ -241,6 +258,7 @@ impl AppClient {
                 Ok(response)
             };
             let answer = answer.await;
+            app_restarted |= answer.as_ref().is_err_and(is_refused);
             let output = answer.as_ref().ok().filter(|_| call.keeps_output);
             let output = output.filter(|response: &&Response| {
                 poll_kind != RequestKind::TrialPoll || !response.status.is_client_error()
@@ -286,15 +304,24 @@ impl AppClient {
                 ResponseAction::Finished(outcome) => {
                     // The message may quote the address of a poll, which the agent needs with its secrets.
                     let message = user_headers::without_secrets(&outcome.message, &own);
-                    return Some(CallResult::by(Outcome {
+                    let outcome = Outcome {
                         message,
                         output,
                         ..outcome
-                    }));
+                    };
+                    return Some(CallResult {
+                        outcome,
+                        stale: None,
+                        app_restarted,
+                    });
                 }
                 ResponseAction::StaleToken { highest, outcome } => {
                     let stale = highest.filter(|it| call.token.is_some_and(|token| *it > token));
-                    return Some(CallResult { outcome, stale });
+                    return Some(CallResult {
+                        outcome,
+                        stale,
+                        app_restarted,
+                    });
                 }
                 ResponseAction::InProgress(after) => tokio::time::sleep(after).await,
                 ResponseAction::Accepted { location, after } => {
@@ -444,13 +471,13 @@ impl AppClient {
 /// Returns the outcome of a call that never reached the app. The app is starting or stopping, so the run is retried and
 /// the tick is not lost.
 fn unreachable(error: &CallError) -> Outcome {
-    not_started("NoConnection", &error.to_string())
+    not_started(NO_CONNECTION, &error.to_string())
 }
 
 /// Returns the outcome of a call without a response.
 fn failed(error: &CallError) -> Outcome {
     let (kind, reason) = match error {
-        CallError::Connect { .. } | CallError::Unread(_) => (OutcomeKind::Failed, "NoConnection"),
+        CallError::Connect { .. } | CallError::Unread(_) => (OutcomeKind::Failed, NO_CONNECTION),
         CallError::Broken(_) => (OutcomeKind::Failed, CONNECTION_BROKE),
         CallError::Header(_) => (OutcomeKind::Failed, MISSING_SECRET),
         CallError::Request(_) => (OutcomeKind::Rejected, "BadRequest"),
@@ -497,6 +524,7 @@ mod tests {
             deadline: "2026-11-23T03:05:00Z".parse().unwrap(),
             is_query: false,
             keeps_output: false,
+            is_rare: false,
             context: Context {
                 trace: 0x0123_4567_89ab_cdef_0123_4567_89ab_cdef,
                 span: 0xab,
@@ -529,6 +557,7 @@ mod tests {
             &Call {
                 is_query: true,
                 keeps_output: false,
+                is_rare: false,
                 ..call
             },
             &target,
@@ -573,6 +602,7 @@ mod tests {
             ),
             is_query: false,
             keeps_output: false,
+            is_rare: false,
             context: Context {
                 trace: 1,
                 span: 1,

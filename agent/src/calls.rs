@@ -1,6 +1,7 @@
 //! Makes the calls of an engine or a runner, and records their results. Calls outlive the term.
 
 use crate::app::MISSING_SECRET;
+use crate::app::{AppClient, NO_CONNECTION, UNAVAILABLE};
 use crate::app::{CONNECTION_BROKE, Call, CallResult, NOT_IN_THIS_VERSION};
 use crate::clock::{Clock as _, Instant, SystemClock};
 use crate::config::files::LoadedConfig;
@@ -10,10 +11,12 @@ use crate::state::AgentState;
 use crate::targets::dispatch;
 use cabloy_crds::agent_config::Cancel;
 use cabloy_crds::agent_status::Verdict;
+use cabloy_crds::{agent_config::Schedule, enums::OnInterrupt};
 use cabloy_engine::core::{CallRequest, Event, Kind, Success};
 use cabloy_engine::history;
 use cabloy_engine::result_write::{ResultWrite, WriteDecision};
 use cabloy_engine::runs::{Attempt, NextStep, Outcome, OutcomeKind, Run, elapsed, saturating_add};
+use cabloy_engine::runs::{INTERRUPTED, UNCLEAR_ANSWER};
 use cabloy_engine::startup::Task;
 use jiff::Timestamp;
 use std::sync::Arc;
@@ -140,7 +143,7 @@ impl CallRunner {
         let this = self.clone();
         let shared = Arc::clone(&self.shared);
         shared.metrics.calls.inc();
-        let cancel = shared.register_call(&start.attempt.nonce);
+        let cancel = shared.register_call(&start, token);
         let (id, attempt) = (start.id.clone(), start.attempt.clone());
         let is_startup = start.kind == Kind::Startup;
         let claimed = start.claimed;
@@ -158,7 +161,7 @@ impl CallRunner {
             let transports = shared.transports(&loaded);
             let called = tokio::select! {
                 biased;
-                () = cancel.cancelled() => Some(CallResult { outcome: Outcome::cancelled(this.now()), stale: None }),
+                () = cancel.cancelled() => Some(CallResult::by(Outcome::cancelled(this.now()))),
                 request = cancel_request(&shared, &call, claimed) => {
                     Some(CallResult::by(Outcome { message: request.message(), ..Outcome::cancelled(this.now()) }))
                 }
@@ -182,6 +185,9 @@ impl CallRunner {
             let mut outcome = Outcome { at: this.now(), ..called.outcome };
             if outcome.reason == CONNECTION_BROKE && call.target.role().is_none() && *shared.draining.borrow() {
                 outcome.message = cut_by_shutdown(&shared.identity.pod, elapsed(started, outcome.at));
+            }
+            if outcome.kind != OutcomeKind::Done && Box::pin(is_interrupted(&shared, &loaded, &call, &outcome, called.app_restarted)).await {
+                (outcome.kind, outcome.reason) = (OutcomeKind::Failed, INTERRUPTED.to_owned());
             }
             // Only the pods of a newer revision may have the route, or mount the Secret of a header.
             let is_lacking = [NOT_IN_THIS_VERSION, MISSING_SECRET].contains(&outcome.reason.as_str());
@@ -233,6 +239,9 @@ impl CallRunner {
     async fn record_outcome(&self, id: &str, attempt: &Attempt, outcome: &Outcome) -> bool {
         let write = ResultWrite::for_call(id.to_owned(), attempt, outcome);
         let recorded = Box::pin(self.record(&write)).await;
+        if recorded {
+            self.shared.ledger_copy.lock().recorded(id, &write.result);
+        }
         self.shared
             .traces
             .record_result(id, attempt, outcome.at..self.now(), recorded);
@@ -293,6 +302,38 @@ impl CallRunner {
     }
 }
 
+/// Returns whether the app of a failed call has provably ended, and the schedule repeats such a run.
+async fn is_interrupted(
+    shared: &AgentState,
+    loaded: &LoadedConfig,
+    call: &Call,
+    outcome: &Outcome,
+    app_restarted: bool,
+) -> bool {
+    let is_own = |schedule: &&Schedule| call.kind != STARTUP && schedule.name == call.name;
+    let policy = loaded
+        .file
+        .schedules
+        .iter()
+        .find(is_own)
+        .map(|schedule| schedule.on_interrupt);
+    if policy != Some(OnInterrupt::Retry)
+        || call.target.role().is_some()
+        || outcome.kind == OutcomeKind::NotStarted
+    {
+        return false;
+    }
+    let is_draining = *shared.draining.borrow();
+    match outcome.reason.as_str() {
+        UNCLEAR_ANSWER => app_restarted,
+        UNAVAILABLE => is_draining,
+        CONNECTION_BROKE | NO_CONNECTION => {
+            is_draining || AppClient::new(&loaded.file.app).has_ended().await
+        }
+        _ => false,
+    }
+}
+
 /// Explains a call that broke while its pod was shutting down.
 fn cut_by_shutdown(pod: &str, took: Duration) -> String {
     format!(
@@ -335,6 +376,7 @@ pub(crate) fn call(
         time,
         attempt,
         is_query: asks,
+        is_rare,
         target,
         ..
     } = start;
@@ -353,6 +395,7 @@ pub(crate) fn call(
         attempt: attempt.number,
         deadline: attempt.deadline,
         is_query: asks,
+        is_rare,
         keeps_output: loaded.file.history.output,
         target,
     }

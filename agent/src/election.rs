@@ -160,6 +160,11 @@ impl Elector {
         self.send(ElectorRequest::StepDown);
     }
 
+    /// Offers records to masters that rest after a loss of data. Otherwise it polls whether there is such a loss.
+    pub fn offer(&self, records: Arc<[Arc<ledger::Record>]>) {
+        self.send(ElectorRequest::Offer(records));
+    }
+
     /// Ends the candidacy and releases the lease. Returns when each reachable master has answered, or after the
     /// timeout. [`Elector::set_candidacy`] makes the agent a candidate again.
     pub async fn resign(&self) {
@@ -390,6 +395,7 @@ impl Driver {
                     self.request(Event::SetCandidacy(candidacy));
                 }
             }
+            ElectorRequest::Offer(records) => self.request(Event::Offer(records)),
             ElectorRequest::StepDown => self.request(Event::StepDown),
             ElectorRequest::Resign(done) => {
                 self.candidacy = Candidacy::Withdrawn;

@@ -1,20 +1,19 @@
 //! Tells people of failures. The leader does this, because the operator cannot read Secrets and may be away.
 //!
-//! * `subjects` finds what is wrong now, and `deduplication` compares that with what a receiver has heard. Both do no I/O.
+//! * [`news`] decides what a receiver must hear of.
 //! * `text` writes the message, `formats` speaks to each service, and `post` sends the request.
 //! * `delivery` decides when a receiver is due, and keeps its state in the ledger.
 //!
 //! A message is sent before its state is saved. So it arrives at least once, and no run waits for it.
 
-mod deduplication;
 mod delivery;
 mod formats;
 mod post;
-mod subjects;
 mod text;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::{AgentStatus, Problem, ReceiverStatus};
@@ -22,16 +21,18 @@ use cabloy_crds::enums::ReceiverType;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::Run;
+use cabloy_engine::{news, signs_of_life::SignsOfLife};
 use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
+use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use self::delivery::{Delivery, Dispatch};
-use self::subjects::{Problems, StartupRuns};
 use crate::duty::{Duty, Next, Report, Round};
 use crate::election::Term;
 use crate::election::ledger::Ledger;
 use crate::telemetry::metrics::SentMessages;
+use cabloy_engine::news::{Problems, StartupRuns};
 
 /// Interval between two reads of the startup tasks that are not done.
 const STARTUP_INTERVAL: SignedDuration = SignedDuration::from_secs(15);
@@ -46,6 +47,7 @@ pub(crate) struct Notifier {
     /// Whether `cabloy` can reach the app.
     pub has_commands: bool,
     pub sent: SentMessages,
+    pub signs: Arc<Mutex<SignsOfLife>>,
     /// Returns the status of the agent, once its engine runs the schedules.
     pub status: Box<dyn Fn() -> Option<AgentStatus> + Send>,
     /// These outlive terms. Otherwise each term would repeat its messages while Redis is too full for their state.
@@ -77,9 +79,19 @@ impl Duty for Notifier {
         let (now, Some(status)) = (term.time(), (self.status)()) else {
             return Next::Within(Self::INTERVAL / 10).into();
         };
-        let problems = problems.get_or_insert_with(|| Problems::since(now));
-        let mut subjects = subjects::of_schedules(file, &status, now);
-        subjects.extend(subjects::of_startups(file, &startups.runs, now));
+        for run in startups.runs.values_mut() {
+            run.watch(&mut self.signs.lock(), now);
+        }
+        let problems = problems.get_or_insert_with(|| {
+            let mut problems = Problems::since(now);
+            problems.seen = deliveries
+                .values()
+                .find_map(Delivery::seen_problems)
+                .unwrap_or_default();
+            problems
+        });
+        let mut subjects = news::of_schedules(file, &status, now);
+        subjects.extend(news::of_startups(file, &startups.runs, now));
         subjects.extend(problems.subjects(file, &status, now));
         let dispatch = Dispatch {
             cluster: &file.cluster,
@@ -88,7 +100,7 @@ impl Duty for Notifier {
             dir: &self.dir,
             sent: &self.sent,
             subjects: &subjects,
-            watched_since: problems.watched_since(),
+            problems,
             now,
         };
         deliver(&dispatch, ledger, term, deliveries).await;
@@ -169,7 +181,7 @@ impl Startups {
             .filter(|it| it.outcome().is_none_or(|it| !it.is_final()));
         let open: Vec<_> = open.map(|it| it.id.clone()).collect();
         if !open.is_empty() {
-            let Ok(Ok(records)) = timeout(LEDGER_TIMEOUT, ledger.read(open)).await else {
+            let Ok(Ok(records)) = timeout(LEDGER_TIMEOUT, ledger.read_confirmed(open)).await else {
                 return;
             };
             for record in records {

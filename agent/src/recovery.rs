@@ -51,9 +51,13 @@ pub async fn recover_calls(shared: Arc<AgentState>, calls: TaskTracker, end: Can
         return;
     };
     let Identity {
-        uid, environment, ..
+        pod,
+        uid,
+        environment,
+        ..
     } = &shared.identity;
     let process = Process {
+        pod,
         uid,
         environment,
         nonces: &shared.process,
@@ -88,7 +92,7 @@ async fn recover_call(
         attempt = attempt.number,
         "a former agent started this run; asking the app for its result"
     );
-    let cancel = shared.register_call(&attempt.nonce);
+    let cancel = shared.register_call(&start, token);
     let call = calls::call(&shared, &loaded, start, Some(token));
     let started = elector.time();
     let transports = shared.transports(&loaded);
@@ -112,6 +116,7 @@ async fn recover_call(
             .traces
             .record_result(&id, &attempt, outcome.at..elector.time(), recorded);
         if recorded {
+            shared.ledger_copy.lock().recorded(&id, &write.result);
             calls::finish_startup(&shared, &loaded, &call, attempt.clone(), Some(&outcome));
         }
         tracing::info!(id, outcome = ?outcome.kind, recorded, "the app has reported the result");

@@ -6,6 +6,7 @@
 
 pub mod dial;
 pub mod error;
+mod lookup;
 pub mod role_connections;
 mod tcp;
 pub mod tls;

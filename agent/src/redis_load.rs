@@ -34,36 +34,40 @@ pub(crate) struct LoadWatch {
     /// Source of the counts of the queues.
     reports: Reports,
     started: Instant,
+    last_round: Instant,
+    /// It outlives a short gap between two terms. After a role has moved, the past of its server says nothing about the
+    /// present. So the key has the roles too.
+    known: BTreeMap<(String, Vec<String>), Watched>,
 }
 
 impl LoadWatch {
     pub(crate) fn new(reports: Reports) -> Self {
         let started = Instant::now();
-        Self { reports, started }
+        Self {
+            reports,
+            started,
+            last_round: started,
+            known: BTreeMap::new(),
+        }
     }
-}
-
-/// Servers that a leader watches.
-#[derive(Default)]
-pub(crate) struct Servers {
-    /// With connections of its own, a sample delays neither a renewal nor a run.
-    connections: RoleConnections,
-    /// After a role has moved, the past of its server says nothing about the present. So the key has the roles too.
-    known: BTreeMap<(String, Vec<String>), Watched>,
 }
 
 impl Duty for LoadWatch {
     const NAME: &str = "redis-load";
     const INTERVAL: Duration = Duration::from_secs(15);
-    type TermState = Servers;
+    /// With connections of its own, a sample delays neither a renewal nor a run.
+    type TermState = RoleConnections;
 
-    async fn round(&mut self, servers: &mut Self::TermState, round: Round<'_>) -> Report {
+    async fn round(&mut self, connections: &mut Self::TermState, round: Round<'_>) -> Report {
+        if std::mem::replace(&mut self.last_round, Instant::now()).elapsed() > 4 * Self::INTERVAL {
+            self.known.clear();
+        }
         let Some(settings) = &round.loaded.file.redis_load else {
-            *servers = Servers::default();
+            (self.known, *connections) = Default::default();
             return Next::AfterEdit.into();
         };
-        let (mut before, mut report) = (std::mem::take(&mut servers.known), Report::default());
-        let readings = servers::read(round.loaded, settings, &servers.connections).await;
+        let (mut before, mut report) = (std::mem::take(&mut self.known), Report::default());
+        let readings = servers::read(round.loaded, settings, connections).await;
         let queues = self.reports.merged().queues.unwrap_or_default();
         let (app, now) = (App::new(round.loaded, &queues), self.started.elapsed());
         for reading in readings {
@@ -73,7 +77,7 @@ impl Duty for LoadWatch {
             );
             let mut watched = before.remove(&key).unwrap_or_default();
             let (load, warnings) = watched.update(reading, settings, &app, now).await;
-            servers.known.insert(key, watched);
+            self.known.insert(key, watched);
             report.redis_servers.push(load);
             report.more_problems.extend(warnings);
         }

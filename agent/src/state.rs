@@ -14,6 +14,7 @@ use cabloy_crds::history::Row;
 use cabloy_crds::role_move::{RoleMove, RoleMoveProgress};
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::core::Core;
+use cabloy_engine::{core::CallRequest, ledger_copy::LedgerCopy, signs_of_life::SignsOfLife};
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -108,6 +109,10 @@ pub struct AgentState {
     pub metrics: Metrics,
     /// Traces of runs.
     pub traces: Traces,
+    /// What this agent can give back to masters without data.
+    pub(crate) ledger_copy: Mutex<LedgerCopy>,
+    /// Signs of life of the attempts that this agent waits for.
+    pub(crate) signs: Arc<Mutex<SignsOfLife>>,
     board: Mutex<StatusBoard>,
     /// Calls to the app by the nonce of their attempt. A call stays here until its result is recorded.
     calls: Mutex<BTreeMap<String, CancellationToken>>,
@@ -173,6 +178,8 @@ impl AgentState {
             history: Arc::new(history),
             metrics,
             traces,
+            ledger_copy: Mutex::default(),
+            signs: Arc::default(),
             board: Mutex::default(),
             calls: Mutex::default(),
         })
@@ -184,7 +191,7 @@ impl AgentState {
         let Identity {
             pod,
             uid,
-            environment: _,
+            environment,
             elect,
             workload,
         } = self.identity.clone();
@@ -195,6 +202,8 @@ impl AgentState {
             uid,
             workload,
             elect,
+            revision: environment.hash().to_owned(),
+            shows_signs: true,
         }
     }
 
@@ -272,9 +281,9 @@ impl AgentState {
         }
     }
 
-    /// Steps down for an agent of a newer revision, whose app may have the missing route.
+    /// Steps down for an agent of a newer revision, which may have a missing route, or outlive a retry.
     pub fn leave_to_newer_revision(&self, now: Timestamp) {
-        if self.board.lock().failures.record_missing_route(now)
+        if self.board.lock().failures.record_need_of_newer(now)
             && let Some(elector) = self.elector()
         {
             elector.step_down();
@@ -283,10 +292,11 @@ impl AgentState {
 
     /// Records that a call starts. The returned token cancels it.
     #[must_use]
-    pub fn register_call(&self, nonce: &str) -> CancellationToken {
+    pub fn register_call(&self, call: &CallRequest, token: u64) -> CancellationToken {
+        self.ledger_copy.lock().open(call, token);
         self.calls
             .lock()
-            .entry(nonce.to_owned())
+            .entry(call.attempt.nonce.clone())
             .or_default()
             .clone()
     }
@@ -294,6 +304,15 @@ impl AgentState {
     /// Records that a call has ended and its result is recorded.
     pub fn unregister_call(&self, nonce: &str) {
         self.calls.lock().remove(nonce);
+        self.ledger_copy.lock().close(nonce);
+    }
+
+    /// Applies the signs of life to the runs of this agent's engine.
+    pub(crate) fn watch_runs(&self) {
+        let (now, term) = (self.time(), self.board.lock().term.clone());
+        if let Some(term) = term {
+            term.engine.lock().watch(&mut self.signs.lock(), now);
+        }
     }
 
     /// Cancels a call of this agent. Returns whether there is one.

@@ -15,6 +15,7 @@ mod manifest;
 mod plan;
 mod queues;
 mod redis;
+mod repair;
 mod retry;
 mod rewind;
 mod run;

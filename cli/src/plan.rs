@@ -3,6 +3,7 @@
 //! It runs the operator's own steps on this computer, and sends their writes as dry runs.
 
 mod moves;
+mod nightly;
 
 use std::collections::BTreeMap;
 use std::{fmt::Write as _, path::PathBuf};
@@ -17,8 +18,8 @@ use cabloy_crds::{
 };
 use cabloy_operator::observe_once;
 use cabloy_plan::{
-    DEFAULT_GRACE_PERIOD, ObservedState, Prepared, Requests, ResolvedRole, Settings, StoredCluster,
-    ValidatedCluster, WorkloadPlan, WorkloadRef, build, test_edit,
+    ObservedState, Prepared, Requests, ResolvedRole, Settings, StoredCluster, ValidatedCluster,
+    WorkloadPlan, WorkloadRef, build, test_edit,
 };
 use clap::{Args, ValueEnum};
 use jiff::{Timestamp, tz::TimeZone};
@@ -94,7 +95,7 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
         let prepared = render(&planned, &found, &Settings::default())?;
         let mut rows = effects(None, &planned, now);
         rows.extend(warnings(&planned, &manifest));
-        rows.extend(long_timeouts(&planned, &found));
+        rows.extend(nightly::advice(&planned, &found));
         return show(&args, &planned, None, &rows, &prepared);
     }
 
@@ -136,7 +137,7 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     rows.extend(warnings(&planned, &manifest));
     let hint = before.and_then(|before| moves::test_hint(&before, &planned));
     rows.extend(hint.map(|hint| ["Hints".into(), "redis".into(), hint]));
-    rows.extend(long_timeouts(&planned, &found));
+    rows.extend(nightly::advice(&planned, &found));
     let (pods, error) = pods(&cluster, &found, &prepared).await;
     rows.extend(pods);
     show(&args, &planned, Some(&cluster), &rows, &prepared)?;
@@ -247,22 +248,6 @@ fn warnings(planned: &ValidatedCluster, manifest: &Manifest) -> Vec<Row> {
     warnings
         .map(|it| ["Warnings".into(), String::new(), manifest.placed(&it)])
         .collect()
-}
-
-/// Returns a hint for each schedule whose written timeout is longer than its pod may take to shut down.
-fn long_timeouts(planned: &ValidatedCluster, found: &ObservedState) -> Vec<Row> {
-    let leading = planned.workloads.iter().filter(|it| it.elect);
-    let graces = leading.filter_map(|it| Some(found.live(&it.reference)?.grace_period()));
-    let grace = graces.min().unwrap_or(DEFAULT_GRACE_PERIOD);
-    let hints = planned.spec.schedules.iter().filter_map(|schedule| {
-        let is_in_pod = schedule.target.http.is_some() || schedule.target.bean.is_some();
-        let is_long = schedule.timeout?.as_millis() > grace.unsigned_abs() * 1_000;
-        let hint = format!(
-            "a deploy ends a run after the pod's terminationGracePeriodSeconds, {grace} s, whatever its timeout is"
-        );
-        (is_in_pod && is_long).then(|| ["Hints".into(), schedule.name.clone(), hint])
-    });
-    hints.collect()
 }
 
 /// Returns whether a finished task runs again. Without `revision`, the text of the task decides whether it is done.

@@ -7,11 +7,13 @@ use std::time::{Duration, Instant};
 use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::task_id::TaskId;
 use clap::Args;
-use jiff::{Timestamp, tz::TimeZone};
+use jiff::Timestamp;
 use serde_json::json;
 
 use self::progress::{Follower, Progress};
+use crate::cluster::Cluster;
 use crate::cluster::POLL_INTERVAL;
+use crate::repair::Repair;
 use crate::{
     cluster::ClusterArgs,
     failure::Failure,
@@ -40,6 +42,12 @@ pub struct RunArgs {
     /// End of that range. A tick at this time does not run
     #[arg(long, value_name = "TIME", requires = "from")]
     to: Option<String>,
+    /// List the failed and missed ticks, and repeat them. Finished shards and tenants do not run again
+    #[arg(long, conflicts_with_all = ["tick", "from", "to"])]
+    failed: bool,
+    /// Only list them
+    #[arg(long, requires = "failed")]
+    dry_run: bool,
     /// Do not wait for the result
     #[arg(long)]
     no_wait: bool,
@@ -48,6 +56,24 @@ pub struct RunArgs {
     /// Print only the result. Later versions only add fields
     #[arg(short, long)]
     output: Option<Output>,
+}
+
+impl RunArgs {
+    /// Prints a line with the time of this computer.
+    fn print(&self, text: &str) {
+        if self.output.is_none() {
+            text::print(&format!("{}  {text}\n", clock(Timestamp::now())));
+        }
+    }
+
+    fn print_result(&self, id: &str, state: &str, message: &str) -> Result<(), Failure> {
+        match self.output {
+            None => Ok(()),
+            Some(Output::Json) => {
+                text::print_json(&json!({ "id": id, "state": state, "message": message }))
+            }
+        }
+    }
 }
 
 /// Runs the command.
@@ -63,11 +89,34 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
         text.as_deref().map(parse).transpose()
     };
     let (tick, range) = (time(&args.tick)?, time(&args.from)?.zip(time(&args.to)?));
-    let doctor = args.cluster.command("doctor");
+
     let cluster = args.cluster.connect().await?;
     let id = new_id(&cluster.user().await, Timestamp::now());
-    let request = request(&args.name, tick, range, id.clone())?;
+    let mut request = request(&args.name, tick, range, id.clone())?;
     let resource = cluster.resource().await?;
+    let mut runs = None;
+    if args.failed {
+        let app = cluster.read(&resource, 1).await?;
+        let repair = Repair::find(&app, &args.name)?;
+        let Some((from, to)) = repair.period() else {
+            args.print(&format!(
+                "no tick of {} is undone, so nothing runs",
+                args.name
+            ));
+            return args.print_result(&id, "Done", "no tick is undone");
+        };
+        let lines = repair.lines(&zone);
+        for line in &lines {
+            args.print(&format!("undone: {line}"));
+        }
+        if args.dry_run {
+            return args.print_result(&id, "Listed", &lines.join("\n"));
+        }
+        (request, runs) = (
+            Request::repair(args.name.clone(), id.clone(), from, to),
+            Some(repair.runs()),
+        );
+    }
     // A user who may only patch the resource can still ask for a run.
     if let Ok(app) = cluster.read(&resource, 1).await
         && let Ok(shards) = app.shards(&args.name)
@@ -76,23 +125,32 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
         eprintln!("{}", text::harmless(&warning));
     }
     cluster.request(&UserRequest::Add(request.clone())).await?;
-    let print = |text: &str| {
-        if args.output.is_none() {
-            print(&zone, text);
-        }
-    };
-    let print_result = |state: &str, message: &str| match args.output {
-        None => Ok(()),
-        Some(Output::Json) => {
-            text::print_json(&json!({ "id": id, "state": state, "message": message }))
-        }
-    };
-    print(&format!("asked for, as {id}"));
+    args.print(&format!("asked for, as {id}"));
     if args.no_wait {
-        return print_result("Requested", "");
+        return args.print_result(&id, "Requested", "");
     }
+    follow(
+        &args,
+        &cluster,
+        &request,
+        Follower::new(&request, &resource)?.expecting(runs),
+    )
+    .await
+}
 
-    let (asked, mut follower) = (Instant::now(), Follower::new(&request, &resource)?);
+/// Prints the progress of a request until its end.
+async fn follow(
+    args: &RunArgs,
+    cluster: &Cluster,
+    request: &Request,
+    mut follower: Follower<'_>,
+) -> Result<(), Failure> {
+    let (asked, doctor, (_, id)) = (
+        Instant::now(),
+        args.cluster.command("doctor"),
+        request.run().unwrap_or_default(),
+    );
+    let print = |text: &str| args.print(text);
     let (mut seen, mut last_read, mut has_explained) = (Progress::Waiting, asked, false);
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -101,9 +159,11 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
             let app = cluster.read(&resource, 1).await?;
             // The operator's summary has no ids of runs. Until another pod leads, nothing else can be read.
             match (&app.summary_only, &request) {
-                (Some(why), Request::Trigger(..) | Request::Backfill(..)) => Err(Failure::Cluster(
-                    format!("the run was asked for, but its result cannot be read: {why}"),
-                )),
+                (Some(why), Request::Trigger(..) | Request::Backfill(..) | Request::Repair(..)) => {
+                    Err(Failure::Cluster(format!(
+                        "the run was asked for, but its result cannot be read: {why}"
+                    )))
+                }
                 _ => Ok(app),
             }
         };
@@ -119,18 +179,18 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
                 Progress::Waiting => {}
                 Progress::Range(bar) => print(bar),
                 Progress::Runs { attempt, deadline } => {
-                    let until = deadline.map(|it| format!(", until {}", clock(it, &zone)));
+                    let until = deadline.map(|it| format!(", until {}", clock(it)));
                     let until = until.unwrap_or_default();
                     print(&format!("runs, attempt {attempt}{until}"));
                 }
                 Progress::Done => {
                     follower.bar().inspect(|bar| print(bar));
                     print("ok");
-                    return print_result("Done", "");
+                    return args.print_result(id, "Done", "");
                 }
                 Progress::Failed(why) => {
                     print(&format!("FAILED {why}"));
-                    print_result("Failed", why)?;
+                    args.print_result(id, "Failed", why)?;
                     return Err(Failure::Shown);
                 }
             }
@@ -168,11 +228,8 @@ fn request(
     }
 }
 
-/// Prints a line with the time of this computer.
-fn print(zone: &TimeZone, text: &str) {
-    text::print(&format!("{}  {text}\n", clock(Timestamp::now(), zone)));
-}
-
-fn clock(time: Timestamp, zone: &TimeZone) -> String {
-    time.to_zoned(zone.clone()).strftime("%H:%M:%S").to_string()
+fn clock(time: Timestamp) -> String {
+    time.to_zoned(text::local_zone())
+        .strftime("%H:%M:%S")
+        .to_string()
 }

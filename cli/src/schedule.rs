@@ -1,5 +1,6 @@
 //! State of one schedule, for the terminal, the dashboard and JSON. This module does no I/O.
 
+use cabloy_crds::undone::Undone;
 use cabloy_crds::{
     agent_config::Schedule as Plan,
     agent_status::{
@@ -56,6 +57,9 @@ pub struct Schedule {
     pub results: Vec<FinishedRun>,
     /// Missed ticks between these results, newest first.
     pub missed_ticks: Vec<MissedTicks>,
+    /// Ticks that `cabloy run --failed` would repeat.
+    #[serde(skip_serializing_if = "Undone::is_empty")]
+    pub undone: Undone,
     pub done: u64,
     pub failed: u64,
     #[serde(skip_serializing_if = "cabloy_crds::is_default")]
@@ -223,6 +227,7 @@ impl Schedule {
             waiting: facts.waiting,
             results: facts.results,
             missed_ticks: facts.missed_ticks,
+            undone: facts.undone,
             done: facts.done,
             failed: facts.failed,
             cancelled: facts.cancelled,

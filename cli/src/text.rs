@@ -516,14 +516,21 @@ fn details(
         },
     );
     let tick = judged.tick.map(|it| format!(" --tick {}", time(it, zone)));
-    let again = format!("{run} {name}{}", tick.unwrap_or_default());
-    let lines = match judged.problem {
+    let failed = (!schedule.undone.is_empty()).then_some(" --failed");
+    let again = match failed {
+        Some(flag) => format!("{run} {}{flag}", TaskId::parse(name).whole()),
+        None => format!("{run} {name}{}", tick.unwrap_or_default()),
+    };
+    let mut lines = match judged.problem {
         Some(ProblemKind::TickFailed | ProblemKind::TickUnknown) => {
             vec![failure, format!("run it again: {again}")]
         }
         Some(ProblemKind::SchedulePaused) => vec![
             failure,
-            format!("paused after the failure; a manual run ends the pause: {run} {name}"),
+            format!(
+                "paused after the failure; a manual run ends the pause: {run} {name}{}",
+                failed.unwrap_or_default()
+            ),
         ],
         Some(ProblemKind::ScheduleDisabled) => vec![
             failure,
@@ -536,11 +543,22 @@ fn details(
                 format!("when the clock is right: {}", command("rewind")),
             ]
         }
+        Some(ProblemKind::RunSilent) => vec![
+            message,
+            format!("if its work has stopped: {} {name}", command("cancel")),
+        ],
         // One line says it for all schedules.
         Some(ProblemKind::NoPod) => Vec::new(),
         None if message.is_empty() => Vec::new(),
         Some(_) | None => vec![message],
     };
+    if let (None, Some(range)) = (judged.problem, schedule.undone.ranges.last()) {
+        lines.push(format!(
+            "{} undone, up to {}; repeat what failed: {again}",
+            schedule.undone.count(),
+            time(range.last, zone)
+        ));
+    }
     let names = std::iter::once(name.clone()).chain(std::iter::repeat(String::new()));
     names
         .zip(lines)

@@ -122,7 +122,9 @@ pub fn edit(
                         "{name} is a startup task: write {task}"
                     )));
                 }
-                Request::Trigger(name, _) | Request::Cancel(name, _) => drop(shards(name)?),
+                Request::Trigger(name, _) | Request::Cancel(name, _) | Request::Repair(name, _) => {
+                    shards(name)?;
+                }
                 Request::Backfill(name, Backfill { from, to, .. }) => {
                     let plan = plan(cluster, shards(name)?[0], now)?;
                     if from <= to && to.duration_since(*from) <= ONE_TICK {

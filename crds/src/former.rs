@@ -38,9 +38,10 @@ pub fn release_of(agent: &AgentStatus) -> &str {
 pub fn reported_kind(kind: ProblemKind) -> ProblemKind {
     match kind {
         ProblemKind::TicksMissed => ProblemKind::TickFailed,
-        ProblemKind::TickOverdue | ProblemKind::ClockAhead | ProblemKind::NotReported => {
-            ProblemKind::TickUnknown
-        }
+        ProblemKind::RunSilent
+        | ProblemKind::TickOverdue
+        | ProblemKind::ClockAhead
+        | ProblemKind::NotReported => ProblemKind::TickUnknown,
         kind => kind,
     }
 }

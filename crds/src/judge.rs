@@ -128,6 +128,9 @@ impl Judgement {
             (Some(ProblemKind::TicksMissed), Some(tick)) => {
                 format!("{message}; run it with: cabloy run {name} --tick={tick}{place}")
             }
+            (Some(ProblemKind::RunSilent), _) => {
+                format!("{message}; if its work has stopped, run: cabloy cancel {name}{place}")
+            }
             (Some(ProblemKind::ClockAhead), _) => {
                 format!("{message}; when the clock is right, run: cabloy rewind{place}")
             }
@@ -215,6 +218,16 @@ pub fn is_ahead(time: Timestamp, now: Timestamp) -> bool {
     time.duration_since(now) > TOLERANCE
 }
 
+/// Describes an attempt whose agent shows no sign of life.
+#[must_use]
+pub fn silence(pod: Option<&str>, deadline: Option<Timestamp>) -> String {
+    let pod = pod.map_or_else(|| "its pod".to_owned(), |name| format!("pod {name}"));
+    let until = deadline.map_or_else(|| "its deadline".to_owned(), |time| format!("{time:.0}"));
+    format!(
+        "the agent in {pod} has shown no sign of life for 30 s, and the run stays open until {until}"
+    )
+}
+
 fn not_reported(name: &str) -> Judgement {
     let message = format!("no leader reports on {name} yet");
     Judgement::problem(Health::Unknown, ProblemKind::NotReported, message)
@@ -242,6 +255,14 @@ fn by_report(
     stored: Option<&Stored>,
     now: Timestamp,
 ) -> Judgement {
+    if let Some(run) = report.runs.iter().find(|run| run.silent) {
+        let message = format!(
+            "{name} at {}: {}",
+            run.tick,
+            silence(run.pod.as_deref(), run.deadline)
+        );
+        return Judgement::problem(Health::Unknown, ProblemKind::RunSilent, message);
+    }
     if report.paused || report.disabled {
         return by_results(name, report);
     }
@@ -280,6 +301,13 @@ pub(crate) fn by_results(name: &str, report: &ScheduleStatus) -> Judgement {
             message: retry.clone(),
             ..Judgement::plain(Health::Running)
         },
+        (_, None) if let Some(undone) = report.undone.pressing() => {
+            let message = format!("{name} at {} is still undone", undone.last);
+            Judgement {
+                tick: undone.trigger.is_none().then_some(undone.last),
+                ..Judgement::problem(Health::Failed, ProblemKind::TickFailed, message)
+            }
+        }
         (Some(_), None) => Judgement::plain(Health::Ok),
         (None, None) if is_open => Judgement::plain(Health::Running),
         (None, None) => Judgement::plain(Health::NotRunYet),

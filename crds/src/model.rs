@@ -13,3 +13,4 @@ pub mod request;
 pub mod retry;
 pub mod role_move;
 pub mod task_id;
+pub mod undone;

@@ -79,6 +79,9 @@ texts! {
 
     run_now: "Run now", "执行一次";
     run_again: "Run again", "重新执行";
+    run_failed: "Repeat what failed", "重新执行失败的部分";
+    explain_failed: "The undone ticks run again, one after another. Each keeps its key, so finished shards and tenants are left out.", "未完成的调度将依次重新执行。每次执行沿用原来的键，因此已完成的分片和租户不会重复。";
+    undone: "undone", "未完成";
     run_past_tick: "Run a past tick again", "重新执行历史调度";
     suspend: "Suspend", "暂停";
     suspend_all: "Suspend all", "全部暂停";
@@ -242,6 +245,9 @@ texts! {
     to_rewind: "when the clock is right", "时钟校准后执行";
     to_run: "run it now", "立即补执行";
     to_repeat: "run it again", "重新执行";
+    to_repair: "repeat what failed", "重新执行失败的部分";
+    to_free: "if its work has stopped", "确认其已停止后执行";
+    likewise: "and the same for the others", "其余任务同理";
     to_inspect: "see each shard", "查看各分片";
 
     // Cron expressions in words. `{}` stands for a value.
@@ -380,6 +386,8 @@ fn chinese_reason(reason: &str) -> &str {
         ProblemKind::RequestAbandoned => "手动请求已放弃",
         ProblemKind::TickFailed => "执行失败",
         ProblemKind::TickUnknown => "执行无结果",
+        ProblemKind::RunSilent => "执行已失联",
+        ProblemKind::StartupSilent => "启动任务已失联",
         ProblemKind::TicksMissed => "错过调度",
         ProblemKind::TickOverdue => "逾期未执行",
         ProblemKind::ClockAhead => "任务状态超前于时钟",
@@ -424,6 +432,7 @@ fn chinese_result(reason: &str) -> &str {
         "NoResult" => "没有结果",
         "Gone" => "应用不再需要",
         "NotInThisVersion" => "此版本没有该路由",
+        "Interrupted" => "执行被中断",
         "PodEnded" => "Pod 已结束",
         "StaleToken" => "令牌已过期",
         other => other,

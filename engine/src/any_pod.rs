@@ -11,6 +11,7 @@ mod runner;
 
 use std::time::Duration;
 
+pub use crate::member::Member;
 pub use message::{Answer, Envelope, Message, Start};
 pub use runner::{Runner, RunnerAction, RunnerContext};
 
@@ -25,28 +26,6 @@ pub const TICKET_LIFETIME: Duration = Duration::from_mins(1);
 
 /// Separates the ticket from the rest of a nonce.
 const TICKET_END: char = '+';
-
-/// An agent, as far as the choice of a pod depends on it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct Member {
-    /// Unique id of the agent's process.
-    pub process: String,
-    /// Name of the pod.
-    pub pod: String,
-    /// UID of the pod.
-    pub uid: String,
-    /// Name of the pod's workload. It may be empty outside Kubernetes.
-    pub workload: String,
-    /// Whether the agent may lead.
-    pub elect: bool,
-}
-
-impl Member {
-    /// Returns whether the agent may run a schedule with these `workloads`.
-    pub(crate) fn serves(&self, workloads: &[String]) -> bool {
-        workloads.contains(&self.workload) || (workloads.is_empty() && self.elect)
-    }
-}
 
 /// Returns the nonce of an attempt for a runner. It begins with the process, as the nonces of a leader do. So the
 /// next process of that pod recovers the call.

@@ -31,6 +31,8 @@ pub struct CallRequest {
     /// Whether a former process of the agent has already made this call. Then the app returns what it knows about the
     /// run, but starts nothing.
     pub is_query: bool,
+    /// Whether the schedule ticks at most once an hour, so that the app can remember its runs for days.
+    pub is_rare: bool,
     /// Where the call goes.
     pub target: Target,
 }
@@ -42,13 +44,15 @@ impl CallRequest {
         schedule: &Schedule,
         attempt: Attempt,
         claimed: Timestamp,
+        repairs: Option<String>,
     ) -> Option<Self> {
         let run_key = RecordId::parse_run(id)?.1;
         Some(Self {
             id: id.to_owned(),
             kind: Kind::Schedule,
             name: schedule.name.as_str().into(),
-            run: run_key.name(),
+            run: repairs.unwrap_or_else(|| run_key.name()),
+            is_rare: schedule.is_rare(),
             time: run_key.time(claimed),
             attempt,
             claimed,

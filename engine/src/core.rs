@@ -10,6 +10,7 @@
 //! * `schedules` and `startups`: load schedules and startup tasks from the agent's file and the ledger
 //! * `concurrency_limit`: the limit of concurrent calls
 //! * `assignment` and `runner_selection`: attempts on other pods, and the choice of a pod
+//! * `rollout`: retries that wait for a pod of the newest revision
 //! * `removed`: open runs of schedules that the file no longer contains
 //! * `polling`: runs of other agents, and records that nothing needs any more
 //!
@@ -22,6 +23,7 @@ mod concurrency_limit;
 mod events;
 mod polling;
 mod removed;
+mod rollout;
 mod runner_selection;
 mod saves;
 mod schedules;
@@ -55,6 +57,7 @@ use crate::record_id::RecordId;
 use crate::runs::{Outcome, Run, saturating_add};
 use crate::safeguards::{Rule, Rules};
 use crate::schedule::ActiveSchedule;
+use crate::signs_of_life::SignsOfLife;
 use crate::startup::{RuntimeEnvironment, StartupPlan};
 
 /// Id of a write to the ledger. The core chooses it.
@@ -101,6 +104,9 @@ pub struct Core {
     /// Whether schedules run. This starts when the gate opens.
     running: bool,
     claims_stopped: bool,
+    started: Timestamp,
+    /// Time at which the core asked to step down for a newer pod.
+    stepped_down: Option<Timestamp>,
     timers: Timers,
     concurrency: ConcurrencyLimit,
     /// Whether a running schedule has `runOn: AnyPod`.
@@ -141,6 +147,8 @@ impl Core {
             done,
             running: false,
             claims_stopped: false,
+            started: context.now,
+            stepped_down: None,
             timers: Timers::default(),
             concurrency: ConcurrencyLimit::default(),
             is_spreading: false,
@@ -237,7 +245,20 @@ impl Core {
     /// Returns the status of each schedule in the order of their names.
     pub fn schedules(&self) -> impl Iterator<Item = ScheduleStatus> {
         let sorted: BTreeMap<_, _> = self.schedules.iter().collect();
-        sorted.into_values().map(|active| active.status())
+        sorted
+            .into_iter()
+            .map(|(name, active)| active.status_beside(self.concurrency.is_beside_shards(name)))
+    }
+
+    /// Waits for signs of life of the schedules' attempts, and applies what is known of them.
+    pub fn watch(&mut self, signs: &mut SignsOfLife, now: Timestamp) {
+        for run in self
+            .schedules
+            .values_mut()
+            .flat_map(|active| active.runs_mut())
+        {
+            run.watch(signs, now);
+        }
     }
 
     /// Returns the runs that finished after their schedule was renamed or removed, the newest first.
@@ -289,6 +310,7 @@ impl Core {
         while let Some(key) = self.timers.take_due(context.now) {
             match key {
                 WakeKey::Schedule(_) | WakeKey::Startup(_) => self.step_key(&key, context.now),
+                WakeKey::Retry(name) => self.step_schedule(&name, context.now),
                 WakeKey::Poll => self.poll(context.now),
                 WakeKey::Sweep => self.sweep(context),
                 WakeKey::ConcurrencyLimit | WakeKey::Roll | WakeKey::Claims | WakeKey::Saves => {}

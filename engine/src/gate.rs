@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::agent_config::Schedule;
 use cabloy_crds::agent_status::{AwaitedPod, StartupStatus};
 use cabloy_crds::enums::StartupRun;
 use cabloy_crds::finished_run::FinishedRun;
@@ -21,6 +22,8 @@ use crate::core::{CallRequest, Kind};
 use crate::history;
 use crate::runs::{Attempt, NextStep, Outcome, OutcomeKind, Run, saturating_add, truncate_to_ms};
 use crate::safeguards::{Rule, Rules};
+use crate::signs_of_life::SignsOfLife;
+use crate::startup::is_outdated;
 use crate::startup::{RuntimeEnvironment, StartupPlan, Task};
 
 /// Startup tasks of one pod, and the state of its gate.
@@ -33,6 +36,8 @@ pub struct StartupGate {
     runs: BTreeMap<String, Run>,
     done: BTreeSet<String>,
     open: bool,
+    /// Whether newer pods get the lease first, so that they make the retries of runs that the rollout interrupts.
+    is_reserve: bool,
     rules: Rules,
 }
 
@@ -53,6 +58,7 @@ impl StartupGate {
             runs: BTreeMap::new(),
             done: BTreeSet::new(),
             open: false,
+            is_reserve: false,
             rules,
         }
     }
@@ -83,6 +89,8 @@ impl StartupGate {
             return Vec::new();
         };
         self.done.extend(plan.floor(file));
+        self.is_reserve = is_outdated(file, &self.environment)
+            && file.schedules.iter().any(Schedule::repeats_after_deploy);
         for run in self.runs.values_mut() {
             run.apply_terminated_pods(&file.ended);
         }
@@ -209,7 +217,9 @@ impl StartupGate {
                 }
             }
         });
-        let least = if leads_on {
+        let least = if leads_on && self.is_reserve {
+            Candidacy::Reserve
+        } else if leads_on {
             Candidacy::Candidate
         } else {
             Candidacy::Withdrawn
@@ -259,6 +269,17 @@ impl StartupGate {
         }
     }
 
+    /// Waits for signs of life of the tasks' attempts, and applies what is known of them.
+    pub fn watch(&mut self, signs: &mut SignsOfLife, now: Timestamp) {
+        for run in self
+            .runs
+            .values_mut()
+            .filter(|run| !self.done.contains(&run.id))
+        {
+            run.watch(signs, now);
+        }
+    }
+
     /// Copies the runs of this pod's own engine while it leads.
     pub fn copy_runs<'a>(&mut self, runs: impl IntoIterator<Item = &'a Run>) {
         for run in runs {
@@ -298,6 +319,7 @@ fn start(task: &Task, uid: &str, attempt: Attempt, now: Timestamp) -> CallReques
         attempt,
         claimed: now,
         lateness: None,
+        is_rare: false,
         // A restarted agent calls the app again with the same key, because it no longer knows the result.
         is_query: false,
         target: task.startup.target.clone(),

@@ -11,6 +11,9 @@
 //! * [`history`]: the rows that describe finished runs
 //! * [`result_write`]: records results, even after the term has ended
 //! * [`recovery`]: recovers calls that a former process of the agent has started
+//! * [`signs_of_life`]: notices attempts that no agent watches
+//! * [`ledger_copy`]: what an agent gives back to masters that have lost their data
+//! * [`news`]: what people must hear of
 //! * [`safeguards`]: the safety rules, which a simulator can remove one by one
 
 pub mod any_pod;
@@ -19,10 +22,14 @@ pub mod core;
 mod former;
 pub mod gate;
 pub mod history;
+pub mod ledger_copy;
+mod member;
+pub mod news;
 pub mod record_id;
 pub mod recovery;
 pub mod result_write;
 pub mod runs;
 pub mod safeguards;
 pub mod schedule;
+pub mod signs_of_life;
 pub mod startup;

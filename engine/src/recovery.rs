@@ -26,6 +26,8 @@ use crate::startup::{RuntimeEnvironment, StartupPlan, Task};
 /// A process of an agent.
 #[derive(Clone, Copy, Debug)]
 pub struct Process<'a> {
+    /// Name of its pod.
+    pub pod: &'a str,
     /// UID of its pod.
     pub uid: &'a str,
     /// Where the pod runs.
@@ -65,7 +67,13 @@ pub fn recoverable_calls(
         .collect();
     let resume = |record: &Record| {
         let claimed: ClaimData = record.data.parse().ok()?;
-        let earlier = claimed.uid == process.uid && !record.nonce.starts_with(process.nonces);
+        // Outside Kubernetes, each process may have a new UID. A query about the call of a namesake does no harm.
+        let is_outside = matches!(
+            process.environment,
+            RuntimeEnvironment::OutsideKubernetes(_)
+        );
+        let earlier = (claimed.uid == process.uid || is_outside && claimed.pod == process.pod)
+            && !record.nonce.starts_with(process.nonces);
         let ended = file
             .ended
             .get(&claimed.uid)
@@ -102,7 +110,13 @@ fn start(
     };
     if let Some((name, _)) = RecordId::parse_run(&record.id) {
         let schedule = file.schedules.iter().find(|it| it.name == name)?;
-        return CallRequest::of_schedule(&record.id, schedule, attempt, at);
+        return CallRequest::of_schedule(
+            &record.id,
+            schedule,
+            attempt,
+            at,
+            claimed.repairs.clone(),
+        );
     }
     let Task { startup, revision } = tasks.get(&record.id)?;
     Some(CallRequest {
@@ -114,6 +128,7 @@ fn start(
         attempt,
         claimed: at,
         lateness: None,
+        is_rare: false,
         is_query: true,
         target: startup.target.clone(),
     })
@@ -164,11 +179,11 @@ mod tests {
 
     fn record(id: &str, uid: &str, results: Vec<RunResult>) -> Record {
         let data = Data::new(&ClaimData {
-            unstarted: None,
             at: at(100),
             deadline: at(1_100),
             pod: "p".into(),
             uid: uid.into(),
+            ..ClaimData::default()
         });
         Record {
             id: id.into(),
@@ -184,6 +199,7 @@ mod tests {
     fn recovered_calls(records: &[Record], file: &AgentFile, now: i64) -> Vec<RecoveredCall> {
         let environment = RuntimeEnvironment::Pod(PLACE.into());
         let process = Process {
+            pod: "",
             uid: "u",
             environment: &environment,
             nonces: "later",

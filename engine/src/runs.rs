@@ -13,15 +13,22 @@ use cabloy_crds::agent_status::{AwaitedPod, Verdict};
 use cabloy_crds::enums::OnTimeout;
 use cabloy_crds::finished_run::{CANCELLED, FinishedRun};
 use cabloy_crds::retry::granted_delay_ms;
+use cabloy_crds::{enums::OnInterrupt, is_default};
 use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::member::Member;
 use crate::safeguards::{Rule, Rules};
+use crate::signs_of_life::{self, SignsOfLife};
 
 /// Maximum number of not-started attempts beyond the normal retries. It ends the run if the app is never reachable.
 const MAX_NOT_STARTED: u32 = 60;
 
+/// Maximum number of interrupted attempts that use up no retry. The run itself may be what ends its pods.
+const MAX_INTERRUPTS: u32 = 3;
+/// Reason of an attempt whose app has provably ended, if its schedule has `onInterrupt: Retry`.
+pub const INTERRUPTED: &str = "Interrupted";
 /// Reason of an attempt whose answer does not say whether the work is done. Its run ends as unknown.
 pub const UNCLEAR_ANSWER: &str = "UnclearAnswer";
 
@@ -32,7 +39,7 @@ pub(crate) const DEADLINE_EXCEEDED: &str = "DeadlineExceeded";
 const UNREADABLE_RESULT: &str = "UnreadableResult";
 
 /// Data of a claim, beyond attempt and nonce. The ledger stores it in the record.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClaimData {
     /// Time of the claim.
     pub at: Timestamp,
@@ -46,6 +53,29 @@ pub struct ClaimData {
     /// Number of earlier attempts that were not started. They use up no retry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unstarted: Option<NonZeroU32>,
+    /// Number of earlier attempts whose pod or app has ended.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub interrupts: u32,
+    /// Whether the agent of the attempt shows signs of life.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub signs: bool,
+    /// Name of the run that this one repairs. The app gets its key.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub repairs: Option<String>,
+}
+
+impl ClaimData {
+    /// Creates the claim of a first attempt.
+    pub(crate) fn new(member: &Member, at: Timestamp, deadline: Timestamp) -> Self {
+        Self {
+            at,
+            deadline,
+            pod: member.pod.clone(),
+            uid: member.uid.clone(),
+            signs: member.shows_signs,
+            ..Self::default()
+        }
+    }
 }
 
 /// Result of an attempt. The ledger stores it as data of the result.
@@ -160,6 +190,8 @@ pub struct Policy {
     pub retry: Retry,
     /// What happens if an attempt ends without a result.
     pub on_timeout: OnTimeout,
+    /// What happens if the pod or app of an attempt ends.
+    pub on_interrupt: OnInterrupt,
 }
 
 /// An attempt that has been claimed.
@@ -187,7 +219,30 @@ pub struct Run {
     ledger_was_read: bool,
     /// Number of attempts before the latest one that were not started.
     unstarted: u32,
+    /// Number of attempts before the latest one whose pod or app has ended.
+    interrupts: u32,
+    signs: Signs,
+    /// Name of the run that this one repairs.
+    repairs: Option<String>,
     rules: Rules,
+}
+
+/// Signs of life of the latest attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Signs {
+    NotShown,
+    Expected,
+    Missing,
+}
+
+impl Signs {
+    fn of(claim: &ClaimData) -> Self {
+        if claim.signs {
+            Self::Expected
+        } else {
+            Self::NotShown
+        }
+    }
 }
 
 /// Progress of an attempt.
@@ -229,6 +284,9 @@ impl Run {
             origin: None,
             ledger_was_read: false,
             unstarted: 0,
+            interrupts: 0,
+            signs: Signs::NotShown,
+            repairs: None,
             rules: Rules::default(),
         }
     }
@@ -237,6 +295,16 @@ impl Run {
     #[must_use]
     pub fn with_rules(self, rules: Rules) -> Self {
         Self { rules, ..self }
+    }
+
+    /// Makes this new run continue the run `name`. Its attempts count on from those, with all retries.
+    pub(crate) fn repair(&mut self, name: String, attempts: u32) {
+        (self.repairs, self.unstarted) = (Some(name), attempts);
+    }
+
+    /// Returns the name of the run that this one repairs.
+    pub(crate) fn repairs(&self) -> Option<&String> {
+        self.repairs.as_ref()
     }
 
     /// Restores a run from its record. If the data cannot be read, the attempt counts as started, and its deadline as
@@ -275,6 +343,13 @@ impl Run {
                 if self.rules.hold(Rule::IgnoreStaleReads) => {}
             Some((known, _)) if older(known) && self.rules.hold(Rule::IgnoreStaleReads) => {}
             _ => {
+                if let Some(claim) = claimed
+                    .as_ref()
+                    .filter(|_| self.attempt() != Some(&attempt))
+                {
+                    (self.interrupts, self.signs) = (claim.interrupts, Signs::of(claim));
+                    self.repairs.clone_from(&claim.repairs);
+                }
                 self.last = Some((attempt, stage));
                 self.ledger_was_read = false;
                 let unstarted = claimed.as_ref().and_then(|it| it.unstarted);
@@ -297,9 +372,19 @@ impl Run {
     #[must_use]
     pub fn next(&self, policy: &Policy, now: Timestamp) -> NextStep {
         let Some((attempt, stage)) = &self.last else {
-            return NextStep::Claim(1);
+            return NextStep::Claim(self.unstarted.saturating_add(1));
         };
-        let tries = attempt.number.saturating_sub(self.unstarted);
+        let free = match policy.on_interrupt {
+            OnInterrupt::Retry if self.rules.hold(Rule::RetryInterrupted) => MAX_INTERRUPTS,
+            OnInterrupt::Retry | OnInterrupt::Fail => 0,
+        };
+        if self.interrupts < free && self.is_interrupted() {
+            return NextStep::Claim(attempt.number + 1);
+        }
+        let tries = attempt
+            .number
+            .saturating_sub(self.unstarted)
+            .saturating_sub(self.interrupts.min(free));
         let again = tries <= policy.retry.limit;
         let over = |verdict, reason: &str, message: &str| FinishedRun {
             verdict,
@@ -395,6 +480,7 @@ impl Run {
 
     /// Records that a claim is in flight.
     pub fn mark_claiming(&mut self, attempt: Attempt) {
+        self.interrupts += u32::from(self.is_interrupted());
         if self.last.is_some() && self.is_not_started() {
             self.unstarted = self.unstarted.saturating_add(1);
         }
@@ -406,6 +492,64 @@ impl Run {
     #[must_use]
     pub fn unstarted(&self) -> Option<NonZeroU32> {
         NonZeroU32::new(self.unstarted)
+    }
+
+    /// Starts to claim an attempt. Returns the claim with what the next leader must know of earlier attempts.
+    pub(crate) fn claim(&mut self, attempt: Attempt, claim: ClaimData) -> ClaimData {
+        self.mark_claiming(attempt);
+        self.set_origin(claim.at, &claim.pod);
+        self.signs = Signs::of(&claim);
+        ClaimData {
+            unstarted: self.unstarted(),
+            interrupts: self.interrupts,
+            repairs: self.repairs.clone(),
+            ..claim
+        }
+    }
+
+    fn is_interrupted(&self) -> bool {
+        matches!(self.last, Some((_, AttemptStage::Abandoned)))
+            || self
+                .outcome()
+                .is_some_and(|outcome| outcome.reason == INTERRUPTED)
+    }
+
+    /// Returns whether any attempt may have reached the app.
+    pub(crate) fn was_tried(&self) -> bool {
+        !self.is_not_started()
+            || self
+                .attempt()
+                .is_some_and(|last| last.number.saturating_sub(self.unstarted) > 1)
+    }
+
+    /// Waits for signs of life of another agent's attempt, and applies what is known of them.
+    pub fn watch(&mut self, signs: &mut SignsOfLife, now: Timestamp) {
+        let is_long = self
+            .origin()
+            .is_some_and(|(at, _)| elapsed(at, now) >= signs_of_life::LIFETIME);
+        if let Some(attempt) = self.attempt()
+            && is_long
+            && self.runs_elsewhere()
+            && self.signs != Signs::NotShown
+            && self.rules.hold(Rule::SilenceAlarms)
+        {
+            self.signs = if signs.watch(&attempt.nonce, now) {
+                Signs::Missing
+            } else {
+                Signs::Expected
+            };
+        }
+    }
+
+    /// Returns whether the agent of the latest attempt had stopped showing signs of life.
+    pub(crate) fn fell_silent(&self) -> bool {
+        self.signs == Signs::Missing
+    }
+
+    /// Returns whether the run waits for such an attempt.
+    #[must_use]
+    pub fn is_silent(&self) -> bool {
+        self.fell_silent() && self.runs_elsewhere()
     }
 
     /// Records when and in which pod the latest attempt was claimed.
@@ -534,6 +678,12 @@ impl Run {
             .map(|(attempt, _)| attempt)
     }
 
+    /// Returns the same attempt, unless its pod is known to have ended.
+    pub(crate) fn live_attempt(&self) -> Option<&Attempt> {
+        self.running()
+            .filter(|_| !matches!(self.last, Some((_, AttemptStage::Abandoned))))
+    }
+
     /// Returns the attempt whose claim is in flight.
     #[must_use]
     pub fn claim_in_flight(&self) -> Option<&Attempt> {
@@ -609,390 +759,4 @@ pub fn elapsed(earlier: Timestamp, later: Timestamp) -> Duration {
 }
 
 #[cfg(test)]
-mod tests {
-    use cabloy_redlock::record::Data;
-    use proptest::prelude::*;
-    use serde_json::json;
-
-    use super::*;
-
-    fn at(ms: i64) -> Timestamp {
-        Timestamp::from_millisecond(ms).unwrap()
-    }
-
-    fn policy(limit: u32, on_timeout: OnTimeout) -> Policy {
-        let retry = Retry {
-            limit,
-            initial_delay_ms: 100,
-            factor: 2.0,
-            max_delay_ms: 1_000,
-        };
-        Policy {
-            timeout: Duration::from_secs(1),
-            retry,
-            on_timeout,
-        }
-    }
-
-    fn outcome(kind: OutcomeKind, ms: i64) -> Outcome {
-        Outcome {
-            kind,
-            reason: "R".into(),
-            message: "m".into(),
-            retry_after_ms: None,
-            at: at(ms),
-            output: None,
-        }
-    }
-
-    fn claim(run: &mut Run, number: u32, deadline: i64) {
-        run.mark_claiming(Attempt {
-            number,
-            nonce: format!("n{number}"),
-            deadline: at(deadline),
-        });
-    }
-
-    fn verdict(next: &NextStep) -> Option<(Verdict, u32)> {
-        match next {
-            NextStep::Finished(summary) => Some((summary.verdict, summary.attempts)),
-            _ => None,
-        }
-    }
-
-    #[test]
-    fn a_run_is_claimed_called_and_done() {
-        let policy = policy(0, OnTimeout::Fail);
-        let mut run = Run::new("s/a/1".into());
-        assert_eq!(run.next(&policy, at(0)), NextStep::Claim(1));
-        claim(&mut run, 1, 1_000);
-        assert_eq!(
-            run.next(&policy, at(5_000)),
-            NextStep::InFlight,
-            "nothing is decided over a claim in doubt"
-        );
-        assert_eq!(run.start_local().unwrap().nonce, "n1");
-        assert!(run.start_local().is_none(), "a call is made once");
-        assert_eq!(
-            run.next(&policy, at(2_000)),
-            NextStep::InFlight,
-            "the call is here, and ends in time by itself"
-        );
-        run.finish_attempt("n0", outcome(OutcomeKind::Failed, 500));
-        run.mark_unanswered("n0");
-        assert_eq!(
-            run.next(&policy, at(999)),
-            NextStep::InFlight,
-            "a stranger's result is no result"
-        );
-        run.finish_attempt("n1", outcome(OutcomeKind::Done, 500));
-        assert_eq!(
-            verdict(&run.next(&policy, at(999))),
-            Some((Verdict::Done, 1))
-        );
-    }
-
-    #[test]
-    fn failures_are_tried_again_as_often_and_as_late_as_allowed() {
-        let policy = policy(2, OnTimeout::Fail);
-        let mut run = Run::new("s/a/1".into());
-        for (number, pause) in [(1, 100), (2, 200)] {
-            claim(&mut run, number, 1_000);
-            run.start_local();
-            run.finish_attempt(&format!("n{number}"), outcome(OutcomeKind::Failed, 500));
-            assert_eq!(run.next(&policy, at(500)), NextStep::Wait(at(500 + pause)));
-            assert_eq!(
-                run.next(&policy, at(500 + pause)),
-                NextStep::Claim(number + 1)
-            );
-        }
-        claim(&mut run, 3, 1_000);
-        run.start_local();
-        run.finish_attempt("n3", outcome(OutcomeKind::Failed, 500));
-        assert_eq!(
-            verdict(&run.next(&policy, at(500))),
-            Some((Verdict::Failed, 3))
-        );
-    }
-
-    #[test]
-    fn a_rejection_is_final_and_retry_after_is_respected() {
-        let policy = policy(2, OnTimeout::Retry);
-        let mut run = Run::new("s/a/1".into());
-        claim(&mut run, 1, 1_000);
-        run.start_local();
-        run.finish_attempt(
-            "n1",
-            Outcome {
-                retry_after_ms: Some(900),
-                ..outcome(OutcomeKind::Failed, 500)
-            },
-        );
-        assert_eq!(run.next(&policy, at(600)), NextStep::Wait(at(1_400)));
-        run.finish_attempt("n1", outcome(OutcomeKind::Rejected, 500));
-        assert_eq!(
-            verdict(&run.next(&policy, at(600))),
-            Some((Verdict::Failed, 1))
-        );
-    }
-
-    #[test]
-    fn a_cancelled_run_is_finished_even_if_retries_are_left() {
-        let policy = policy(2, OnTimeout::Retry);
-        let mut run = Run::new("s/a/1".into());
-        claim(&mut run, 1, 1_000);
-        run.start_local();
-        let cancelled = Outcome::cancelled(at(500));
-        assert!(cancelled.is_final());
-        run.finish_attempt("n1", cancelled);
-        let NextStep::Finished(summary) = run.next(&policy, at(600)) else {
-            panic!("the run has finished")
-        };
-        assert_eq!(
-            (summary.verdict, &*summary.reason),
-            (Verdict::Cancelled, "Cancelled")
-        );
-        assert_eq!(summary, run.cancelled(summary.at));
-    }
-
-    #[test]
-    fn the_next_attempt_follows_at_once_if_one_was_not_started() {
-        let policy = policy(0, OnTimeout::Fail);
-        let not_begun = Outcome::not_started(at(200));
-        let result = RunResult {
-            nonce: "n1".into(),
-            done: not_begun.is_final(),
-            data: json!(not_begun).into(),
-        };
-        let run = Run::from_record(&record(1, 300_000, vec![result]));
-        assert_eq!(
-            run.next(&policy, at(200)),
-            NextStep::Claim(2),
-            "though no retry is allowed"
-        );
-        let mut run = Run::new("s/a/1".into());
-        for (number, next) in [(1, NextStep::Wait(at(700))), (60, NextStep::Wait(at(700)))] {
-            claim(&mut run, number, 300_000);
-            run.start_local();
-            run.finish_attempt(
-                &format!("n{number}"),
-                Outcome {
-                    retry_after_ms: Some(500),
-                    ..Outcome::not_started(at(200))
-                },
-            );
-            assert_eq!(run.next(&policy, at(699)), next);
-            assert_eq!(run.next(&policy, at(700)), NextStep::Claim(number + 1));
-        }
-        claim(&mut run, 61, 300_000);
-        run.start_local();
-        run.finish_attempt("n61", Outcome::not_started(at(200)));
-        assert_eq!(
-            verdict(&run.next(&policy, at(700))),
-            Some((Verdict::Failed, 61)),
-            "but not for ever"
-        );
-    }
-
-    #[test]
-    fn without_a_result_the_deadline_rules() {
-        for (on_timeout, limit, expected) in [
-            (OnTimeout::Fail, 2, None),
-            (OnTimeout::Retry, 2, Some(NextStep::Claim(2))),
-            (OnTimeout::Retry, 0, None),
-        ] {
-            let policy = policy(limit, on_timeout);
-            let mut run = Run::new("s/a/1".into());
-            claim(&mut run, 1, 1_000);
-            run.mark_uncertain();
-            assert!(run.runs_elsewhere());
-            assert_eq!(run.next(&policy, at(999)), NextStep::Wait(at(1_000)));
-            assert_eq!(
-                run.next(&policy, at(1_000)),
-                NextStep::ReadLedger,
-                "a result may just have been recorded"
-            );
-            run.ledger_read(at(999));
-            assert_eq!(
-                run.next(&policy, at(1_000)),
-                NextStep::ReadLedger,
-                "that was too early"
-            );
-            run.ledger_read(at(1_000));
-            let next = run.next(&policy, at(1_000));
-            match expected {
-                Some(expected) => assert_eq!(next, expected),
-                None => assert_eq!(verdict(&next), Some((Verdict::Unknown, 1))),
-            }
-        }
-    }
-
-    /// Returns the record of a run, as the next leader reads it.
-    fn record(attempt: u32, deadline: i64, results: Vec<RunResult>) -> Record {
-        let data = Data::new(&ClaimData {
-            unstarted: None,
-            at: at(0),
-            deadline: at(deadline),
-            pod: "p".into(),
-            uid: "u".into(),
-        });
-        Record {
-            id: "s/a/1".into(),
-            attempt,
-            token: 1,
-            seq: 1,
-            nonce: format!("n{attempt}"),
-            data,
-            results,
-        }
-    }
-
-    #[test]
-    fn a_new_leader_continues_from_the_record() {
-        let policy = policy(3, OnTimeout::Retry);
-        let open = record(2, 1_000, vec![]);
-        let mut run = Run::from_record(&open);
-        assert_eq!(run.next(&policy, at(999)), NextStep::Wait(at(1_000)));
-        let failed = RunResult {
-            nonce: "n2".into(),
-            done: false,
-            data: json!(outcome(OutcomeKind::Failed, 900)).into(),
-        };
-        run.read(&record(2, 1_000, vec![failed]));
-        assert_eq!(run.next(&policy, at(999)), NextStep::Wait(at(900 + 200)));
-        let late = RunResult {
-            nonce: "n1".into(),
-            done: true,
-            data: json!(outcome(OutcomeKind::Done, 950)).into(),
-        };
-        let run = Run::from_record(&record(2, 1_000, vec![late]));
-        assert_eq!(
-            verdict(&run.next(&policy, at(999))),
-            Some((Verdict::Done, 2)),
-            "done by whichever attempt is done"
-        );
-    }
-
-    #[test]
-    fn runs_of_a_terminated_pod_are_not_awaited() {
-        let mut run = Run::from_record(&record(1, 300_000, vec![]));
-        let pod = run.awaited_pod().unwrap().uid.clone();
-        let ended = |uid: &str, until: i64| BTreeMap::from([(uid.to_owned(), at(until))]);
-        run.apply_terminated_pods(&ended("another", 500));
-        run.apply_terminated_pods(&ended(&pod, -1));
-        let policy_of = |on_timeout| policy(3, on_timeout);
-        assert_eq!(
-            run.next(&policy_of(OnTimeout::Retry), at(600)),
-            NextStep::Wait(at(300_000)),
-            "it has started since"
-        );
-        run.apply_terminated_pods(&ended(&pod, 0));
-        assert_eq!(run.awaited_pod(), None);
-        run.read(&record(1, 300_000, vec![]));
-        assert_eq!(
-            run.next(&policy_of(OnTimeout::Retry), at(600)),
-            NextStep::Claim(2)
-        );
-        assert_eq!(
-            verdict(&run.next(&policy_of(OnTimeout::Fail), at(600))),
-            Some((Verdict::Unknown, 1))
-        );
-        let done = RunResult {
-            nonce: "n1".into(),
-            done: true,
-            data: json!(outcome(OutcomeKind::Done, 550)).into(),
-        };
-        run.read(&record(1, 300_000, vec![done]));
-        assert_eq!(
-            verdict(&run.next(&policy_of(OnTimeout::Retry), at(600))),
-            Some((Verdict::Done, 1)),
-            "it was"
-        );
-    }
-
-    #[test]
-    fn an_old_reading_undoes_nothing() {
-        let policy = policy(3, OnTimeout::Retry);
-        let mut run = Run::from_record(&record(1, 1_000, vec![]));
-        claim(&mut run, 2, 2_000);
-        run.read(&record(1, 1_000, vec![]));
-        assert_eq!(run.next(&policy, at(1_500)), NextStep::InFlight);
-        run.start_local();
-        run.finish_attempt("n2", outcome(OutcomeKind::Done, 1_600));
-        run.read(&record(1, 1_000, vec![]));
-        assert_eq!(
-            verdict(&run.next(&policy, at(1_700))),
-            Some((Verdict::Done, 2))
-        );
-    }
-
-    proptest! {
-        /// The next attempt is claimed only after a result or the deadline of the present one. Attempt numbers increase
-        /// by one, and never exceed the limit.
-        #[test]
-        fn attempts_follow_one_another(limit in 0_u32..4, retry_unknown: bool, steps in prop::collection::vec((0_u8..6, 0_i64..400), 1..60)) {
-            let policy = policy(limit, if retry_unknown { OnTimeout::Retry } else { OnTimeout::Fail });
-            let mut run = Run::new("s/a/1".into());
-            let (mut now, mut last, mut ended) = (0, 0, true);
-            for (what, after) in steps {
-                now += after;
-                let deadline = run.attempt().map(|it| it.deadline);
-                match run.next(&policy, at(now)) {
-                    NextStep::Claim(number) => {
-                        prop_assert_eq!(number, last + 1);
-                        prop_assert!(number <= limit + 1);
-                        prop_assert!(ended || deadline.is_some_and(|it| it <= at(now)));
-                        claim(&mut run, number, now + 1_000);
-                        (last, ended) = (number, false);
-                    }
-                    NextStep::Finished(_) => break,
-                    NextStep::Wait(until) => prop_assert!(until > at(now)),
-                    NextStep::ReadLedger => run.ledger_read(at(now)),
-                    NextStep::InFlight if run.claim_in_flight().is_none() => run.mark_unanswered(&format!("n{last}")),
-                    NextStep::InFlight => match what {
-                        0 => run.mark_uncertain(),
-                        _ => prop_assert!(run.start_local().is_some()),
-                    },
-                }
-                if what == 1 && matches!(run.last, Some((_, AttemptStage::Started { .. }))) {
-                    run.finish_attempt(&format!("n{last}"), outcome(OutcomeKind::Failed, now));
-                    ended = true;
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn an_attempt_that_was_not_started_uses_up_no_retry() {
-        let policy = Policy {
-            timeout: Duration::from_secs(1),
-            retry: Retry {
-                limit: 1,
-                ..Retry::SCHEDULE
-            },
-            on_timeout: OnTimeout::Fail,
-        };
-        let mut run = Run::new("s/a/t/b".to_owned());
-        let mut attempt = |number, kind| {
-            run.mark_claiming(Attempt {
-                number,
-                nonce: "n".to_owned(),
-                deadline: at(0),
-            });
-            run.finish_attempt(
-                "n",
-                Outcome {
-                    kind,
-                    ..Outcome::not_started(at(0))
-                },
-            );
-            run.next(&policy, Timestamp::MAX)
-        };
-        assert_eq!(attempt(1, OutcomeKind::NotStarted), NextStep::Claim(2));
-        assert_eq!(attempt(2, OutcomeKind::Failed), NextStep::Claim(3));
-        assert!(matches!(
-            attempt(3, OutcomeKind::Failed),
-            NextStep::Finished(_)
-        ));
-    }
-}
+mod tests;

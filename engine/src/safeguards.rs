@@ -86,6 +86,26 @@ cabloy_redlock::rules! {
         /// After an edit or a suspension, only later ticks run.
         NotBeforeEffective,
 
+        // A tick that was due is done, or skipped by the user's rule, or named to a person.
+        /// A tick that waits for room stays owed when the leader changes.
+        StaysOwed,
+        /// The state lists each tick that failed or was missed.
+        ListUndone,
+        /// A repair runs only those ticks.
+        RepairOnlyUndone,
+        /// An attempt without a sign of life needs attention.
+        SilenceAlarms,
+        /// With `onInterrupt: Retry`, the end of a pod uses up no retry.
+        RetryInterrupted,
+        /// The last leader offers its records to masters that have lost theirs.
+        OfferRecords,
+        /// Each agent offers the claims of its open calls.
+        OfferClaims,
+        /// If no agent has the state of a schedule, the ticks around its loss count as unknown.
+        ReportGap,
+        /// Shards leave room for other schedules.
+        LeaveRoom,
+
         // Startup tasks and gates.
         /// An agent runs only the tasks of its own revision.
         OwnRevision,

@@ -8,6 +8,8 @@
 //! * `edits`: edits, suspensions and pauses
 //! * `overlap`: ticks that are due while another run is open
 //! * `manual`: runs that a person asked for or cancelled
+//! * `undone`: ticks that failed or were missed, and their repair
+//! * `gap`: ticks around the loss of a state
 //! * `rewind`: a state that is ahead of the clock
 //! * `status`: the status that users see
 
@@ -17,10 +19,12 @@ mod manual;
 mod overlap;
 mod rewind;
 
+mod gap;
 mod settings;
 mod state;
 mod status;
 mod timetable;
+mod undone;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -39,6 +43,7 @@ use crate::runs::{ClaimData, NextStep, OutcomeKind, Policy, Run, saturating_add,
 use crate::safeguards::{Rule, Rules};
 
 pub use crate::record_id::RunKey;
+pub(crate) use gap::lost_state;
 pub(crate) use settings::Settings;
 pub use state::ScheduleState;
 pub(crate) use state::Stops;
@@ -137,6 +142,7 @@ fn policy(schedule: &Schedule) -> Policy {
         timeout: Duration::from_millis(schedule.timeout_ms),
         retry: schedule.retry.clone(),
         on_timeout: schedule.on_timeout,
+        on_interrupt: schedule.on_interrupt,
     }
 }
 
@@ -173,6 +179,9 @@ impl ActiveSchedule {
         });
         let mut actions = Vec::new();
         let mut open = LiteMap::with_capacity(1);
+        if state.lost_since.is_some() {
+            state.open.extend(records.keys().filter_map(RunKey::tick));
+        }
         for (run_key, record) in records {
             let claimed = record
                 .data
@@ -236,6 +245,8 @@ impl ActiveSchedule {
             open,
             rules,
         };
+        active.restore_undone();
+        active.report_gap(now);
         active.apply_schedule_change(now);
         (active, actions)
     }
@@ -287,12 +298,29 @@ impl ActiveSchedule {
         }
         self.stop_attempts(&mut actions);
         self.claim(now, &mut actions);
+        while let Some((tick, _)) = self.next_owed().filter(|(_, from)| *from <= now) {
+            self.state.owed.insert(tick);
+            self.unsaved = true;
+        }
         // If ticks are waiting, the state must be saved. Otherwise the next leader could lose them.
         if self.state.waiting.len() > waited || self.state.skipped > skipped {
             self.save_soon(now, was_held_up);
         }
         self.unsaved |= self.save_by.take_if(|it| *it <= now).is_some();
         actions
+    }
+
+    /// Returns the first open tick that the ledger does not know, with the time at which the state must record it.
+    fn next_owed(&self) -> Option<(Timestamp, Timestamp)> {
+        let is_unclaimed = |open: &OpenRun| {
+            open.run
+                .attempt()
+                .is_none_or(|attempt| attempt.nonce.is_empty())
+        };
+        let (tick, open) = self
+            .ticks()
+            .find(|(tick, open)| is_unclaimed(open) && !self.state.owed.contains(tick))?;
+        Some((tick, saturating_add(open.opened_at, HELD_UP_SAVE_DELAY)))
     }
 
     /// Asks for a save. While no run has found room, it can wait: the next leader would handle all these ticks as late
@@ -369,6 +397,7 @@ impl ActiveSchedule {
             ..run_key.result(summary, open.opened_at)
         };
         self.state.add(result.clone());
+        self.account_for(&result, open.run.fell_silent());
         self.finish_manual_run(run_key, result.verdict);
         self.unsaved = true;
         let stops = self.stops().or(Stops {
@@ -421,7 +450,12 @@ impl ActiveSchedule {
                     _ => None,
                 },
             );
-        let times = [tick, self.save_by, self.held_until];
+        let times = [
+            tick,
+            self.save_by,
+            self.held_until,
+            self.next_owed().map(|(_, from)| from),
+        ];
         times.into_iter().flatten().chain(runs).min()
     }
 
@@ -434,6 +468,13 @@ impl ActiveSchedule {
     /// Returns the state if it must be saved, and marks it as saved.
     pub fn take_unsaved(&mut self) -> Option<&ScheduleState> {
         self.state.open = self.ticks().map(|(tick, _)| tick).collect();
+        let ScheduleState {
+            owed,
+            open,
+            waiting,
+            ..
+        } = &mut self.state;
+        owed.retain(|tick| open.contains(tick) || waiting.contains(tick));
         self.save_by.take_if(|_| self.unsaved);
         std::mem::take(&mut self.unsaved).then_some(&self.state)
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::{AgentFile, Revision, Startup};
 use cabloy_crds::agent_status::{StartupState, StartupStatus};
 use cabloy_crds::enums::{Gate, OnTimeout, StartupRun};
+use cabloy_crds::judge::silence;
 use jiff::Timestamp;
 
 use crate::record_id::RecordId;
@@ -67,6 +68,7 @@ impl Task {
             timeout: Duration::from_millis(self.startup.timeout_ms),
             retry: self.startup.retry.clone(),
             on_timeout: OnTimeout::Retry,
+            on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
         }
     }
 
@@ -83,6 +85,10 @@ impl Task {
             NextStep::Finished(summary) => (
                 StartupState::Failed,
                 format!("{}: {}", summary.reason, summary.message),
+            ),
+            NextStep::Wait(until) if run.is_silent() => (
+                StartupState::Running,
+                silence(run.origin().map(|(_, pod)| pod), Some(until)),
             ),
             NextStep::Wait(until) if running.is_some() => (
                 StartupState::Running,
@@ -115,6 +121,7 @@ impl Task {
             name: self.startup.name.clone(),
             revision: self.revision.clone(),
             state,
+            silent: state == StartupState::Running && run.is_silent(),
             attempt: run.attempt().map_or(0, |it| it.number),
             deadline: running.filter(|_| !done).map(|it| it.deadline),
             message,

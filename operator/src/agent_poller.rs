@@ -311,9 +311,10 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     for schedule in status.all_schedules_mut() {
         // Earlier leaders show the progress of requests only in their runs and results.
         let (runs, is_earlier) = (&mut schedule.runs, schedule.requests.is_none());
-        runs.sort_by_key(|run| run.trigger.is_none() && run.backfill.is_none());
+        runs.sort_by_key(|run| (!run.silent, run.trigger.is_none() && run.backfill.is_none()));
         runs.truncate(1);
         schedule.missed_ticks.truncate(1);
+        schedule.undone.ranges = Vec::from_iter(schedule.undone.pressing().cloned());
         // Cancelled runs say nothing about the app, so the result before them counts.
         let cancelled = schedule.results.iter().take_while(|it| it.is_cancelled());
         let (mut needed, results) = (0..=cancelled.count(), &mut schedule.results);

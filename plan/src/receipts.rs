@@ -242,6 +242,9 @@ fn hand_out(request: &Request, receipt: &Receipt, file: &mut AgentFile) {
         let (triggers, backfills) = (&mut schedule.triggers, &mut schedule.backfills);
         match request {
             Request::Trigger(..) => triggers.retain_mut(|run| stays(&run.id, &mut run.accepted_at)),
+            Request::Repair(..) => schedule
+                .repairs
+                .retain_mut(|runs| stays(&runs.id, &mut runs.accepted_at)),
             _ => backfills.retain_mut(|runs| stays(&runs.id, &mut runs.accepted_at)),
         }
     }
@@ -258,7 +261,9 @@ fn carriers<'a>(file: &'a AgentFile, request: &'a Request) -> impl Iterator<Item
     let (name, id) = request.run().unwrap_or_default();
     let having = file.schedules.iter().filter(move |schedule| match request {
         Request::Trigger(..) => schedule.triggers.iter().any(|trigger| trigger.id == id),
-        Request::Backfill(..) => schedule.backfills.iter().any(|backfill| backfill.id == id),
+        Request::Backfill(..) | Request::Repair(..) => {
+            schedule.periods().any(|backfill| backfill.id == id)
+        }
         _ => false,
     });
     having.filter(move |schedule| TaskId::parse(name).includes(&schedule.name))

@@ -96,6 +96,8 @@ pub enum Event {
     SetCandidacy(Candidacy),
     /// The agent must step down. It resigns, and leads again only if no other agent does so soon.
     StepDown,
+    /// Offers records to nodes that rest after a loss of data. Otherwise it polls whether there is such a loss.
+    Offer(Arc<[Arc<Record>]>),
     /// The duration of leases has changed. A leader resigns.
     SetTiming(Timing),
     /// A token was seen elsewhere. The agent's tokens must be higher. A token that is far too high is ignored.
@@ -447,6 +449,7 @@ impl Core {
         self.end_if_due();
         match event {
             Event::SetCandidacy(candidacy) => self.set_candidacy(candidacy),
+            Event::Offer(records) => self.offer(&records),
             Event::StepDown => self.step_down(),
             Event::SetTiming(timing) => self.set_timing(timing),
             Event::TokenSeen(token) => self.on_token_seen(token),

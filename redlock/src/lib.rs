@@ -70,6 +70,8 @@ pub enum Candidacy {
     /// Does not lead. A leader resigns.
     #[default]
     Withdrawn,
+    /// Like `Candidate`, but lets other candidates campaign first.
+    Reserve,
     /// Leads if no other agent does.
     Candidate,
     /// Has work that only this agent can do, and only as leader. While another agent leads, it asks for the lease.

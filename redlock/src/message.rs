@@ -81,6 +81,11 @@ pub enum Request {
         /// Incarnation that was marked.
         incarnation: Incarnation,
     },
+    /// Adds records to those of an amnesiac node, so that a bootstrap finds them (PROTOCOL 8).
+    Offer {
+        /// Records that the agent still has.
+        records: Arc<[Arc<Record>]>,
+    },
     /// Gives an amnesiac node its data, if it still has this mark (PROTOCOL 7d).
     Seed {
         /// Incarnation that was marked. It starts with this seed.
@@ -142,6 +147,7 @@ impl Request {
             | Self::Peek { .. }
             | Self::Delete { .. }
             | Self::ReadStale { .. }
+            | Self::Offer { .. }
             | Self::Seed { .. } => Lane::Ledger,
         }
     }

@@ -220,6 +220,19 @@ impl ModelNode {
                 };
                 Body::Empty
             }),
+            Request::Offer { records } => (!self.intact()).then(|| {
+                for offered in records.iter() {
+                    let known = self
+                        .state
+                        .records
+                        .remove(&offered.id)
+                        .unwrap_or_else(|| Record::clone(offered));
+                    self.state
+                        .records
+                        .insert(offered.id.clone(), known.merge(Record::clone(offered)));
+                }
+                Body::Empty
+            }),
             _ if !self.intact() => None,
             Request::Grant {
                 token,

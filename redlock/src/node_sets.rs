@@ -483,7 +483,7 @@ impl NodeSets {
     fn adjust_candidacy(&self) -> Vec<(Epoch, Event)> {
         let next = self.next().and_then(|epoch| self.others.get(&epoch));
         let wanted = match self.candidacy {
-            Candidacy::Candidate
+            Candidacy::Candidate | Candidacy::Reserve
                 if next.is_some_and(Core::reaches_all) && self.holds(Rule::AskToMove) =>
             {
                 Candidacy::NeedsLease

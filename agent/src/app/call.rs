@@ -21,6 +21,11 @@ pub(crate) const MISSING_SECRET: &str = "MissingSecret";
 /// Reason of an attempt whose connection broke before the response was complete.
 pub(crate) const CONNECTION_BROKE: &str = "ConnectionBroke";
 
+/// Reason of an attempt that could not connect to the app.
+pub(crate) const NO_CONNECTION: &str = "NoConnection";
+/// Reason of an attempt that the app answered with 503.
+pub(crate) const UNAVAILABLE: &str = "Unavailable";
+
 /// One attempt at a run, as the app receives it.
 #[derive(Clone, Debug)]
 pub struct Call {
@@ -42,6 +47,8 @@ pub struct Call {
     pub deadline: Timestamp,
     /// An earlier process of the agent made this call. The app only returns its result, and starts nothing.
     pub is_query: bool,
+    /// Whether the app should remember the run for days, so that a repair leaves out its finished parts.
+    pub is_rare: bool,
     /// Whether the outcome has the start of the app's answer.
     pub keeps_output: bool,
     /// Position in the trace of the run.
@@ -68,6 +75,8 @@ pub struct CallResult {
     pub outcome: Outcome,
     /// Higher token that the app has seen, if any.
     pub stale: Option<u64>,
+    /// Whether the port of the app was closed between two polls of the run.
+    pub app_restarted: bool,
 }
 
 impl CallResult {
@@ -77,6 +86,7 @@ impl CallResult {
         Self {
             outcome,
             stale: None,
+            app_restarted: false,
         }
     }
 }

@@ -9,6 +9,8 @@ use http::header::{HeaderMap, HeaderName, HeaderValue};
 /// Header of a query: the app returns the result of the run if it knows it, and starts nothing.
 const ONLY_IF_KNOWN: &str = "only-if-known";
 
+/// Time in seconds for which the app should remember a rare run. A failure of Friday night is repaired on Monday.
+const REMEMBER_FOR: u32 = 4 * 86_400;
 /// Number of headers that most calls do not exceed.
 const USUAL_HEADERS: usize = 20;
 
@@ -55,6 +57,9 @@ pub(super) fn add_call_headers(
     }
     if target.body.is_some() {
         add("content-type", format_args!("application/json"))?;
+    }
+    if call.is_rare {
+        add("remember-for", format_args!("{REMEMBER_FOR}"))?;
     }
     if *is_query {
         // Boolean of RFC 8941.

@@ -14,6 +14,7 @@ use url::{Position, Url};
 
 use super::Worker;
 use super::body::{Body, Code};
+use super::call::UNAVAILABLE;
 use super::call::{NOT_IN_THIS_VERSION, truncate};
 use cabloy_engine::runs::{Outcome, OutcomeKind, UNCLEAR_ANSWER, elapsed};
 
@@ -28,6 +29,9 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Header of a response that repeats the original response to the call.
 const REPLAYED: &str = "idempotent-replayed";
+
+/// Body of the 409 with which each release of the client library answers for a run in progress.
+const IN_PROGRESS: &[u8] = br#"{"message":"the run is in progress"}"#;
 
 /// The parts of an HTTP response that the agent uses.
 #[derive(Debug)]
@@ -128,6 +132,7 @@ pub fn interpret_response(
         let message = match &location {
             _ if kind == OutcomeKind::Done => String::new(),
             Some(location) if status.is_redirection() => format!("{status}: to {location}"),
+            _ if let Some(parts) = super::parts::describe(headers, body) => one_line(&parts),
             _ => {
                 // Error pages begin with their status.
                 let (status, text) = (status.to_string(), text(body));
@@ -192,14 +197,16 @@ pub fn interpret_response(
             "the app accepted the run, but answers the poll of {path} with {status}"
         )),
         (404, _) => ResponseAction::Finished(outcome(OutcomeKind::Rejected, NOT_IN_THIS_VERSION)),
-        (409, _) if request != RequestKind::Plain => ResponseAction::InProgress(again),
+        (409, _) if request != RequestKind::Plain || **body == *IN_PROGRESS => {
+            ResponseAction::InProgress(again)
+        }
         (410, _) => ResponseAction::Finished(outcome(OutcomeKind::Disabled, "Gone")),
         (412, _) => ResponseAction::StaleToken {
             highest: highest_token(body),
             outcome: outcome(OutcomeKind::Failed, "StaleToken"),
         },
         (429, _) => ResponseAction::Finished(outcome(OutcomeKind::Failed, "TooManyRequests")),
-        (503, _) => ResponseAction::Finished(outcome(OutcomeKind::Failed, "Unavailable")),
+        (503, _) => ResponseAction::Finished(outcome(OutcomeKind::Failed, UNAVAILABLE)),
         (500..=599, _) => ResponseAction::Finished(outcome(OutcomeKind::Failed, "ServerError")),
         (401 | 403, _) => ResponseAction::Finished(outcome(OutcomeKind::Rejected, "Forbidden")),
         _ => ResponseAction::Finished(outcome(OutcomeKind::Rejected, "Refused")),
@@ -545,5 +552,32 @@ mod tests {
             MESSAGE_LIMIT + 1
         );
         assert_eq!(truncate("short"), "short");
+    }
+
+    #[test]
+    fn the_conflict_of_the_client_library_is_never_final() {
+        let action = |start: &[u8]| {
+            let mut body = Body::default();
+            body.start = start.to_vec();
+            let response = Response {
+                path: "/".to_owned(),
+                status: StatusCode::CONFLICT,
+                headers: HeaderMap::new(),
+                body,
+            };
+            interpret_response(
+                Framework::Generic,
+                &response,
+                RequestKind::Plain,
+                Timestamp::UNIX_EPOCH,
+            )
+        };
+        assert_eq!(
+            action(IN_PROGRESS),
+            ResponseAction::InProgress(POLL_INTERVAL)
+        );
+        assert!(
+            matches!(action(b"sold out"), ResponseAction::Finished(outcome) if outcome.is_final())
+        );
     }
 }

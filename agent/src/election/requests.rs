@@ -3,6 +3,7 @@
 use cabloy_redlock::ledger::{FinishError, Put, PutError, ReadError};
 use cabloy_redlock::record::{Record, RunResult};
 use cabloy_redlock::{Candidacy, Timing};
+use std::sync::Arc;
 use tokio::sync::oneshot;
 
 use crate::masters::MasterSets;
@@ -12,6 +13,7 @@ use crate::masters::MasterSets;
 pub(crate) enum ElectorRequest {
     SetCandidacy(Candidacy),
     StepDown,
+    Offer(Arc<[Arc<Record>]>),
     Resign(oneshot::Sender<()>),
     Reconfigure(MasterSets, Timing),
     Put {

@@ -70,6 +70,10 @@ impl Reporter {
                 let metrics = &self.shared.metrics;
                 metrics.count(&schedule, Verdict::Missed.as_str(), ticks);
             }
+            EngineUpdate::NewerPodWanted => {
+                tracing::info!("a retry is due, so a pod of the newest revision may lead");
+                self.shared.leave_to_newer_revision(self.shared.time());
+            }
             EngineUpdate::ClaimDropped(id) => {
                 tracing::warn!(
                     id,

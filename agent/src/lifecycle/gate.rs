@@ -88,6 +88,7 @@ pub async fn watch_gate(
         }
         elector.mark_unchanged();
         let now = shared.time();
+        gate.watch(&mut shared.signs.lock(), now);
         publish_state(&shared, &gate, elect, now, gate_file.as_deref());
         let pause = gate
             .wake(now)

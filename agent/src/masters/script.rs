@@ -42,6 +42,7 @@ script!(PUT, "lua/put.lua");
 script!(FINISH, "lua/finish.lua");
 script!(PREPARE_SEED, "lua/prepare_seed.lua");
 script!(READ_STALE, "lua/read_stale.lua");
+script!(OFFER, "lua/offer.lua");
 script!(SEED, "lua/seed.lua");
 script!(PEEK, "lua/peek.lua");
 script!(DELETE, "lua/delete.lua");
@@ -294,6 +295,13 @@ fn encode(keys: &Keys, request: &Request) -> RedisResult<(&'static Script, Cmd)>
                 .arg(&*incarnation.mark)
                 .arg(*promised)
                 .arg(u8::from(*led));
+            for record in &**records {
+                call.arg(&record.id).arg(record.encode());
+            }
+        }
+        Request::Offer { records } => {
+            script = &OFFER;
+            call = keys.call(script);
             for record in &**records {
                 call.arg(&record.id).arg(record.encode());
             }

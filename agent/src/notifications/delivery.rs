@@ -5,6 +5,7 @@ use std::path::Path;
 use cabloy_crds::agent_config::{Notifications, Receiver};
 use cabloy_crds::agent_status::ReceiverStatus;
 use cabloy_crds::enums::ReceiverType;
+use cabloy_engine::news::{Problems, SeenProblems};
 use cabloy_engine::record_id::RecordId;
 use cabloy_redlock::record::Data;
 use jiff::{SignedDuration, Timestamp};
@@ -12,14 +13,14 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::LEDGER_TIMEOUT;
-use super::deduplication::{Heard, news};
 use super::formats::{self, Cause};
 use super::post::{Address, PostError};
-use super::subjects::{Item, Kind, Subject};
 use super::text::Style;
 use crate::election::Term;
 use crate::election::ledger::{Ledger, Put};
 use crate::telemetry::metrics::SentMessages;
+use cabloy_engine::news::{Heard, news};
+use cabloy_engine::news::{Item, Kind, Subject};
 
 /// Minimum interval between two messages to a receiver, and delay after its first error.
 const INTERVAL: SignedDuration = SignedDuration::from_mins(1);
@@ -38,8 +39,7 @@ pub(super) struct Dispatch<'a> {
     pub dir: &'a Path,
     pub sent: &'a SentMessages,
     pub subjects: &'a [Subject],
-    /// Time since which the leader has watched the problems.
-    pub watched_since: Timestamp,
+    pub problems: &'a Problems,
     pub now: Timestamp,
 }
 
@@ -52,6 +52,7 @@ struct State {
     /// Hash of the URL that has heard all this.
     url: String,
     heard: Heard,
+    problems: Option<SeenProblems>,
     /// Time of the last request that counts for the rate.
     tried_at: Option<Timestamp>,
     delivered_at: Option<Timestamp>,
@@ -96,6 +97,13 @@ impl State {
     }
 }
 
+/// Removes the text that may come from the app or from Redis.
+fn hide(items: &mut [Item]) {
+    for item in items {
+        item.message.clear();
+    }
+}
+
 /// Receiver with its state.
 #[derive(Debug)]
 pub(crate) struct Delivery {
@@ -132,6 +140,10 @@ impl Delivery {
         self.receiver.clone_from(receiver);
     }
 
+    pub(super) fn seen_problems(&self) -> Option<SeenProblems> {
+        self.state.problems.clone()
+    }
+
     pub(super) fn kind(&self) -> ReceiverType {
         self.receiver.kind
     }
@@ -155,15 +167,16 @@ impl Delivery {
 
     /// Sends the news, if there is any and the receiver is due.
     pub(super) async fn tell(&mut self, dispatch: &Dispatch<'_>, ledger: &Ledger, term: &Term) {
+        self.state.problems = Some(dispatch.problems.seen.clone());
         if let Some(address) = self.address(dispatch) {
             let is_new = self.state.url != address.url_digest();
             let new = Heard::default();
-            let heard = if is_new { &new } else { &self.state.heard };
-            let (mut items, heard) = news(
+            let before = if is_new { &new } else { &self.state.heard };
+            let (mut items, mut heard) = news(
                 &self.receiver,
-                heard,
+                before,
                 dispatch.subjects,
-                dispatch.watched_since,
+                dispatch.problems.watched_since(),
                 dispatch.now,
             );
             let has_news = !items.is_empty();
@@ -175,16 +188,18 @@ impl Delivery {
                     Item {
                         kind: Kind::Receiver,
                         name,
-                        state: super::subjects::State::Connected,
+                        state: cabloy_engine::news::State::Connected,
                         ..Item::default()
                     },
                 );
             }
+            if self.receiver.details == Some(false) {
+                hide(&mut items);
+            }
+            heard.postpone(self.style(dispatch).fit(&items).1, before);
             if items.is_empty() {
                 // Time alone is no reason to write.
-                if (&heard.open, &heard.missed)
-                    != (&self.state.heard.open, &self.state.heard.missed)
-                {
+                if heard.differs_from(&self.state.heard) {
                     self.state.heard = heard;
                 }
             } else if self.state.is_due(dispatch.now, true)
@@ -254,11 +269,7 @@ impl Delivery {
         address: &Address,
         mut items: Vec<Item>,
     ) -> bool {
-        let Receiver { name, details, .. } = &self.receiver;
-        let hide = |items: &mut Vec<Item>| items.iter_mut().for_each(|it| it.message.clear());
-        if *details == Some(false) {
-            hide(&mut items);
-        }
+        let name = &self.receiver.name;
         let mut sent = self.post(dispatch, address, &items).await;
         if matches!(sent, Err(PostError::Refused(_, Cause::Content))) {
             hide(&mut items);
@@ -279,6 +290,15 @@ impl Delivery {
         sent.is_ok()
     }
 
+    fn style<'a>(&self, dispatch: &Dispatch<'a>) -> Style<'a> {
+        Style {
+            cluster: dispatch.cluster,
+            language: dispatch.notifications.language,
+            has_commands: dispatch.has_commands,
+            escape: formats::escape(self.receiver.kind),
+        }
+    }
+
     async fn post(
         &self,
         dispatch: &Dispatch<'_>,
@@ -286,12 +306,7 @@ impl Delivery {
         items: &[Item],
     ) -> Result<(), PostError> {
         let Receiver { name, kind, .. } = &self.receiver;
-        let style = Style {
-            cluster: dispatch.cluster,
-            language: dispatch.notifications.language,
-            has_commands: dispatch.has_commands,
-            escape: formats::escape(*kind),
-        };
+        let style = self.style(dispatch);
         // Services compare the time of a signature with their own clock, and that of Redis may be wrong.
         let message =
             formats::message(*kind, &style, items, address.key.as_ref(), Timestamp::now());

@@ -9,9 +9,9 @@ use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::{Value, json};
 use sha2::Sha256;
 
-use super::subjects::Item;
 use super::text::Style;
 use crate::app::signing::SigningKeys;
+use cabloy_engine::news::Item;
 
 /// Codes with which DingTalk refuses the content of a text.
 const DINGTALK_REFUSED_TEXT: std::ops::RangeInclusive<i64> = 430_101..=430_104;

@@ -7,8 +7,10 @@ use cabloy_crds::enums::Language;
 use cabloy_crds::judge::Health;
 use cabloy_crds::schedule_view::{Judged, ScheduleView};
 use cabloy_crds::texts::{EN, Texts, ZH, fill};
+use cabloy_engine::news::Remedy;
+use jiff::Timestamp;
 
-use super::subjects::{Item, Kind, State};
+use cabloy_engine::news::{Item, Kind, State};
 
 /// Maximum size of a text in bytes. WeCom takes 2,048.
 const MAX_BYTES: usize = 2_000;
@@ -18,6 +20,23 @@ const LAST_LINE_BYTES: usize = 40;
 
 /// Maximum length of a message of the app or of Redis, in characters. So the first line always fits.
 const MAX_MESSAGE: usize = 200;
+
+/// Maximum size of the names that share a line, in bytes.
+const MAX_NAMES: usize = 400;
+/// Maximum number of commands under a line.
+const MAX_COMMANDS: usize = 3;
+/// Maximum number of ranges of undone ticks in a line. `cabloy run --failed` lists all.
+const MAX_RANGES: usize = 6;
+
+/// Subjects with equal trouble.
+struct Line<'a> {
+    state: State,
+    names: String,
+    /// Text after the names.
+    rest: String,
+    commands: Vec<String>,
+    items: Vec<&'a Item>,
+}
 
 /// Settings of a text.
 #[derive(Clone, Copy, Debug)]
@@ -34,27 +53,43 @@ pub(super) struct Style<'a> {
 impl Style<'_> {
     /// Returns the text of a message. Users enter its start as the keyword of their robot.
     pub(super) fn text(&self, items: &[Item]) -> String {
-        let mut text = format!("[cabloy] {}", self.cluster);
-        let alike = items.chunk_by(|one, next| (one.kind, one.state) == (next.kind, next.state));
-        let lines: Vec<_> = alike.flat_map(ScheduleView::all).collect();
-        for (index, schedule) in lines.iter().enumerate() {
-            let mut line = (self.escape)(&self.line(schedule));
+        self.fit(items).0
+    }
+
+    /// Returns the text of a message, and the items that do not fit into it.
+    pub(super) fn fit<'a>(&self, items: &'a [Item]) -> (String, Vec<&'a Item>) {
+        let (mut text, lines) = (format!("[cabloy] {}", self.cluster), self.lines(items));
+        for (index, line) in lines.iter().enumerate() {
+            let mut line = (self.escape)(&self.written(line));
             let room = (MAX_BYTES - LAST_LINE_BYTES).saturating_sub(text.len());
             if line.len() > room && index > 0 {
-                let left = lines.len() - index;
-                _ = write!(text, "\n{}", fill(self.texts().more_lines, &[&left]));
-                break;
+                _ = write!(
+                    text,
+                    "\n{}",
+                    fill(self.texts().more_lines, &[&(lines.len() - index)])
+                );
+                return (
+                    text,
+                    lines
+                        .into_iter()
+                        .skip(index)
+                        .flat_map(|line| line.items)
+                        .collect(),
+                );
             }
             line.truncate(line.floor_char_boundary(room));
             _ = write!(text, "\n{line}");
         }
-        text
+        (text, Vec::new())
     }
 
     /// Returns the whole command of a line.
     pub(super) fn command(&self, item: &Item) -> Option<String> {
         let (namespace, name) = self.cluster.split_once('/')?;
-        let arguments = item.command.as_ref().filter(|_| self.has_commands)?;
+        let arguments = item
+            .command
+            .filter(|_| self.has_commands)?
+            .arguments(&item.name);
         Some(format!(
             "cabloy {arguments} --namespace {namespace} --app {name}"
         ))
@@ -67,72 +102,183 @@ impl Style<'_> {
         }
     }
 
-    fn line(&self, schedule: &ScheduleView<'_, Item>) -> String {
-        let (texts, mut item) = (self.texts(), schedule.worst.clone());
-        let shards = schedule.count(item.health());
-        if let Some((same, all)) = shards {
-            let (name, count) = (schedule.name, fill(texts.some_shards, &[&same, &all]));
-            item.name = format!("{name}{}{count}", texts.comma);
-            item.command = item.command.and(Some(format!("status {name}")));
+    fn lines<'a>(&self, items: &'a [Item]) -> Vec<Line<'a>> {
+        let alike = items.chunk_by(|one, next| (one.kind, one.state) == (next.kind, next.state));
+        let mut lines: Vec<Line<'a>> = Vec::new();
+        for new in alike
+            .flat_map(ScheduleView::all)
+            .map(|schedule| self.line(&schedule))
+        {
+            let is_equal = |line: &&mut Line<'a>| {
+                (line.state, &line.rest) == (new.state, &new.rest)
+                    && line.names.len() + new.names.len() < MAX_NAMES
+            };
+            match lines
+                .iter_mut()
+                .find(is_equal)
+                .filter(|_| new.state != State::Of(Health::Ok))
+            {
+                Some(line) => {
+                    _ = write!(line.names, "{}{}", self.texts().comma, new.names);
+                    line.commands.extend(new.commands);
+                    line.commands.dedup();
+                    line.items.extend(new.items);
+                }
+                None => lines.push(new),
+            }
         }
-        let Item {
-            kind,
-            name,
+        lines
+    }
+
+    fn written(
+        &self,
+        Line {
             state,
-            description,
-            tick,
-            ticks,
-            attempts,
-            reason,
-            message,
-            command,
-            zone,
-        } = &item;
-        let (colon, comma) = (texts.colon, texts.comma);
+            names,
+            rest,
+            commands,
+            items: _,
+        }: &Line<'_>,
+    ) -> String {
+        let texts = self.texts();
         let headline = match state {
             State::Of(health) => (texts.headline)(*health),
             State::Warning => texts.warning,
             State::Connected => texts.connected,
         };
-        let mut line = format!("{} {name}", headline.to_uppercase());
-        if let Some(description) = description {
-            _ = write!(line, " ({description})");
+        let mut rows = vec![format!("{} {names}{rest}", headline.to_uppercase())];
+        if commands.len() > MAX_COMMANDS {
+            rows.extend([commands[0].clone(), texts.likewise.to_owned()]);
+        } else {
+            rows.extend_from_slice(commands);
         }
-        line += match (state, kind) {
+        rows.join("\n  ")
+    }
+
+    fn line<'a>(&self, schedule: &ScheduleView<'a, Item>) -> Line<'a> {
+        let (texts, mut item, mut names) = (
+            self.texts(),
+            schedule.worst.clone(),
+            schedule.name.to_owned(),
+        );
+        if let Some((same, all)) = schedule.count(item.health()) {
+            item.name.clone_from(&names);
+            _ = write!(
+                names,
+                "{}{}",
+                texts.comma,
+                fill(texts.some_shards, &[&same, &all])
+            );
+            // For the whole schedule, these commands would also hit the shards that work.
+            item.command = schedule
+                .shards
+                .iter()
+                .find_map(|shard| shard.command)
+                .map(|remedy| match remedy {
+                    Remedy::Run(_) => Remedy::Inspect,
+                    Remedy::Free if same < all => Remedy::Inspect,
+                    other => other,
+                });
+            let ranges = &mut item.undone.ranges;
+            ranges.extend(
+                schedule
+                    .shards
+                    .iter()
+                    .flat_map(|shard| shard.undone.ranges.clone()),
+            );
+            ranges.sort_by_key(|range| (range.first, range.last));
+            ranges.dedup_by_key(|range| (range.first, range.last));
+        }
+        if let Some(description) = &item.description {
+            _ = write!(names, " ({description})");
+        }
+        let purpose = match item.command {
+            Some(Remedy::Rewind) => texts.to_rewind,
+            Some(Remedy::Inspect) => texts.to_inspect,
+            Some(Remedy::Free) => texts.to_free,
+            _ if item.ticks.is_some() => texts.to_run,
+            Some(Remedy::Repair) => texts.to_repair,
+            Some(Remedy::Run(_)) | None => texts.to_repeat,
+        };
+        let command = self
+            .command(&item)
+            .map(|whole| format!("{purpose}{}{whole}", texts.colon));
+        Line {
+            state: item.state,
+            names,
+            rest: self.trouble(&item),
+            commands: Vec::from_iter(command),
+            items: schedule.shards.iter().collect(),
+        }
+    }
+
+    fn trouble(&self, item: &Item) -> String {
+        let Item {
+            kind,
+            name: _,
+            state,
+            description: _,
+            tick,
+            ticks,
+            undone,
+            attempts,
+            reason,
+            message,
+            command: _,
+            zone,
+        } = item;
+        let texts @ Texts { colon, comma, .. } = self.texts();
+        let mut line = String::from(match (state, kind) {
             (State::Connected, _) => texts.gets_messages,
             (State::Of(Health::Ok), Kind::Problem) => texts.is_over,
             (State::Of(Health::Ok), _) => texts.works_again,
             _ => "",
-        };
-        if let (Some(tick), Ok(own)) = (tick, cron::time_zone(zone)) {
+        });
+        let time = |tick: Timestamp| {
             let format = if tick.as_second() % 60 == 0 {
                 "%F %R"
             } else {
                 "%F %T"
             };
-            _ = write!(line, " {} {zone}", tick.to_zoned(own).strftime(format));
+            cron::time_zone(zone).map_or_else(
+                |_| tick.to_string(),
+                |own| tick.to_zoned(own).strftime(format).to_string(),
+            )
+        };
+        if let Some(tick) = tick {
+            _ = write!(line, " {} {zone}", time(*tick));
         }
-        if let Some(ticks) = ticks.filter(|it| *it > 1) {
+        if let Some(ticks) = ticks.filter(|count| *count > 1) {
             _ = write!(line, "{comma}{ticks} {}", texts.ticks_until);
         }
-        if let Some(attempts) = attempts.filter(|it| *it > 1) {
+        if let Some(attempts) = attempts.filter(|count| *count > 1) {
             _ = write!(line, "{comma}{attempts} {}", texts.attempts_made);
         }
         let message: String = cabloy_crds::one_line::one_line(message)
             .chars()
             .take(MAX_MESSAGE + 1)
             .collect();
-        for part in [reason, &message].into_iter().filter(|it| !it.is_empty()) {
+        for part in [reason, &message]
+            .into_iter()
+            .filter(|part| !part.is_empty())
+        {
             _ = write!(line, "{colon}{part}");
         }
-        if let Some(whole) = self.command(&item) {
-            let purpose = match command.as_deref() {
-                Some("rewind") => texts.to_rewind,
-                _ if shards.is_some() => texts.to_inspect,
-                _ if ticks.is_some() => texts.to_run,
-                _ => texts.to_repeat,
-            };
-            _ = write!(line, "\n  {purpose}{colon}{whole}");
+        if undone.ranges.iter().any(|range| Some(range.first) != *tick) {
+            let (earlier, last) = undone
+                .ranges
+                .split_at(undone.ranges.len().saturating_sub(MAX_RANGES));
+            let named: Vec<_> = last.iter().map(|range| range.text(time)).collect();
+            _ = write!(
+                line,
+                "\n  {}{colon}{} {zone}",
+                texts.undone,
+                named.join(comma)
+            );
+            let more = undone.unlisted + earlier.iter().map(|range| range.ticks).sum::<u64>();
+            if more > 0 {
+                _ = write!(line, "{comma}{}", fill(texts.more_lines, &[&more]));
+            }
         }
         line
     }

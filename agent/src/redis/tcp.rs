@@ -1,6 +1,7 @@
 //! TCP connections to Redis servers. They notice when the server disappears.
 
 use std::io;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::HostPort;
@@ -16,7 +17,11 @@ const USER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Opens a connection.
 pub(super) async fn tcp(HostPort { host, port }: &HostPort) -> io::Result<TcpStream> {
-    let tcp = TcpStream::connect((host.as_str(), *port)).await?;
+    let addresses = super::lookup::addresses(host).await?.into_iter();
+    let addresses: Vec<_> = addresses
+        .map(|address| SocketAddr::new(address, *port))
+        .collect();
+    let tcp = TcpStream::connect(&addresses[..]).await?;
     tcp.set_nodelay(true)?;
     let socket = SockRef::from(&tcp);
     socket.set_tcp_keepalive(

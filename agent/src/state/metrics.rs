@@ -8,6 +8,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 
 use super::AgentState;
+use super::status::silent_startups;
 use crate::telemetry::metrics::ByResult;
 use crate::telemetry::scrape::{Scrape, label_value, signed};
 
@@ -22,13 +23,15 @@ impl AgentState {
         self.add_schedules(&mut scrape);
         add_queues(&mut scrape, &duties.queues.unwrap_or_default());
         add_servers(&mut scrape, &duties.redis_servers);
-        let help = "Problems that the leader finds beside its schedules, by reason";
+        let help = "Problems that the agent finds beside its schedules, by reason";
         let open = scrape.many("problems", help, ["reason"]);
+        let silent = silent_startups(&self.board.lock().startups);
         let reasons = || {
             duties
                 .problems
                 .iter()
                 .chain(&duties.more_problems)
+                .chain(&silent)
                 .map(|problem| problem.reason)
         };
         for reason in reasons() {
@@ -42,6 +45,7 @@ impl AgentState {
         for receiver in &duties.receivers {
             failing([&receiver.name], receiver.error.is_some().into());
         }
+
         let help = "Whether the app passes its health check";
         scrape.one("app_healthy", help, i64::from(self.app.borrow().healthy));
         let help = "Whether /readyz answers 200";

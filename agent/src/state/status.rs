@@ -70,12 +70,9 @@ impl AgentState {
         awaits.extend(board.awaits.values().flatten().cloned());
         let mut problems = config.problems.clone();
         problems.extend(signing.problems.iter().cloned());
-        problems.extend(
-            config
-                .loaded
-                .iter()
-                .flat_map(|it| missing_headers(&it.file)),
-        );
+        if let Some(loaded) = &config.loaded {
+            problems.extend(missing_headers(&loaded.file));
+        }
         if let Some(Err(unknown)) = &plan {
             problems.push(problem(
                 ProblemKind::UnknownRevision,
@@ -121,7 +118,12 @@ impl AgentState {
                 keys: signing.keys(),
             },
             problems,
-            more_problems: [self.more_problems(&config), duties.more_problems].concat(),
+            more_problems: [
+                self.more_problems(&config),
+                duties.more_problems,
+                silent_startups(&board.startups),
+            ]
+            .concat(),
             features: FEATURES.map(str::to_owned).into(),
             receivers: duties.receivers,
             election,
@@ -244,6 +246,18 @@ fn startup_problems(startups: &[StartupStatus]) -> impl Iterator<Item = Problem>
     })
 }
 
+pub(super) fn silent_startups(startups: &[StartupStatus]) -> Vec<Problem> {
+    let silent = startups.iter().filter(|task| task.silent).map(|task| {
+        let id = TaskId::Startup(&task.name);
+        let message = format!(
+            "{}; if its work has stopped, run: cabloy run {id}",
+            task.message
+        );
+        problem(ProblemKind::StartupSilent, message, Some(id.path()))
+    });
+    silent.collect()
+}
+
 fn config_status(config: &ConfigState) -> ConfigStatus {
     ConfigStatus {
         hash: config.loaded.as_ref().map(|it| it.hash.clone()),
@@ -265,8 +279,8 @@ fn config_status(config: &ConfigState) -> ConfigStatus {
 fn state_problems(status: &crate::election::ElectionStatus) -> Vec<Problem> {
     let lost = status.state_lost.filter(|at| Timestamp::now().duration_since(*at).unsigned_abs() < STATE_LOST_SHOWN_FOR).map(|at| {
         let message = format!(
-            "at {at} too many masters of role redlock had lost their data, and the election continued with what was \
-             left: runs around that time may have run twice; to keep its data over a restart, a master needs \
+            "at {at} too many masters of role redlock had lost their data, and the election continued with what \
+             agents knew: if the leader was lost too, runs around that time may have run twice; to keep its data over a restart, a master needs \
              appendonly yes and appendfsync always"
         );
         problem(ProblemKind::StateLost, message, None)

@@ -61,8 +61,8 @@ impl FailureStreak {
             .is_some_and(|at| elapsed(at, now) < FAILING_FOR)
     }
 
-    /// Returns whether the agent must step down because its app lacks a route that a newer revision may have.
-    pub fn record_missing_route(&mut self, now: Timestamp) -> bool {
+    /// Returns whether the agent must step down for a run that a newer revision should make.
+    pub fn record_need_of_newer(&mut self, now: Timestamp) -> bool {
         let may_leave = self
             .left_to_newer
             .is_none_or(|at| elapsed(at, now) >= ROLLOUT_COOLDOWN);
@@ -81,7 +81,7 @@ mod tests {
     fn an_agent_leaves_runs_to_a_newer_revision_once_in_a_while() {
         let mut failures = FailureStreak::default();
         let leaves = [0, 1, 9, 10, 19, 20]
-            .map(|second| failures.record_missing_route(Timestamp::from_second(second).unwrap()));
+            .map(|second| failures.record_need_of_newer(Timestamp::from_second(second).unwrap()));
         assert_eq!(leaves, [true, false, false, true, false, true]);
     }
 

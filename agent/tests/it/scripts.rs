@@ -94,6 +94,7 @@ enum Step {
 fn step(run: &str) -> impl Strategy<Value = Step> + use<> {
     let seeds = prop_oneof![
         3 => mark().prop_map(|mark| Request::PrepareSeed { mark }),
+        3 => vec(token().prop_flat_map(record), 0..3).prop_map(|records| Request::Offer { records: records.into_iter().map(Into::into).collect() }),
         1 => incarnation(run).prop_map(|incarnation| Request::ReadStale { incarnation }),
         3 => (incarnation(run), token(), any::<bool>(), vec(record(1), 0..3)).prop_map(|(incarnation, promised, led, records)| Request::Seed {
             incarnation,

@@ -268,6 +268,7 @@ impl Sender {
             deadline: Timestamp::now(),
             is_query: false,
             keeps_output: false,
+            is_rare: false,
             context: cabloy_agent::trace_context::Context {
                 trace: 1,
                 span: 1,

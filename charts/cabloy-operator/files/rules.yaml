@@ -94,7 +94,7 @@ groups:
       - record: cabloy:work_problems
         expr: |
           max by (namespace, cabloy_io_cluster, reason) (
-            cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"JobsFailing|KeyspaceShared|NativeStartupFailed|NotGuarded|QueueStuck"}
+            cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"JobsFailing|KeyspaceShared|NativeStartupFailed|NotGuarded|QueueStuck|StartupSilent"}
           )
           or (
             cabloy:work_problems{namespace!=""}

@@ -30,6 +30,8 @@ pub struct Follower<'a> {
     request: &'a Request,
     /// Number of runs of each shard.
     ticks: usize,
+    /// Number of all runs of a repair, whose shards differ.
+    runs: Option<usize>,
     shards: BTreeMap<String, Seen>,
 }
 
@@ -51,8 +53,17 @@ impl<'a> Follower<'a> {
         Ok(Self {
             request,
             ticks,
+            runs: None,
             shards: BTreeMap::new(),
         })
+    }
+
+    pub fn expecting(self, runs: Option<usize>) -> Self {
+        Self {
+            runs,
+            ticks: runs.unwrap_or(self.ticks),
+            ..self
+        }
     }
 
     /// Returns the progress of all shards. The request has ended only when each of them has.
@@ -90,6 +101,15 @@ impl<'a> Follower<'a> {
         let open = open.rfind(|run| is_ours([&run.trigger, &run.backfill]));
         match (open, self.bar()) {
             _ if done >= all => Progress::Done,
+            // Another request has repaired the rest.
+            _ if self.runs.is_some()
+                && has_ended
+                && shards
+                    .iter()
+                    .all(|shard| shard.is_reported && shard.undone.is_empty()) =>
+            {
+                Progress::Done
+            }
             _ if finished >= all || has_ended && app.is_led() => {
                 Progress::Failed(self.failures(name))
             }
@@ -105,7 +125,7 @@ impl<'a> Follower<'a> {
     /// Returns the numbers of all runs, of the finished ones, and of those that have succeeded.
     fn counts(&self) -> [usize; 3] {
         let sum = |count: fn(&Seen) -> usize| self.shards.values().map(count).sum();
-        let all = self.ticks * self.shards.len();
+        let all = self.runs.unwrap_or(self.ticks * self.shards.len());
         [all, sum(|seen| seen.finished), sum(|seen| seen.done)]
     }
 

@@ -229,6 +229,12 @@ fn parse(fields: &BTreeMap<String, String>, id: String, user: &str) -> Option<Us
             id,
             fields.get("tick")?.parse().ok()?,
         )),
+        "failed" => UserRequest::Add(Request::repair(
+            name?,
+            id,
+            field("from")?.parse().ok()?,
+            field("to")?.parse().ok()?,
+        )),
         "cancel" => user_request::cancel(&name?, fields.get("at")?.parse().ok()?, user),
         "retry" => UserRequest::Add(Request::Retry(JobRetry {
             jobs: JobSelector {
@@ -252,6 +258,7 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
     let (verb, explanation) = match (view.field("do"), name.is_empty()) {
         ("run", false) => (w.run_now, w.explain_run),
         ("tick", false) => (w.run_again, w.explain_tick),
+        ("failed", false) => (w.run_failed, w.explain_failed),
         ("startup", false) => (w.run_again, w.explain_startup),
         ("retry", false) if view.field("job").is_empty() => (w.retry_all, w.explain_retry),
         ("retry", false) => (w.retry, w.explain_retry),
@@ -281,6 +288,9 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
     ];
     if view.field("do") == "retry" {
         hidden.extend(["at", "tenant", "job"].map(|field| (field, view.field(field).to_owned())));
+    }
+    if view.field("do") == "failed" {
+        hidden.extend(["from", "to"].map(|field| (field, view.field(field).to_owned())));
     }
     if view.field("do") == "cancel" {
         // The form names the runs that the user has seen, so that it never cancels a later one.

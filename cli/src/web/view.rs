@@ -15,6 +15,7 @@ use super::parts::{Choice, looks, started_by, times};
 use super::past::PastRuns;
 use super::words::Words;
 use crate::app::{App, AppState, MoveBar, is_progress};
+use crate::repair::Repair;
 use crate::schedule::{Past, Schedule, Settings};
 
 type View<'a> = ScheduleView<'a, Schedule>;
@@ -143,6 +144,8 @@ pub struct SchedulePage {
     failure: Option<String>,
     is_suspended: bool,
     has_ticks: bool,
+    undone: Vec<String>,
+    undone_period: Option<(Timestamp, Timestamp)>,
     is_native: bool,
     coming: Vec<String>,
     /// Time zone of the coming ticks. `None`: the one of this computer.
@@ -329,6 +332,8 @@ impl SchedulePage {
                 .map(|shard| row(w, &shard, app.read_at, zone))
                 .collect(),
             failure: cause(w, schedule),
+            undone: Repair::of(view.shards).lines(zone),
+            undone_period: Repair::of(view.shards).period(),
             is_suspended: schedule.judgement.health == Health::Suspended,
             is_native: is_native(view.name),
             has_ticks: !is_native(view.name) && !past_ticks(w, schedule, zone).is_empty(),

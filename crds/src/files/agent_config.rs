@@ -26,7 +26,9 @@ pub use tracing::Tracing;
 
 use crate::files::format::Format;
 use crate::model::enums::RunOn;
-use crate::model::enums::{CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, StartupRun};
+use crate::model::enums::{
+    CatchUpPolicy, Framework, Gate, Method, OnInterrupt, OnTimeout, Overlap, StartupRun,
+};
 use crate::model::native_requests::{JobRetry, NativeRequests};
 pub use crate::model::redis_client::{
     ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
@@ -406,6 +408,12 @@ pub struct Schedule {
     /// Requested backfills. Each of them runs once.
     #[serde(default, skip_serializing_if = "is_default")]
     pub backfills: Vec<Backfill>,
+    /// Periods whose undone ticks run again. Among `backfills`, agents before 0.2.0 would run all their ticks.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub repairs: Vec<Backfill>,
+    /// What happens to a run whose pod or app has ended.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub on_interrupt: OnInterrupt,
     /// Id of a request to set the state back to the present if it is ahead of the clock. Each id counts once.
     pub rewind: Option<String>,
     /// Request to cancel open runs.
@@ -429,8 +437,32 @@ impl Schedule {
     pub fn clear_requests(&mut self) {
         self.triggers.clear();
         self.backfills.clear();
+        self.repairs.clear();
         (self.rewind, self.cancel) = (None, None);
         self.suspend &= !std::mem::take(&mut self.suspended_by_request);
+    }
+
+    /// Returns the backfills, and then the repairs. They share their ids.
+    pub fn periods(&self) -> impl Iterator<Item = &Backfill> {
+        self.backfills.iter().chain(&self.repairs)
+    }
+
+    /// Returns whether the schedule ticks at most once an hour.
+    #[must_use]
+    pub fn is_rare(&self) -> bool {
+        let Some(cron) = &self.cron else {
+            return self.every_ms >= Some(3_600_000);
+        };
+        let mut below_hours = cron.split_whitespace().rev().skip(4);
+        !["@minutely", "@secondly"].contains(&cron.as_str())
+            && below_hours.all(|field| field.parse::<u8>().is_ok())
+    }
+
+    /// Returns whether a deploy may interrupt a run, and a further attempt would follow.
+    #[must_use]
+    pub fn repeats_after_deploy(&self) -> bool {
+        let outlasts_pod = self.timeout_ms >= 60_000 && self.retry.limit > 0;
+        self.target.role().is_none() && (outlasts_pod || self.on_interrupt == OnInterrupt::Retry)
     }
 
     /// Returns whether other pods than the leader's may run the schedule.

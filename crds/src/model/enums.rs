@@ -61,6 +61,18 @@ pub enum OnTimeout {
     Retry,
 }
 
+/// What happens to a run whose pod or app has provably ended. `Fail`: only `retry` and `onTimeout` repeat it. `Retry`:
+/// it is repeated up to three times, without using up `retry`. Default `Fail`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+pub enum OnInterrupt {
+    /// Only `retry` and `onTimeout` repeat the run.
+    #[default]
+    Fail,
+    /// The run is repeated up to three times, without using up `retry`.
+    Retry,
+}
+
 /// Which pod runs a schedule. `Leader`: the pod that leads. `AnyPod`: the ready pod with the fewest open runs. Default
 /// `Leader`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -158,6 +158,8 @@ problems! {
         StartupRunning: Transient,
         /// All attempts of a startup task failed.
         StartupFailed: Error,
+        /// The agent that runs a startup task shows no sign of life.
+        StartupSilent: Warning,
         /// A startup that the app itself declares has failed.
         NativeStartupFailed: Warning,
     }
@@ -254,6 +256,8 @@ problems! {
         TickFailed: Warning,
         /// The last run of a schedule has no known result.
         TickUnknown: Warning,
+        /// The agent of an open run shows no sign of life.
+        RunSilent: Warning,
         /// A tick did not run, and no run has succeeded since.
         TicksMissed: Warning,
         /// A tick is due, and nothing shows that it has started.

@@ -53,6 +53,8 @@ pub enum Request {
     Trigger(String, String),
     /// `nightly/<id>/<from>/<to>` runs its ticks of a period again.
     Backfill(String, Backfill),
+    /// `nightly/<id>/<from>/<to>/failed` runs only the undone ticks of a period again, each with its former key.
+    Repair(String, Backfill),
     /// `migrate/<id>` runs a startup task again.
     Rerun(String, String),
     /// `nightly` suspends a schedule, and [`ALL`] each of them.
@@ -94,6 +96,14 @@ impl Request {
             (RERUN, &[name, id]) => return Ok(Self::Rerun(name.into(), checked_id(id)?)),
             (BACKFILL, &[name, id, from, to]) => {
                 return Ok(Self::backfill(
+                    name.into(),
+                    checked_id(id)?,
+                    time(from)?,
+                    time(to)?,
+                ));
+            }
+            (BACKFILL, &[name, id, from, to, "failed"]) => {
+                return Ok(Self::repair(
                     name.into(),
                     checked_id(id)?,
                     time(from)?,
@@ -145,12 +155,27 @@ impl Request {
         )
     }
 
+    /// Creates the request to run the undone ticks from `from` until just before `to`.
+    #[must_use]
+    pub fn repair(schedule: String, id: String, from: Timestamp, to: Timestamp) -> Self {
+        let accepted_at = None;
+        Self::Repair(
+            schedule,
+            Backfill {
+                id,
+                from,
+                to,
+                accepted_at,
+            },
+        )
+    }
+
     /// Returns the annotation of the request.
     #[must_use]
     pub fn annotation(&self) -> &'static str {
         match self {
             Self::Trigger(..) => TRIGGER,
-            Self::Backfill(..) => BACKFILL,
+            Self::Backfill(..) | Self::Repair(..) => BACKFILL,
             Self::Rerun(..) => RERUN,
             Self::Suspend(_) => SUSPEND,
             Self::Cancel(..) => CANCEL,
@@ -168,6 +193,7 @@ impl Request {
         match self {
             Self::Trigger(name, id)
             | Self::Backfill(name, Backfill { id, .. })
+            | Self::Repair(name, Backfill { id, .. })
             | Self::Rerun(name, id) => Some((name, id)),
             Self::Suspend(_)
             | Self::Cancel(..)
@@ -201,6 +227,9 @@ impl fmt::Display for Request {
             Self::Trigger(name, id) | Self::Rerun(name, id) => write!(formatter, "{name}/{id}"),
             Self::Backfill(name, Backfill { id, from, to, .. }) => {
                 write!(formatter, "{name}/{id}/{from}/{to}")
+            }
+            Self::Repair(name, Backfill { id, from, to, .. }) => {
+                write!(formatter, "{name}/{id}/{from}/{to}/failed")
             }
             Self::Cancel(name, Cancel { at, by }) => {
                 write!(formatter, "{name}/{at}/{}", by.as_deref().unwrap_or(""))

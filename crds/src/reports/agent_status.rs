@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::model::finished_run::{FinishedRun, Verdict};
 use crate::model::problem::ProblemKind;
 use crate::model::role_move::RoleMoveProgress;
+use crate::model::undone::Undone;
 use crate::syntax::is_default;
 
 /// Response of `/status`.
@@ -121,14 +122,19 @@ pub const TESTS_CONNECTIONS: &str = "unproved";
 /// Feature of agents that watch native schedules and retry jobs.
 pub const WATCHES_NATIVE: &str = "native schedules and failed jobs";
 
+/// Feature of agents that list and repeat undone ticks.
+pub const REPAIRS: &str = "repairs";
+
 /// Fields of `agent.json` that agents of earlier releases ignore.
-pub const FEATURES: [&str; 8] = [
+pub const FEATURES: [&str; 10] = [
     "cancel",
     "headers",
     "history",
     "notifications",
     "queues",
     "runOn",
+    "onInterrupt",
+    REPAIRS,
     TESTS_CONNECTIONS,
     WATCHES_NATIVE,
 ];
@@ -364,6 +370,9 @@ pub struct ScheduleStatus {
     /// Missed ticks between the last runs, newest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missed_ticks: Vec<MissedTicks>,
+    /// Ticks that failed or were missed, and that no run has made up for.
+    #[serde(default, skip_serializing_if = "Undone::is_empty")]
+    pub undone: Undone,
     /// Whether the app wants no further ticks.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
@@ -500,6 +509,9 @@ pub struct RunStatus {
     pub deadline: Option<Timestamp>,
     /// Pod that makes the attempt. Absent if it is the leader's.
     pub pod: Option<String>,
+    /// Whether the agent of the attempt shows no sign of life.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub silent: bool,
 }
 
 /// State of a startup task for the pod's revision.
@@ -518,6 +530,9 @@ pub struct StartupStatus {
     /// Deadline of the running attempt. No other attempt starts earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Timestamp>,
+    /// Whether the agent of that attempt shows no sign of life.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub silent: bool,
     /// What the task waits for, or the error of the last attempt.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub message: String,

@@ -6,7 +6,9 @@ use serde_json::Value;
 
 use super::schema::tenants_schema;
 use super::target::{StartupTarget, Target};
-use crate::model::enums::{CatchUpPolicy, Gate, OnTimeout, Overlap, RunOn, StartupRun};
+use crate::model::enums::{
+    CatchUpPolicy, Gate, OnInterrupt, OnTimeout, Overlap, RunOn, StartupRun,
+};
 use crate::model::retry::RetrySpec;
 use crate::model::task_id::{Shard, TaskId};
 use crate::syntax::duration::{Duration, between};
@@ -63,6 +65,8 @@ pub struct Schedule {
     pub timeout: Option<Duration>,
     /// What happens to a run that passes its deadline without a result. Default `Fail`.
     pub on_timeout: Option<OnTimeout>,
+    /// What happens to a run that a deploy or a crash interrupts. Default `Fail`.
+    pub on_interrupt: Option<OnInterrupt>,
     /// Retries after a failure. Default: no retry.
     pub retry: Option<RetrySpec>,
     /// Stops the schedule while it is true. Manual runs still work. Default `false`.

@@ -100,4 +100,7 @@ pub struct Start {
     pub token: u64,
     /// Maximum age of the ticket at the start, in milliseconds. So it does not depend on the runner's time of day.
     pub within_ms: u64,
+    /// Name of the run that this one repairs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repairs: Option<String>,
 }

@@ -193,6 +193,7 @@ impl Runner {
             claimed,
             token,
             within_ms,
+            repairs,
         } = start;
         let (age, is_void) = match self.ticket(&attempt.nonce) {
             Some(ticket) => (context.clock.since(ticket.issued), ticket.is_void),
@@ -206,8 +207,8 @@ impl Runner {
         let name = RecordId::parse_run(&id).map(|(name, _)| name);
         let mut schedules = context.file.schedules.iter();
         let schedule = schedules.find(|it| Some(&*it.name) == name && it.is_spread());
-        let call =
-            schedule.and_then(|it| CallRequest::of_schedule(&id, it, attempt.clone(), claimed));
+        let call = schedule
+            .and_then(|it| CallRequest::of_schedule(&id, it, attempt.clone(), claimed, repairs));
         let why = match call {
             _ if !context.is_ready || (is_void && self.rules.hold(Rule::TicketsEndWithApp)) => {
                 "is not ready"

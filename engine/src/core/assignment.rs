@@ -87,26 +87,33 @@ impl Core {
     /// Returns the schedule that has waited longest among those that need not wait any more.
     fn next_spread_turn(&self, now: Timestamp) -> Option<Arc<str>> {
         // Most schedules have the same pods.
-        let mut full: Vec<&[String]> = Vec::new();
+        let mut full = Vec::new();
         let found = self.waiting_for_pods.waiting().find(|name| {
             let Some(schedule) = self.schedules.get(*name).map(|it| it.schedule()) else {
                 return true;
             };
-            if schedule.is_spread() && full.contains(&&schedule.workloads[..]) {
+            let demand = (&schedule.workloads, self.concurrency.is_beside_shards(name));
+            if schedule.is_spread() && full.contains(&demand) {
                 return false;
             }
-            full.push(&schedule.workloads);
+            full.push(demand);
             !schedule.is_spread() || !matches!(self.place(schedule, None, now), Place::Later)
         });
         found.cloned()
     }
 
-    fn place(&self, schedule: &Schedule, avoid: Option<&str>, now: Timestamp) -> Place<'_> {
-        let limit = self.file.app.max_concurrent_calls;
+    fn place(&self, schedule: &Schedule, run: Option<&Run>, now: Timestamp) -> Place<'_> {
+        let limit = self
+            .concurrency
+            .limit_of(&schedule.name, self.file.app.max_concurrent_calls);
         let has_room = self.concurrency.has_room(CallKind::App, limit, now);
         let demand = Demand {
             workloads: &schedule.workloads,
-            avoid,
+            avoid: run.and_then(Run::origin).map(|(_, pod)| pod),
+            revisions: run
+                .is_some_and(Run::was_tried)
+                .then_some(&self.file.revisions),
+            is_repair: run.is_some_and(|run| run.repairs().is_some()),
             limit: limit as usize,
             leader: &self.config.member,
             leader_calls: has_room.then(|| self.concurrency.calls(CallKind::App)),
@@ -127,8 +134,8 @@ impl Core {
         };
         let (key, timeout) = (WakeKey::Schedule(Arc::clone(name)), active.timeout());
         let run = active.runs().map(|(_, run)| run).find(|run| run.id == id);
-        let avoid = run.and_then(Run::origin).map(|(_, pod)| pod);
-        let offer = match self.place(active.schedule(), avoid, now) {
+
+        let offer = match self.place(active.schedule(), run, now) {
             Place::Runner(offer) => Some(offer.clone()),
             Place::Leader => None,
             Place::Later => {
@@ -172,7 +179,8 @@ impl Core {
             .get(name)
             .into_iter()
             .flat_map(|it| it.runs());
-        let runs = runs.map(|(_, run)| run);
+        // The start of an attempt may be lost, also if its schedule has been removed since.
+        let runs = runs.map(|(_, run)| run).chain(self.removed.runs_of(name));
         let open = runs.filter(|run| run.runs_elsewhere() || run.claim_in_flight().is_some());
         let attempts = open.filter_map(Run::attempt).filter(|it| now < it.deadline);
         let tickets = attempts.filter_map(|it| any_pod::ticket(&it.nonce));
@@ -201,6 +209,7 @@ impl Core {
             uid,
             since: claimed,
         });
+        let repairs = run.repairs().cloned();
         let until = call_until.min(saturating_add(claimed, START_WITHIN));
         let within = elapsed(offer.received, until);
         let within = within.saturating_sub(within / CLOCK_DRIFT_DIVISOR);
@@ -215,6 +224,7 @@ impl Core {
             attempt,
             claimed,
             token: self.config.token,
+            repairs,
             within_ms: within.as_millis().try_into().unwrap_or_default(),
         };
         self.send_to_runner(&nonce, Message::Start(start));
@@ -279,6 +289,7 @@ impl Core {
                         claimed,
                         token,
                         within_ms,
+                        repairs: None,
                     }),
                 );
             } else {

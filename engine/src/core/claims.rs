@@ -15,7 +15,7 @@ use super::timers::pause_after;
 use super::{Action, CallRequest, Core, EngineUpdate, Kind, OpId, WakeKey};
 use crate::any_pod;
 use crate::record_id::RecordId;
-use crate::runs::{Attempt, ClaimData, Run, elapsed, saturating_add, truncate_to_ms};
+use crate::runs::{Attempt, ClaimData, elapsed, saturating_add, truncate_to_ms};
 use crate::safeguards::Rule;
 
 /// Two agents' clocks drift apart by at most this part of a time span. Leases use the same limit.
@@ -75,27 +75,19 @@ impl Core {
             None => (&self.config.member, unique),
         };
         let deadline = truncate_to_ms(saturating_add(now, timeout));
-        let (pod, uid) = (member.pod.clone(), member.uid.clone());
+
         let attempt = Attempt {
             number,
             nonce: nonce.clone(),
             deadline,
         };
         // If the clock has jumped back, a known report of this pod's earlier end must not cover the new attempt.
-        let ended = self.file.ended.get(&uid);
+        let ended = self.file.ended.get(&member.uid);
         let earliest = ended.map_or(now, |until| {
             saturating_add(*until, Duration::from_millis(1))
         });
-        let run = self.run_mut(&key, &id)?;
-        run.mark_claiming(attempt.clone());
-        let claimed = ClaimData {
-            at: truncate_to_ms(now.max(earliest)),
-            deadline,
-            pod,
-            uid,
-            unstarted: run.unstarted(),
-        };
-        run.set_origin(claimed.at, &claimed.pod);
+        let claimed = ClaimData::new(member, truncate_to_ms(now.max(earliest)), deadline);
+        let claimed = self.run_mut(&key, &id)?.claim(attempt.clone(), claimed);
         let put = Put {
             id: id.clone(),
             attempt: number,
@@ -211,18 +203,24 @@ impl Core {
 
     /// Calls the app for the run `id`, whose claim is stored.
     fn call(&mut self, key: &WakeKey, id: &str, now: Timestamp) {
-        let Some(attempt) = self.run_mut(key, id).and_then(Run::start_local).cloned() else {
+        let Some(run) = self.run_mut(key, id) else {
             return;
         };
-        let origin = self.run_mut(key, id).and_then(|run| run.origin());
-        let claimed = origin.map_or(now, |(at, _)| at);
+        let Some(attempt) = run.start_local().cloned() else {
+            return;
+        };
+        let (claimed, repairs) = (
+            run.origin().map_or(now, |(at, _)| at),
+            run.repairs().cloned(),
+        );
         let start = match key {
             WakeKey::Schedule(name) => {
                 let Some(active) = self.schedules.get(name) else {
                     return;
                 };
                 let lateness = self.lateness(id, &attempt, now);
-                let Some(call) = CallRequest::of_schedule(id, active.schedule(), attempt, claimed)
+                let Some(call) =
+                    CallRequest::of_schedule(id, active.schedule(), attempt, claimed, repairs)
                 else {
                     return;
                 };
@@ -241,6 +239,7 @@ impl Core {
                     attempt,
                     claimed,
                     lateness: None,
+                    is_rare: false,
                     is_query: false,
                     target: task.startup.target.clone(),
                 }

@@ -10,11 +10,15 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use cabloy_crds::agent_config::Target;
+use cabloy_crds::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 /// Time after its claim for which an attempt counts as new.
 const NEW: SignedDuration = SignedDuration::from_secs(1);
+
+/// The shards of a schedule leave this part of the room to other schedules.
+const RESERVE_DIVISOR: u32 = 10;
 
 /// Way of a call.
 #[derive(Clone, Copy, Debug)]
@@ -36,6 +40,12 @@ impl CallKind {
 #[derive(Debug, Default)]
 pub(super) struct ConcurrencyLimit {
     lanes: [Lane; 2],
+    /// Shards with a running attempt, by their schedule.
+    running_shards: FxHashMap<String, FxHashSet<u32>>,
+    /// Whether the file has several schedules, so that the shards of one must not take all room.
+    pub(super) is_shared: bool,
+    /// Nonces of this agent's calls from earlier terms, by schedule.
+    pub(super) inherited: FxHashMap<Arc<str>, Vec<String>>,
 }
 
 #[derive(Debug, Default)]
@@ -51,6 +61,37 @@ pub(super) struct Lane {
 impl ConcurrencyLimit {
     pub(super) fn lane(&mut self, kind: CallKind) -> &mut Lane {
         &mut self.lanes[kind as usize]
+    }
+
+    /// Records whether a schedule has a running attempt.
+    pub(super) fn set_running(&mut self, name: &str, is_running: bool) {
+        let TaskId::Shard(whole, shard) = TaskId::parse(name) else {
+            return;
+        };
+        let running = self.running_shards.entry(whole.to_owned()).or_default();
+        if is_running {
+            running.insert(shard.index);
+        } else {
+            running.remove(&shard.index);
+        }
+        if running.is_empty() {
+            self.running_shards.remove(whole);
+        }
+    }
+
+    /// Returns whether this is a shard, and shards of its schedule run.
+    pub(super) fn is_beside_shards(&self, name: &str) -> bool {
+        !self.running_shards.is_empty()
+            && self.running_shards.contains_key(TaskId::parse(name).name())
+    }
+
+    /// Returns the number of calls in a pod below which a schedule may start another.
+    pub(super) fn limit_of(&self, name: &str, limit: u32) -> u32 {
+        if self.is_shared && self.is_beside_shards(name) {
+            (limit - limit.div_ceil(RESERVE_DIVISOR)).max(1)
+        } else {
+            limit
+        }
     }
 
     pub(super) fn has_room(&self, kind: CallKind, limit: u32, now: Timestamp) -> bool {
@@ -72,9 +113,16 @@ impl ConcurrencyLimit {
 
     /// Returns the schedule that has waited longest, if there is room for it.
     pub(super) fn next_turn(&mut self, limit: u32, now: Timestamp) -> Option<Arc<str>> {
-        let kind = self.waiting().find(|it| self.has_room(*it, limit, now))?;
+        let first = |kind: CallKind| {
+            let fits = |name: &Arc<str>| self.has_room(kind, self.limit_of(name, limit), now);
+            Some((kind, self.lanes[kind as usize].queue.iter().position(fits)?))
+        };
+        let (kind, index) = self
+            .waiting()
+            .filter(|kind| self.has_room(*kind, limit, now))
+            .find_map(first)?;
         let lane = self.lane(kind);
-        let schedule = lane.queue.pop_front()?;
+        let schedule = lane.queue.remove(index)?;
         lane.queued.remove(&schedule);
         Some(schedule)
     }

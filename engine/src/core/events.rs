@@ -190,4 +190,6 @@ pub enum EngineUpdate {
     },
     /// The files no longer contain the schedule or task of this run. It was claimed, but is not called.
     ClaimDropped(String),
+    /// A retry is due, and this pod is outdated. The agent should step down.
+    NewerPodWanted,
 }

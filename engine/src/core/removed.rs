@@ -23,6 +23,7 @@ const LAST_ATTEMPT: Policy = Policy {
     timeout: Duration::ZERO,
     retry: Retry::SCHEDULE,
     on_timeout: OnTimeout::Fail,
+    on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
 };
 
 /// Open runs and last results of schedules that the files no longer contain.
@@ -46,6 +47,14 @@ impl RemovedRuns {
 
     pub(super) fn runs(&self) -> impl Iterator<Item = &Run> {
         self.open.values().flatten().map(|(run, _)| run)
+    }
+
+    pub(super) fn runs_of(&self, schedule: &str) -> impl Iterator<Item = &Run> {
+        self.open
+            .get(schedule)
+            .into_iter()
+            .flatten()
+            .map(|(run, _)| run)
     }
 
     pub(super) fn run_mut(&mut self, schedule: &str, id: &str) -> Option<&mut Run> {

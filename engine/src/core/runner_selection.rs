@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use cabloy_crds::agent_config::Revision;
 use jiff::Timestamp;
 
 use crate::any_pod::{ANSWER_LIFETIME, Answer, Member, ROLL_INTERVAL};
@@ -41,6 +42,10 @@ pub(super) struct Demand<'a> {
     pub(super) workloads: &'a [String],
     /// Pod of the previous attempt.
     pub(super) avoid: Option<&'a str>,
+    /// Revisions of the app, if this is a retry. A rollout deletes the pods of outdated ones next.
+    pub(super) revisions: Option<&'a BTreeMap<String, Revision>>,
+    /// Whether the run needs the key of an earlier one. Runners before 0.2.0 would send a new key.
+    pub(super) is_repair: bool,
     /// Maximum number of calls in each pod.
     pub(super) limit: usize,
     pub(super) leader: &'a Member,
@@ -137,8 +142,9 @@ impl Roster {
         offers.filter(move |it| !it.is_withdrawn && between(it.answer.roll, now) < ANSWER_LIFETIME)
     }
 
-    /// Chooses among the pods with room. It prefers those whose runs succeed, then another than that of the previous
-    /// attempt, then the one with the fewest calls, and then the one that has waited longest.
+    /// Chooses among the pods with room. It prefers those whose runs succeed, then the newest revision for a retry,
+    /// then another than that of the previous attempt, then the one with the fewest calls, and then the one that has
+    /// waited longest.
     pub(super) fn place(&self, demand: Demand<'_>, now: Timestamp) -> Place<'_> {
         let polled = match self.rolls {
             Some((first, last)) if between(last, now) < ANSWER_LIFETIME => between(first, now),
@@ -147,10 +153,16 @@ impl Roster {
         if polled < FIRST_ANSWERS {
             return Place::Later;
         }
-        let rank = |is_failing: bool, pod: &str, calls: usize, process: &str| {
+        let rank = |is_failing: bool, member: &Member, calls: usize, process: &str| {
+            let is_outdated = |all: &BTreeMap<_, Revision>| {
+                all.get(&member.revision)
+                    .is_none_or(|revision| revision.outdated)
+            };
             (
+                demand.is_repair && !member.shows_signs,
                 is_failing,
-                demand.avoid == Some(pod),
+                demand.revisions.is_some_and(is_outdated),
+                demand.avoid == Some(&member.pod),
                 calls,
                 self.chosen.get(process),
             )
@@ -160,16 +172,16 @@ impl Roster {
                 .filter(|it| it.answer.member.serves(demand.workloads))
         };
         let runners = offers().filter_map(|offer| {
-            let Member { process, pod, .. } = &offer.answer.member;
+            let member @ Member { process, .. } = &offer.answer.member;
             let calls = self.calls.get(process).copied().unwrap_or_default();
-            let rank = rank(offer.answer.is_failing, pod, calls, process);
+            let rank = rank(offer.answer.is_failing, member, calls, process);
             (calls < demand.limit).then_some((rank, Place::Runner(offer)))
         });
         let leader_serves = demand.leader.serves(demand.workloads);
         let leader = demand.leader_calls.filter(|_| leader_serves);
         let leader = leader.map(|calls| {
             (
-                rank(self.is_leader_failing, &demand.leader.pod, calls, LEADER),
+                rank(self.is_leader_failing, demand.leader, calls, LEADER),
                 Place::Leader,
             )
         });
@@ -250,6 +262,8 @@ mod tests {
         );
         roster.choose(&"a".into(), Some("other"));
         let demand = Demand {
+            revisions: None,
+            is_repair: false,
             workloads: &[],
             avoid: None,
             limit: 9,

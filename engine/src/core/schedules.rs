@@ -14,6 +14,7 @@ use super::polling::PollUrgency;
 use super::{Action, Core, EngineUpdate, StepContext, WakeKey};
 use crate::any_pod;
 use crate::record_id::RecordId;
+use crate::runs::deciding_result;
 use crate::runs::{ClaimData, Run};
 use crate::safeguards::Rule;
 use crate::schedule::{self, ActiveSchedule, RunKey, ScheduleState, Settings, Stops, Timetables};
@@ -21,8 +22,9 @@ use crate::schedule::{self, ActiveSchedule, RunKey, ScheduleState, Settings, Sto
 impl Core {
     pub(super) fn step_schedule(&mut self, name: &Arc<str>, now: Timestamp) {
         let Some(active) = self.schedules.get_mut(name) else {
-            self.count_open_attempts(name, now);
-            return self.step_removed(name, now);
+            self.step_removed(name, now);
+            self.count_own_calls(name);
+            return self.count_open_attempts(name, now);
         };
         active
             .runs_mut()
@@ -35,7 +37,55 @@ impl Core {
         }
         // The room on runners is free only now. Otherwise this schedule would overtake those that wait.
         self.count_open_attempts(name, now);
+        self.count_own_calls(name);
         self.after_step(name, now);
+    }
+
+    /// Updates the room that a schedule takes, beyond the calls of this term.
+    fn count_own_calls(&mut self, name: &Arc<str>) {
+        let runs = || {
+            self.schedules
+                .get(name)
+                .into_iter()
+                .flat_map(|active| active.runs())
+        };
+        let running = || runs().filter_map(|(_, run)| run.live_attempt());
+        self.concurrency
+            .set_running(name, running().next().is_some());
+        if let Some(nonces) = self.concurrency.inherited.get_mut(name) {
+            let has_ended = |nonce: &mut String| running().all(|attempt| attempt.nonce != *nonce);
+            for nonce in nonces.extract_if(.., has_ended).collect::<Vec<_>>() {
+                self.concurrency.release(&nonce);
+            }
+        }
+    }
+
+    /// Counts the calls that this agent has started in earlier terms. A claim beyond them would wait in the agent, and use
+    /// up its timeout.
+    fn inherit_calls(&mut self, context: StepContext<'_>) {
+        let own = context
+            .records
+            .values()
+            .filter(|record| record.nonce.starts_with(&self.config.member.process));
+        for record in own.filter(|record| deciding_result(record).is_none()) {
+            let name = RecordId::schedule_of_run(&record.id);
+            if let Some(schedule) = self
+                .file
+                .schedules
+                .iter()
+                .find(|schedule| Some(&*schedule.name) == name)
+            {
+                self.concurrency
+                    .lane(CallKind::of(&schedule.target))
+                    .occupy(record.nonce.clone(), Timestamp::UNIX_EPOCH);
+                self.concurrency.set_running(&schedule.name, true);
+                self.concurrency
+                    .inherited
+                    .entry(schedule.name.as_str().into())
+                    .or_default()
+                    .push(record.nonce.clone());
+            }
+        }
     }
 
     /// Executes the actions of a schedule. Returns whether an attempt has ended at once, so that another step is due.
@@ -81,7 +131,12 @@ impl Core {
             return;
         };
         let (timeout, kind) = (active.timeout(), CallKind::of(&active.schedule().target));
-        let limit = self.file.app.max_concurrent_calls;
+        if attempt > 1 && self.leaves_to_newest(name, run_key, now) {
+            return;
+        }
+        let limit = self
+            .concurrency
+            .limit_of(name, self.file.app.max_concurrent_calls);
         if !self.concurrency.has_room(kind, limit, now) {
             return self.concurrency.lane(kind).wait(name);
         }
@@ -148,6 +203,7 @@ impl Core {
     /// Starts to run schedules. Also follows the open runs of those that were removed before this term.
     pub(super) fn start_schedules(&mut self, context: StepContext<'_>) {
         self.running = true;
+        self.inherit_calls(context);
         let (states, runs) = self.load_schedules(context);
         for (name, records) in runs {
             let state = states.get(&name).and_then(|state| state.as_ref().ok());
@@ -161,7 +217,7 @@ impl Core {
                 });
             let name: Arc<str> = name.into();
             self.removed.add(Arc::clone(&name), open);
-            self.step_removed(&name, context.now);
+            self.step_schedule(&name, context.now);
         }
     }
 
@@ -197,6 +253,14 @@ impl Core {
     pub(super) fn load_schedules(&mut self, context: StepContext<'_>) -> Remembered {
         let file = Arc::clone(&self.file);
         self.is_spreading = file.schedules.iter().any(Schedule::is_spread);
+        let mut wholes = file
+            .schedules
+            .iter()
+            .map(|schedule| TaskId::parse(&schedule.name).name());
+        self.concurrency.is_shared = wholes
+            .next()
+            .is_some_and(|first| wholes.any(|other| other != first))
+            && self.config.rules.hold(Rule::LeaveRoom);
         let (mut states, mut runs) = remembered(context);
         let wanted: BTreeSet<&str> = file.schedules.iter().map(|it| it.name.as_str()).collect();
         let replaced = self.replaced_shards(&wanted, &states);

@@ -1,5 +1,6 @@
 //! Tests of the core over several terms. The test decides when the ledger acknowledges writes.
 
+mod long_jobs;
 mod writes;
 
 use std::time::Duration;
@@ -61,6 +62,8 @@ impl Term {
                 uid,
                 workload: "web".to_owned(),
                 elect: true,
+                revision: "h".to_owned(),
+                shows_signs: true,
             },
             token: 7,
             environment: RuntimeEnvironment::Pod("h".into()),

@@ -14,6 +14,8 @@ use crate::runs::saturating_add;
 pub(super) enum WakeKey {
     Schedule(Arc<str>),
     Startup(Arc<str>),
+    /// A retry of this schedule waits for another leader.
+    Retry(Arc<str>),
     Poll,
     Sweep,
     ConcurrencyLimit,

@@ -76,6 +76,7 @@ impl ActiveSchedule {
                 };
                 if let Some(dropped) = dropped {
                     missed += 1;
+                    self.list_tick(dropped, now);
                     if last_missed.len() == MAX_MISSED_ROWS {
                         last_missed.pop_front();
                     }
@@ -127,8 +128,10 @@ impl ActiveSchedule {
             self.state.waiting.pop_front();
             let age = elapsed(self.timetable.due(tick), now);
             let is_late = self.max_wait().is_some_and(|max_wait| age > max_wait);
-            if is_late && self.rules.hold(Rule::CatchUpWindow) {
+            let is_owed = self.state.owed.contains(&tick) && self.rules.hold(Rule::StaysOwed);
+            if is_late && !is_owed && self.rules.hold(Rule::CatchUpWindow) {
                 self.state.miss(1, tick);
+                self.list_tick(tick, now);
                 self.unsaved = true;
                 missed.push(tick);
                 actions.push(Action::Missed(1));

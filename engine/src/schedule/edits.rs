@@ -22,6 +22,8 @@ fn settings(schedule: &Schedule) -> Schedule {
     let mut settings = Schedule {
         triggers: Vec::new(),
         backfills: Vec::new(),
+        repairs: Vec::new(),
+        on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
         rewind: None,
         cancel: None,
         suspended_by_request: false,

@@ -19,7 +19,7 @@ const MAX_COUNTED_BACKFILLS: usize = 3;
 
 /// Returns whether this is a manual run that the state may not start.
 pub(super) fn is_unwanted(run_key: &RunKey, schedule: &Schedule, state: &ScheduleState) -> bool {
-    let (mut triggers, mut backfills) = (schedule.triggers.iter(), schedule.backfills.iter());
+    let (mut triggers, mut backfills) = (schedule.triggers.iter(), schedule.periods());
     match run_key {
         RunKey::Tick(_) => false,
         RunKey::Trigger(id) => {
@@ -35,7 +35,7 @@ impl ActiveSchedule {
     pub(super) fn request_report(&self) -> RequestReport {
         let (schedule, state) = (&self.schedule, &self.state);
         let triggers = schedule.triggers.iter().map(|asked| asked.id.clone());
-        let backfills = schedule.backfills.iter().map(|asked| asked.id.clone());
+        let backfills = schedule.periods().map(|asked| asked.id.clone());
         RequestReport {
             suspended: state.suspended,
             finished_triggers: triggers
@@ -61,34 +61,48 @@ impl ActiveSchedule {
             {
                 continue;
             }
-            // A trigger also resumes a paused schedule, because the person has presumably fixed the failure.
-            if self.state.paused.take().is_some() {
-                self.state.low_water = self.state.low_water.max(now);
-                self.unsaved = true;
-                self.set_stops(self.stops());
-            }
+            self.end_pause(now);
             self.open_run(run_key, now);
         }
         if self.open.keys().any(|it| it.backfill().is_some()) {
             return;
         }
-        for backfill in self.schedule.backfills.clone() {
+        for backfill in self.schedule.periods().cloned().collect::<Vec<_>>() {
             if self.state.is_handled(&backfill_name(&backfill.id))
                 || !self.state.covers(backfill.accepted_at)
             {
                 continue;
             }
             if let Some(tick) = self.next_backfill_tick(&backfill) {
-                self.open_run(
-                    RunKey::Backfill {
-                        tick,
-                        id: backfill.id,
-                    },
-                    now,
-                );
+                let repaired = self
+                    .undone_run(tick)
+                    .filter(|_| self.is_repair(&backfill.id));
+                let run_key = RunKey::Backfill {
+                    tick,
+                    id: backfill.id,
+                };
+                self.open_run(run_key.clone(), now);
+                if let (Some((name, attempts)), Some(open)) =
+                    (repaired, self.open.get_mut(&run_key))
+                {
+                    // A queue would take no second job with the same key.
+                    if self.schedule.target.role().is_none() {
+                        open.run.repair(name, attempts);
+                    }
+                    self.end_pause(now);
+                }
                 return;
             }
             self.mark_handled(backfill_name(&backfill.id));
+        }
+    }
+
+    /// Resumes a paused schedule for a trigger or repair, because the person has presumably fixed the failure.
+    fn end_pause(&mut self, now: Timestamp) {
+        if self.state.paused.take().is_some() {
+            self.state.low_water = self.state.low_water.max(now);
+            self.unsaved = true;
+            self.set_stops(self.stops());
         }
     }
 
@@ -108,9 +122,12 @@ impl ActiveSchedule {
             .get(&backfill.id)
             .copied()
             .map_or(before, |last| last.max(before));
-        self.timetable
-            .next_after(last)
-            .filter(|tick| *tick < backfill.to)
+        let next = if self.is_repair(&backfill.id) {
+            self.next_undone(last)
+        } else {
+            self.timetable.next_after(last)
+        };
+        next.filter(|tick| *tick < backfill.to)
     }
 
     /// Records that a trigger, backfill or rewind is finished.
@@ -121,10 +138,7 @@ impl ActiveSchedule {
                 .triggers
                 .iter()
                 .any(|it| trigger_name(&it.id) == name)
-                || schedule
-                    .backfills
-                    .iter()
-                    .any(|it| backfill_name(&it.id) == name)
+                || schedule.periods().any(|it| backfill_name(&it.id) == name)
                 || schedule.rewind.iter().any(|id| rewind_name(id) == name)
         });
         self.unsaved = true;
@@ -145,9 +159,8 @@ impl ActiveSchedule {
                 all.insert(0, counts);
                 all.truncate(MAX_COUNTED_BACKFILLS);
                 let schedule = &self.schedule;
-                self.state.backfill(id, *tick, |id| {
-                    schedule.backfills.iter().any(|it| it.id == id)
-                });
+                self.state
+                    .backfill(id, *tick, |id| schedule.periods().any(|it| it.id == id));
             }
         }
     }

@@ -223,11 +223,11 @@ impl World {
         });
         run.start_local();
         let data = Data::new(&ClaimData {
-            unstarted: None,
             at: at(self.now),
             deadline: at(deadline),
             pod: "p".into(),
             uid: "u".into(),
+            ..ClaimData::default()
         });
         let before = self
             .records

@@ -30,6 +30,9 @@ impl ActiveSchedule {
                 return;
             }
             self.state.low_water = now;
+            if let Some(undone) = &mut self.state.undone {
+                undone.ranges.retain(|range| range.last <= now);
+            }
             self.leading_since = self.leading_since.min(now);
             self.update_next_tick();
         }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use cabloy_crds::agent_status::{BackfillCounts, FinishedRun, MAX_RESULTS, MissedTicks, Verdict};
 use cabloy_crds::is_default;
+use cabloy_crds::undone::Undone;
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -30,6 +31,18 @@ pub struct ScheduleState {
     /// Ticks up to `low_water` whose runs are open.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub open: BTreeSet<Timestamp>,
+    /// Open ticks that have waited for room or for a pod. They were accepted in time, so no window limits them.
+    /// Format 1 has used the key `owed` for something else.
+    #[serde(
+        rename = "accepted",
+        default,
+        skip_serializing_if = "BTreeSet::is_empty"
+    )]
+    pub owed: BTreeSet<Timestamp>,
+    /// Ticks that failed or were missed. Absent until there is one, and after a leader before 0.2.0.
+    pub undone: Option<Box<Undone>>,
+    /// End of the last term, if this state stands in for a lost one.
+    pub lost_since: Option<Timestamp>,
     /// Timetable as text. Ticks of an earlier timetable are not caught up.
     pub rule: String,
     /// Whether the schedule is suspended. Ticks during a suspension are not caught up.

@@ -15,6 +15,12 @@ impl ActiveSchedule {
     /// Returns the status for `/status`.
     #[must_use]
     pub fn status(&self) -> ScheduleStatus {
+        self.status_beside(false)
+    }
+
+    /// Returns the status of a shard. It is not late while it waits for running shards of the same schedule.
+    pub(crate) fn status_beside(&self, shards_run: bool) -> ScheduleStatus {
+        let is_queued = shards_run && self.ticks().any(|(_, open)| open.waits_for_room());
         let ScheduleState {
             created,
             low_water,
@@ -28,12 +34,13 @@ impl ActiveSchedule {
             ..
         } = &self.state;
         let runs = self.open.iter().filter_map(|(run_key, open)| {
-            let attempt = open.run.running()?;
+            let attempt = open.run.live_attempt()?;
             Some(RunStatus {
                 tick: run_key.time(open.opened_at),
                 trigger: run_key.trigger().map(str::to_owned),
                 backfill: run_key.backfill().map(str::to_owned),
                 attempt: attempt.number,
+                silent: open.run.is_silent(),
                 start: open.run.origin().map(|(at, _)| at),
                 deadline: Some(attempt.deadline),
                 pod: open.run.awaited_pod().map(|it| it.pod.clone()),
@@ -46,7 +53,7 @@ impl ActiveSchedule {
             next: self.next.map(|tick| self.timetable.due(tick)),
             running: self
                 .ticks()
-                .find(|(_, open)| open.run.running().is_some())
+                .find(|(_, open)| open.run.live_attempt().is_some())
                 .map(|(tick, _)| tick),
             runs: runs.collect(),
             waiting: waiting.len() as u64,
@@ -61,9 +68,14 @@ impl ActiveSchedule {
             missed_ticks: missed_ticks.clone(),
             disabled: self.stops().disabled,
             handled_until: Some(*low_water),
-            delayed: self.delayed(),
+            undone: self.state.undone.as_deref().cloned().unwrap_or_default(),
+            delayed: self.delayed().filter(|_| !is_queued),
             requests: Some(self.request_report()),
-            retry: self.open.values().find_map(|open| self.retry(open)),
+            retry: self
+                .open
+                .values()
+                .find_map(|open| self.retry(open))
+                .or_else(|| is_queued.then(|| "it waits for other shards".to_owned())),
         }
     }
 
@@ -91,6 +103,9 @@ impl ActiveSchedule {
                 "attempt {number}: {}: {}; the next one is at {until}",
                 outcome.reason, outcome.message
             )),
+            _ if open.run.live_attempt().is_none() => {
+                Some(format!("attempt {} waits for its turn", number + 1))
+            }
             _ => (number > 1).then(|| format!("attempt {number} runs")),
         }
     }

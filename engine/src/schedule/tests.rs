@@ -265,11 +265,11 @@ fn ticks_too_old_are_missed() {
 
 fn record(tick: i64, deadline: i64, results: Vec<RunResult>) -> Record {
     let data = Data::new(&ClaimData {
-        unstarted: None,
         at: at(tick),
         deadline: at(deadline),
         pod: "p".into(),
         uid: "u".into(),
+        ..ClaimData::default()
     });
     Record {
         id: self::tick(tick).record_id("a"),

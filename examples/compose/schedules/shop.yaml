@@ -11,5 +11,7 @@ spec:
     - name: nightly-report
       cron: "0 3 * * *"
       timeZone: Asia/Shanghai
+      catchUp: {window: 6h}
+      onInterrupt: Retry
       retry: {limit: 3}
       target: {http: {path: /api/shop/report/nightly}}

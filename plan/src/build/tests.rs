@@ -278,6 +278,7 @@ fn the_token_is_mirrored_in_coarse_steps() {
 fn done_startup_tasks_are_mirrored_and_stay() {
     let validated = sound(&everything());
     let task = |state| StartupStatus {
+        silent: false,
         name: "migrate".into(),
         revision: "r1".into(),
         state,
@@ -378,6 +379,7 @@ fn a_rerun_task_stays_done_after_its_request_is_removed() {
     );
 
     let status = StartupStatus {
+        silent: false,
         name: "migrate".into(),
         revision: revision.clone(),
         state: StartupState::Done,

@@ -165,6 +165,7 @@ impl CheckedRequests {
                 }
             }
             Request::Backfill(name, period) => backfill(name, period, find(name, schedules)?, now)?,
+            Request::Repair(name, period) => repair(period, find(name, schedules)?, now)?,
             Request::Rerun(name, _) => self.check_rerun(name, startups)?,
             Request::Suspend(name) if name == ALL => schedules.iter_mut().for_each(suspend),
             Request::Suspend(name) => find(name, schedules)?.into_iter().for_each(suspend),
@@ -236,7 +237,12 @@ fn backfill(
         format!("{name} has no tick in that time: write another one")
     } else if has_tick(MAX_BACKFILL_TICKS) {
         format!("{name} has more than {MAX_BACKFILL_TICKS} ticks in that time: write a shorter one")
-    } else if known.any(|known| known.id == *id && known != backfill) {
+    } else if known.any(|known| known.id == *id && known != backfill)
+        || shards
+            .iter()
+            .flat_map(|shard| &shard.repairs)
+            .any(|known| known.id == *id)
+    {
         format!("id {id} is used for another time already: write another id")
     } else {
         for shard in shards {
@@ -247,6 +253,29 @@ fn backfill(
         return Ok(());
     };
     Err(refusal)
+}
+
+fn repair(period: &Backfill, shards: Vec<&mut Schedule>, now: Timestamp) -> Result<(), String> {
+    let Backfill { id, from, to, .. } = period;
+    if from >= to {
+        return Err(format!(
+            "{to} is not after {from}: write the earlier time first"
+        ));
+    }
+    if is_ahead(*to, now) {
+        return Err(format!("{to} is in the future: write a time in the past"));
+    }
+    if shards
+        .iter()
+        .flat_map(|shard| shard.periods())
+        .any(|known| known.id == *id)
+    {
+        return Err(format!("id {id} is used already: write another id"));
+    }
+    for shard in shards {
+        shard.repairs.push(period.clone());
+    }
+    Ok(())
 }
 
 /// Returns the schedule called `name`, or all its shards. The list is never empty.

@@ -59,6 +59,7 @@ fn schedule(
         jitter,
         timeout,
         on_timeout,
+        on_interrupt,
         retry: retries,
         suspend,
         pause_on_failure,
@@ -108,6 +109,7 @@ fn schedule(
         jitter_ms: jitter.map(Duration::as_millis).unwrap_or_default(),
         timeout_ms: timeout.as_millis(),
         on_timeout: on_timeout.unwrap_or_default(),
+        on_interrupt: on_interrupt.unwrap_or_default(),
         retry,
         suspend: suspend.unwrap_or_default(),
         catch_up: resolved_catch_up(catch_up.as_ref()),
@@ -115,6 +117,8 @@ fn schedule(
         // `annotations` adds these.
         triggers: Vec::new(),
         backfills: Vec::new(),
+        repairs: Vec::new(),
+
         rewind: None,
         suspended_by_request: false,
         cancel: None,

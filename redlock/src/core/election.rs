@@ -229,6 +229,8 @@ impl Core {
         if last_update != self.last_update {
             if let Some(leader) = &leader {
                 self.hand_over.on_lock_owner(leader);
+            } else if self.candidacy == Candidacy::Reserve {
+                self.let_others_go_first();
             }
             self.actions
                 .push(Action::Notify(ElectionUpdate::Following { leader }));
@@ -238,7 +240,7 @@ impl Core {
             self.backs_off = false;
             let retry_at = match self.candidacy {
                 Candidacy::NeedsLease => self.request_lease().min(until),
-                Candidacy::Candidate | Candidacy::Withdrawn => until,
+                Candidacy::Candidate | Candidacy::Reserve | Candidacy::Withdrawn => until,
             };
             self.set_timer(Timer::Retry, retry_at, self.jitter());
         } else if !self.candidacy.is_candidate() || self.highest_token + 1 >= TOKEN_LIMIT {

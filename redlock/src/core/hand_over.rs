@@ -17,6 +17,9 @@ const STEP_DOWN_TIME: Duration = Duration::from_secs(1);
 /// Minimum time between two requests that an agent follows. Constant requests must not keep the schedules from running.
 const REQUEST_COOLDOWN: Duration = Duration::from_secs(5);
 
+/// Delay of a reserve candidate, beyond the jitter of the others.
+const RESERVE_DELAY: Duration = Duration::from_millis(150);
+
 /// Times that control when this agent asks for the lease, and when it leaves the lease to others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct HandOver {
@@ -73,6 +76,12 @@ impl Core {
         }
         self.step_down();
         self.hand_over.successor = Some(by.to_owned());
+    }
+
+    /// Delays the next campaign until other candidates have had their turn.
+    pub(super) fn let_others_go_first(&mut self) {
+        let until = self.now + self.jitter() + self.timing.node_timeout().min(RESERVE_DELAY);
+        self.hand_over.stepped_down_until = self.hand_over.stepped_down_until.max(until);
     }
 
     /// Resigns, and leaves the lease to others until one of them leads, or for [`STEP_DOWN_TIME`].

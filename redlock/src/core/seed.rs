@@ -207,6 +207,18 @@ impl Core {
         !self.nodes.is_empty() && self.nodes.iter().enumerate().all(is_ready)
     }
 
+    pub(super) fn offer(&mut self, records: &Arc<[Arc<Record>]>) {
+        let rests = matches!(self.obstacle(), Some(Obstacle::Quarantine { .. }));
+        for id in 0..self.nodes.len() {
+            if rests && self.nodes[id].amnesiac.is_some() {
+                let records = records.clone();
+                self.send(id, Request::Offer { records }, Purpose::Observe);
+            } else if self.nodes[id].up {
+                self.inspect(Some(id), false);
+            }
+        }
+    }
+
     pub(super) fn inspect(&mut self, node: Option<NodeId>, prepare: bool) {
         let mark = self.next_mark();
         for id in node.map_or(0..self.nodes.len(), |id| id..id + 1) {
@@ -606,6 +618,11 @@ impl Core {
         let complete =
             brought.is_some() || boot.nodes.iter().filter(remembers).count() > self.nodes.len() / 2;
         let led = self.led_before;
+        // An offered record may have a token that this agent has never seen.
+        self.highest_token = records
+            .iter()
+            .map(|record| record.token)
+            .fold(self.highest_token, u64::max);
         self.highest_token = self.token_after_loss();
         if led && !complete {
             self.actions.push(Action::Notify(ElectionUpdate::StateLost {

@@ -87,6 +87,18 @@ pub enum Invariant {
     Edited,
     /// A run that is active when its schedule is edited gets a reported result.
     EditKeeps,
+    /// A tick that was due is done, or skipped by the user's rule, or named to a person.
+    Accounted,
+    /// A tick that has waited for room runs.
+    StaysOwed,
+    /// An open run needs attention exactly if no agent watches it.
+    SilenceAlarms,
+    /// A run with `onInterrupt: Retry` outlives its pod.
+    InterruptRetried,
+    /// A repair starts no tick that is done.
+    RepairRepeatsNothing,
+    /// Shards never take all room of the leader.
+    RoomForOthers,
 }
 
 /// A broken invariant.

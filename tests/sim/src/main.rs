@@ -13,6 +13,7 @@ use clap::Parser;
 #[command(
     about = "Simulates the election, and the engine on top of it, under every fault that they must bear"
 )]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 struct Args {
     /// Number of seeds.
     #[arg(long, default_value_t = 1_000_000)]
@@ -36,6 +37,9 @@ struct Args {
     /// Let schedules run on any pod.
     #[arg(long, requires = "engine")]
     spread: bool,
+    /// Run rare and long jobs, and account for each tick.
+    #[arg(long, requires = "engine", conflicts_with = "spread")]
+    nights: bool,
     /// Continue after a violation, and count all violations.
     #[arg(long)]
     count: bool,
@@ -61,6 +65,7 @@ impl Args {
             election: Rules::without(&election),
             engine,
             spreads: self.spread,
+            nights: self.nights,
             ..RuleSets::default()
         })
     }
@@ -143,7 +148,13 @@ fn main() -> anyhow::Result<ExitCode> {
     println!(
         "seed {seed}: {violation}; its trace: --seed {seed}{}{}",
         if args.engine { " --engine" } else { "" },
-        if args.spread { " --spread" } else { "" }
+        if args.spread {
+            " --spread"
+        } else if args.nights {
+            " --nights"
+        } else {
+            ""
+        }
     );
     Ok(ExitCode::FAILURE)
 }

@@ -295,6 +295,7 @@ pub(crate) struct Simulation {
     pub(crate) workload: Workload,
     pub(crate) hosts: Vec<AgentHost>,
     pub(crate) run_oracle: RunOracle,
+    pub(crate) books: engine::Books,
     /// The operator's latest files.
     pub(crate) file: Arc<AgentFile>,
     pub(crate) version: u64,
@@ -330,6 +331,8 @@ pub struct RuleSets {
     pub hides_one_of: Option<usize>,
     /// Whether schedules have `runOn: AnyPod`.
     pub spreads: bool,
+    /// Whether jobs are rare and long, and each tick is accounted for.
+    pub nights: bool,
 }
 
 impl RuleSets {
@@ -382,9 +385,12 @@ impl Simulation {
             engine,
             hides_one_of,
             spreads,
+            nights,
         } = rules;
         let mut rng = Rng::new(seed);
-        let plan = if engine.is_some() {
+        let plan = if nights {
+            Plan::draw_for_nights(&mut rng)
+        } else if engine.is_some() {
             Plan::draw_for_engines(seed, &mut rng)
         } else if let Some(nodes) = hides_one_of {
             Plan::draw_for_hidden_run_ids(nodes, &mut rng)
@@ -392,8 +398,12 @@ impl Simulation {
             Plan::draw(seed, &mut rng)
         };
         let workload = Workload::draw(plan.ttl, &mut rng).adapted(plan.script.is_some(), spreads);
+        let workload = if nights {
+            workload.for_nights(&mut rng)
+        } else {
+            workload
+        };
         let file = Arc::new(workload.file.clone());
-        let timing = Timing { ttl: plan.ttl };
         let rules = if plan.no_quarantine {
             rules.less(Rule::Quarantine)
         } else {
@@ -435,6 +445,7 @@ impl Simulation {
             workload,
             hosts: Vec::new(),
             run_oracle: RunOracle::new(&file),
+            books: engine::Books::default(),
             file,
             version: 0,
             revision: 1,
@@ -447,33 +458,37 @@ impl Simulation {
             plan,
             rng,
         };
-        for id in 0..world.plan.nodes {
-            let far = if world.plan.skewed_node == Some(id) {
-                20 * nanos(world.plan.ttl)
+        world.books.are_kept = nights;
+        world.add_members(engine, hides_one_of.is_some());
+        world
+    }
+
+    fn add_members(&mut self, engine: Option<cabloy_engine::safeguards::Rules>, hides_one: bool) {
+        let (rules, timing) = (self.rules, Timing { ttl: self.plan.ttl });
+        for id in 0..self.plan.nodes {
+            let far = if self.plan.skewed_node == Some(id) {
+                20 * nanos(self.plan.ttl)
             } else {
                 0
             };
-            let clock = Clock::new(100_000_000 * MS + far + world.rng.below(MS), world.rate());
+            let clock = Clock::new(100_000_000 * MS + far + self.rng.below(MS), self.rate());
             let mut model = ModelNode::new(&format!("n{id}"), rules);
-            model.hides_run_id = hides_one_of.is_some() && id == 0;
-            if world.plan.seeded {
+            model.hides_run_id = hides_one && id == 0;
+            if self.plan.seeded {
                 seed_empty(&mut model, clock.read(0));
             }
-            let intact = world.plan.seeded;
-            world.nodes.push(Server::new(model, clock, intact));
+            let intact = self.plan.seeded;
+            self.nodes.push(Server::new(model, clock, intact));
         }
-        for id in 0..world.plan.agents {
-            let clock = Clock::new(world.rng.between(1, 1_000_000) * MS, world.rate());
-            world
-                .pods
-                .push(Pod::new(id, clock, timing, world.plan.nodes, 0, rules));
+        for id in 0..self.plan.agents {
+            let clock = Clock::new(self.rng.between(1, 1_000_000) * MS, self.rate());
+            self.pods
+                .push(Pod::new(id, clock, timing, self.plan.nodes, 0, rules));
             if let Some(rules) = engine {
-                world
-                    .hosts
-                    .push(AgentHost::new(id, Arc::clone(&world.file), rules));
+                self.hosts
+                    .push(AgentHost::new(id, Arc::clone(&self.file), rules));
             }
         }
-        world
     }
 
     /// Returns a random deviation of a clock, in millionths.
@@ -505,7 +520,9 @@ impl Simulation {
         while self.outcome.stats.steps < self.plan.steps {
             self.process_next_event()?;
         }
-        if self.with_engine {
+        if self.books.are_kept {
+            self.nights_pass()
+        } else if self.with_engine {
             self.engine_settles()
         } else {
             self.settle()
@@ -786,6 +803,7 @@ impl Simulation {
                 | Request::AskForLease { .. }
                 | Request::PrepareSeed { .. }
                 | Request::ReadStale { .. }
+                | Request::Offer { .. }
                 | Request::Seed { .. }
         );
         if reply.accepted && says && !was_intact && self.check == Check::All {

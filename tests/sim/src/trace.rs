@@ -44,6 +44,7 @@ impl fmt::Display for ShownRequest<'_> {
                 )
             }
             Request::PrepareSeed { mark } => write!(f, "mark {mark}"),
+            Request::Offer { records } => write!(f, "offer {} records", records.len()),
             Request::ReadStale { incarnation } => {
                 write!(f, "recall {}:{}", incarnation.run, incarnation.mark)
             }

@@ -78,6 +78,29 @@ const RUNNERS: &[Control<Rule>] = &[
     (Rule::CancelByRunner, 2000, ALL, &[FinishedStaysFinished]),
 ];
 
+/// Rules that keep each tick of a rare and long job.
+const NIGHTS: &[Control<Rule>] = &[
+    (Rule::StaysOwed, 200, ALL, &[Invariant::StaysOwed]),
+    (Rule::ListUndone, 200, ALL, &[Invariant::Accounted]),
+    (
+        Rule::RepairOnlyUndone,
+        200,
+        ALL,
+        &[Invariant::RepairRepeatsNothing],
+    ),
+    (Rule::SilenceAlarms, 200, ALL, &[Invariant::SilenceAlarms]),
+    (
+        Rule::RetryInterrupted,
+        200,
+        ALL,
+        &[Invariant::InterruptRetried],
+    ),
+    (Rule::OfferRecords, 200, ALL, &[Invariant::Accounted]),
+    (Rule::OfferClaims, 1000, ALL, ATTEMPTS),
+    (Rule::ReportGap, 200, ALL, &[Invariant::Accounted]),
+    (Rule::LeaveRoom, 200, ALL, &[Invariant::RoomForOthers]),
+];
+
 /// Rules of the election, and the damage to runs without them.
 const ELECTION: &[Control<&[election::Rule]>] = &[
     (&[election::Rule::ReadRound], 500, ALL, ATTEMPTS),
@@ -154,6 +177,45 @@ fn holds_with_seed(seed: u64) {
         |_| {},
     );
     assert!(found.is_none(), "{found:?}");
+}
+
+fn with_nights(rules: Rules) -> RuleSets {
+    RuleSets {
+        engine: Some(rules),
+        nights: true,
+        ..RuleSets::default()
+    }
+}
+
+#[test]
+fn each_tick_of_a_rare_and_long_job_is_accounted_for() {
+    let (sum, found) = run_all(
+        0..200,
+        None,
+        with_nights(Rules::default()),
+        Check::All,
+        |_| true,
+        |_| {},
+    );
+    assert!(
+        found.is_none(),
+        "{found:?}; its trace: cargo run -p cabloy-sim -- --engine --nights --seed N"
+    );
+    assert!(
+        sum.stats.calls > 2_000 && sum.stats.losses > 100,
+        "not much happened: {sum:?}"
+    );
+}
+
+#[test]
+fn every_rule_for_such_jobs_is_missed() {
+    for (rule, worlds, profile, invariants) in NIGHTS {
+        let (name, rules) = (format!("{rule:?}"), with_nights(Rules::without(&[*rule])));
+        assert!(
+            missed(&name, rules, *worlds, *profile, invariants),
+            "{name}"
+        );
+    }
 }
 
 fn with_runners(rules: Rules) -> RuleSets {
@@ -300,7 +362,11 @@ fn every_rule_is_missed() {
 #[test]
 fn every_rule_has_its_control() {
     for rule in Rule::ALL {
-        let known = CONTROLS.iter().chain(RUNNERS).any(|(of, ..)| of == rule);
+        let known = CONTROLS
+            .iter()
+            .chain(RUNNERS)
+            .chain(NIGHTS)
+            .any(|(of, ..)| of == rule);
         assert!(known, "{rule:?} has no control");
     }
 }

@@ -156,12 +156,12 @@ fn check_election(file: &AgentFile) -> Vec<FieldError> {
 type FieldError = (&'static str, &'static str);
 
 fn check_manual_runs(schedule: &Schedule) -> Vec<FieldError> {
-    let (triggers, backfills) = (&schedule.triggers, &schedule.backfills);
-    let ids = triggers
+    let ids = schedule
+        .triggers
         .iter()
         .map(|it| &it.id)
-        .chain(backfills.iter().map(|it| &it.id));
-    let reversed = backfills.iter().any(|it| it.from >= it.to);
+        .chain(schedule.periods().map(|it| &it.id));
+    let reversed = schedule.periods().any(|it| it.from >= it.to);
     let id = "write an id of at most 63 letters, digits, -, . and _";
     let mut wrong: Vec<_> = ids
         .filter(|id| !is_manual_id(id))

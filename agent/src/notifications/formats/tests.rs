@@ -2,7 +2,7 @@ use cabloy_crds::enums::Language;
 use cabloy_crds::judge::Health;
 
 use super::*;
-use crate::notifications::subjects::{Kind, State};
+use cabloy_engine::news::{Kind, Remedy, State};
 
 fn style(kind: ReceiverType, language: Language) -> Style<'static> {
     Style {
@@ -23,9 +23,9 @@ fn failure(message: &str) -> Item {
         attempts: Some(3),
         reason: "ServerError".to_owned(),
         message: message.to_owned(),
-        command: Some("run nightly-report --tick 2026-12-16T19:00:00Z".to_owned()),
+        command: Some(Remedy::Run("2026-12-16T19:00:00Z".parse().ok())),
         zone: "Asia/Shanghai".to_owned(),
-        ticks: None,
+        ..Item::default()
     }
 }
 
@@ -197,7 +197,7 @@ fn the_shards_of_a_schedule_share_a_line_and_hide_no_other_failure() {
             name: format!("settle.{index}of64"),
             ..failure("no")
         };
-        let items: Vec<_> = (0..count).map(shard).chain([failure("no")]).collect();
+        let items: Vec<_> = (0..count).map(shard).chain([failure("other")]).collect();
         style(ReceiverType::Slack, Language::En).text(&items)
     };
     for part in [
@@ -208,4 +208,40 @@ fn the_shards_of_a_schedule_share_a_line_and_hide_no_other_failure() {
         assert!(text(60).contains(part), "{}", text(60));
     }
     assert!(text(1).contains("FAILED settle.0of64 "));
+}
+
+#[test]
+fn equal_errors_share_a_line_and_the_rest_is_returned() {
+    let item = |index| Item {
+        name: format!("job-{index:03}"),
+        description: None,
+        ..failure("down")
+    };
+    let items: Vec<_> = (0..500).map(item).collect();
+    let (text, left) = style(ReceiverType::Slack, Language::En).fit(&items);
+    assert!(text.contains("FAILED job-000, job-001, job-002"), "{text}");
+    assert!(!left.is_empty());
+    assert!(
+        items
+            .iter()
+            .all(|item| text.contains(&item.name) != left.contains(&item))
+    );
+}
+
+#[test]
+fn ok_names_the_ticks_that_stay_undone() {
+    let ranges = json!({"ranges": [{"first": "2026-12-10T19:00:00Z", "last": "2026-12-12T19:00:00Z", "ticks": 3}]});
+    let ok = Item {
+        name: "pay".to_owned(),
+        state: State::Of(Health::Ok),
+        zone: "Asia/Shanghai".to_owned(),
+        undone: serde_json::from_value(ranges).unwrap(),
+        command: Some(Remedy::Repair),
+        ..Item::default()
+    };
+    assert_eq!(
+        style(ReceiverType::Slack, Language::En).text(&[ok]),
+        "[cabloy] shop-prod/shop\nOK pay works again\n  undone: 2026-12-11 03:00 … 2026-12-13 03:00 (3) Asia/Shanghai\n  \
+         repeat what failed: cabloy run pay --failed --namespace shop-prod --app shop"
+    );
 }

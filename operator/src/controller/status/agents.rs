@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::enums::OnInterrupt;
 use cabloy_crds::{
     CabloyClusterStatus,
     agent_config::Schedule,
@@ -122,6 +123,10 @@ pub(super) fn outdated_leader(
         validated.notifications.is_some(),
         validated.spec.queues.is_some() && validated.queues.is_some(),
         validated.schedules.iter().any(Schedule::is_spread),
+        validated
+            .schedules
+            .iter()
+            .any(|schedule| schedule.on_interrupt == OnInterrupt::Retry),
     ];
     let ignored = agent_status::FEATURES.into_iter().zip(is_used);
     let ignored = ignored.filter(|(name, is_used)| *is_used && !leader.features.contains(*name));

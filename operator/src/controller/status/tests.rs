@@ -107,6 +107,7 @@ fn agent(name: &str) -> AgentStatus {
 /// Returns the warm-up task that every pod of a cabloy4 app has.
 fn warm() -> agent_status::StartupStatus {
     agent_status::StartupStatus {
+        silent: false,
         name: "warm-up".into(),
         revision: String::new(),
         state: StartupState::Done,

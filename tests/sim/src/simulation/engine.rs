@@ -7,19 +7,23 @@
 //! * `runners`: runs on other pods, and their messages;
 //! * `events`: crashes, rolling updates and the operator; `edit`: edits of schedules;
 //! * `oracle`: records what really ran, and checks the invariants;
+//! * `nights`: worlds with rare and long jobs; `books`: accounts for each of their ticks;
 //! * `recovery`: what must hold after the last fault.
 
 mod agent_host;
 mod app;
+mod books;
 mod call_recovery;
 mod edit;
 mod events;
+mod nights;
 mod oracle;
 mod recovery;
 mod runners;
 mod workload;
 
 pub(crate) use self::agent_host::AgentHost;
+pub(crate) use self::books::Books;
 pub(crate) use self::events::ScheduledEvent;
 pub(crate) use self::oracle::{RunOracle, time};
 pub(crate) use self::workload::Workload;

@@ -145,7 +145,7 @@ impl Simulation {
             }
             Fault::NeedLease => {
                 let candidacy = match self.pods[pod].candidacy {
-                    Candidacy::Candidate => Candidacy::NeedsLease,
+                    Candidacy::Candidate | Candidacy::Reserve => Candidacy::NeedsLease,
                     Candidacy::NeedsLease => Candidacy::Candidate,
                     Candidacy::Withdrawn => return Ok(false),
                 };
@@ -375,7 +375,10 @@ impl Simulation {
             let lost = had_majority && !leads && !unnoticed && !self.seeds_under_way();
             let models: Vec<_> = self.nodes.iter().map(|node| &node.model).collect();
             self.oracle.lose(lost, &models);
-            self.run_oracle.lose();
+            // Where agents offer their copies, the invariants of runs outlast the loss.
+            if !self.books.are_kept {
+                self.run_oracle.lose();
+            }
         }
     }
 

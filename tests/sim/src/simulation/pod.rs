@@ -573,12 +573,15 @@ impl Simulation {
                 }
             }
             ElectionUpdate::Following { leader } => {
-                (pod.claim_until, pod.token) = (None, None);
+                let has_leader = leader.is_some();
+                pod.claim_until = None;
+                let has_led = pod.token.take().is_some();
                 self.log_event(|| match leader {
                     Some(leader) => format!("a{id} follows {leader}"),
                     None => format!("a{id} follows nobody"),
                 });
                 if self.with_engine {
+                    self.copy_term(id, has_led, has_leader);
                     self.engine_follows(id);
                 }
                 Ok(())

@@ -277,6 +277,7 @@ impl Record {
         let mut runs = BTreeMap::new();
         for job in &outlook.open {
             runs.entry(&job.trigger).or_insert_with(|| RunStatus {
+                silent: false,
                 tick: job.tick.or(job.start).unwrap_or(now),
                 trigger: job.trigger.clone(),
                 backfill: None,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::agent_status::ScheduleStatus;
 use cabloy_engine::any_pod::{self, Member, Runner};
 use cabloy_engine::core::{
     Action, CallRequest, Config, Core, EngineUpdate, Event, OpId, StepContext, Success,
@@ -14,6 +15,7 @@ use cabloy_engine::result_write::{ResultWrite, WriteDecision};
 use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind, deciding_result};
 use cabloy_engine::safeguards::{Rule, Rules};
 use cabloy_engine::startup::RuntimeEnvironment;
+use cabloy_engine::{ledger_copy::LedgerCopy, signs_of_life::SignsOfLife};
 use cabloy_redlock::Candidacy;
 use cabloy_redlock::clock::Instant;
 use cabloy_redlock::core::Event as Step;
@@ -44,6 +46,9 @@ pub(crate) struct AgentHost {
     term: Option<Term>,
     pub(super) gate: StartupGate,
     pub(super) runner: Runner,
+    pub(super) copy: LedgerCopy,
+    pub(super) signs: SignsOfLife,
+    pub(super) knows_leader: bool,
     pub(super) file: Arc<AgentFile>,
     pub(super) version: u64,
     /// The agent is paused, and has not applied the file yet.
@@ -76,13 +81,15 @@ pub(super) fn nonces(pod: PodId, process: u32) -> String {
     format!("a{pod}.{process}.")
 }
 
-fn member(pod: PodId, process: u32, uid: &str) -> Member {
+pub(super) fn member(pod: PodId, process: u32, uid: &str, revision: u64) -> Member {
     Member {
         process: nonces(pod, process),
         pod: format!("a{pod}"),
         uid: uid.to_owned(),
         workload: String::new(),
         elect: true,
+        revision: workload::hash(revision),
+        shows_signs: true,
     }
 }
 
@@ -99,7 +106,10 @@ impl AgentHost {
         let uid = format!("u{pod}.0");
         Self {
             term: None,
-            runner: Runner::new(member(pod, 0, &uid), rules),
+            copy: LedgerCopy::default(),
+            signs: SignsOfLife::default(),
+            knows_leader: false,
+            runner: Runner::new(member(pod, 0, &uid, 1), rules),
             gate: StartupGate::with_rules(
                 uid.clone(),
                 RuntimeEnvironment::Pod(workload::hash(1)),
@@ -146,6 +156,7 @@ impl AgentHost {
             self.started,
             self.unread,
         ) = (None, 0, false, false, false, false);
+        (self.copy, self.signs, self.knows_leader) = Default::default();
         self.calls.clear();
         self.questions.clear();
     }
@@ -165,6 +176,23 @@ impl AgentHost {
     /// Returns the calls that run, or whose results are being recorded.
     pub(super) fn calls(&self) -> impl Iterator<Item = &CallRequest> {
         self.calls.values().map(|(start, _)| start)
+    }
+
+    fn end_call(&mut self, nonce: &str) -> Option<(CallRequest, Option<u64>)> {
+        self.copy.close(nonce);
+        self.calls.remove(nonce)
+    }
+
+    pub(super) fn watch_runs(&mut self, now: Timestamp) {
+        if let Some(term) = &mut self.term {
+            term.core.watch(&mut self.signs, now);
+        }
+    }
+
+    /// Returns the status of each schedule, if the agent runs them.
+    pub(super) fn reports(&self) -> Option<Vec<ScheduleStatus>> {
+        let core = &self.term.as_ref()?.core;
+        core.runs_schedules().then(|| core.schedules().collect())
     }
 
     /// Returns whether the agent has calls.
@@ -255,7 +283,10 @@ impl Simulation {
     pub(crate) fn restart_agent_process(&mut self, pod: PodId) {
         let host = &mut self.hosts[pod];
         host.reset();
-        host.runner = Runner::new(member(pod, self.pods[pod].process, &host.uid), host.rules);
+        host.runner = Runner::new(
+            member(pod, self.pods[pod].process, &host.uid, host.revision),
+            host.rules,
+        );
         self.run_oracle.process_ends(pod);
     }
 
@@ -309,7 +340,17 @@ impl Simulation {
         }
     }
 
+    /// Updates the agent's copy of the ledger when the leader changes.
+    pub(crate) fn copy_term(&mut self, pod: PodId, has_led: bool, has_leader: bool) {
+        let (now, host) = (self.time_by_masters(pod), &mut self.hosts[pod]);
+        if std::mem::replace(&mut host.knows_leader, has_leader) && self.books.are_kept {
+            let records = (has_led && !has_leader).then(|| self.pods[pod].records.clone());
+            host.copy.saw_term(records.unwrap_or_default(), now);
+        }
+    }
+
     pub(crate) fn engine_leads(&mut self, pod: PodId, token: u64) {
+        self.hosts[pod].knows_leader = true;
         let (process, after) = (self.pods[pod].process, self.task_delay());
         self.engine_in(
             after,
@@ -346,7 +387,7 @@ impl Simulation {
         let (now, may_claim) = (self.time_of(pod), self.pods[pod].may_claim(self.now));
         let host = &mut self.hosts[pod];
         let config = Config {
-            member: member(pod, process, &host.uid),
+            member: member(pod, process, &host.uid, host.revision),
             token,
             environment: host.environment(),
             nonces: nonces(pod, process) + &token.to_string(),
@@ -530,17 +571,19 @@ impl Simulation {
                         result.tick, result.verdict, result.reason
                     )
                 });
+                self.book_result(&schedule, &result)?;
                 self.over(&schedule, &result)
             }
             EngineUpdate::SuccessSaved(it) => {
                 self.log_event(|| format!("a{pod} has saved the success of {}", it.id));
-                self.hosts[pod].calls.remove(&it.attempt.nonce);
+                self.hosts[pod].end_call(&it.attempt.nonce);
                 let write = ResultWrite::for_call(it.id, &it.attempt, &it.outcome);
                 self.recorded(&write.id, &write.result);
                 Ok(())
             }
             EngineUpdate::Skipped { schedule, ticks } => {
                 self.log_event(|| format!("a{pod}: {ticks} ticks of {schedule} are skipped"));
+                self.book_skip(&schedule, self.time_of(pod));
                 Ok(())
             }
             EngineUpdate::Missed { schedule, ticks } => {
@@ -558,6 +601,7 @@ impl Simulation {
                 self.log_event(|| format!("a{pod} drops {id}"));
                 Ok(())
             }
+            EngineUpdate::NewerPodWanted => self.step(pod, Step::StepDown),
             EngineUpdate::Assigned { .. }
             | EngineUpdate::ScheduleInvalid { .. }
             | EngineUpdate::StartupStarted { .. } => Ok(()),
@@ -701,6 +745,7 @@ impl Simulation {
             WriteDecision::Recorded => {
                 self.log_event(|| format!("a{pod} has recorded how {id} ended, {nonce}"));
                 self.recorded(&recording.id, &recording.result);
+                self.hosts[pod].copy.recorded(&id, &recording.result);
                 if let Some(outcome) = outcome
                     .clone()
                     .filter(|_| any_pod::ticket(&nonce).is_some())
@@ -722,7 +767,7 @@ impl Simulation {
         let Some(outcome) = outcome else {
             return Ok(());
         };
-        self.hosts[pod].calls.remove(&nonce);
+        self.hosts[pod].end_call(&nonce);
         self.engine_ended(pod, id, nonce, Some(outcome))
     }
 
@@ -769,6 +814,10 @@ impl Simulation {
         self.set_deadline(pod, start, nonce.clone(), self.time_of(pod));
         self.hosts[pod].calls.insert(nonce, (start.clone(), token));
         self.outcome.stats.calls += 1;
+        if let Some(token) = token {
+            self.hosts[pod].copy.open(start, token);
+        }
+        self.book_start(pod, start)?;
         self.app_is_called(pod, start, token)
     }
 
@@ -810,7 +859,7 @@ impl Simulation {
             .as_ref()
             .is_some_and(|term| term.token == token);
         if !leads && !self.hosts[pod].rules.hold(Rule::RecordAlways) {
-            self.hosts[pod].calls.remove(nonce);
+            self.hosts[pod].end_call(nonce);
             return Ok(());
         }
         if leads && start.is_saved_with_state(kind) {
@@ -827,7 +876,9 @@ impl Simulation {
     }
 
     fn unanswered(&mut self, pod: PodId, nonce: &str) -> Result<(), Violation> {
-        self.hosts[pod].questions.remove(nonce);
+        if self.hosts[pod].questions.remove(nonce).is_some() {
+            self.hosts[pod].copy.close(nonce);
+        }
         // The answer has arrived, and is being recorded.
         let is_recorded = self.pods[pod].open_requests.values().any(|asked| {
             matches!(asked, OpenRequest::Engine(EngineRequest::Finish { recording, .. }) if recording.result.nonce == *nonce)
@@ -835,7 +886,7 @@ impl Simulation {
         if is_recorded || !self.hosts[pod].app.running.contains_key(nonce) {
             return Ok(());
         }
-        let Some((start, token)) = self.hosts[pod].calls.remove(nonce) else {
+        let Some((start, token)) = self.hosts[pod].end_call(nonce) else {
             return Ok(());
         };
         self.log_event(|| format!("a{pod} has no answer for {} before the deadline", start.id));
@@ -972,7 +1023,7 @@ impl Simulation {
         outcome: Option<Outcome>,
     ) -> Result<(), Violation> {
         let now = self.time_of(pod);
-        self.hosts[pod].calls.remove(key);
+        self.hosts[pod].end_call(key);
         let done = outcome
             .as_ref()
             .is_some_and(|outcome| outcome.kind == OutcomeKind::Done);

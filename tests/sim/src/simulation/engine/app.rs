@@ -131,7 +131,9 @@ impl Simulation {
 
     fn app_works(&mut self, pod: PodId, start: &CallRequest, nonce: String) {
         let workload = &self.workload;
-        let (fails, hangs, long) = if self.calm {
+        let (fails, hangs, long) = if self.books.are_kept {
+            (workload.fails, 0, 0)
+        } else if self.calm {
             (0, 0, 0)
         } else {
             (workload.fails, workload.hangs, workload.long)
@@ -148,6 +150,8 @@ impl Simulation {
         let timeout = self.timeout_of(start);
         let span = if self.rng.chance(hangs) || broken.is_some_and(|it| it.hangs) {
             3 * timeout
+        } else if self.books.are_kept {
+            self.rng.between(MS, timeout / 2)
         } else if self.rng.chance(long) {
             self.rng.between(timeout / 2, timeout * 5 / 4)
         } else {
@@ -195,6 +199,9 @@ impl Simulation {
         app.known.insert(nonce.clone(), kind);
         self.log_event(|| format!("app {pod} ends {run} #{number}: {kind:?}"));
         self.run_oracle.ends(&run, &nonce, kind);
+        if kind == OutcomeKind::Done {
+            self.books.done(&run);
+        }
         let process = self.pods[pod].process;
         self.engine_in(
             MS / 10,

@@ -38,11 +38,12 @@ impl Simulation {
         };
         let (now, host) = (self.time_by_masters(pod), &self.hosts[pod]);
         let process = Process {
+            pod: "",
             uid: &host.uid,
             environment: &host.environment(),
             nonces: &agent_host::nonces(pod, process),
         };
-        for RecoveredCall { start, .. } in
+        for RecoveredCall { start, token } in
             recoverable_calls(&records, &host.file, process, host.rules, now)
         {
             let nonce = start.attempt.nonce.clone();
@@ -53,6 +54,7 @@ impl Simulation {
                 )
             });
             self.outcome.stats.questions += 1;
+            self.hosts[pod].copy.open(&start, token);
             self.set_deadline(pod, &start, nonce.clone(), now);
             self.hosts[pod].questions.insert(nonce.clone(), start);
             self.ask_app(pod, nonce)?;
@@ -93,7 +95,7 @@ impl Simulation {
     fn ask_later(&mut self, pod: PodId, nonce: String) {
         let (process, pause) = (
             self.pods[pod].process,
-            if self.calm {
+            if self.calm && !self.books.are_kept {
                 MS
             } else {
                 self.random_delay(100)
@@ -130,6 +132,7 @@ impl Simulation {
             )
         });
         let QueryAnswer::Ended(kind) = answer else {
+            self.hosts[pod].copy.close(nonce);
             return Ok(());
         };
         let outcome = app::outcome(kind, self.time_by_masters(pod));

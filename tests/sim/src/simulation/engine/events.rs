@@ -282,6 +282,9 @@ impl Simulation {
 
     /// Schedules the operator's report that the pod has terminated.
     fn word_of(&mut self, pod: PodId) {
+        if self.books.are_kept && !self.books.has_operator {
+            return;
+        }
         let (uid, until) = (
             self.hosts[pod].uid.clone(),
             oracle::time(self.now_by_median()),

@@ -141,6 +141,15 @@ impl RunOracle {
         self.runs.clear();
     }
 
+    /// Forgets the runs of which no living agent has an attempt.
+    pub(super) fn keep_only(&mut self, nonces: &BTreeSet<String>) {
+        self.runs.retain(|_, run| {
+            run.attempts
+                .iter()
+                .any(|attempt| nonces.contains(&attempt.nonce))
+        });
+    }
+
     /// Resets the pod's state for a new process of the agent: its gate is shut.
     pub(super) fn process_ends(&mut self, pod: PodId) {
         self.open.remove(&pod);
@@ -504,7 +513,7 @@ impl Simulation {
         Ok(())
     }
 
-    /// Checks I5: no tick older than its window starts.
+    /// Checks I5: no tick older than its window starts, unless it has waited for room since.
     fn begins_in_time(
         &mut self,
         schedule: &Schedule,
@@ -523,7 +532,11 @@ impl Simulation {
         let late =
             window.max(ON_TIME_TOLERANCE) + 2 * nanos(self.longest_ttl) + schedule.jitter_ms * MS;
         let age = self.now_by_median() - tick.as_nanosecond();
-        if age > i128::from(late) {
+        let is_owed = |pod| {
+            self.stored_state(pod, &schedule.name)
+                .is_some_and(|state| state.owed.contains(&tick))
+        };
+        if age > i128::from(late) && !(0..self.pods.len()).any(is_owed) {
             return broken(
                 Invariant::InWindow,
                 format!("{} starts {} ms late", start.id, age / i128::from(MS)),

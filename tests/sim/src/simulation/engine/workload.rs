@@ -224,6 +224,8 @@ pub(crate) fn schedule(number: u64, ttl_ms: u64, rng: &mut Rng) -> Schedule {
         pause_on_failure: false,
         triggers: Vec::new(),
         backfills: Vec::new(),
+        repairs: Vec::new(),
+        on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
         rewind: None,
         cancel: None,
         description: None,

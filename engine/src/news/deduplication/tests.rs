@@ -1,10 +1,10 @@
+use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AgentStatus, MissedTicks, ScheduleStatus};
-use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind, Run};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::notifications::subjects::{Problems, StartupRuns, of_schedules, of_startups};
+use crate::news::{Problems, StartupRuns, of_schedules, of_startups};
 
 fn at(second: i64) -> Timestamp {
     Timestamp::from_second(1_800_000_000 + second).unwrap()
@@ -126,9 +126,9 @@ fn a_failure_is_reported_once_a_day_and_its_end_after_five_quiet_minutes() {
     world.finish(0, 10, "Failed", &Value::Null);
     world.finish(1, 10, "Done", &Value::Null);
     assert_eq!(world.news(11), ["Failed s0"]);
-    world.finish(0, 3_600, "Unknown", &Value::Null);
+    world.finish(0, 3_600, "Failed", &Value::Null);
     assert!(world.news(DAY).is_empty());
-    assert_eq!(world.news(DAY + 11), ["Unknown s0"]);
+    assert_eq!(world.news(DAY + 11), ["Failed s0"]);
     world.finish(0, DAY + 100, "Failed", &Value::Null);
     world.finish(0, DAY + 200, "Done", &Value::Null);
     assert!(world.news(DAY + 399).is_empty());
@@ -183,7 +183,9 @@ fn a_failure_that_a_success_has_followed_is_reported_but_not_to_a_new_receiver()
 fn a_manual_run_that_succeeds_ends_the_failure_at_once() {
     let mut world = World::new(1);
     world.finish(0, 1, "Failed", &Value::Null);
-    let command = world.items(5)[0].command.clone();
+    let command = world.items(5)[0]
+        .command
+        .map(|remedy| remedy.arguments("s0"));
     assert_eq!(command, Some(format!("run s0 --tick {}", at(1))));
     world.finish(0, 20, "Done", &json!({"backfill": "mei"}));
     assert_eq!(world.news(25), ["Ok s0"]);
@@ -229,8 +231,11 @@ fn a_pause_is_news_although_the_failure_is_known() {
     world.reports[0].paused = true;
     let items = world.items(10);
     assert_eq!(
-        (items[0].state, items[0].command.as_deref()),
-        (State::Of(Health::Paused), Some("run s0"))
+        (items[0].state, items[0].command),
+        (
+            State::Of(Health::Paused),
+            Some(crate::news::Remedy::Run(None))
+        )
     );
     assert!(world.news(15).is_empty());
 }
@@ -318,4 +323,57 @@ fn a_shard_that_fails_after_an_edit_of_shards_is_reported_once() {
         serde_json::from_value(json!([{"schedule": "s0.1of2", "result": result}])).unwrap();
     assert_eq!(world.news(10), ["Failed s0.1of2"]);
     assert!(world.news(100).is_empty());
+}
+
+#[test]
+fn each_kind_of_trouble_is_news_once() {
+    let mut world = World::new(1);
+    world.reports[0].next = Some(at(0));
+    assert_eq!(world.news(40), ["Overdue s0"]);
+    world.reports[0].next = Some(Timestamp::MAX);
+    for (second, verdict, lines) in [
+        (50, "Failed", 1),
+        (60, "Unknown", 1),
+        (70, "Failed", 0),
+        (80, "Unknown", 0),
+    ] {
+        world.finish(0, second, verdict, &Value::Null);
+        assert_eq!(world.news(second + 1).len(), lines, "{second}");
+    }
+}
+
+#[test]
+fn a_line_that_did_not_fit_comes_with_the_next_message() {
+    let mut world = World::new(3);
+    (0..3).for_each(|schedule| world.finish(schedule, 1, "Failed", &Value::Null));
+    world.finish(2, 2, "Done", &Value::Null);
+    let (before, items) = (world.heard.clone(), world.items(5));
+    world.heard.postpone(&items[1..], &before);
+    assert_eq!(world.news(65), ["Failed s1", "Failed s2"]);
+    assert!(world.news(125).is_empty());
+}
+
+#[test]
+fn a_change_of_the_leader_restarts_no_waiting_time() {
+    let (mut world, mut told) = (World::new(0), Vec::new());
+    let problems: Vec<_> =
+        serde_json::from_value(json!([{"reason": "RedisFull", "message": "full"}])).unwrap();
+    for second in (5..1_000).step_by(5) {
+        world.status.problems.clone_from(&problems);
+        if second % 130 == 0 {
+            world.problems.seen =
+                std::mem::replace(&mut world.problems, Problems::since(at(second))).seen;
+        }
+        // A new leader needs a moment to find the problem again.
+        if second % 130 == 0 || second >= 500 {
+            world.status.problems.clear();
+        }
+        told.extend(
+            world
+                .news(second)
+                .into_iter()
+                .map(|line| format!("{second} {line}")),
+        );
+    }
+    assert_eq!(told, ["305 Warning RedisFull", "800 Ok RedisFull"]);
 }

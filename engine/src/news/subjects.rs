@@ -1,79 +1,138 @@
-//! Finds what people may have to hear of. This module does no I/O.
+//! Finds what people may have to hear of.
 
 use std::collections::BTreeMap;
 
+use crate::record_id::RecordId;
+use crate::runs::{NextStep, Run};
+use crate::startup::Task;
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AgentStatus, FinishedRun, RemovedRun, ScheduleStatus, Verdict};
 use cabloy_crds::enums::StartupRun;
-use cabloy_crds::judge::{Health, is_judged, judge_own};
-use cabloy_crds::problem::{ProblemKind, Severity};
+use cabloy_crds::judge::silence;
+use cabloy_crds::judge::{Health, judge_own};
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::schedule_view::Judged;
 use cabloy_crds::task_id::TaskId;
+use cabloy_crds::undone::Undone;
 use cabloy_crds::{agent_status::NativeTimetable, task_id::is_native};
-use cabloy_engine::record_id::RecordId;
-use cabloy_engine::runs::{NextStep, Run};
-use cabloy_engine::startup::Task;
 use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
 
 /// Time for which a problem must last before it is reported, and be over before its end is.
 pub(super) const SETTLED: SignedDuration = SignedDuration::from_mins(5);
 
-/// Problems that are reported at once, because they are results and no passing states.
-const URGENT: [ProblemKind; 3] = [
-    ProblemKind::NativeStartupFailed,
-    ProblemKind::SchedulesRestored,
-    ProblemKind::JobsFailing,
-];
+/// Minimum interval between two ticks whose failures each get a message.
+const RARE: SignedDuration = SignedDuration::from_hours(6);
 
 /// Runs of startup tasks by the id of their record.
-pub(super) type StartupRuns = BTreeMap<String, Run>;
+pub type StartupRuns = BTreeMap<String, Run>;
 
 /// Kind of a subject.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum Kind {
+pub enum Kind {
+    /// A schedule or shard.
     #[default]
     Schedule,
+    /// A startup task.
     Startup,
+    /// Any other problem.
     Problem,
+    /// The receiver of the message.
     Receiver,
 }
 
 /// First word of a line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub(super) enum State {
+pub enum State {
+    /// A problem lasts.
     #[default]
     Warning,
+    /// The receiver gets messages.
     Connected,
+    /// State of a schedule or task.
     #[serde(untagged)]
     Of(Health),
+}
+
+/// The `cabloy` command that helps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Remedy {
+    /// Runs it now, or runs this tick again.
+    Run(Option<Timestamp>),
+    /// Repeats its undone ticks.
+    Repair,
+    /// Frees it from a silent run.
+    Free,
+    /// Sets states back that are ahead of the clock.
+    Rewind,
+    /// Shows its shards.
+    Inspect,
+}
+
+impl Remedy {
+    /// Returns the arguments of the command for a schedule or task.
+    #[must_use]
+    pub fn arguments(self, name: &str) -> String {
+        match (self, TaskId::parse(name)) {
+            (Self::Run(Some(tick)), TaskId::Schedule(_) | TaskId::Shard(..)) => {
+                format!("run {name} --tick {tick}")
+            }
+            (Self::Run(_), _) | (Self::Free, TaskId::Startup(_)) => format!("run {name}"),
+            (Self::Repair, _) => format!("run {name} --failed"),
+            (Self::Free, _) => format!("cancel {name}"),
+            (Self::Rewind, _) => "rewind".to_owned(),
+            (Self::Inspect, _) => format!("status {name}"),
+        }
+    }
 }
 
 /// One line of a message. Receivers of type `Webhook` get it as JSON.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Item {
+pub struct Item {
+    /// Kind of its subject.
     pub kind: Kind,
+    /// Name of its subject.
     pub name: String,
+    /// First word.
     pub state: State,
+    /// Purpose of the schedule.
     pub description: Option<String>,
+    /// Tick that failed or was missed.
     pub tick: Option<Timestamp>,
     /// Number of missed ticks.
     pub ticks: Option<u64>,
+    /// All ticks of the schedule that are undone.
+    #[serde(skip_serializing_if = "Undone::is_empty")]
+    pub undone: Undone,
+    /// Number of attempts of the failed run.
     pub attempts: Option<u32>,
+    /// Kind of the failure.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub reason: String,
     /// Text that may come from the app or from Redis.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub message: String,
-    /// Arguments of the `cabloy` command that helps.
+    /// Command that helps.
     #[serde(skip)]
-    pub command: Option<String>,
+    pub command: Option<Remedy>,
     /// Time zone of the tick.
     #[serde(skip)]
     pub zone: String,
+}
+
+impl Item {
+    /// Returns the key of its [`Subject`].
+    pub(super) fn key(&self) -> String {
+        let prefix = if self.kind == Kind::Problem {
+            PROBLEM_PREFIX
+        } else {
+            ""
+        };
+        format!("{prefix}{}", self.name)
+    }
 }
 
 impl Judged for Item {
@@ -91,7 +150,7 @@ impl Judged for Item {
 
 /// Schedule, startup task or problem, with what is known about it.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Subject {
+pub struct Subject {
     /// Name in the saved state of a receiver.
     pub key: String,
     /// Line that names the subject, without a state.
@@ -102,6 +161,8 @@ pub(super) struct Subject {
     pub works: bool,
     /// Whether a person has made it work. That person waits for an answer.
     pub was_fixed: bool,
+    /// Whether each further undone tick is news: ticks are rare, or a person has asked for the run.
+    pub tells_each: bool,
     /// Last failed run, with its end. A success may have followed.
     pub last_failure: Option<(Item, Timestamp)>,
     /// Number of all missed ticks, and the last of them.
@@ -112,7 +173,8 @@ pub(super) struct Subject {
 
 /// Returns all schedules of the file, and those that have failed after they left it. One without a report keeps its
 /// state at the receivers.
-pub(super) fn of_schedules(file: &AgentFile, status: &AgentStatus, now: Timestamp) -> Vec<Subject> {
+#[must_use]
+pub fn of_schedules(file: &AgentFile, status: &AgentStatus, now: Timestamp) -> Vec<Subject> {
     let reports = status.schedules.iter().map(|report| (&report.name, report));
     let (reports, mut subjects) = (reports.collect::<BTreeMap<_, _>>(), Vec::new());
     for schedule in &file.schedules {
@@ -153,7 +215,7 @@ pub(super) fn of_schedules(file: &AgentFile, status: &AgentStatus, now: Timestam
     subjects
 }
 
-fn named(kind: Kind, name: &str) -> Subject {
+pub(super) fn named(kind: Kind, name: &str) -> Subject {
     Subject {
         key: name.to_owned(),
         plain: Item {
@@ -175,50 +237,67 @@ fn of_schedule(
     let plain = Item {
         description,
         zone: zone.to_owned(),
+        undone: report.undone.clone(),
+        command: (!report.undone.is_empty()).then_some(Remedy::Repair),
         ..named(Kind::Schedule, name).plain
     };
     let failed = report.results.iter().find(|it| it.has_failed());
     let failure = failed.map(|it| of_result(&plain, it));
     let trouble = judgement.problem.map(|problem| {
-        let (state, cause) = (State::Of(judgement.health), judgement.health.as_str());
-        let judged = Item {
+        let state = State::Of(judgement.health);
+        let judged = |command| Item {
             state,
             reason: problem.to_string(),
             message: judgement.message.clone(),
+            command,
             ..plain.clone()
         };
-        let run = Some(format!("run {name}"));
-        match (problem, failure.clone()) {
-            (ProblemKind::TickFailed | ProblemKind::TickUnknown, Some(failure)) => (failure, ""),
-            // Only a run without a tick ends the pause.
-            (ProblemKind::SchedulePaused, Some(failure)) => (
-                Item {
-                    state,
-                    command: run,
-                    ..failure
-                },
-                cause,
-            ),
-            (ProblemKind::SchedulePaused | ProblemKind::ScheduleDisabled, _) => (judged, cause),
-            (ProblemKind::TicksMissed, _) => {
-                let ticks = report.missed_ticks.first().map_or(1, |it| it.ticks);
-                (missed(&plain, ticks, judgement.tick), "")
+        let item = match (problem, failure.clone()) {
+            (ProblemKind::TickFailed | ProblemKind::TickUnknown, Some(failure))
+                if failure.tick == judgement.tick || is_native(name) =>
+            {
+                failure
             }
-            (ProblemKind::ClockAhead, _) => (
-                Item {
-                    command: Some("rewind".to_owned()),
-                    ..judged
-                },
-                "",
+            (ProblemKind::TickFailed, _) => judged(plain.command),
+            // The run of one past tick does not end the pause.
+            (ProblemKind::SchedulePaused, Some(failure)) => Item {
+                state,
+                command: plain.command.or(Some(Remedy::Run(None))),
+                ..failure
+            },
+            (ProblemKind::TicksMissed, _) => missed(
+                &plain,
+                report.missed_ticks.first().map_or(1, |last| last.ticks),
+                judgement.tick,
             ),
-            _ => (judged, ""),
-        }
+            (ProblemKind::ClockAhead, _) => {
+                return (judged(Some(Remedy::Rewind)), problem.to_string());
+            }
+            (ProblemKind::RunSilent, _) => {
+                let start = report
+                    .runs
+                    .iter()
+                    .find(|run| run.silent)
+                    .and_then(|run| run.start);
+                return (
+                    judged(Some(Remedy::Free)),
+                    format!("{problem} {}", start.unwrap_or_default()),
+                );
+            }
+            _ => judged(None),
+        };
+        with_cause(item)
     });
+    let newest = report.undone.ranges.iter().max_by_key(|range| range.at);
+    let is_rare = newest
+        .zip(report.next)
+        .is_some_and(|(range, next)| next.duration_since(range.last) >= RARE);
     let last_missed = report.missed_ticks.first().map(|it| it.last);
     let was_fixed = report.last_result().is_some_and(FinishedRun::is_manual);
     Subject {
         key: name.clone(),
-        trouble: trouble.map(|(item, cause)| (item, cause.to_owned())),
+        trouble,
+        tells_each: is_rare || failed.is_some_and(FinishedRun::is_manual),
         works: judgement.health == Health::Ok,
         was_fixed,
         last_failure: failure.zip(failed.map(|it| it.at)),
@@ -226,6 +305,12 @@ fn of_schedule(
         wrong_at: failed.map(|it| it.at).max(last_missed),
         plain,
     }
+}
+
+/// Adds the kind of its trouble to a line.
+pub(super) fn with_cause(item: Item) -> (Item, String) {
+    let cause = item.health().as_str().to_owned();
+    (item, cause)
 }
 
 fn of_result(plain: &Item, result: &FinishedRun) -> Item {
@@ -240,7 +325,9 @@ fn of_result(plain: &Item, result: &FinishedRun) -> Item {
         attempts: Some(result.attempts),
         reason: result.reason.clone(),
         message: result.message.clone(),
-        command: Some(run_again(&plain.name, tick.filter(|_| result.attempts > 0))),
+        command: plain
+            .command
+            .or(Some(Remedy::Run(tick.filter(|_| result.attempts > 0)))),
         ..plain.clone()
     }
 }
@@ -251,20 +338,14 @@ pub(super) fn missed(plain: &Item, ticks: u64, last: Option<Timestamp>) -> Item 
         state: State::Of(Health::Missed),
         tick: last,
         ticks: Some(ticks),
-        command: Some(run_again(&plain.name, last)),
+        command: plain.command.or(Some(Remedy::Run(last))),
         ..plain.clone()
     }
 }
 
-fn run_again(name: &str, tick: Option<Timestamp>) -> String {
-    let tick = tick
-        .filter(|_| !is_native(name))
-        .map(|it| format!(" --tick {it}"));
-    format!("run {name}{}", tick.unwrap_or_default())
-}
-
 /// Returns the tasks that run once per revision, each with its newest run. Replaced revisions do not count.
-pub(super) fn of_startups(file: &AgentFile, runs: &StartupRuns, now: Timestamp) -> Vec<Subject> {
+#[must_use]
+pub fn of_startups(file: &AgentFile, runs: &StartupRuns, now: Timestamp) -> Vec<Subject> {
     let tasks = file
         .startups
         .iter()
@@ -297,6 +378,11 @@ pub(super) fn of_startups(file: &AgentFile, runs: &StartupRuns, now: Timestamp) 
             startup: startup.clone(),
             revision: revision.to_owned(),
         };
+        let is_done = file
+            .floor
+            .startups
+            .get(&startup.name)
+            .is_some_and(|done| done.contains(&task.revision));
         let mut run = run.clone();
         run.apply_terminated_pods(&file.ended);
         match run.next(&task.policy(), now) {
@@ -309,10 +395,20 @@ pub(super) fn of_startups(file: &AgentFile, runs: &StartupRuns, now: Timestamp) 
                     attempts: Some(it.attempts),
                     reason: it.reason,
                     message: it.message,
-                    command: Some(run_again(&name, None)),
+                    command: Some(Remedy::Run(None)),
                     ..subject.plain.clone()
                 };
                 subject.trouble = Some((item, task.revision));
+            }
+            NextStep::Wait(deadline) if run.is_silent() && !is_done => {
+                let item = Item {
+                    state: State::Of(Health::Unknown),
+                    reason: ProblemKind::StartupSilent.to_string(),
+                    message: silence(run.origin().map(|(_, pod)| pod), Some(deadline)),
+                    command: Some(Remedy::Free),
+                    ..subject.plain.clone()
+                };
+                subject.trouble = Some((item, format!("{revision} {deadline}")));
             }
             NextStep::Claim(_) | NextStep::Wait(_) | NextStep::ReadLedger | NextStep::InFlight => {}
         }
@@ -321,87 +417,5 @@ pub(super) fn of_startups(file: &AgentFile, runs: &StartupRuns, now: Timestamp) 
     subjects.collect()
 }
 
-/// Other problems of the leader, with the times at which they were seen.
-#[derive(Debug)]
-pub(crate) struct Problems {
-    since: Timestamp,
-    /// First and last time of each problem, by its key.
-    seen: BTreeMap<String, (Timestamp, Timestamp)>,
-}
-
 /// Start of the key of a problem. The name of a schedule has no slash.
 pub(super) const PROBLEM_PREFIX: &str = "problem/";
-
-impl Problems {
-    pub(super) fn since(since: Timestamp) -> Self {
-        Self {
-            since,
-            seen: BTreeMap::new(),
-        }
-    }
-
-    /// Returns the time since which a problem without a subject has been absent, at least.
-    pub(super) fn watched_since(&self) -> Timestamp {
-        self.since
-    }
-
-    /// Returns the present problems, and those that ended a short time ago.
-    pub(super) fn subjects(
-        &mut self,
-        file: &AgentFile,
-        status: &AgentStatus,
-        now: Timestamp,
-    ) -> Vec<Subject> {
-        let has_subject = |path: &str| {
-            let mut tasks = file
-                .startups
-                .iter()
-                .filter(|it| it.run == StartupRun::OncePerRevision);
-            tasks.any(|it| TaskId::from_path(path) == Some(TaskId::Startup(&it.name)))
-        };
-        let mut present = BTreeMap::new();
-        for it in status.problems.iter().chain(&status.more_problems) {
-            let path = it.path.as_deref().unwrap_or_default();
-            if it.reason.severity() > Severity::Hint && !is_judged(it.reason) && !has_subject(path)
-            {
-                let key = format!("{PROBLEM_PREFIX}{} {path}", it.reason);
-                present.insert(key.trim_end().to_owned(), it);
-            }
-        }
-        self.seen
-            .retain(|_, (_, last)| now.duration_since(*last) < SETTLED);
-        for (key, (first, _)) in &mut self.seen {
-            if !present.contains_key(key) {
-                *first = now;
-            }
-        }
-        for key in present.keys() {
-            self.seen.entry(key.clone()).or_insert((now, now)).1 = now;
-        }
-        let subjects = self.seen.iter().map(|(key, (first, _))| {
-            let mut subject = of_problem(key);
-            let lasting = present.get(key).filter(|problem| {
-                URGENT.contains(&problem.reason) || now.duration_since(*first) >= SETTLED
-            });
-            subject.trouble = lasting.map(|it| {
-                let item = Item {
-                    state: State::Warning,
-                    message: it.message.clone(),
-                    ..subject.plain.clone()
-                };
-                (item, String::new())
-            });
-            subject
-        });
-        subjects.collect()
-    }
-}
-
-/// Returns the problem with this key, without a state.
-pub(super) fn of_problem(key: &str) -> Subject {
-    let name = key.trim_start_matches(PROBLEM_PREFIX);
-    Subject {
-        key: key.to_owned(),
-        ..named(Kind::Problem, name)
-    }
-}

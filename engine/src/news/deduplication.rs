@@ -1,6 +1,7 @@
-//! Compares what is wrong now with what a receiver has heard. This module does no I/O.
+//! Compares what is wrong now with what a receiver has heard.
 
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use cabloy_crds::agent_config::Receiver;
 use cabloy_crds::judge::Health;
@@ -8,6 +9,7 @@ use cabloy_crds::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::problems::of_problem;
 use super::subjects::{self, Item, PROBLEM_PREFIX, SETTLED, State, Subject};
 
 /// Interval between reminders of a subject that still fails.
@@ -16,27 +18,82 @@ const REMINDER: SignedDuration = SignedDuration::from_hours(24);
 /// What a receiver has heard. Leaders of other releases read it, so add only optional fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Heard {
+pub struct Heard {
     /// Time up to which the receiver knows of failed runs. `None` for a new receiver: it gets no past ones.
-    pub until: Option<Timestamp>,
+    until: Option<Timestamp>,
     /// Subjects that were reported, and whose end was not.
-    pub open: BTreeMap<String, Reported>,
+    open: BTreeMap<String, Reported>,
     /// Number of missed ticks of each schedule that has any.
-    pub missed: BTreeMap<String, u64>,
+    missed: BTreeMap<String, u64>,
+    /// Version of the undone ticks of each schedule that has any.
+    undone: BTreeMap<String, Timestamp>,
+}
+
+impl Heard {
+    /// Returns whether more than the time differs.
+    #[must_use]
+    pub fn differs_from(&self, other: &Self) -> bool {
+        let Self {
+            until: _,
+            open,
+            missed,
+            undone,
+        } = self;
+        (open, missed, undone) != (&other.open, &other.missed, &other.undone)
+    }
+
+    /// Makes lines news again, because they did not fit into their message.
+    pub fn postpone<'a>(&mut self, lines: impl IntoIterator<Item = &'a Item>, before: &Self) {
+        fn restore<T: Clone>(
+            map: &mut BTreeMap<String, T>,
+            before: &BTreeMap<String, T>,
+            key: &str,
+        ) {
+            map.remove(key);
+            map.extend(before.get(key).map(|value| (key.to_owned(), value.clone())));
+        }
+        for key in lines.into_iter().map(Item::key) {
+            self.until = before.until.or(self.until);
+            restore(&mut self.open, &before.open, &key);
+            restore(&mut self.missed, &before.missed, &key);
+            restore(&mut self.undone, &before.undone, &key);
+        }
+    }
 }
 
 /// Last report of a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Reported {
+struct Reported {
     at: Timestamp,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     cause: String,
+    /// Causes before it. Otherwise trouble of two kinds in turn would be news each time.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    earlier: BTreeSet<String>,
+}
+
+impl Reported {
+    fn new(cause: String, before: Option<Self>, now: Timestamp) -> Self {
+        let recent = before.filter(|before| now.duration_since(before.at).abs() < REMINDER);
+        let earlier = recent
+            .into_iter()
+            .flat_map(|before| before.earlier.into_iter().chain([before.cause]));
+        // Other causes name one attempt or revision.
+        Self {
+            at: now,
+            cause,
+            earlier: earlier
+                .filter(|cause| Health::named(cause).is_some())
+                .collect(),
+        }
+    }
 }
 
 /// Returns the lines for a receiver, and what it has heard after them. Bad news comes first.
 ///
 /// A problem without a subject has been absent since `watched_since`.
-pub(super) fn news(
+#[must_use]
+pub fn news(
     receiver: &Receiver,
     heard: &Heard,
     subjects: &[Subject],
@@ -49,7 +106,7 @@ pub(super) fn news(
     let ended = heard.open.keys().filter(is_absent).map(|key| Subject {
         works: true,
         wrong_at: Some(watched_since),
-        ..subjects::of_problem(key)
+        ..of_problem(key)
     });
     let ended: Vec<_> = ended.collect();
     let is_wanted = |it: &&Subject| {
@@ -72,10 +129,10 @@ pub(super) fn news(
         if !is_wanted(&subject) {
             continue;
         }
-        let mut open = heard.open.get(key).cloned();
+        let (mut open, lines) = (heard.open.get(key).cloned(), bad.len() + good.len());
         if let Some((item, cause)) = bad_news(subject, heard, now) {
             bad.push(item);
-            open = Some(Reported { at: now, cause });
+            open = Some(Reported::new(cause, open, now));
         } else if open.take_if(|it| is_over(subject, it, now)).is_some() {
             good.push(Item {
                 state: State::Of(Health::Ok),
@@ -83,6 +140,15 @@ pub(super) fn news(
             });
         }
         next.open.extend(open.map(|it| (key.clone(), it)));
+        // Each line names all undone ticks.
+        let knows_all = bad.len() + good.len() > lines || heard.until.is_none();
+        let version = if knows_all {
+            subject.plain.undone.updated
+        } else {
+            heard.undone.get(key).copied()
+        };
+        next.undone
+            .extend(version.map(|version| (key.clone(), version)));
     }
     // A new leader knows the native schedules only after a moment.
     for (key, reported) in &heard.open {
@@ -99,13 +165,19 @@ pub(super) fn news(
 
 /// Returns the line about a subject that has begun to fail, fails for another cause, or still fails after a day.
 fn bad_news(subject: &Subject, heard: &Heard, now: Timestamp) -> Option<(Item, String)> {
+    let undone = &subject.plain.undone;
+    let has_untold = undone
+        .updated
+        .is_some_and(|version| heard.undone.get(&subject.key) != Some(&version));
     if let Some(reported) = heard.open.get(&subject.key) {
-        let is_new = |cause: &String| !cause.is_empty() && *cause != reported.cause;
+        let is_new = |cause: &String| {
+            !cause.is_empty() && *cause != reported.cause && !reported.earlier.contains(cause)
+        };
         if let Some(trouble) = subject.trouble.as_ref().filter(|(_, cause)| is_new(cause)) {
             return Some(trouble.clone());
         }
         // A clock that went back must not silence the reminder.
-        if now.duration_since(reported.at).abs() < REMINDER {
+        if now.duration_since(reported.at).abs() < REMINDER && !(has_untold && subject.tells_each) {
             return None;
         }
     }
@@ -119,7 +191,20 @@ fn bad_news(subject: &Subject, heard: &Heard, now: Timestamp) -> Option<(Item, S
         let new = count.saturating_sub(heard.missed.get(&subject.key).copied().unwrap_or(0));
         (new > 0).then(|| subjects::missed(&subject.plain, new, last))
     });
-    Some((failure.map(|(item, _)| item).or(missed)?, String::new()))
+    let untold = undone
+        .ranges
+        .last()
+        .filter(|_| has_untold)
+        .map(|range| Item {
+            state: State::Of(Health::Failed),
+            tick: Some(range.last),
+            ..subject.plain.clone()
+        });
+    failure
+        .map(|(item, _)| item)
+        .or(missed)
+        .or(untold)
+        .map(subjects::with_cause)
 }
 
 /// Returns whether a subject works again. It must have been quiet for a while, so that flapping sends few messages.

@@ -1,0 +1,81 @@
+//! Describes the answer of a run in parts, which the client library makes for each tenant.
+
+use http::HeaderMap;
+use serde::Deserialize;
+
+/// Header with the numbers of the failed parts and of all, such as `12/100`. A long body is cut before it shows them.
+const PARTS_FAILED: &str = "parts-failed";
+/// Maximum number of names before an error, so that the error fits into the message.
+const MAX_NAMES: usize = 5;
+
+#[derive(Deserialize)]
+struct Parts {
+    failed: Vec<Failed>,
+    done: Vec<String>,
+}
+
+#[derive(Deserialize)]
+struct Failed {
+    name: String,
+    message: String,
+}
+
+/// Returns a text that begins with the counts, if the answer is of several parts.
+pub(super) fn describe(headers: &HeaderMap, body: &[u8]) -> Option<String> {
+    let Ok(Parts { mut failed, done }) = serde_json::from_slice(body) else {
+        let (failed, all) = headers.get(PARTS_FAILED)?.to_str().ok()?.split_once('/')?;
+        let text = String::from_utf8_lossy(body);
+        return Some(format!(
+            "{failed} of {all} tenants failed: {}",
+            text.trim_start_matches(r#"{"message":""#)
+        ));
+    };
+    let order: Vec<_> = failed.iter().map(|part| part.message.clone()).collect();
+    failed.sort_by_cached_key(|part| order.iter().position(|message| *message == part.message));
+    let errors = failed
+        .chunk_by(|one, next| one.message == next.message)
+        .map(|equal| {
+            let names = equal.iter().take(MAX_NAMES).map(|part| {
+                if part.name.is_empty() {
+                    "(default)"
+                } else {
+                    &part.name
+                }
+            });
+            let names: Vec<_> = names
+                .chain((equal.len() > MAX_NAMES).then_some("…"))
+                .collect();
+            format!("{}: {}", names.join(", "), equal[0].message)
+        });
+    let (errors, all) = (
+        errors.collect::<Vec<_>>().join("; "),
+        failed.len() + done.len(),
+    );
+    (all > 1 && !failed.is_empty())
+        .then(|| format!("{} of {all} tenants failed: {errors}", failed.len()))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_counts_come_first_also_if_the_body_is_cut() {
+        let failed = (0..12).map(|index| json!({"name": format!("t{index}"), "message": if index == 1 { "locked" } else { "down" }}));
+        let body = json!({"failed": failed.collect::<Vec<_>>(), "done": vec!["t"; 88]}).to_string();
+        let mut headers = HeaderMap::new();
+        assert_eq!(
+            describe(&headers, body.as_bytes()).unwrap(),
+            "12 of 100 tenants failed: t0, t2, t3, t4, t5, …: down; t1: locked"
+        );
+        let cut = br#"{"message":"t0: down; t"#;
+        assert_eq!(describe(&headers, cut), None);
+        headers.insert(PARTS_FAILED, "12/100".parse().unwrap());
+        assert_eq!(
+            describe(&headers, cut).unwrap(),
+            "12 of 100 tenants failed: t0: down; t"
+        );
+    }
+}

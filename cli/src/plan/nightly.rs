@@ -1,0 +1,55 @@
+//! Warns of schedules that a short outage or a deploy would cost their run.
+
+use cabloy_crds::enums::OnInterrupt;
+use cabloy_plan::{DEFAULT_GRACE_PERIOD, ObservedState, ValidatedCluster};
+
+/// Returns rows of the output: title, subject and description.
+pub(super) fn advice(planned: &ValidatedCluster, found: &ObservedState) -> Vec<[String; 3]> {
+    let mut schedules: Vec<_> = planned.written_schedules().collect();
+    schedules.dedup_by_key(|(written, _)| &written.name);
+    let mut rows = Vec::new();
+    for (written, schedule) in schedules {
+        let mut add =
+            |title: &str, text: &str| rows.push([title, &written.name, text].map(str::to_owned));
+        let is_narrow = written.catch_up.as_ref().is_none_or(|rule| {
+            rule.window.is_none() && rule.policy != cabloy_crds::enums::CatchUpPolicy::None
+        });
+        if schedule.is_rare() && is_narrow {
+            add(
+                "Warnings",
+                "one minute without a leader costs it a tick: write catchUp: {policy: Latest, window: 6h}",
+            );
+        }
+        let runners = planned
+            .workloads
+            .iter()
+            .filter(|workload| match &written.workloads {
+                Some(names) => names.contains(&workload.reference.name),
+                None => workload.elect,
+            });
+        let graces =
+            runners.filter_map(|workload| Some(found.live(&workload.reference)?.grace_period()));
+        let grace = graces.min().unwrap_or(DEFAULT_GRACE_PERIOD);
+        let is_long =
+            written.timeout.is_some() && schedule.timeout_ms > grace.unsigned_abs() * 1_000;
+        if is_long
+            && schedule.target.role().is_none()
+            && schedule.on_interrupt != OnInterrupt::Retry
+        {
+            let text = format!(
+                "a deploy ends a run after the pod's terminationGracePeriodSeconds, {grace} s, whatever its timeout is: \
+                 write onInterrupt: Retry to repeat it"
+            );
+            add(
+                if schedule.retry.limit == 0 {
+                    "Warnings"
+                } else {
+                    "Hints"
+                },
+                &text,
+            );
+        }
+    }
+    rows.sort_by_key(|[title, ..]| title == "Hints");
+    rows
+}

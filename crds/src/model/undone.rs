@@ -1,0 +1,76 @@
+//! Ticks that were due and are not done. Messages name them, and `cabloy run --failed` repeats them.
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::syntax::is_default;
+
+/// Undone ticks of a schedule or shard. Redis stores them, so add only optional fields.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Undone {
+    /// The ticks, oldest first.
+    #[serde(skip_serializing_if = "is_default")]
+    pub ranges: Vec<UndoneTicks>,
+    /// Number of further ticks, which only the history still names.
+    #[serde(skip_serializing_if = "is_default")]
+    pub unlisted: u64,
+    /// Time at which a tick was last added.
+    #[serde(skip_serializing_if = "is_default")]
+    pub updated: Option<Timestamp>,
+}
+
+/// Consecutive ticks that failed, were missed, or have no known result.
+#[serde_with::skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct UndoneTicks {
+    /// First tick. A manual run has the time at which the leader accepted it.
+    pub first: Timestamp,
+    /// Last tick.
+    pub last: Timestamp,
+    /// Number of ticks.
+    pub ticks: u64,
+    /// Id of the trigger that requested the run.
+    pub trigger: Option<String>,
+    /// Id of the backfill that requested the runs.
+    pub backfill: Option<String>,
+    /// Highest number of an attempt.
+    pub attempts: u32,
+    /// Time at which the last of them was added.
+    pub at: Timestamp,
+    /// Whether a later tick has succeeded since. Then the schedule works, and these ticks stay undone.
+    #[serde(skip_serializing_if = "is_default")]
+    pub superseded: bool,
+}
+
+impl Undone {
+    /// Returns the number of listed ticks.
+    #[must_use]
+    pub fn count(&self) -> u64 {
+        self.ranges.iter().map(|range| range.ticks).sum()
+    }
+
+    /// Returns whether no tick is listed.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.ranges.is_empty()
+    }
+
+    /// Returns the latest ticks that keep the schedule from being ok.
+    #[must_use]
+    pub fn pressing(&self) -> Option<&UndoneTicks> {
+        self.ranges.iter().rfind(|range| !range.superseded)
+    }
+}
+
+impl UndoneTicks {
+    /// Returns the tick, or the first and the last with their number.
+    pub fn text(&self, time: impl Fn(Timestamp) -> String) -> String {
+        match self.ticks {
+            0 | 1 => time(self.first),
+            2 => format!("{}, {}", time(self.first), time(self.last)),
+            ticks => format!("{} … {} ({ticks})", time(self.first), time(self.last)),
+        }
+    }
+}

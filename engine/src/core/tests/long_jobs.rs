@@ -1,0 +1,243 @@
+//! Long jobs meet deploys, full pods and repairs.
+
+use cabloy_crds::agent_config::{Backfill, Revision, Schedule};
+use cabloy_crds::enums::{OnInterrupt, OnTimeout, RunOn};
+use cabloy_crds::judge::{Health, judge_own};
+
+use super::*;
+use crate::any_pod::{Answer, Envelope, Message};
+
+const HOUR: i64 = 3_600_000;
+
+/// Starts a term with an hourly schedule that has no retry.
+fn hourly(edit: impl FnOnce(&mut AgentFile)) -> Term {
+    let mut file = Arc::unwrap_or_clone(file(&[]));
+    let schedule = &mut file.schedules[0];
+    (schedule.every_ms, schedule.timeout_ms) = (Some(3_600_000), 1_800_000);
+    (schedule.retry.limit, schedule.on_timeout) = (0, OnTimeout::Fail);
+    edit(&mut file);
+    let mut term = Term::start(Arc::new(file), Records::new(), 500);
+    term.step(Event::GateOpen);
+    term.take();
+    term
+}
+
+impl Term {
+    fn pass(&mut self, until: i64) {
+        self.wake(until);
+        self.take();
+    }
+
+    fn edit(&mut self, change: impl FnOnce(&mut AgentFile)) {
+        let mut file = AgentFile::clone(&self.core.file);
+        change(&mut file);
+        self.step(Event::Files(Arc::new(file)));
+        self.take();
+    }
+
+    fn successor(&self, now: i64) -> Self {
+        let mut next = Self::start(self.core.file.clone(), self.records.clone(), now);
+        next.core.config.member.pod = format!("p{now}");
+        next.step(Event::GateOpen);
+        next.take();
+        next
+    }
+
+    /// Ends the last call, and returns its key and attempt.
+    fn answer(&mut self, kind: OutcomeKind) -> String {
+        let call = self.calls.pop().unwrap();
+        self.end(&call, kind);
+        self.pass(self.now + 100);
+        format!(
+            "{}#{}",
+            &call.run["1970-01-01T".len()..],
+            call.attempt.number
+        )
+    }
+
+    fn health(&self) -> Vec<Health> {
+        self.core
+            .schedules()
+            .map(|report| judge_own(&report, at(self.now)).health)
+            .collect()
+    }
+
+    fn offer(&mut self, pod: &str, revision: &str) {
+        let [process, pod, uid, revision] = [pod, pod, pod, revision].map(str::to_owned);
+        let member = Member {
+            process,
+            pod,
+            uid,
+            revision,
+            workload: "worker".to_owned(),
+            ..Member::default()
+        };
+        self.step(Event::Message(Box::new(Message::Here(Answer {
+            member,
+            roll: at(self.now),
+            ticket: 1,
+            is_failing: false,
+        }))));
+    }
+
+    /// Lets runners answer the roll calls of one second. Returns the messages to single ones.
+    fn with_runners(&mut self, runners: &[(&str, &str)]) -> Vec<(String, Message)> {
+        for (pod, revision) in runners {
+            self.offer(pod, revision);
+        }
+        self.pass(self.now + 1_000);
+        let sent = self.others.drain(..).filter_map(|action| match action {
+            Action::Send(Envelope { to, message }) => Some((to?, message)),
+            _ => None,
+        });
+        sent.collect()
+    }
+}
+
+fn period(id: &str, from: i64, to: i64) -> Backfill {
+    Backfill {
+        id: id.to_owned(),
+        from: at(from),
+        to: at(to),
+        accepted_at: None,
+    }
+}
+
+fn on_workers() -> Term {
+    let mut term = hourly(|file| {
+        let schedule = &mut file.schedules[0];
+        (schedule.run_on, schedule.workloads, schedule.on_interrupt) =
+            (RunOn::AnyPod, vec!["worker".to_owned()], OnInterrupt::Retry);
+        file.revisions.insert(
+            "old".to_owned(),
+            Revision {
+                outdated: true,
+                ..Revision::default()
+            },
+        );
+    });
+    term.pass(HOUR - 1_000);
+    assert!(matches!(
+        term.with_runners(&[("a", "old")])[..],
+        [(_, Message::Start(_))]
+    ));
+    term
+}
+
+#[test]
+fn a_repair_runs_the_failed_and_missed_ticks_with_their_keys() {
+    let mut term = hourly(|_| {});
+    for (hour, kind) in [
+        (1, OutcomeKind::Failed),
+        (2, OutcomeKind::Done),
+        (6, OutcomeKind::Done),
+    ] {
+        term.pass(hour * HOUR);
+        term.answer(kind);
+    }
+    term.edit(|file| {
+        file.schedules[0]
+            .backfills
+            .push(period("one", 4 * HOUR, 5 * HOUR));
+    });
+    term.answer(OutcomeKind::Done);
+    let mut term = term.successor(term.now + 1);
+    term.edit(|file| file.schedules[0].repairs.push(period("fix", 0, 7 * HOUR)));
+    let runs =
+        [OutcomeKind::Failed, OutcomeKind::Done, OutcomeKind::Done].map(|kind| term.answer(kind));
+    assert_eq!(runs, ["01:00:00Z#2", "03:00:00Z#1", "05:00:00Z#1"]);
+    assert_eq!((term.calls.len(), term.health()), (0, vec![Health::Failed]));
+    term.edit(|file| file.schedules[0].repairs.push(period("again", 0, 7 * HOUR)));
+    assert_eq!(term.answer(OutcomeKind::Done), "01:00:00Z#3");
+    assert_eq!((term.calls.len(), term.health()), (0, vec![Health::Ok]));
+}
+
+#[test]
+fn the_last_day_of_a_backfill_hides_no_failed_one() {
+    let mut term = hourly(|file| {
+        file.schedules[0]
+            .backfills
+            .push(period("b", HOUR, 3 * HOUR));
+    });
+    term.answer(OutcomeKind::Failed);
+    term.answer(OutcomeKind::Done);
+    assert_eq!(term.health(), [Health::Failed]);
+    term.edit(|file| file.schedules[0].repairs.push(period("fix", 0, 3 * HOUR)));
+    assert_eq!(term.answer(OutcomeKind::Done), "01:00:00Z~b#2");
+    assert_eq!(term.health(), [Health::Ok]);
+}
+
+#[test]
+fn an_interrupted_run_is_repeated_three_times_and_only_on_request() {
+    for (policy, attempts) in [(OnInterrupt::Fail, 1), (OnInterrupt::Retry, 4)] {
+        let mut term = hourly(|file| file.schedules[0].on_interrupt = policy);
+        term.pass(HOUR);
+        for _ in 0..attempts {
+            assert_eq!(term.calls.len(), 1);
+            let now = term.now + 1_000;
+            term = term.successor(now);
+            term.edit(|file| _ = file.ended.insert("u".to_owned(), at(now)));
+        }
+        assert_eq!(
+            (term.calls.len(), term.health()),
+            (0, vec![Health::Unknown])
+        );
+    }
+}
+
+#[test]
+fn an_outdated_leader_steps_down_before_it_makes_a_retry() {
+    let mut term = hourly(|file| {
+        file.schedules[0].on_interrupt = OnInterrupt::Retry;
+        file.revisions.get_mut("h").unwrap().outdated = true;
+    });
+    term.pass(HOUR);
+    let mut term = term.successor(HOUR + 1_000);
+    term.pass(HOUR + 30_000);
+    term.edit(|file| _ = file.ended.insert("u".to_owned(), at(HOUR)));
+    assert!(term.calls.is_empty() && term.updates.contains(&EngineUpdate::NewerPodWanted));
+    assert_eq!(
+        term.successor(HOUR + 30_200).calls.len(),
+        1,
+        "no newer pod was ready"
+    );
+}
+
+#[test]
+fn a_retry_goes_to_a_runner_of_the_newest_revision() {
+    let (mut term, runners) = (on_workers(), [("b", "old"), ("c", "h"), ("d", "old")]);
+    term.with_runners(&runners);
+    term.edit(|file| _ = file.ended.insert("a".to_owned(), at(HOUR)));
+    assert!(matches!(&term.with_runners(&runners)[0], (to, Message::Start(_)) if to == "c"));
+}
+
+#[test]
+fn a_lost_start_is_checked_after_its_schedule_was_removed() {
+    let mut term = on_workers();
+    term.edit(|file| file.schedules.clear());
+    assert!(matches!(
+        term.with_runners(&[])[..],
+        [(_, Message::Check { .. })]
+    ));
+}
+
+#[test]
+fn shards_leave_room_raise_no_alarm_and_stay_owed() {
+    let mut term = hourly(|file| {
+        let whole = file.schedules[0].clone();
+        file.schedules[0].every_ms = Some(3_660_000);
+        file.schedules.extend((0..4).map(|index| Schedule {
+            name: format!("s.{index}of4"),
+            ..whole.clone()
+        }));
+        file.app.max_concurrent_calls = 4;
+    });
+    term.pass(HOUR);
+    assert_eq!(term.calls.len(), 3);
+    term.pass(HOUR + 60_000);
+    assert_eq!(
+        (&*term.calls[3].name, term.health()),
+        ("a", vec![Health::Running; 5])
+    );
+    assert_eq!(&*term.successor(HOUR + 600_000).calls[0].name, "s.3of4");
+}

@@ -1,0 +1,141 @@
+//! What a living agent knows of the ledger. It offers that to masters that have lost their data (PROTOCOL 8).
+//!
+//! The masters merge offers as they merge any copies of a record. So an empty master becomes one with a fresh backup.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use cabloy_crds::agent_config::AgentFile;
+use cabloy_redlock::record::{Data, NEXT, Record, Records, RunResult};
+use jiff::Timestamp;
+
+use crate::any_pod::Member;
+use crate::call::CallRequest;
+use crate::record_id::RecordId;
+use crate::runs::{Attempt, ClaimData};
+use crate::safeguards::{Rule, Rules};
+use crate::schedule::lost_state;
+
+/// Number of offers in one lease, while no agent leads. Masters without data rest for one lease.
+pub const OFFERS_PER_LEASE: u32 = 8;
+const MAX_FINISHED: usize = 64;
+
+/// An agent's part of the ledger.
+#[derive(Debug, Default)]
+pub struct LedgerCopy {
+    /// Records of the agent's last term, until another agent leads.
+    records: Records,
+    /// Own open attempts by nonce.
+    claims: BTreeMap<String, Claim>,
+    /// Last own attempts that have finished their runs. The leader may not have read their results yet.
+    finished: VecDeque<Claim>,
+    /// End of the last known term of any agent.
+    led_until: Option<Timestamp>,
+}
+
+#[derive(Debug)]
+struct Claim {
+    id: String,
+    attempt: Attempt,
+    at: Timestamp,
+    token: u64,
+    result: Option<RunResult>,
+}
+
+impl LedgerCopy {
+    /// Records that a term has lasted until `now`. The term of another agent has no records.
+    pub fn saw_term(&mut self, records: Records, now: Timestamp) {
+        (self.records, self.led_until) = (records, Some(now));
+    }
+
+    /// Records that a call starts.
+    pub fn open(&mut self, call: &CallRequest, token: u64) {
+        let claim = Claim {
+            id: call.id.clone(),
+            attempt: call.attempt.clone(),
+            at: call.claimed,
+            token,
+            result: None,
+        };
+        self.claims.insert(call.attempt.nonce.clone(), claim);
+    }
+
+    /// Keeps a result that a majority has stored.
+    pub fn recorded(&mut self, id: &str, result: &RunResult) {
+        if let Some(record) = self.records.get_mut(id) {
+            Arc::make_mut(record).add_result(result.clone());
+        }
+        if let Some(claim) = self.claims.remove(&result.nonce).filter(|_| result.done) {
+            self.finished.truncate(MAX_FINISHED - 1);
+            self.finished.push_front(Claim {
+                result: Some(result.clone()),
+                ..claim
+            });
+        }
+    }
+
+    /// Records that a call has ended.
+    pub fn close(&mut self, nonce: &str) {
+        self.claims.remove(nonce);
+    }
+
+    /// Returns the nonces of the open calls.
+    pub fn open_calls(&self) -> impl Iterator<Item = &String> {
+        self.claims.keys()
+    }
+
+    /// Returns the records to offer. Those that the agent makes up are older than any that a leader has written.
+    #[must_use]
+    pub fn offer(
+        &self,
+        file: &AgentFile,
+        member: &Member,
+        rules: Rules,
+        now: Timestamp,
+    ) -> Arc<[Arc<Record>]> {
+        let records = self
+            .records
+            .values()
+            .filter(|record| record.id != NEXT && rules.hold(Rule::OfferRecords));
+        let claims = self
+            .claims
+            .values()
+            .chain(&self.finished)
+            .filter(|_| rules.hold(Rule::OfferClaims));
+        let claims = claims.map(
+            |Claim {
+                 id,
+                 attempt,
+                 at,
+                 token,
+                 result,
+             }| Record {
+                id: id.clone(),
+                attempt: attempt.number,
+                token: *token,
+                seq: 0,
+                nonce: attempt.nonce.clone(),
+                data: Data::new(&ClaimData::new(member, *at, attempt.deadline)),
+                results: Vec::from_iter(result.clone()),
+            },
+        );
+        let since = self
+            .led_until
+            .filter(|_| self.records.is_empty() && rules.hold(Rule::ReportGap));
+        let gaps = file.schedules.iter().filter_map(|schedule| {
+            Some(Record {
+                data: Data::new(&lost_state(schedule, since?, now)),
+                id: RecordId::State(&schedule.name).to_string(),
+                attempt: 0,
+                token: 0,
+                seq: 0,
+                nonce: "m".to_owned(),
+                results: Vec::new(),
+            })
+        });
+        records
+            .cloned()
+            .chain(claims.chain(gaps).map(Arc::new))
+            .collect()
+    }
+}

@@ -1,0 +1,29 @@
+//! An agent, as other agents know it.
+
+/// An agent, as far as the choice of a pod depends on it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Member {
+    /// Unique id of the agent's process.
+    pub process: String,
+    /// Name of the pod.
+    pub pod: String,
+    /// UID of the pod.
+    pub uid: String,
+    /// Name of the pod's workload. It may be empty outside Kubernetes.
+    pub workload: String,
+    /// Whether the agent may lead.
+    pub elect: bool,
+    /// Hash of the pod's revision.
+    #[serde(default)]
+    pub revision: String,
+    /// Whether the agent shows signs of life. Agents before 0.2.0 do not.
+    #[serde(default)]
+    pub shows_signs: bool,
+}
+
+impl Member {
+    /// Returns whether the agent may run a schedule with these `workloads`.
+    pub(crate) fn serves(&self, workloads: &[String]) -> bool {
+        workloads.contains(&self.workload) || (workloads.is_empty() && self.elect)
+    }
+}

@@ -1,0 +1,58 @@
+//! Ticks around the loss of a state that no living agent had. They may have run, so they are named and not repeated.
+
+use cabloy_crds::agent_config::Schedule;
+use cabloy_crds::finished_run::{FinishedRun, Verdict};
+use cabloy_crds::problem::ProblemKind;
+use jiff::Timestamp;
+
+use super::catch_up::ON_TIME_TOLERANCE;
+use super::overlap::MAX_WAITING;
+use super::{ActiveSchedule, RunKey, ScheduleState, rule};
+use crate::runs::{elapsed, truncate_to_ms};
+
+/// Returns a state that stands in for a lost one. The last term has ended at `since`.
+pub(crate) fn lost_state(schedule: &Schedule, since: Timestamp, now: Timestamp) -> ScheduleState {
+    let mut state = ScheduleState::new(truncate_to_ms(now), now, rule(schedule), schedule.suspend);
+    state.lost_since = Some(since);
+    state
+}
+
+impl ActiveSchedule {
+    /// Lists the ticks since the last term, and the one before if its run may have been open.
+    pub(super) fn report_gap(&mut self, now: Timestamp) {
+        let Some(since) = self.state.lost_since.take() else {
+            return;
+        };
+        self.unsaved = true;
+        let since = since.checked_sub(ON_TIME_TOLERANCE).unwrap_or(since);
+        let from = self.timetable.before_last(1, since);
+        let all = self
+            .timetable
+            .ticks(from, self.state.low_water)
+            .take(MAX_WAITING);
+        let (before, after): (Vec<_>, Vec<_>) = all.partition(|tick| self.due(*tick) <= since);
+        let open = before
+            .last()
+            .copied()
+            .filter(|tick| elapsed(self.due(*tick), since) < self.timeout());
+        let mut ticks: Vec<_> = open.into_iter().chain(after).collect();
+        ticks.retain(|tick| !self.state.suspended && !self.open.contains_key(&RunKey::Tick(*tick)));
+        let Some(tick) = ticks.last().copied() else {
+            return;
+        };
+        let result = FinishedRun {
+            tick,
+            verdict: Verdict::Unknown,
+            reason: ProblemKind::StateLost.to_string(),
+            message: "Redis has lost its data, and no agent knows whether this tick has run"
+                .to_owned(),
+            attempts: 0,
+            ..FinishedRun::done(truncate_to_ms(now))
+        };
+        self.rows.push((&result).into());
+        self.state.add(result);
+        for tick in ticks {
+            self.list_tick(tick, now);
+        }
+    }
+}

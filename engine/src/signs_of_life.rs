@@ -1,0 +1,82 @@
+//! Notices attempts that no agent watches any more. Silence raises an alarm, and never starts another attempt.
+//!
+//! An agent renews a mark on the masters for each of its long calls. Agents that wait for the call read the mark.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+/// Interval at which marks are renewed and read. A shorter call has no mark.
+pub const INTERVAL: Duration = Duration::from_secs(5);
+/// Timeout of a mark. A younger attempt needs none.
+pub const LIFETIME: Duration = Duration::from_secs(20);
+/// Minimum number of reads in a row without a mark. After a stall of Redis, its agent needs time to renew it.
+const MISSES: u32 = 3;
+
+/// Marks that an agent waits for. It outlives terms.
+#[derive(Debug, Default)]
+pub struct SignsOfLife {
+    by_nonce: BTreeMap<String, Awaited>,
+}
+
+#[derive(Debug, Default)]
+struct Awaited {
+    last_needed: Timestamp,
+    misses: u32,
+}
+
+impl SignsOfLife {
+    /// Adds an attempt to the next reads, and returns whether it is silent.
+    pub(crate) fn watch(&mut self, nonce: &str, now: Timestamp) -> bool {
+        let awaited = self.by_nonce.entry(nonce.to_owned()).or_default();
+        awaited.last_needed = now;
+        awaited.misses >= MISSES
+    }
+
+    /// Returns the nonces whose marks must be read.
+    pub fn to_read(&mut self, now: Timestamp) -> Vec<String> {
+        self.by_nonce
+            .retain(|_, awaited| now.duration_since(awaited.last_needed).unsigned_abs() < LIFETIME);
+        self.by_nonce.keys().cloned().collect()
+    }
+
+    /// Applies a read. `missing` is `None` if no majority has answered, so that no agent could renew a mark.
+    pub fn read(&mut self, missing: Option<&BTreeSet<String>>) {
+        for (nonce, Awaited { misses, .. }) in &mut self.by_nonce {
+            *misses = match missing {
+                Some(missing) if missing.contains(nonce) => misses.saturating_add(1),
+                None if *misses >= MISSES => MISSES,
+                _ => 0,
+            };
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_three_reads_in_a_row_without_a_mark_are_silence() {
+        let (gone, present) = (BTreeSet::from(["n".to_owned()]), BTreeSet::new());
+        for (reads, is_silent) in [
+            ("--", false),
+            ("---", true),
+            ("--?--", false),
+            ("---?", true),
+            ("---+", false),
+        ] {
+            let mut signs = SignsOfLife::default();
+            signs.watch("n", Timestamp::UNIX_EPOCH);
+            for read in reads.chars() {
+                signs.read((read != '?').then_some(if read == '-' { &gone } else { &present }));
+            }
+            assert_eq!(
+                signs.watch("n", Timestamp::UNIX_EPOCH),
+                is_silent,
+                "{reads}"
+            );
+        }
+    }
+}
