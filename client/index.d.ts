@@ -28,6 +28,8 @@ export interface Run {
   scope: string;
   /** Trace in W3C Trace Context format. */
   traceparent?: string;
+  /** Time after its deadline for which the agent asks to remember the run of a rare schedule. */
+  rememberMs?: number;
   /** Raw body. */
   body: Buffer;
   /** Parsed body, if it is JSON. */
@@ -105,7 +107,7 @@ export interface GuardOptions {
   keyFile?: string | false;
   /** Maximum difference between the time of the signature and now. Default 300000. */
   toleranceMs?: number;
-  /** Time after its deadline for which a run is remembered. Default 3600000. */
+  /** Time after its deadline for which a run is remembered. Default: one hour, or four days if its schedule is rare. */
   retentionMs?: number;
   /** @deprecated Write `retentionMs`. */
   marginMs?: number;

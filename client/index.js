@@ -8,6 +8,7 @@ const { checkFunction, checkNames, checkNumber, refuse } = require('./lib/check'
 const { findOf, renameOptions } = require('./lib/former');
 const { createMemoryStore } = require('./lib/memory');
 const { answerToParts, mapConcurrently, runPart } = require('./lib/parts');
+const { patience } = require('./lib/patience');
 const { createRedisStore } = require('./lib/redis');
 const { Malformed, headerOf, parseRun } = require('./lib/run');
 const { readKeys, signatureProblem } = require('./lib/signature');
@@ -21,8 +22,8 @@ const KEY_FILE = process.env.CABLOY_SIGNING_KEY_FILE || '/etc/cabloy/signing/key
 const KEEP_LIMIT_MS = 31 * 24 * 3600 * 1000;
 
 class Guard {
-  constructor({ keyFile, toleranceMs, retentionMs, bodyLimit, store, onError }) {
-    Object.assign(this, { keyFile, toleranceMs, retentionMs, bodyLimit, store });
+  constructor({ keyFile, toleranceMs, retentionMs, hasOwnRetention, bodyLimit, store, onError }) {
+    Object.assign(this, { keyFile, toleranceMs, retentionMs, hasOwnRetention, bodyLimit, store });
     this.report = error => {
       try {
         onError(error);
@@ -118,7 +119,8 @@ class Guard {
 
   /** Returns the time for which a run is remembered. */
   keepMs(run) {
-    return Math.min(Math.max(run.deadline.getTime() - Date.now(), 0) + this.retentionMs, KEEP_LIMIT_MS);
+    const retentionMs = this.hasOwnRetention ? this.retentionMs : Math.max(this.retentionMs, run.rememberMs || 0);
+    return Math.min(Math.max(run.deadline.getTime() - Date.now(), 0) + retentionMs, KEEP_LIMIT_MS);
   }
 
   /**
@@ -135,6 +137,7 @@ class Guard {
     const { concurrency = 1 } = options;
     checkNumber(where, 'concurrency', concurrency, 1, 'the maximum number of parts that run at the same time, such as 4');
     const context = { store: this.store, report: this.report, keepMs: this.keepMs(run), progress: { stopped: false } };
+    context.patiently = patience(run.deadline);
     return answerToParts(await mapConcurrently(names, concurrency, name => runPart(context, run, name, fn)));
   }
 
@@ -271,7 +274,7 @@ function isDone({ status, body }) {
 function koaAnswer(ctx) {
   const { status, body } = ctx;
   const headers = {};
-  for (const name of ['content-type', 'location', 'retry-after']) {
+  for (const name of ['content-type', 'location', 'retry-after', 'parts-failed']) {
     const value = ctx.response.get(name);
     if (value) headers[name] = value;
   }
@@ -305,7 +308,8 @@ function createGuard(given = {}) {
     refuse(where, 'store', store, 'the result of createMemoryStore() or createRedisStore({ client })');
   }
   checkFunction(where, 'onError', onError, 'a function that takes an error');
-  return new Guard({ keyFile, toleranceMs, retentionMs, bodyLimit, store, onError });
+  const hasOwnRetention = options.retentionMs !== undefined;
+  return new Guard({ keyFile, toleranceMs, retentionMs, hasOwnRetention, bodyLimit, store, onError });
 }
 
 const accepted = location => new Accepted(location);

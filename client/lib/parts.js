@@ -23,14 +23,14 @@ async function mapConcurrently(items, limit, fn) {
 }
 
 /** Executes a part. Returns {name, answer}, with a 2xx answer if the part is done. Never rejects. */
-async function runPart({ store, report, keepMs, progress }, run, name, fn) {
+async function runPart({ store, report, keepMs, progress, patiently }, run, name, fn) {
   if (Date.now() >= run.deadline.getTime()) return { name, answer: refusal(504, 'not started: the deadline has passed') };
   const skipped = { name, answer: refusal(503, 'not started: the run was aborted') };
   if (progress.stopped) return skipped;
   let claim;
   try {
     const { scope, token, key, attempt } = run;
-    claim = await store.claim({ scope, token, key: `${key}#${name}`, attempt, keepMs });
+    claim = await patiently(() => store.claim({ scope, token, key: `${key}#${name}`, attempt, keepMs }));
   } catch (error) {
     report(error);
     return { name, answer: refusal(503, 'not started: the app cannot check whether this run is already done') };
@@ -44,7 +44,7 @@ async function runPart({ store, report, keepMs, progress }, run, name, fn) {
   }
   const finish = async answer => {
     try {
-      await claim.finish(answer, keepMs);
+      await patiently(() => claim.finish(answer, keepMs));
     } catch (error) {
       // The work is finished, so the result does not change.
       report(error);
@@ -83,8 +83,9 @@ function answerToParts(parts) {
   const statuses = new Set(failed.map(({ answer }) => answer.status));
   const texts = failed.map(({ name, answer }) => ({ name, message: JSON.parse(answer.body).message }));
   const message = `${texts.map(({ name, message: text }) => `${shown(name)}: ${text}`).join('; ')}`;
+  const counts = { 'parts-failed': `${failed.length}/${parts.length}` };
   // With different failures, another attempt may help at least one part.
-  return json(statuses.size === 1 ? failed[0].answer.status : 500, { message, failed: texts, done });
+  return json(statuses.size === 1 ? failed[0].answer.status : 500, { message, failed: texts, done }, counts);
 }
 
 module.exports = { answerToParts, mapConcurrently, runPart };

@@ -63,6 +63,8 @@ function parseRun(header, body) {
     body,
     data: undefined,
   };
+  const rememberS = parseNumber(header('remember-for') || '');
+  if (rememberS) run.rememberMs = rememberS * 1000;
   if (body.length > 0 && /^application\/json\b/i.test(header('content-type') || '')) {
     try {
       run.data = JSON.parse(body.toString());

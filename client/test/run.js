@@ -409,10 +409,36 @@ testStore('a part in progress is not repeated', async (_, create) => {
   assert.deepStrictEqual(JSON.parse((await shared.parts(run, ['a', 'b'], assert.fail)).body), { data: { done: ['a', 'b'] } });
 });
 
+test('parts wait for a store that restarts', async () => {
+  const store = createMemoryStore();
+  let calls = 0;
+  const flaky = call => async (...args) => {
+    calls += 1;
+    if (calls % 3 === 1) throw new Error('down');
+    return call(...args);
+  };
+  const claim = async call => {
+    const claimed = await store.claim(call);
+    return Object.assign(claimed, { finish: flaky(claimed.finish) });
+  };
+  const guard = guardWith({ store: { claim: flaky(claim) } });
+  const run = { key: 'k', scope: 'k', token: 1, attempt: 1, deadline: new Date(Date.now() + 60000) };
+  assert.strictEqual((await guard.parts(run, ['a', 'b'], silent)).status, 200);
+  assert.strictEqual((await guard.parts(run, ['a', 'b', 'c'], name => assert.strictEqual(name, 'c'))).status, 200);
+});
+
+test('the run of a rare schedule is remembered until its repair, unless the app sets the time', async () => {
+  for (const [options, hours] of [[{}, 96], [{ retentionMs: 7200000 }, 2]]) {
+    const guard = guardWith(options);
+    const { run } = await guard.enter(headers({ id: fresh() }, { 'remember-for': '345600' }), none);
+    assert.strictEqual(Math.round(guard.keepMs(run) / 3600000), hours);
+  }
+});
+
 test('no part starts while the store is down', async () => {
   errors.length = 0;
   const broken = guardWith(Object.assign({ store: { claim: async () => { throw new Error('down'); } } }, noting));
-  const run = { key: 'k', scope: 'k', token: 1, attempt: 1, deadline: new Date(Date.now() + 60000) };
+  const run = { key: 'k', scope: 'k', token: 1, attempt: 1, deadline: new Date(Date.now() + 3000) };
   const answer = await broken.parts(run, ['a'], assert.fail);
   assert.deepStrictEqual([answer.status, errors], [503, ['down']]);
   for (const [names, fn, options] of [['a', silent], [['a', 'a'], silent], [[1], silent], [['a']], [['a'], silent, { concurrency: 0 }], [['a'], silent, { at: 1 }]]) {
