@@ -5,11 +5,13 @@
 //!   and jobs. Visitors send it requests.
 //! * [`harm`] holds the operations that end badly. [`views`] reads what people see, and [`truth`] compares that with the
 //!   app's log.
+//! * [`night`] adds a long job to runs that last some minutes, and compares messages with the log.
 //! * [`wrong_edit`] makes mistakes that must do no harm, and nothing may touch the [`neighbour`].
 
 mod checks;
 mod harm;
 mod neighbour;
+mod night;
 pub mod operation;
 mod real_app;
 mod setup;
@@ -73,6 +75,13 @@ pub struct Config {
     pub app: Option<RealApp>,
 }
 
+impl Config {
+    /// Returns whether the app has a long job. Each rollout then takes a minute more.
+    fn has_night(&self) -> bool {
+        self.duration.is_some() && self.app.is_none()
+    }
+}
+
 /// Operations that start together.
 #[derive(Clone, Debug)]
 pub struct Step {
@@ -119,7 +128,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
         let [present, next] = [images::VERSION, NEXT_VERSION].map(|tag| format!("{image}:{tag}"));
         cluster.tag_image(&present, &next).await;
     }
-    let setup = setup::manifests(&clock::library()?, config.app);
+    let setup = setup::manifests(&clock::library()?, config.app, config.has_night());
     let namespace = format!("--namespace={}", stage.namespace());
     let context = ["config", "set-context", "--current", &namespace];
     let _ = cluster.kubectl(&context).await.success();
@@ -178,6 +187,9 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
         // The last jobs still wait.
         world.settled(TICKS + checks::LATER).await?;
     }
+    if config.has_night() {
+        println!("{}", world.audit().await?);
+    }
     println!(
         "{} steps in {} s, and all was well after each",
         world.steps.len(),
@@ -222,11 +234,15 @@ impl World {
     /// Runs the operations. A harm is cured when all observers show it.
     async fn operate(&self, operations: &[Operation]) -> anyhow::Result<()> {
         self.run(operations.iter().map(|it| &it.script)).await?;
-        for Operation { kind, cure, .. } in operations {
+        for Operation { kind, cure, script } in operations {
             let Some(cure) = cure else { continue };
             let begun = Instant::now();
             let effect = Duration::from_secs(kind.effect().unsigned_abs());
             try_until("all to show the harm", effect + self.settle, async || {
+                // A workload that is down gets a pending agent at once, and its new pods lack the harm.
+                if *kind == Kind::AppDown {
+                    _ = self.shell(script).await;
+                }
                 self.shows(*kind).await
             })
             .await?;
@@ -240,6 +256,29 @@ impl World {
             .await?;
         }
         Ok(())
+    }
+
+    /// Accounts for each tick of the long job. The message that ends a failure comes after five quiet minutes.
+    async fn audit(&self) -> anyhow::Result<String> {
+        let stops_ticks = |operation: &Operation| {
+            [Kind::Suspend, Kind::Recreate, Kind::WrongClock].contains(&operation.kind)
+        };
+        let steps = self
+            .steps
+            .iter()
+            .filter(|step| !step.operations.iter().any(stops_ticks));
+        let audit = async || {
+            night::audit(
+                &self.stage.calls().await,
+                steps.clone().flat_map(|step| step.begin..step.end),
+            )
+        };
+        Ok(try_until(
+            "each tick to be done or named",
+            Duration::from_mins(7),
+            audit,
+        )
+        .await?)
     }
 
     /// Runs scripts at the same time.

@@ -29,7 +29,8 @@ struct Args {
     /// Kinds of operations. Default: all.
     #[arg(long, value_delimiter = ',')]
     only: Vec<Kind>,
-    /// Timeout for all checks to pass after an operation, in seconds. Default: 60, or 180 with `--app`.
+    /// Timeout for all checks to pass after an operation, in seconds. Default: 180, or 60 for `--each` on the stand-in,
+    /// which then has no long job.
     #[arg(long)]
     settle: Option<u64>,
     /// Runs a real app with only native work, in place of the stand-in.
@@ -60,7 +61,11 @@ async fn main() -> anyhow::Result<ExitCode> {
         } else {
             args.only
         },
-        settle: Duration::from_secs(args.settle.unwrap_or(args.app.map_or(60, |_| 180))),
+        settle: Duration::from_secs(args.settle.unwrap_or(if args.each && args.app.is_none() {
+            60
+        } else {
+            180
+        })),
         app: args.app,
     };
     println!("operations: SEED={}", config.seed);

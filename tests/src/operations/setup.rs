@@ -6,6 +6,7 @@ use cabloy_testkit::npm;
 use serde_json::{Value, json};
 
 use super::RealApp;
+use super::night;
 use crate::testbed::{redis_manifest, shop_manifest};
 
 /// Redis servers of the app. Service `redis-main` leads to `redis-main` or `redis-standby`, which swap roles in a
@@ -40,7 +41,7 @@ pub fn password(changes: u32) -> String {
 }
 
 /// Returns all manifests. `faketime` is the library that shifts clocks.
-pub fn manifests(faketime: &Path, real: Option<RealApp>) -> String {
+pub fn manifests(faketime: &Path, real: Option<RealApp>, has_night: bool) -> String {
     // A server that restarts accepts the passwords in Secret `acl`.
     let user = r#"[--user, shop, "on", $(OLD), $(NEW), "~*", "&*", "+@all"]"#;
     let servers = SERVERS
@@ -63,9 +64,10 @@ pub fn manifests(faketime: &Path, real: Option<RealApp>) -> String {
     ]
     .into_iter()
     .chain(servers)
+    .chain(has_night.then(night::receiver))
     .chain(others.iter().map(Value::to_string))
     .chain(real.map_or_else(
-        || [code().to_string(), app().to_string(), shop()],
+        || [code().to_string(), app().to_string(), shop(has_night)],
         RealApp::manifests,
     ))
     .collect::<Vec<_>>()
@@ -101,6 +103,7 @@ pub fn code() -> Value {
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "shop-code"},
         "data": {
             "server.js": include_str!("../../fixtures/server.js"),
+            "night.js": include_str!("../../fixtures/night.js"),
             "bootstrap.js": include_str!("../../fixtures/bootstrap.js"),
         }
     })
@@ -116,7 +119,7 @@ pub fn app() -> Value {
         "ports": [{"containerPort": 7002}],
         "readinessProbe": {"httpGet": {"path": "/healthz", "port": 7002}, "periodSeconds": 1, "timeoutSeconds": 5},
         "resources": {"requests": {"cpu": "50m"}},
-        "volumeMounts": [{"name": "code", "mountPath": "/code"}, {"name": "modules", "mountPath": "/modules"}]
+        "volumeMounts": [{"name": "code", "mountPath": "/code"}, {"name": "modules", "mountPath": "/modules"}, {"name": "client", "mountPath": "/client"}]
     });
     json!({
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "shop-web"},
@@ -130,6 +133,7 @@ pub fn app() -> Value {
                     "containers": [container],
                     "volumes": [
                         {"name": "code", "configMap": {"name": "shop-code"}},
+                        {"name": "client", "hostPath": {"path": Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("client")}},
                         {"name": "modules", "hostPath": {"path": npm::modules("cabloyjs")}},
                     ]
                 }
@@ -140,10 +144,10 @@ pub fn app() -> Value {
 
 /// Returns the resource. It has a startup task and three schedules that tick each second: one calls the app, one has
 /// shards on all pods, and one adds a job to its queue. Schedule `report` is not retried, so that each harm shows in its state.
-fn shop() -> String {
+fn shop(has_night: bool) -> String {
     let mut part = schedule("part", &json!({"http": {"path": "/part"}}));
     (part["shards"], part["runOn"]) = (json!(SHARDS), json!("AnyPod"));
-    shop_manifest(&json!({
+    let mut spec = json!({
         "app": app_settings(),
         "schedules": [
             schedule("tick", &json!({"http": {"path": "/tick"}})),
@@ -157,7 +161,11 @@ fn shop() -> String {
         ],
         "startups": [{"name": "migrate", "target": {"http": {"path": "/migrate"}}}],
         "redis": redis(),
-    }))
+    });
+    if has_night {
+        night::add_to(&mut spec);
+    }
+    shop_manifest(&spec)
 }
 
 /// Returns the field `app` of the resource.
