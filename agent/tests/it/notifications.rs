@@ -236,7 +236,7 @@ async fn each_service_hears_of_a_failure_once_although_the_leader_dies() {
             "{body}"
         );
         assert!(
-            body.contains("cabloy run report --namespace prod --app shop"),
+            body.contains("cabloy run report --failed --namespace prod --app shop"),
             "{body}"
         );
         assert_eq!(body.contains("no database"), name != "feishu", "{body}");

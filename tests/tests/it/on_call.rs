@@ -202,7 +202,7 @@ async fn a_run_that_fails_at_night_is_reported_found_and_repeated() {
         told["text"]
             .as_str()
             .unwrap()
-            .split_once("run it again: cabloy ")
+            .split_once("repeat what failed: cabloy ")
             .unwrap()
             .1
             .clone_into(&mut command);
