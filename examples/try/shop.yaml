@@ -21,7 +21,7 @@ spec:
     - name: nightly-backup
       cron: "0 3 * * *"
       timeZone: Asia/Shanghai
-      catchUp: {window: 6h}
+      catchUp: {policy: Latest, window: 6h}
       onInterrupt: Retry
       suspend: true
       target: {http: {path: /restock}}

@@ -11,7 +11,7 @@ spec:
     - name: nightly-report
       cron: "0 3 * * *"
       timeZone: Asia/Shanghai
-      catchUp: {window: 6h}
+      catchUp: {policy: Latest, window: 6h}
       onInterrupt: Retry
       retry: {limit: 3}
       target: {http: {path: /api/shop/report/nightly}}
