@@ -437,6 +437,11 @@ impl ActiveSchedule {
     /// Returns the next time at which [`ActiveSchedule::step`] has something to do.
     #[must_use]
     pub fn wake(&self) -> Option<Timestamp> {
+        self.wake_after(Timestamp::MIN)
+    }
+
+    /// Returns the first such time after `now`. A run whose time has passed waits for room or for the ledger.
+    pub(crate) fn wake_after(&self, now: Timestamp) -> Option<Timestamp> {
         let tick = self.next.map(|tick| self.timetable.due(tick));
         // A run that is not the next in order waits for another run, not for a time.
         let moves = self
@@ -456,7 +461,12 @@ impl ActiveSchedule {
             self.held_until,
             self.next_owed().map(|(_, from)| from),
         ];
-        times.into_iter().flatten().chain(runs).min()
+        times
+            .into_iter()
+            .flatten()
+            .chain(runs)
+            .filter(|time| *time > now)
+            .min()
     }
 
     /// Returns whether the state must be saved.

@@ -143,6 +143,7 @@ impl Core {
         let (key, id) = (WakeKey::Schedule(Arc::clone(name)), run_key.record_id(name));
         if let Some(nonce) = self.claim(key, id, attempt, timeout, None, now) {
             self.concurrency.lane(kind).occupy(nonce, now);
+            self.concurrency.set_running(name, true);
         }
     }
 
@@ -184,7 +185,7 @@ impl Core {
         let Some(active) = self.schedules.get(name) else {
             return;
         };
-        let wake = active.wake();
+        let wake = active.wake_after(now);
         let urgency = active
             .runs()
             .filter_map(|(_, run)| PollUrgency::of_run(run, now))
@@ -192,11 +193,7 @@ impl Core {
         if active.is_unsaved() {
             self.saves.add(name, None);
         }
-        // If the deadline has passed, the next step depends on the ledger, not on a time.
-        self.timers.set(
-            WakeKey::Schedule(Arc::clone(name)),
-            wake.filter(|at| *at > now),
-        );
+        self.timers.set(WakeKey::Schedule(Arc::clone(name)), wake);
         self.schedule_poll(urgency, now);
     }
 

@@ -370,3 +370,12 @@ fn every_rule_has_its_control() {
         assert!(known, "{rule:?} has no control");
     }
 }
+
+#[test]
+fn retries_that_wait_for_room_take_no_reserve_and_hide_no_tick() {
+    for seed in [258, 2_517, 3_748] {
+        let rules = with_nights(Rules::default());
+        let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
+        assert!(found.is_none(), "{found:?}");
+    }
+}
