@@ -625,7 +625,12 @@ mod resource {
         let rules = schema["x-kubernetes-validations"].as_array_mut()?;
         let is_it = |it: &Value| it["rule"].as_str().is_some_and(|rule| rule.ends_with(end));
         let index = rules.iter().position(is_it)?;
-        Some(rules.remove(index)["message"].take())
+        let message = rules.remove(index)["message"].take();
+        // The API server drops an empty list, and Argo CD then sees a difference for ever.
+        if rules.is_empty() {
+            schema.as_object_mut()?.remove("x-kubernetes-validations");
+        }
+        Some(message)
     }
 }
 

@@ -335,7 +335,6 @@ spec:
                     minimum: 1.0
                     nullable: true
                     type: integer
-                    x-kubernetes-validations: []
                   tenants:
                     description: |-
                       Tenants (subdomains) to warm up, besides the default tenant and those that schedules name. Default: none.
