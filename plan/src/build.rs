@@ -17,6 +17,7 @@ mod secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cabloy_crds::object_names::RELOADER_IGNORE;
 use cabloy_crds::{
     agent_config::{AgentFile, Schedule, to_text},
     digest::hex,
@@ -309,8 +310,11 @@ fn used_config_maps(identity: &ClusterRef, found: &ObservedState) -> BTreeSet<St
 }
 
 fn config_map(identity: &ClusterRef, name: String, data: BTreeMap<String, String>) -> ConfigMap {
+    // Each rollout changes the agents' file. Other workloads may rely on Reloader for the files of roles.
+    let is_state = name == agent_config_map(&identity.name);
     ConfigMap {
         metadata: ObjectMeta {
+            annotations: is_state.then(|| [(RELOADER_IGNORE.to_owned(), "true".to_owned())].into()),
             name: Some(name),
             namespace: Some(identity.namespace.clone()),
             labels: Some(labels(identity)),

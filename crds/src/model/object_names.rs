@@ -103,6 +103,9 @@ pub const REDIS_INPUTS: &str = "cabloy.io/redis-inputs";
 /// Annotation of a boot `ConfigMap`: hash of the user's settings for the workload and its agent.
 pub const WORKLOAD_INPUTS: &str = "cabloy.io/workload-inputs";
 
+/// Annotation that keeps Reloader from restarting pods when a `ConfigMap` changes.
+pub const RELOADER_IGNORE: &str = "reloader.stakater.com/ignore";
+
 /// Key of a boot `ConfigMap` with the injected fields. Other keys have a file extension.
 pub const INJECTED_FIELDS: &str = "injected-fields";
 

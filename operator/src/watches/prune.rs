@@ -3,8 +3,8 @@
 use super::list_items::Watched;
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::object_names::{
-    BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RESTARTED_AT, WORKLOAD_INPUTS,
-    boot_prefix, prefix,
+    BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RELOADER_IGNORE, RESTARTED_AT,
+    WORKLOAD_INPUTS, boot_prefix, prefix,
 };
 use cabloy_plan::items_of;
 use cabloy_plan::{StoredCluster, emptied_list};
@@ -134,8 +134,9 @@ impl Watched for ConfigMap {
                 data.remove(script);
             }
         }
-        self.annotations_mut()
-            .retain(|name, _| [REDIS_INPUTS, WORKLOAD_INPUTS].contains(&name.as_str()));
+        self.annotations_mut().retain(|name, _| {
+            [REDIS_INPUTS, RELOADER_IGNORE, WORKLOAD_INPUTS].contains(&name.as_str())
+        });
     }
 }
 
