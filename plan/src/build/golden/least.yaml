@@ -273,7 +273,7 @@ data:
 kind: ConfigMap
 metadata:
   annotations:
-    reloader.stakater.com/ignore: "true"
+    reloader.stakater.com/ignore: 'true'
   labels:
     app.kubernetes.io/managed-by: cabloy-operator
     cabloy.io/cluster: mall
