@@ -1,14 +1,17 @@
 //! HTTP client for servers outside the pod: receivers of messages, and collectors of traces. It follows no redirect.
 
 use std::error::Error;
+use std::io;
 use std::time::Duration;
 
-use http::{HeaderValue, Request, StatusCode, header};
+use http::{HeaderValue, Request, Response, Uri, header};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Bytes;
 use hyper_rustls::HttpsConnector;
-use hyper_util::client::legacy::{Client, connect::HttpConnector};
-use hyper_util::rt::TokioExecutor;
+use hyper_util::client::legacy::connect::{HttpConnector, proxy::Tunnel};
+use hyper_util::client::proxy::matcher::Intercept;
+use tokio_rustls::rustls;
+use tower::{BoxError, ServiceExt as _};
 
 use crate::redis::tls::Tls;
 
@@ -23,50 +26,110 @@ pub(crate) enum SendError {
     #[error("no connection to {0}: {1}")]
     Connect(String, String),
     #[error("TLS to {0} fails: {1}")]
-    Tls(String, String),
+    Tls(String, rustls::Error),
     #[error("{0} does not answer within {1} s")]
     Timeout(String, u64),
     #[error("the connection to {0} broke: {1}")]
     Broken(String, String),
 }
 
-/// Sends a request on a new connection. Returns the status and the start of the answer.
+/// Returns host and port.
+fn place(uri: &Uri) -> String {
+    let default = if is_plain(uri) { 80 } else { 443 };
+    format!(
+        "{}:{}",
+        uri.host().unwrap_or_default(),
+        uri.port_u16().unwrap_or(default)
+    )
+}
+
+fn is_plain(uri: &Uri) -> bool {
+    uri.scheme_str() == Some("http")
+}
+
+/// Returns the innermost cause of an error.
+fn root_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
+    // The source of an I/O error skips the error that it wraps.
+    match error
+        .downcast_ref::<io::Error>()
+        .and_then(io::Error::get_ref)
+    {
+        Some(wrapped) => root_cause(wrapped),
+        None if error.is::<rustls::Error>() => error,
+        None => error.source().map_or(error, root_cause),
+    }
+}
+
+/// Sends a request on a new connection. Returns the start of the answer.
 pub(crate) async fn send(
+    request: Request<Full<Bytes>>,
+    tls: &Tls,
+    proxy: Option<&Intercept>,
+    timeout: Duration,
+) -> Result<Response<Vec<u8>>, SendError> {
+    let way = proxy.map(|proxy| format!(" through the proxy {}", place(proxy.uri())));
+    let place = place(request.uri()) + &way.unwrap_or_default();
+    let answer = tokio::time::timeout(timeout, Box::pin(exchange(request, tls, proxy))).await;
+    let answer = answer.map_err(|_| SendError::Timeout(place.clone(), timeout.as_secs()))?;
+    answer.map_err(|error| {
+        let cause = root_cause(&*error);
+        match cause.downcast_ref::<rustls::Error>() {
+            Some(cause) => SendError::Tls(place, cause.clone()),
+            None if error.is::<hyper::Error>() => SendError::Broken(place, cause.to_string()),
+            None => SendError::Connect(place, cause.to_string()),
+        }
+    })
+}
+
+async fn exchange(
     mut request: Request<Full<Bytes>>,
     tls: &Tls,
-    timeout: Duration,
-) -> Result<(StatusCode, Vec<u8>), SendError> {
-    let (uri, is_plain) = (request.uri(), request.uri().scheme_str() == Some("http"));
-    let port = uri.port_u16().unwrap_or(if is_plain { 80 } else { 443 });
-    let place = format!("{}:{port}", uri.host().unwrap_or_default());
+    proxy: Option<&Intercept>,
+) -> Result<Response<Vec<u8>>, BoxError> {
+    let uri = request.uri().clone();
+    let host = if uri.port().is_some() {
+        place(&uri)
+    } else {
+        uri.host().unwrap_or_default().to_owned()
+    };
+    // A proxy forwards a plain request by its whole address.
+    if proxy.is_none() || !is_plain(&uri) {
+        *request.uri_mut() = uri
+            .path_and_query()
+            .map_or_else(Uri::default, |path| path.clone().into());
+    }
     let headers = request.headers_mut();
+    headers.entry(header::HOST).or_insert(host.parse()?);
     headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
     headers.insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
     let mut tcp = HttpConnector::new();
     tcp.enforce_http(false);
-    let connector = HttpsConnector::from((tcp, tls.config()));
-    let client = Client::builder(TokioExecutor::new()).build(connector);
-    let answer = async {
-        let (head, mut body) = client.request(request).await?.into_parts();
-        let mut start = Vec::new();
-        // Some servers close TLS without notice. The caller decides whether enough has arrived.
-        while start.len() < MAX_ANSWER
-            && let Some(Ok(frame)) = body.frame().await
-        {
-            start.extend(frame.into_data().unwrap_or_default());
+    let login = proxy.and_then(Intercept::basic_auth).cloned();
+    let stream = match proxy.map(|proxy| proxy.uri().clone()) {
+        Some(proxy) if !is_plain(&uri) => {
+            let tunnel = login
+                .into_iter()
+                .fold(Tunnel::new(proxy, tcp), Tunnel::with_auth);
+            HttpsConnector::from((tunnel, tls.config()))
+                .oneshot(uri)
+                .await?
         }
-        Ok((head.status, start))
+        proxy => {
+            headers.extend(login.map(|login| (header::PROXY_AUTHORIZATION, login)));
+            HttpsConnector::from((tcp, tls.config()))
+                .oneshot(proxy.unwrap_or(uri))
+                .await?
+        }
     };
-    let answer = tokio::time::timeout(timeout, answer).await;
-    let answer = answer.map_err(|_| SendError::Timeout(place.clone(), timeout.as_secs()))?;
-    answer.map_err(|error: hyper_util::client::legacy::Error| {
-        let causes = std::iter::successors(error.source(), |cause| (*cause).source());
-        let cause = causes.last().unwrap_or(&error).to_string();
-        // The connector for TCP has an error type of its own.
-        match error.source().filter(|_| error.is_connect()) {
-            Some(source) if source.is::<std::io::Error>() => SendError::Tls(place, cause),
-            Some(_) => SendError::Connect(place, cause),
-            None => SendError::Broken(place, cause),
-        }
-    })
+    let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
+    let _connection = tokio_util::task::AbortOnDropHandle::new(tokio::spawn(connection));
+    let (head, mut body) = sender.send_request(request).await?.into_parts();
+    let mut start = Vec::new();
+    // Some servers close TLS without notice. The caller decides whether enough has arrived.
+    while start.len() < MAX_ANSWER
+        && let Some(Ok(frame)) = body.frame().await
+    {
+        start.extend(frame.into_data().unwrap_or_default());
+    }
+    Ok(Response::from_parts(head, start))
 }

@@ -32,7 +32,20 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
     let cluster = place.connect().await?;
     let read = async || cluster.read(&cluster.resource().await?, 1).await;
     let app = read().await?;
-    let Some(at) = open_until(&app, &name)? else {
+    let open = open_until(&app, &name);
+    if let Err(Failure::Cluster(why)) = &open {
+        cluster
+            .request(&user_request::cancel(
+                &name,
+                app.read_at,
+                &cluster.user().await,
+            ))
+            .await?;
+        return Err(Failure::Cluster(format!(
+            "the request is stored, but {why}"
+        )));
+    }
+    let Some(at) = open? else {
         text::print(&format!("No run of {name} is open. Nothing was changed.\n"));
         return Ok(());
     };

@@ -1,5 +1,13 @@
 //! Reads apps from a cluster, with the rights of the user's kubeconfig.
 
+mod connect;
+mod flags;
+mod kubectl;
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
 use std::{collections::BTreeMap, time::Duration};
 
 use cabloy_crds::CabloyClusterSpec;
@@ -13,23 +21,22 @@ use cabloy_crds::{
     agent_status::WATCHES_NATIVE, native_requests::JobSelector, queue_report::FailedJobs,
 };
 use cabloy_plan::StoredCluster;
-use clap::Args;
 use futures::future::join_all;
 use jiff::Timestamp;
 use k8s_openapi::api::{authentication::v1::SelfSubjectReview, core::v1::Pod};
 use kube::{
-    Api, Client, Config, ResourceExt as _,
+    Api, Client, ResourceExt as _,
     api::{ListParams, Patch, PatchParams, PostParams},
-    config::{KubeConfigOptions, Kubeconfig, KubeconfigError},
 };
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
+pub use self::connect::ClusterArgs;
+use self::kubectl::Kubectl;
 use crate::{
     app::{self, App},
     command_name,
     failure::Failure,
-    text,
     user_request::{self, Edit, UserRequest},
 };
 
@@ -38,9 +45,6 @@ pub const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Maximum time until a leader has acted. Kubelet may take a minute to update its files.
 pub const MAX_WAIT: Duration = Duration::from_secs(90);
-
-/// Timeout for an answer of the API server. After a change of network, a connection can stay silent for ever.
-const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Timeout for the answer of an agent. The API server itself waits for 30 seconds.
 const AGENT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -60,20 +64,6 @@ const UNKNOWN_KIND: &str = "404 page not found";
 /// Maximum number of attempts to edit a resource that others edit too.
 const MAX_EDITS: usize = 5;
 
-/// Where the app runs.
-#[derive(Clone, Debug, Default, Args)]
-pub struct ClusterArgs {
-    /// Namespace of the app. Default: the namespace of the context
-    #[arg(short, long)]
-    pub namespace: Option<String>,
-    /// Context of the kubeconfig. Default: the current one
-    #[arg(long)]
-    context: Option<String>,
-    /// Name of the app's resource. Default: the only one in the namespace
-    #[arg(long)]
-    pub app: Option<String>,
-}
-
 /// Namespace of a cluster, and the app that the user means.
 #[derive(Clone)]
 pub struct Cluster {
@@ -81,51 +71,14 @@ pub struct Cluster {
     pub context: Option<String>,
     pub namespace: String,
     app: Option<String>,
+    forwarding: Option<Arc<Forwarding>>,
 }
 
-impl ClusterArgs {
-    /// Returns the options that lead `kubectl` to the same namespace, such as ` --namespace shop`.
-    pub fn place(&self) -> String {
-        let given = [("namespace", &self.namespace), ("context", &self.context)];
-        let given = given.into_iter().filter_map(|(name, value)| {
-            let value = value.as_ref()?;
-            Some(format!(" --{name} {}", text::quoted(value)))
-        });
-        given.collect()
-    }
-
-    /// Returns another command for the same app, such as `cabloy run --namespace shop`.
-    pub fn command(&self, name: &str) -> String {
-        let app = self
-            .app
-            .as_ref()
-            .map(|app| format!(" --app {}", text::quoted(app)));
-        let app = app.unwrap_or_default();
-        format!("{} {name}{}{app}", command_name(), self.place())
-    }
-
-    /// Reads the kubeconfig.
-    pub async fn connect(&self) -> Result<Cluster, Failure> {
-        let options = KubeConfigOptions {
-            context: self.context.clone(),
-            ..KubeConfigOptions::default()
-        };
-        let config = Config::from_kubeconfig(&options).await;
-        let mut config = config.map_err(no_config)?;
-        config.connect_timeout = Some(Duration::from_secs(10));
-        config.read_timeout = Some(READ_TIMEOUT);
-        // Otherwise the time between two requests counts too.
-        config.reset_reader_on_write = true;
-        let namespace = self.namespace.clone();
-        let namespace = namespace.unwrap_or_else(|| config.default_namespace.clone());
-        let current = || Kubeconfig::read().ok()?.current_context;
-        Ok(Cluster {
-            client: Client::try_from(config).map_err(failure)?,
-            context: self.context.clone().or_else(current),
-            namespace,
-            app: self.app.clone(),
-        })
-    }
+/// Way to agents that the API server cannot reach.
+struct Forwarding {
+    args: ClusterArgs,
+    /// Whether only this way has worked. Then it comes first.
+    is_needed: AtomicBool,
 }
 
 impl Cluster {
@@ -151,6 +104,32 @@ impl Cluster {
         // The status of an unreadable resource says what is wrong with it.
         let read = |it: StoredCluster| with_spec(&it, it.spec().unwrap_or_default());
         Ok(apps.map_err(failure)?.items.into_iter().map(read).collect())
+    }
+
+    /// Reads the resources of all namespaces, or those with the name that the user has given.
+    pub async fn resources_everywhere(&self) -> Result<Vec<CabloyCluster>, Failure> {
+        let apps = Api::<StoredCluster>::all(self.client.clone())
+            .list(&ListParams::default())
+            .await
+            .map_err(failure)?;
+        let named = apps.iter().filter(|stored| {
+            self.app
+                .as_ref()
+                .is_none_or(|app| stored.name_any() == *app)
+        });
+        Ok(named
+            .map(|stored| with_spec(stored, stored.spec().unwrap_or_default()))
+            .collect())
+    }
+
+    /// Returns the namespace of a resource.
+    pub fn beside(&self, resource: &CabloyCluster) -> Self {
+        Self {
+            namespace: resource
+                .namespace()
+                .unwrap_or_else(|| self.namespace.clone()),
+            ..self.clone()
+        }
     }
 
     /// Reads the resource that the user means.
@@ -351,6 +330,23 @@ impl Cluster {
         self.ask(pod, "status", AGENT_TIMEOUT).await
     }
 
+    /// Reads an endpoint of an agent by port forwarding. Returns `None` if that does not reach it.
+    async fn ask_forwarded<T: DeserializeOwned>(
+        &self,
+        pod: &str,
+        endpoint: &str,
+        timeout: Duration,
+    ) -> Option<Result<T, String>> {
+        let Forwarding { args, is_needed } = self.forwarding.as_deref()?;
+        let answer =
+            tokio::time::timeout(timeout, Kubectl(args).ask(&self.namespace, pod, endpoint))
+                .await
+                .ok()?
+                .ok()?;
+        is_needed.store(true, Ordering::Relaxed);
+        Some(answer.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string())))
+    }
+
     /// Reads an endpoint of an agent through the API server.
     async fn ask<T: DeserializeOwned>(
         &self,
@@ -365,25 +361,38 @@ impl Cluster {
         let request = http::Request::get(path)
             .body(Vec::new())
             .map_err(|error| error.to_string())?;
-        match tokio::time::timeout(timeout, self.client.request(request)).await {
-            Ok(Ok(status)) => Ok(status),
-            Ok(Err(kube::Error::Api(status))) if status.is_forbidden() => Err(format!(
-                "you lack the right to get pods/proxy in namespace {}, which the role edit has",
-                self.namespace
-            )),
+        let is_blocked = self
+            .forwarding
+            .as_ref()
+            .is_some_and(|way| way.is_needed.load(Ordering::Relaxed));
+        if is_blocked && let Some(answer) = self.ask_forwarded(pod, endpoint, timeout).await {
+            return answer;
+        }
+        let error = match tokio::time::timeout(timeout, self.client.request(request)).await {
+            Ok(Ok(status)) => return Ok(status),
+            Ok(Err(kube::Error::Api(status))) if status.is_forbidden() => {
+                return Err(format!(
+                    "you lack the right to get pods/proxy in namespace {}, which the role edit has",
+                    self.namespace
+                ));
+            }
             Ok(Err(kube::Error::Api(status)))
                 if status.reason == NO_STATUS && status.code >= 500 =>
             {
-                Err(status.message)
+                return Err(status.message);
             }
-            Ok(Err(error)) => Err(format!(
+            Ok(Err(error)) => format!(
                 "the API server does not reach the agent in pod {pod}: {}",
                 describe(error)
-            )),
-            Err(_) => Err(format!(
-                "the agent in pod {pod} does not answer the API server"
-            )),
+            ),
+            Err(_) => format!("the agent in pod {pod} does not answer the API server"),
+        };
+        if is_blocked {
+            return Err(error);
         }
+        self.ask_forwarded(pod, endpoint, timeout)
+            .await
+            .unwrap_or(Err(error))
     }
 }
 
@@ -393,30 +402,6 @@ pub fn with_spec(stored: &StoredCluster, spec: CabloyClusterSpec) -> CabloyClust
         metadata: stored.metadata.clone(),
         spec,
         status: stored.status.clone(),
-    }
-}
-
-/// Explains what the kubeconfig lacks.
-fn no_config(error: KubeconfigError) -> Failure {
-    let contexts = || {
-        let config = Kubeconfig::read().unwrap_or_default();
-        let names: Vec<_> = config.contexts.into_iter().map(|it| it.name).collect();
-        names.join(", ")
-    };
-    match error {
-        KubeconfigError::ReadConfig(error, path) => Failure::Cluster(format!(
-            "there is no cluster: the kubeconfig {} cannot be read: {error}",
-            path.display()
-        )),
-        KubeconfigError::LoadContext(name) => Failure::Usage(format!(
-            "the kubeconfig has no context {name}: write --context with one of {}",
-            contexts()
-        )),
-        KubeconfigError::CurrentContextNotSet => Failure::Usage(format!(
-            "the kubeconfig has no current context: write --context with one of {}",
-            contexts()
-        )),
-        error => Failure::Cluster(format!("the kubeconfig cannot be used: {error}")),
     }
 }
 
@@ -458,10 +443,7 @@ fn describe(error: kube::Error) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering},
-    };
+    use std::sync::atomic::AtomicUsize;
 
     use serde_json::Value;
 
@@ -478,6 +460,7 @@ mod tests {
             context: None,
             namespace: "shop".into(),
             app: None,
+            forwarding: None,
         };
         cluster.read(&shop(&json!({})), 20).await.unwrap()
     }
@@ -489,6 +472,7 @@ mod tests {
             context: None,
             namespace: "shop".into(),
             app: None,
+            forwarding: None,
         };
         let app = crate::fixtures::state(&json!({}));
         for (name, is_read) in [
@@ -517,20 +501,6 @@ mod tests {
         assert_eq!(app.schedules[0].results.len(), 7);
     }
 
-    #[test]
-    fn a_suggested_command_is_about_the_same_app() {
-        let text = |text: &str| Some(text.to_owned());
-        let mut args = ClusterArgs::default();
-        assert_eq!(args.command("run"), "cabloy run");
-        args = ClusterArgs {
-            namespace: text("shop"),
-            context: text("prod"),
-            app: text("mall"),
-        };
-        let command = "cabloy run --namespace shop --context prod --app mall";
-        assert_eq!(args.command("run"), command);
-    }
-
     #[tokio::test]
     async fn a_request_is_sent_again_if_somebody_else_was_faster() {
         let edits = Arc::new(AtomicUsize::new(0));
@@ -550,6 +520,7 @@ mod tests {
             context: None,
             namespace: "shop".into(),
             app: None,
+            forwarding: None,
         };
         let suspend = UserRequest::Suspend(user_request::Names::All);
         cluster.request(&suspend).await.unwrap();

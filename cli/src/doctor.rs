@@ -67,6 +67,9 @@ const INSTALL_RIGHTS: [(&str, &str, bool); 6] = [
 pub struct DoctorArgs {
     #[command(flatten)]
     cluster: ClusterArgs,
+    /// Check the apps of all namespaces
+    #[arg(short = 'A', long)]
+    all_namespaces: bool,
     /// Output format. Later versions only add fields
     #[arg(short, long)]
     output: Option<Output>,
@@ -106,21 +109,33 @@ pub async fn run(args: DoctorArgs) -> Result<(), Failure> {
         let (operators, checks) = operators(&cluster.client).await;
         groups.push(Group::new("Operator", checks));
         versions.extend(operators.iter().map(versions::of_operator).map(Check::Ok));
-        let resources = cluster.resources().await?;
+        let resources = if args.all_namespaces {
+            cluster.resources_everywhere().await?
+        } else {
+            cluster.resources().await?
+        };
         for resource in &resources {
-            let app = cluster.read(resource, MAX_AGENTS).await?;
+            let app = cluster.beside(resource).read(resource, MAX_AGENTS).await?;
             let conditions = resource
                 .status
                 .as_ref()
                 .map_or(&[][..], |status| &status.conditions);
             groups.push(Group::new(
-                format!("App {}", app.name),
+                if args.all_namespaces {
+                    format!("App {}/{}", app.namespace, app.name)
+                } else {
+                    format!("App {}", app.name)
+                },
                 app_checks(&app, conditions),
             ));
             versions.extend(agent_versions(resource, &app, &operators));
         }
         if resources.is_empty() {
-            let none = Check::Ok(format!("none in namespace {}", cluster.namespace));
+            let none = Check::Ok(if args.all_namespaces {
+                "none".to_owned()
+            } else {
+                format!("none in namespace {}", cluster.namespace)
+            });
             groups.push(Group::new("Apps", vec![none]));
         }
     } else {

@@ -22,6 +22,9 @@ pub struct StatusArgs {
     name: Option<String>,
     #[command(flatten)]
     cluster: ClusterArgs,
+    /// Show the apps of all namespaces
+    #[arg(short = 'A', long, conflicts_with = "name")]
+    all_namespaces: bool,
     /// Output format. Later versions only add fields
     #[arg(short, long)]
     output: Option<Output>,
@@ -34,18 +37,37 @@ pub async fn run(args: StatusArgs) -> Result<(), Failure> {
         let app = cluster.read(&cluster.resource().await?, 1).await?;
         return print_one(&app, name, &args);
     }
-    if let Some(Output::Json) = args.output {
+    if let (Some(Output::Json), false) = (args.output, args.all_namespaces) {
         let app = cluster.read(&cluster.resource().await?, MAX_AGENTS).await?;
         return text::print_json(&app);
     }
-    let resources = cluster.resources().await?;
+    let resources = if args.all_namespaces {
+        cluster.resources_everywhere().await?
+    } else {
+        cluster.resources().await?
+    };
+    if let Some(Output::Json) = args.output {
+        let mut apps = Vec::new();
+        for resource in &resources {
+            apps.push(cluster.beside(resource).read(resource, MAX_AGENTS).await?);
+        }
+        return text::print_json(&json!({ "apps": apps }));
+    }
+    if resources.is_empty() && args.all_namespaces {
+        return Err(Failure::Usage(
+            "no namespace has such a CabloyCluster".to_owned(),
+        ));
+    }
     if resources.is_empty() {
         return Err(cluster.no_app());
     }
     let has_several = resources.len() > 1;
     for (index, resource) in resources.iter().enumerate() {
-        let app = cluster.read(resource, MAX_AGENTS).await?;
+        let app = cluster.beside(resource).read(resource, MAX_AGENTS).await?;
         let mut place = args.cluster.clone();
+        if args.all_namespaces {
+            place.namespace = Some(app.namespace.clone());
+        }
         if has_several {
             place.app = Some(app.name.clone());
         }

@@ -113,6 +113,8 @@ pub(crate) struct Delivery {
     saved: State,
     /// Hash of the files with which the last request has failed. Other files are tried at once.
     failed_files: Option<u128>,
+    /// Term of the last heartbeat. A new one beats at once, because the change has taken time.
+    beaten_in: Option<u64>,
 }
 
 impl Delivery {
@@ -122,6 +124,7 @@ impl Delivery {
             state: State::default(),
             saved: State::default(),
             failed_files: None,
+            beaten_in: None,
         }
     }
 
@@ -226,10 +229,10 @@ impl Delivery {
                 "the heartbeat pauses, because receiver {silent} has failed for 10 minutes"
             );
             self.state.fail(error, 0, dispatch.now);
-        } else if let Some(address) = self
-            .address(dispatch)
-            .filter(|_| self.state.is_due(dispatch.now, false))
-        {
+        } else if let Some(address) = self.address(dispatch).filter(|_| {
+            self.beaten_in != Some(term.token()) || self.state.is_due(dispatch.now, false)
+        }) {
+            self.beaten_in = Some(term.token());
             self.state.tried_at = Some(dispatch.now);
             if self.save(ledger, term).await {
                 self.send(dispatch, &address, Vec::new()).await;
@@ -308,8 +311,14 @@ impl Delivery {
         let Receiver { name, kind, .. } = &self.receiver;
         let style = self.style(dispatch);
         // Services compare the time of a signature with their own clock, and that of Redis may be wrong.
-        let message =
-            formats::message(*kind, &style, items, address.key.as_ref(), Timestamp::now());
+        let message = formats::message(
+            *kind,
+            &style,
+            items,
+            address.key.as_ref(),
+            self.state.delivered_at,
+            Timestamp::now(),
+        );
         let message = message
             .map_err(|error| PostError::Files(format!("{name}.secret is invalid: {error}")))?;
         address.post(&self.receiver, message).await

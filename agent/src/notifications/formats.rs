@@ -57,7 +57,7 @@ pub(super) fn escape(kind: ReceiverType) -> fn(&str) -> String {
     }
 }
 
-/// Returns the request with these lines.
+/// Returns the request with these lines. `previous` is the time of the last delivery, so a retry has the same id.
 ///
 /// # Errors
 /// Returns what is invalid in the key of a webhook.
@@ -66,6 +66,7 @@ pub(super) fn message(
     style: &Style<'_>,
     items: &[Item],
     key: Option<&SecretString>,
+    previous: Option<Timestamp>,
     now: Timestamp,
 ) -> Result<Message, String> {
     let (text, mut message) = (style.text(items), Message::default());
@@ -103,7 +104,11 @@ pub(super) fn message(
     };
     let body = body.to_string();
     if let Some(key) = key.filter(|_| kind == ReceiverType::Webhook) {
-        let id = format!("msg_{}", uuid::Uuid::new_v4().simple());
+        let previous = previous.unwrap_or_default().to_string();
+        let id = format!(
+            "msg_{}",
+            cabloy_crds::digest::hex(&[previous.as_bytes(), body.as_bytes()], 32)
+        );
         message.headers = SigningKeys::parse(key)?.headers(&id, now, body.as_bytes());
     }
     message.body = Some(body);
@@ -149,9 +154,14 @@ pub(super) fn check(kind: ReceiverType, status: StatusCode, body: &[u8]) -> Resu
             if status.is_success() {
                 return Ok(());
             }
-            let is_code = text.chars().all(|it| it.is_ascii_lowercase() || it == '_');
+            let mut sentences = ["description", "message", "msg", "error"]
+                .into_iter()
+                .filter_map(|key| json[key].as_str());
+            let sentence = sentences
+                .next()
+                .or((!text.starts_with('<')).then_some(text));
             return refused(
-                format!("{status} {}", if is_code { text } else { "" })
+                format!("{status} {}", sentence.unwrap_or_default())
                     .trim_end()
                     .to_owned(),
             );

@@ -196,8 +196,20 @@ fn is_of_cluster(error: &RedisError) -> bool {
         || error.to_string().contains("cluster mode")
 }
 
-/// Returns the category of an error. The message says what to do, or contains only the missing permission or the error
-/// code, because the full text may quote a command with its arguments.
+/// Returns the server's first sentence, up to a quotation: that may have a command with its arguments.
+fn sentence(code: &str, detail: &str) -> String {
+    const MAX_LENGTH: usize = 160;
+    let unquoted = detail
+        .split(['\'', '"', '`', '['])
+        .next()
+        .unwrap_or_default();
+    let first = unquoted.split(". ").next().unwrap_or_default();
+    format!("{code} {}", &first[..first.floor_char_boundary(MAX_LENGTH)])
+        .trim_end()
+        .to_owned()
+}
+
+/// Returns the category of an error. The message says what to do, or has the missing permission or the server's words.
 pub(crate) fn classify(error: &RedisError) -> NodeError {
     // The source of a Redis error is the shared error itself.
     let source = error
@@ -262,6 +274,8 @@ pub(crate) fn classify(error: &RedisError) -> NodeError {
         format!("it does not know the command {command}")
     } else if code.is_empty() {
         error.category().to_owned()
+    } else if kind == ErrorKind::Protocol {
+        sentence(code, error.detail().unwrap_or_default())
     } else {
         code.to_owned()
     };

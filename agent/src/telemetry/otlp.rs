@@ -162,7 +162,8 @@ async fn send(endpoint: &str, origin: Origin<'_>, spans: Vec<Span>) -> Result<u6
         .header(header::CONTENT_TYPE, "application/x-protobuf")
         .body(export_request(origin, spans).encode_to_vec().into())?;
     let tls = Tls::new(&Certificates::default())?;
-    let (status, body) = http_client::send(request, &tls, EXPORT_TIMEOUT).await?;
+    let answer = http_client::send(request, &tls, None, EXPORT_TIMEOUT).await?;
+    let (status, body) = (answer.status(), answer.into_body());
     if !status.is_success() {
         return Err(ExportError::Refused(status));
     }

@@ -439,6 +439,19 @@ async fn a_heartbeat_stays_away_while_redis_takes_no_write() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_new_leader_sends_its_heartbeat_in_its_first_round() {
+    let on_call = OnCall::new().await;
+    on_call.add(&json!({"name": "watchdog", "type": "Heartbeat"}));
+    let first = on_call.agent("a", "a");
+    on_call.request("watchdog", 1).await;
+    first.drain();
+    let next = on_call.agent("b", "a");
+    next.until("a round", |status| !status.receivers.is_empty())
+        .await;
+    assert!(on_call.requests("watchdog").len() > 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
 async fn a_heartbeat_comes_each_minute_and_stops_with_redis() {
     let (stopped, healthy) = (OnCall::new().await, OnCall::new().await);

@@ -15,6 +15,7 @@ mod files;
 mod harness;
 mod injection;
 mod last_release;
+mod like_kubectl;
 mod limits;
 mod reconcile;
 mod redis;

@@ -32,7 +32,15 @@ fn failure(message: &str) -> Item {
 fn sent(kind: ReceiverType, key: Option<&str>, items: &[Item]) -> (Message, Value) {
     let now = Timestamp::from_second(1_767_225_600).unwrap();
     let key = key.map(SecretString::from);
-    let message = message(kind, &style(kind, Language::En), items, key.as_ref(), now).unwrap();
+    let message = message(
+        kind,
+        &style(kind, Language::En),
+        items,
+        key.as_ref(),
+        None,
+        now,
+    )
+    .unwrap();
     let body = serde_json::from_str(message.body.as_deref().unwrap_or("null")).unwrap();
     (message, body)
 }
@@ -244,4 +252,29 @@ fn ok_names_the_ticks_that_stay_undone() {
         "[cabloy] shop-prod/shop\nOK pay works again\n  undone: 2026-12-11 03:00 … 2026-12-13 03:00 (3) Asia/Shanghai\n  \
          repeat what failed: cabloy run pay --failed --namespace shop-prod --app shop"
     );
+}
+
+#[test]
+fn a_retry_keeps_its_id_and_the_same_text_after_a_delivery_has_another() {
+    let (kind, key) = (
+        ReceiverType::Webhook,
+        format!("whsec_{}", "a".repeat(32)).into(),
+    );
+    let id = |previous, now| {
+        let sent = message(
+            kind,
+            &style(kind, Language::En),
+            &[],
+            Some(&key),
+            previous,
+            Timestamp::from_second(now).unwrap(),
+        );
+        sent.unwrap()
+            .headers
+            .into_iter()
+            .find(|(name, _)| *name == "webhook-id")
+            .unwrap()
+    };
+    assert_eq!(id(None, 1), id(None, 61));
+    assert_ne!(id(None, 1), id(Some(Timestamp::MAX), 1));
 }

@@ -1,0 +1,280 @@
+//! Finds the cluster as kubectl does, and connects to it.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Args;
+use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
+use kube::{Client, Config};
+
+use super::flags::KubectlFlags;
+use super::kubectl::Kubectl;
+use super::{Cluster, Forwarding, failure};
+use crate::{command_name, failure::Failure, text};
+
+/// Timeout for an answer of the API server. After a change of network, a connection can stay silent for ever.
+pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Where the app runs.
+#[derive(Clone, Debug, Default, Args)]
+pub struct ClusterArgs {
+    /// Namespace of the app. Default: the namespace of the context
+    #[arg(short, long)]
+    pub namespace: Option<String>,
+    /// Context of the kubeconfig. Default: the current one
+    #[arg(long)]
+    context: Option<String>,
+    /// Name of the app's resource. Default: the only one in the namespace
+    #[arg(long)]
+    pub app: Option<String>,
+    /// File of the kubeconfig. The other connection flags of kubectl work too, such as --server and --as
+    #[arg(long, value_name = "FILE")]
+    kubeconfig: Option<String>,
+    #[command(flatten)]
+    flags: KubectlFlags,
+}
+
+/// Reason why kube has not connected.
+enum NotDirect {
+    /// kubectl would fail in the same way.
+    Final(Failure),
+    /// kubectl may accept the certificate or renew the login.
+    Refused(Failure),
+    /// Only kubectl knows this setting.
+    Unsupported(&'static str),
+}
+
+impl ClusterArgs {
+    /// Returns the options that lead `kubectl` to the same namespace, such as ` --namespace shop`.
+    pub fn place(&self) -> String {
+        let given = [
+            ("namespace", &self.namespace),
+            ("context", &self.context),
+            ("kubeconfig", &self.kubeconfig),
+        ];
+        let given = given.into_iter().filter_map(|(name, value)| {
+            let value = value.as_ref()?;
+            Some(format!(" --{name} {}", text::quoted(value)))
+        });
+        given
+            .chain(
+                self.flags
+                    .public()
+                    .map(|flag| format!(" {}", text::quoted(&flag))),
+            )
+            .collect()
+    }
+
+    /// Returns another command for the same app, such as `cabloy run --namespace shop`.
+    pub fn command(&self, name: &str) -> String {
+        let app = self
+            .app
+            .as_ref()
+            .map(|app| format!(" --app {}", text::quoted(app)));
+        let app = app.unwrap_or_default();
+        format!("{} {name}{}{app}", command_name(), self.place())
+    }
+
+    /// Returns the arguments that lead kubectl to the same cluster.
+    pub(super) fn for_kubectl(&self) -> impl Iterator<Item = String> {
+        let own = [("context", &self.context), ("kubeconfig", &self.kubeconfig)];
+        own.into_iter()
+            .filter_map(|(name, value)| Some(format!("--{name}={}", value.as_ref()?)))
+            .chain(self.flags.all())
+    }
+
+    /// Connects to the cluster, directly or through kubectl.
+    pub async fn connect(&self) -> Result<Cluster, Failure> {
+        match Box::pin(self.directly()).await {
+            Ok(cluster) => Ok(cluster),
+            Err(NotDirect::Final(failure)) => Err(failure),
+            Err(NotDirect::Refused(failure)) => self
+                .through_kubectl()
+                .await
+                .map_err(|error| Failure::Cluster(format!("{failure}; {error}"))),
+            Err(NotDirect::Unsupported(setting)) => self.through_kubectl().await.map_err(|error| {
+                Failure::Cluster(format!(
+                    "the cluster cannot be reached with {setting}: {error}"
+                ))
+            }),
+        }
+    }
+
+    /// Merges the kubeconfigs. As in kubectl, a missing file in a list and an empty context count as absent.
+    fn read(&self) -> Result<Kubeconfig, KubeconfigError> {
+        let listed = std::env::var_os("KUBECONFIG").unwrap_or_default();
+        let files: Vec<PathBuf> = match &self.kubeconfig {
+            Some(file) => vec![file.into()],
+            None => std::env::split_paths(&listed)
+                .filter(|file| file.exists())
+                .collect(),
+        };
+        if files.is_empty() {
+            return Kubeconfig::read();
+        }
+        files
+            .iter()
+            .try_fold(Kubeconfig::default(), |merged, file| {
+                let mut next = Kubeconfig::read_from(file)?;
+                next.current_context.take_if(|name| name.is_empty());
+                merged.merge(next)
+            })
+    }
+
+    /// Returns the settings of the kubeconfig or else of the pod, and the current context.
+    async fn config(&self) -> Result<(Config, Option<String>), NotDirect> {
+        let file = match self.read() {
+            Ok(file) => file,
+            Err(error) => {
+                let is_missing = matches!(
+                    error,
+                    KubeconfigError::ReadConfig(..) | KubeconfigError::FindPath
+                );
+                let kind = if is_missing {
+                    NotDirect::Final
+                } else {
+                    NotDirect::Refused
+                };
+                let of_pod = Config::incluster()
+                    .ok()
+                    .filter(|_| is_missing && self.for_kubectl().next().is_none());
+                return of_pod
+                    .map(|config| (config, None))
+                    .ok_or_else(|| kind(no_config(error, Kubeconfig::default())));
+            }
+        };
+        let options = KubeConfigOptions {
+            context: self.context.clone(),
+            ..KubeConfigOptions::default()
+        };
+        match Config::from_custom_kubeconfig(file.clone(), &options).await {
+            Ok(config) => Ok((config, file.current_context)),
+            Err(error) => Err(match no_config(error, file) {
+                usage @ Failure::Usage(_) => NotDirect::Final(usage),
+                other => NotDirect::Refused(other),
+            }),
+        }
+    }
+
+    async fn directly(&self) -> Result<Cluster, NotDirect> {
+        if !self.flags.is_empty() {
+            return Err(NotDirect::Unsupported("these flags"));
+        }
+        let (mut config, context) = self.config().await?;
+        if config.proxy_url.is_some() {
+            return Err(NotDirect::Unsupported("a proxy"));
+        }
+        config.connect_timeout = Some(Duration::from_secs(10));
+        config.read_timeout = Some(READ_TIMEOUT);
+        // Otherwise the time between two requests counts too.
+        config.reset_reader_on_write = true;
+        // An agent answers 503 with its reason, which retries would hide until the timeout.
+        config.default_retry = false;
+        let namespace = config.default_namespace.clone();
+        let client =
+            Client::try_from(config).map_err(|error| NotDirect::Refused(failure(error)))?;
+        match client.apiserver_version().await {
+            Err(kube::Error::Api(status)) if status.code != 401 => {}
+            Ok(_) | Err(kube::Error::SerdeError(_)) => {}
+            Err(error) if is_of_network(&error) => return Err(NotDirect::Final(failure(error))),
+            Err(error) => return Err(NotDirect::Refused(failure(error))),
+        }
+        Ok(self.cluster(client, context, namespace))
+    }
+
+    async fn through_kubectl(&self) -> anyhow::Result<Cluster> {
+        let kubectl = Kubectl(self);
+        let (client, view) = tokio::join!(
+            kubectl.proxy(),
+            kubectl.output(&["config", "view", "--minify", "--output=json"])
+        );
+        // With --server, or in a pod, there may be no context.
+        let view: serde_json::Value =
+            serde_json::from_str(&view.unwrap_or_default()).unwrap_or_default();
+        let text = |pointer| Some(view.pointer(pointer)?.as_str()?.to_owned());
+        let of_pod = || {
+            Config::incluster()
+                .ok()
+                .map(|config| config.default_namespace)
+        };
+        let namespace = text("/contexts/0/context/namespace").or_else(of_pod);
+        Ok(self.cluster(
+            client?,
+            text("/contexts/0/name"),
+            namespace.unwrap_or_else(|| "default".to_owned()),
+        ))
+    }
+
+    fn cluster(&self, client: Client, context: Option<String>, namespace: String) -> Cluster {
+        let context = self.context.clone().or(context);
+        // The user may switch to another context while the dashboard runs.
+        let args = Self {
+            context: context.clone(),
+            ..self.clone()
+        };
+        Cluster {
+            client,
+            context,
+            namespace: self.namespace.clone().unwrap_or(namespace),
+            app: self.app.clone(),
+            forwarding: Some(Arc::new(Forwarding {
+                args,
+                is_needed: false.into(),
+            })),
+        }
+    }
+}
+
+/// Returns whether the server is down or silent.
+fn is_of_network(error: &(dyn std::error::Error + 'static)) -> bool {
+    let kinds = [io::ErrorKind::ConnectionRefused, io::ErrorKind::TimedOut];
+    error
+        .downcast_ref::<io::Error>()
+        .is_some_and(|error| kinds.contains(&error.kind()))
+        || error.source().is_some_and(is_of_network)
+}
+
+/// Explains what the kubeconfig lacks.
+fn no_config(error: KubeconfigError, config: Kubeconfig) -> Failure {
+    let contexts = || {
+        let names: Vec<_> = config.contexts.into_iter().map(|it| it.name).collect();
+        names.join(", ")
+    };
+    match error {
+        KubeconfigError::ReadConfig(error, path) => Failure::Cluster(format!(
+            "there is no cluster: the kubeconfig {} cannot be read: {error}",
+            path.display()
+        )),
+        KubeconfigError::LoadContext(name) => Failure::Usage(format!(
+            "the kubeconfig has no context {name}: write --context with one of {}",
+            contexts()
+        )),
+        KubeconfigError::CurrentContextNotSet => Failure::Usage(format!(
+            "the kubeconfig has no current context: write --context with one of {}",
+            contexts()
+        )),
+        error => Failure::Cluster(format!("the kubeconfig cannot be used: {error}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_suggested_command_is_about_the_same_app() {
+        let text = |text: &str| Some(text.to_owned());
+        let mut args = ClusterArgs::default();
+        assert_eq!(args.command("run"), "cabloy run");
+        args = ClusterArgs {
+            namespace: text("shop"),
+            context: text("prod"),
+            app: text("mall"),
+            ..args
+        };
+        let command = "cabloy run --namespace shop --context prod --app mall";
+        assert_eq!(args.command("run"), command);
+    }
+}

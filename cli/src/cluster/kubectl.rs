@@ -1,0 +1,137 @@
+//! Goes through the user's kubectl, which knows more proxies, certificates and logins than kube.
+
+use std::process::Stdio;
+use std::sync::Arc;
+
+use anyhow::{Context as _, Result, ensure};
+use cabloy_crds::names::AGENT_PORT;
+use hyper_util::client::legacy::Client as HttpClient;
+use hyper_util::rt::{TokioExecutor, TokioIo};
+use kube::{Client, client::Body};
+use tokio::io::{AsyncBufReadExt as _, BufReader};
+use tokio::net::UnixStream;
+use tokio::process::{Child, Command};
+use tower::ServiceExt as _;
+
+use super::connect::{ClusterArgs, READ_TIMEOUT};
+
+/// The user's kubectl, with the flags that select the cluster.
+pub(super) struct Kubectl<'a>(pub &'a ClusterArgs);
+
+impl Kubectl<'_> {
+    fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = Command::new("kubectl");
+        command
+            .args(self.0.for_kubectl())
+            .args(arguments)
+            .kill_on_drop(true);
+        command
+    }
+
+    /// Runs a command, and returns its output.
+    pub(super) async fn output(&self, arguments: &[&str]) -> Result<String> {
+        let output = tokio::time::timeout(READ_TIMEOUT, self.command(arguments).output())
+            .await
+            .context("kubectl gets no answer")?;
+        let output = output.context("install kubectl, through which this works")?;
+        let said = String::from_utf8_lossy(&output.stderr);
+        ensure!(
+            output.status.success(),
+            "kubectl says: {}",
+            without_logins(said.lines().last().unwrap_or_default())
+        );
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    /// Starts a command that listens, and returns its first line. It ends when the child is dropped.
+    async fn listen(&self, arguments: &[&str]) -> Result<(Child, String)> {
+        let mut child = self
+            .command(arguments)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()?;
+        let mut lines =
+            BufReader::new(child.stdout.as_mut().context("kubectl has no output")?).lines();
+        let line = lines
+            .next_line()
+            .await?
+            .with_context(|| format!("kubectl {} does not start", arguments[0]))?;
+        Ok((child, line))
+    }
+
+    /// Returns a client of `kubectl proxy`. That lends the user's login, so its socket is in a private folder.
+    pub(super) async fn proxy(&self) -> Result<Client> {
+        // The proxy would only log why it cannot connect.
+        self.output(&["get", "--raw=/version"]).await?;
+        let private = std::os::unix::fs::PermissionsExt::from_mode(0o700);
+        let dir = tempfile::Builder::new().permissions(private).tempdir()?;
+        let socket = dir.path().join("api");
+        let flag = format!("--unix-socket={}", socket.display());
+        let (child, _) = self
+            .listen(&["proxy", "--append-server-path", "--reject-paths=^$", &flag])
+            .await?;
+        let connector = tower::service_fn(move |_| {
+            let socket = socket.clone();
+            Box::pin(async move { UnixStream::connect(socket).await.map(TokioIo::new) })
+        });
+        let http = HttpClient::builder(TokioExecutor::new()).build(connector);
+        let owned = Arc::new((child, dir));
+        let service = tower::service_fn(move |mut request: http::Request<Body>| {
+            let (http, owned) = (http.clone(), Arc::clone(&owned));
+            async move {
+                *request.uri_mut() = format!("http://localhost{}", request.uri()).parse()?;
+                let answer = tokio::time::timeout(READ_TIMEOUT, http.oneshot(request)).await;
+                drop(owned);
+                anyhow::Ok(answer??)
+            }
+        });
+        Ok(Client::new(service, "default"))
+    }
+
+    /// Reads an endpoint of an agent by port forwarding, which no network policy blocks. The inner error is the agent's.
+    pub(super) async fn ask(
+        &self,
+        namespace: &str,
+        pod: &str,
+        endpoint: &str,
+    ) -> Result<Result<String, String>> {
+        let (pod, port) = (format!("pod/{pod}"), format!(":{AGENT_PORT}"));
+        let (_child, line) = self
+            .listen(&[
+                "port-forward",
+                "--address=127.0.0.1",
+                "--namespace",
+                namespace,
+                &pod,
+                &port,
+            ])
+            .await?;
+        let address = line
+            .split(' ')
+            .find_map(|word| word.parse::<std::net::SocketAddr>().ok())
+            .context("kubectl names no port")?;
+        let client = Client::new(
+            HttpClient::builder(TokioExecutor::new()).build_http::<Body>(),
+            namespace,
+        );
+        match client
+            .request_text(
+                http::Request::get(format!("http://{address}/{endpoint}")).body(Vec::new())?,
+            )
+            .await
+        {
+            Err(kube::Error::Api(status)) if status.code >= 500 => Ok(Err(status.message)),
+            answer => Ok(Ok(answer?)),
+        }
+    }
+}
+
+/// Removes user and password from the addresses in a text.
+fn without_logins(text: &str) -> String {
+    match (text.split_once("://"), text.rsplit_once('@')) {
+        (Some((start, _)), Some((before, end))) if start.len() < before.len() => {
+            format!("{start}://{end}")
+        }
+        _ => text.to_owned(),
+    }
+}
