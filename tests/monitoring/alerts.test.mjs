@@ -354,6 +354,14 @@ story(
   [fires('CabloyWorkAtRisk', { ...SHOP, reason: 'KeyspaceShared' }, 15, 42)],
 );
 
+for (const reason of ['RedisBusy', 'RedisCrowded', 'RedisEvicts', 'RedisFull', 'StartupSilent']) {
+  story(
+    `${reason} alerts`,
+    [operator(0, END), leader('a', 'Ok', 0, END), agent('problems', 'a', { reason }, 1, 10, 40)],
+    [fires('CabloyWorkAtRisk', { ...SHOP, reason }, 15, 42)],
+  );
+}
+
 // CabloyClusterNotReady
 
 story(

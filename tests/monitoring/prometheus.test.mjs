@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { monitoring, render } from './chart.mjs';
-import { killAll, run, temporary, until, write } from './programs.mjs';
+import { freePort, killAll, run, temporary, until, write } from './programs.mjs';
 import { schedule, SCRAPE_INTERVAL_S, startAgent, startApp, startPrometheus, startRedis } from './stage.mjs';
 
 const SCHEDULES = 300;
@@ -38,15 +38,26 @@ before(async () => {
     redis: await startRedis(),
     schedules: [...idle, schedule('report', 1000), schedule('sync', 1000), schedule('off', 1000, { suspend: true })],
     receivers: ['ops', 'broken-robot'],
+    queues: { role: 'queue', prefix: 'bull' },
   };
   blogRedis = await startRedis();
   const blog = { namespace: 'test', cluster: 'blog', app, redis: blogRedis, schedules: [schedule('feed', 1000)] };
-  agents = [
-    await startAgent({ ...shop, pod: 'shop-0' }),
-    await startAgent({ ...shop, pod: 'shop-1' }),
-    await startAgent({ ...blog, pod: 'blog-0' }),
+  const queue = (...command) => run('redis-cli', '-h', '127.0.0.1', '-p', `${shop.redis.port}`, ...command);
+  queue('SET', 'bull:mail:id', '2');
+  queue('HSET', 'bull:mail:meta', 'opts.maxLenEvents', '10000');
+  queue('RPUSH', 'bull:mail:wait', '1', '2');
+  const pods = [
+    { ...shop, pod: 'shop-0' },
+    { ...shop, pod: 'shop-1' },
+    { ...blog, pod: 'blog-0' },
   ];
-  api = await startPrometheus({ podMonitor: chart.PodMonitor, agents, rules: fastRules() });
+  for (const pod of pods) {
+    Object.assign(pod, { address: `127.0.0.1:${await freePort()}`, podLabels: { 'cabloy.io/cluster': pod.cluster } });
+  }
+  // The bars leave out what was counted before Prometheus knew the app.
+  api = await startPrometheus({ podMonitor: chart.PodMonitor, agents: pods, rules: fastRules() });
+  await until(async () => assert.equal((await instant(`up offset ${STEP_S}s`)).length, pods.length));
+  agents = await Promise.all(pods.map(startAgent));
 });
 
 after(killAll);
@@ -129,6 +140,10 @@ const PANELS = {
     const counted = series.filter(it => total(it) > 0).map(it => `${it.receiver} ${it.result}`);
     assert.deepEqual(counted.sort(), ['broken-robot Failed', 'ops Delivered']);
   },
+  'Backlog of queues': ([series]) => assert.deepEqual(by('queue', series), { mail: 2 }),
+  'Failed jobs': ([series]) => assert.deepEqual(by('queue', series), { mail: 0 }),
+  'Memory of Redis': ([series]) => assert.equal(series.filter(server => server.value > 100_000).length, 2),
+  'CPU of Redis': ([series]) => assert.ok(series.every(server => server.value < 1)),
 };
 
 const REPORT = 'CabloyScheduleNeedsAttention: Schedule report of prod/shop needs attention';

@@ -39,7 +39,7 @@ export const schedule = (name, everyMs, more) => ({
 });
 
 /** Starts the agent of a pod. Each of its `receivers` is a webhook at `/<name>` of the app. */
-export async function startAgent({ namespace, cluster, pod, app, redis, schedules, receivers = [] }) {
+export async function startAgent({ namespace, cluster, pod, app, redis, schedules, receivers = [], ...more }) {
   const appPort = app.address().port;
   write(`${pod}/config/agent.json`, {
     cluster: `${namespace}/${cluster}`,
@@ -47,11 +47,13 @@ export async function startAgent({ namespace, cluster, pod, app, redis, schedule
     election: { ttlMs: 5000 },
     redisLoad: { prefixes: { redlock: [] } },
     schedules,
+    queues: more.queues,
     notifications: { language: 'en', receivers: receivers.map(name => ({ name, type: 'Webhook' })) },
   });
   write(`${pod}/config/redis/redlock/client.json`, [{ host: '127.0.0.1', port: redis.port, db: 0 }]);
+  if (more.queues) write(`${pod}/config/redis/queue/client.json`, { host: '127.0.0.1', port: redis.port, db: 0 });
   for (const name of receivers) write(`${pod}/notify/${name}.url`, `http://127.0.0.1:${appPort}/${name}`);
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = more.address ?? `127.0.0.1:${await freePort()}`;
   const kill = start(
     checkout('target/debug/cabloy-agent'),
     'run',

@@ -62,6 +62,7 @@ groups:
 
       # The second part is for schedules that the leader does not report, and for agents of an older version.
       # The third part keeps the last value while no leader reports. So a lost leader neither starts nor ends an alert.
+      # It does not read cabloy:leader, because a scrape can end between two rules.
       - record: cabloy:schedule_failing
         expr: |
           max by (namespace, cabloy_io_cluster, schedule) (
@@ -76,7 +77,7 @@ groups:
             and on (namespace, cabloy_io_cluster) cabloy:app_expected:timestamp_seconds
             unless on (namespace, cabloy_io_cluster, schedule) cabloy:schedule_state{state="Suspended"}
             unless on (namespace, cabloy_io_cluster) (
-              cabloy:leader == 1 and on (namespace, cabloy_io_cluster) cabloy:schedule_state
+              cabloy_agent_leader == 1 and on (namespace, cabloy_io_cluster) cabloy:schedule_state
             )
           )
 
@@ -88,18 +89,18 @@ groups:
           or (
             cabloy:receiver_failing{namespace!=""}
             and on (namespace, cabloy_io_cluster) cabloy:app_expected:timestamp_seconds
-            unless on (namespace, cabloy_io_cluster) cabloy:leader == 1
+            unless on (namespace, cabloy_io_cluster) cabloy_agent_leader == 1
           )
 
       - record: cabloy:work_problems
         expr: |
           max by (namespace, cabloy_io_cluster, reason) (
-            cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"JobsFailing|KeyspaceShared|NativeStartupFailed|NotGuarded|QueueStuck|StartupSilent"}
+            cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"JobsFailing|KeyspaceShared|NativeStartupFailed|NotGuarded|QueueStuck|RedisBusy|RedisCrowded|RedisEvicts|RedisFull|StartupSilent"}
           )
           or (
             cabloy:work_problems{namespace!=""}
             and on (namespace, cabloy_io_cluster) cabloy:app_expected:timestamp_seconds
-            unless on (namespace, cabloy_io_cluster) cabloy:leader == 1
+            unless on (namespace, cabloy_io_cluster) cabloy_agent_leader == 1
           )
 
       - alert: CabloyScheduleNeedsAttention
@@ -179,7 +180,7 @@ groups:
         annotations:
           summary: '{{ $labels.namespace }}/{{ $labels.cabloy_io_cluster }} has the problem {{ $labels.reason }}'
           description: >-
-            Jobs or startups of the app do not work as they should. This command shows the cause:
+            Jobs, startups or Redis servers of the app do not work as they should. This command shows the cause:
             cabloy status --namespace {{ $labels.namespace }} --app {{ $labels.cabloy_io_cluster }}
           runbook_url: docs/guides/troubleshooting.md#cabloyworkatrisk
 
