@@ -6,7 +6,7 @@ import { code, table } from './table.mjs';
 const HEAD = ['Argument', 'Meaning'];
 
 /** Options that most commands of `cabloy` share. */
-const SHARED = /--(namespace|context|app) /;
+const SHARED = /--(namespace|context|app|kubeconfig) /;
 
 /**
  * Parses the short help of a command. Each entry is a subcommand or an argument, with its meaning.
@@ -47,7 +47,7 @@ function row([name, meaning]) {
 function sections(program) {
   return help([program]).entries.flatMap(([name]) => {
     const { about, usage, entries } = help([program, name]);
-    const shares = entries.filter(([it]) => SHARED.test(it)).length === 3;
+    const shares = entries.filter(([it]) => SHARED.test(it)).length === 4;
     const own = entries.filter(([it]) => !(shares && SHARED.test(it)));
     const text = [`## ${program} ${name}`, `\`\`\`text\n${usage}\n  ${about}\n\`\`\``];
     return own.length > 0 ? [...text, table(HEAD, own.map(row))] : text;
