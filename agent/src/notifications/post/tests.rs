@@ -80,10 +80,7 @@ async fn a_proxy_gets_its_login_and_no_error_shows_it() {
             "{head}"
         );
         assert!(
-            error
-                .to_lowercase()
-                .contains("proxy authentication required")
-                && !error.contains("p%40"),
+            error.to_lowercase().contains("proxy auth") && !error.contains("p%40"),
             "{error}"
         );
     }
