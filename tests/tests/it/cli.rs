@@ -331,18 +331,21 @@ async fn assert_lacks_rights(viewer: &User<'_>, plan: &[&str]) {
     viewer
         .await_answer(&["status"], 0, &["you lack the right to get pods/proxy"])
         .await;
-    for command in [&["run", "restock"][..], &["suspend", "restock"], plan] {
+    for command in [
+        &["run", "restock"][..],
+        &["suspend", "restock"],
+        &["cancel", "report"],
+        plan,
+    ] {
         viewer.expect(command, 3, "you lack a right").await;
     }
-    for command in ["history", "cancel"] {
-        viewer
-            .expect(
-                &[command, "report"],
-                3,
-                "you lack the right to get pods/proxy",
-            )
-            .await;
-    }
+    viewer
+        .expect(
+            &["history", "report"],
+            3,
+            "you lack the right to get pods/proxy",
+        )
+        .await;
 }
 
 /// Writes the kubeconfig of a user with the role `view`.
