@@ -312,14 +312,9 @@ impl ActiveSchedule {
 
     /// Returns the first open tick that the ledger does not know, with the time at which the state must record it.
     fn next_owed(&self) -> Option<(Timestamp, Timestamp)> {
-        let is_unclaimed = |open: &OpenRun| {
-            open.run
-                .attempt()
-                .is_none_or(|attempt| attempt.nonce.is_empty())
-        };
         let (tick, open) = self
             .ticks()
-            .find(|(tick, open)| is_unclaimed(open) && !self.state.owed.contains(tick))?;
+            .find(|(tick, open)| open.is_unclaimed() && !self.state.owed.contains(tick))?;
         Some((tick, saturating_add(open.opened_at, HELD_UP_SAVE_DELAY)))
     }
 
@@ -567,6 +562,13 @@ impl OpenRun {
     /// Returns whether the first attempt is due, but not claimed.
     fn waits_for_room(&self) -> bool {
         self.run.attempt().is_none() && self.since.is_some()
+    }
+
+    /// Returns whether the ledger has no attempt of the run. A repair begins with an attempt that has only a number.
+    fn is_unclaimed(&self) -> bool {
+        self.run
+            .attempt()
+            .is_none_or(|attempt| attempt.nonce.is_empty())
     }
 
     /// Returns whether the last attempt did not reach the app.

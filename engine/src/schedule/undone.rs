@@ -12,7 +12,7 @@ use crate::safeguards::Rule;
 
 /// Maximum number of ranges. Each run writes all of them again.
 const MAX_RANGES: usize = 32;
-/// A schedule that works again lists a tick for the time of so many ticks, within the next two limits.
+/// Number of periods for which a schedule that works again lists a tick, within the next two limits.
 const LISTED_TICKS: u32 = 1_000;
 const MIN_LISTED: Duration = Duration::from_hours(1);
 const MAX_LISTED: Duration = Duration::from_hours(92 * 24);
@@ -55,6 +55,7 @@ impl ActiveSchedule {
     pub(super) fn account_for(&mut self, result: &FinishedRun, was_silent: bool) {
         if result.verdict == Verdict::Done {
             self.unlist(result.tick);
+            self.spare_repair(result.tick);
             return self.supersede(result);
         }
         if result.is_cancelled() && !was_silent {
@@ -74,6 +75,17 @@ impl ActiveSchedule {
             attempts: result.attempts,
             ..one(result.tick, result.at)
         });
+    }
+
+    /// Ends a repair that still waits for room, because another run has done its tick.
+    fn spare_repair(&mut self, done: Timestamp) {
+        let needless = self.open.iter().find(|(run_key, open)| {
+        open.is_unclaimed() && matches!(run_key, RunKey::Backfill { tick, id } if *tick == done && self.is_repair(id))
+    });
+        if let Some(run_key) = needless.map(|(run_key, _)| run_key.clone()) {
+            self.open.remove(&run_key);
+            self.finish_manual_run(&run_key, Verdict::Done);
+        }
     }
 
     /// Lists a tick that has had no attempt.

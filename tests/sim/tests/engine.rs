@@ -372,8 +372,8 @@ fn every_rule_has_its_control() {
 }
 
 #[test]
-fn retries_that_wait_for_room_take_no_reserve_and_hide_no_tick() {
-    for seed in [258, 2_517, 3_748] {
+fn runs_that_wait_for_room_take_no_reserve_hide_no_tick_and_repeat_nothing() {
+    for seed in [258, 2_517, 3_748, 1_798_470_730_017_643] {
         let rules = with_nights(Rules::default());
         let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
         assert!(found.is_none(), "{found:?}");
