@@ -43,7 +43,7 @@ before(async () => {
   blogRedis = await startRedis();
   const blog = { namespace: 'test', cluster: 'blog', app, redis: blogRedis, schedules: [schedule('feed', 1000)] };
   const queue = (...command) => run('redis-cli', '-h', '127.0.0.1', '-p', `${shop.redis.port}`, ...command);
-  queue('SET', 'bull:mail:id', '2');
+  await until(async () => queue('SET', 'bull:mail:id', '2'));
   queue('HSET', 'bull:mail:meta', 'opts.maxLenEvents', '10000');
   queue('RPUSH', 'bull:mail:wait', '1', '2');
   const pods = [
