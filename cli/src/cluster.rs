@@ -76,7 +76,7 @@ pub struct Cluster {
 
 /// Way to agents that the API server cannot reach.
 struct Forwarding {
-    args: ClusterArgs,
+    kubectl: Kubectl,
     /// Whether only this way has worked. Then it comes first.
     is_needed: AtomicBool,
 }
@@ -337,12 +337,11 @@ impl Cluster {
         endpoint: &str,
         timeout: Duration,
     ) -> Option<Result<T, String>> {
-        let Forwarding { args, is_needed } = self.forwarding.as_deref()?;
-        let answer =
-            tokio::time::timeout(timeout, Kubectl(args).ask(&self.namespace, pod, endpoint))
-                .await
-                .ok()?
-                .ok()?;
+        let Forwarding { kubectl, is_needed } = self.forwarding.as_deref()?;
+        let answer = tokio::time::timeout(timeout, kubectl.ask(&self.namespace, pod, endpoint))
+            .await
+            .ok()?
+            .ok()?;
         is_needed.store(true, Ordering::Relaxed);
         Some(answer.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string())))
     }

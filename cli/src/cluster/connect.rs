@@ -10,12 +10,9 @@ use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::{Client, Config};
 
 use super::flags::KubectlFlags;
-use super::kubectl::Kubectl;
+use super::kubectl::{Kubectl, READ_TIMEOUT};
 use super::{Cluster, Forwarding, failure};
 use crate::{command_name, failure::Failure, text};
-
-/// Timeout for an answer of the API server. After a change of network, a connection can stay silent for ever.
-pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Where the app runs.
 #[derive(Clone, Debug, Default, Args)]
@@ -77,12 +74,13 @@ impl ClusterArgs {
         format!("{} {name}{}{app}", command_name(), self.place())
     }
 
-    /// Returns the arguments that lead kubectl to the same cluster.
-    pub(super) fn for_kubectl(&self) -> impl Iterator<Item = String> {
+    /// Returns kubectl for the same cluster.
+    fn kubectl(&self) -> Kubectl {
         let own = [("context", &self.context), ("kubeconfig", &self.kubeconfig)];
-        own.into_iter()
-            .filter_map(|(name, value)| Some(format!("--{name}={}", value.as_ref()?)))
-            .chain(self.flags.all())
+        let own = own
+            .into_iter()
+            .filter_map(|(name, value)| Some(format!("--{name}={}", value.as_ref()?)));
+        Kubectl(own.chain(self.flags.all()).map(Into::into).collect())
     }
 
     /// Connects to the cluster, directly or through kubectl.
@@ -139,7 +137,7 @@ impl ClusterArgs {
                 };
                 let of_pod = Config::incluster()
                     .ok()
-                    .filter(|_| is_missing && self.for_kubectl().next().is_none());
+                    .filter(|_| is_missing && self.context.is_none() && self.kubeconfig.is_none());
                 return of_pod
                     .map(|config| (config, None))
                     .ok_or_else(|| kind(no_config(error, Kubeconfig::default())));
@@ -185,7 +183,7 @@ impl ClusterArgs {
     }
 
     async fn through_kubectl(&self) -> anyhow::Result<Cluster> {
-        let kubectl = Kubectl(self);
+        let kubectl = self.kubectl();
         let (client, view) = tokio::join!(
             kubectl.proxy(),
             kubectl.output(&["config", "view", "--minify", "--output=json"])
@@ -220,7 +218,7 @@ impl ClusterArgs {
             namespace: self.namespace.clone().unwrap_or(namespace),
             app: self.app.clone(),
             forwarding: Some(Arc::new(Forwarding {
-                args,
+                kubectl: args.kubectl(),
                 is_needed: false.into(),
             })),
         }

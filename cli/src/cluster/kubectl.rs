@@ -2,27 +2,30 @@
 
 use std::process::Stdio;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use cabloy_crds::names::AGENT_PORT;
 use hyper_util::client::legacy::Client as HttpClient;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use kube::{Client, client::Body};
+use secrecy::{ExposeSecret, SecretString};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::UnixStream;
 use tokio::process::{Child, Command};
 use tower::ServiceExt as _;
 
-use super::connect::{ClusterArgs, READ_TIMEOUT};
+/// Timeout for an answer of the API server. After a change of network, a connection can stay silent for ever.
+pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The user's kubectl, with the flags that select the cluster.
-pub(super) struct Kubectl<'a>(pub &'a ClusterArgs);
+pub(super) struct Kubectl(pub Vec<SecretString>);
 
-impl Kubectl<'_> {
+impl Kubectl {
     fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new("kubectl");
         command
-            .args(self.0.for_kubectl())
+            .args(self.0.iter().map(ExposeSecret::expose_secret))
             .args(arguments)
             .kill_on_drop(true);
         command
