@@ -141,7 +141,7 @@ impl RunOracle {
         self.runs.clear();
     }
 
-    /// Forgets the runs of which no living agent has an attempt.
+    /// Forgets all runs except those that a living agent still calls.
     pub(super) fn keep_only(&mut self, nonces: &BTreeSet<String>) {
         self.runs.retain(|_, run| {
             run.attempts
