@@ -277,6 +277,7 @@ impl ActiveSchedule {
     pub fn step(&mut self, now: Timestamp) -> Vec<Action> {
         let mut actions = Vec::new();
         let (waited, skipped) = (self.state.waiting.len(), self.state.skipped);
+        let newest = self.state.waiting.back().copied();
         let mut open = self.open.values();
         let was_held_up = !self.open.is_empty() && open.all(|it| it.waits_for_room());
         self.cancel_on_request();
@@ -303,7 +304,9 @@ impl ActiveSchedule {
             self.unsaved = true;
         }
         // If ticks are waiting, the state must be saved. Otherwise the next leader could lose them.
-        if self.state.waiting.len() > waited || self.state.skipped > skipped {
+        let waiting = &self.state.waiting;
+        let has_queued = waiting.len() > waited || waiting.back().copied() > newest;
+        if has_queued || self.state.skipped > skipped {
             self.save_soon(now, was_held_up);
         }
         self.unsaved |= self.save_by.take_if(|it| *it <= now).is_some();

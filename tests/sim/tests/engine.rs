@@ -373,7 +373,14 @@ fn every_rule_has_its_control() {
 
 #[test]
 fn runs_that_wait_for_room_take_no_reserve_hide_no_tick_and_repeat_nothing() {
-    for seed in [258, 2_517, 3_748, 1_798_470_730_017_643] {
+    for seed in [
+        258,
+        2_517,
+        3_748,
+        1_798_470_730_017_643,
+        1_798_473_495_001_842,
+        1_798_473_495_004_016,
+    ] {
         let rules = with_nights(Rules::default());
         let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
         assert!(found.is_none(), "{found:?}");

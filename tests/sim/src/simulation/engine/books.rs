@@ -206,6 +206,8 @@ impl Simulation {
                 let Some(record) = self.pods[leader]
                     .records
                     .get(&RunKey::Tick(run.tick).record_id(&report.name))
+                    // While a claim is in flight, the record has the attempt before it.
+                    .filter(|record| record.attempt == run.attempt)
                 else {
                     continue;
                 };
