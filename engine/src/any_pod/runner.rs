@@ -209,13 +209,17 @@ impl Runner {
         let schedule = schedules.find(|it| Some(&*it.name) == name && it.is_spread());
         let call = schedule
             .and_then(|it| CallRequest::of_schedule(&id, it, attempt.clone(), claimed, repairs));
+        // A later roll call shows whether the clock of the masters has jumped past the deadline.
+        let latest = self.tickets.values().next_back();
+        let is_late = age >= Duration::from_millis(within_ms)
+            || latest.is_some_and(|ticket| {
+                saturating_add(ticket.roll, context.clock.since(ticket.issued)) >= attempt.deadline
+            });
         let why = match call {
             _ if !context.is_ready || (is_void && self.rules.hold(Rule::TicketsEndWithApp)) => {
                 "is not ready"
             }
-            _ if age >= Duration::from_millis(within_ms) && self.rules.hold(Rule::StartInTime) => {
-                "received the run too late"
-            }
+            _ if is_late && self.rules.hold(Rule::StartInTime) => "received the run too late",
             None => "does not know the schedule yet",
             Some(call) => {
                 let (request, now) = (Box::new(call), self.time(context, &attempt));

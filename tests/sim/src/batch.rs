@@ -17,15 +17,14 @@ pub struct BatchResult {
     pub seeds: u64,
     /// Counters of all simulations.
     pub stats: Stats,
-    /// Broken invariants: how often, and the lowest seed.
-    pub broken: BTreeMap<Invariant, (u64, u64)>,
+    /// Broken invariants: the seeds that break each.
+    pub broken: BTreeMap<Invariant, std::collections::BTreeSet<u64>>,
 }
 
 impl BatchResult {
     fn add(&mut self, seed: u64, outcome: &Outcome) {
         if let Some(Violation { invariant, .. }) = outcome.violation {
-            let (count, lowest) = self.broken.entry(invariant).or_insert((0, seed));
-            (*count, *lowest) = (*count + 1, seed.min(*lowest));
+            self.broken.entry(invariant).or_default().insert(seed);
         }
         self.seeds += 1;
         self.stats.add(&outcome.stats);

@@ -139,8 +139,9 @@ fn main() -> anyhow::Result<ExitCode> {
             println!("{count:>12} {event:?}");
         }
     }
-    for (invariant, (count, seed)) in &sum.broken {
-        println!("{count:>12} broken: {invariant:?}, first by seed {seed}");
+    for (invariant, seeds) in &sum.broken {
+        let (count, first) = (seeds.len(), seeds.iter().take(10).collect::<Vec<_>>());
+        println!("{count:>12} broken: {invariant:?}, first by seeds {first:?}");
     }
     let Some((seed, violation)) = found else {
         return Ok(ExitCode::SUCCESS);
