@@ -8,6 +8,7 @@ pub mod dial;
 pub mod error;
 mod lookup;
 pub mod role_connections;
+mod self_signed;
 mod tcp;
 pub mod tls;
 

@@ -115,7 +115,8 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
     let is_stdin = file == Path::new("-");
     let text = manifest::text(&file)
         .map_err(|error| Failure::Usage(format!("{name} cannot be read: {error}")))?;
-    manifest::Manifest::find(&file, &text, app.as_deref()).map_err(|error| error.in_file(&file))?;
+    manifest::Manifest::find(&file, &text, app.as_deref(), manifest::Grammar::Any)
+        .map_err(|error| error.in_file(&file))?;
     let mut session = Session::start(&file, &text, app, laptop)
         .map_err(|refusal| manifest::refused(&file, &refusal))?;
     let mut applied = Ok(text);

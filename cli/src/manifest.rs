@@ -2,7 +2,10 @@
 
 mod place;
 mod scalar;
+mod syntax;
 mod yaml;
+
+pub use self::syntax::Grammar;
 
 use std::io::{self, Read};
 use std::path::Path;
@@ -80,7 +83,12 @@ impl Manifest {
     ///
     /// # Errors
     /// The text is no YAML, or has no such resource.
-    pub fn find(file: &Path, text: &str, app: Option<&str>) -> Result<Self, FindError> {
+    pub fn find(
+        file: &Path,
+        text: &str,
+        app: Option<&str>,
+        grammar: Grammar,
+    ) -> Result<Self, FindError> {
         let file = file.display().to_string();
         let at =
             |Mistake { line, message }| FindError::Content(format!("{file}:{line}: {message}"));
@@ -90,7 +98,7 @@ impl Manifest {
                 MAX_SIZE >> 20
             )));
         }
-        let documents = yaml::documents(text).map_err(|Mistake { line, message }| {
+        let documents = yaml::documents(text, grammar).map_err(|Mistake { line, message }| {
             let unquoted = place::unquoted(text, line).map(|message| (line, message));
             let (line, message) = unquoted
                 .or_else(|| place::full_width(text, line))

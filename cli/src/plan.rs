@@ -75,8 +75,13 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     let file = args.file.display();
     let text = manifest::text(&args.file)
         .map_err(|error| Failure::Usage(format!("{file} cannot be read: {error}")))?;
-    let manifest = Manifest::find(&args.file, &text, args.cluster.app.as_deref())
-        .map_err(|error| error.in_file(&args.file))?;
+    let manifest = Manifest::find(
+        &args.file,
+        &text,
+        args.cluster.app.as_deref(),
+        manifest::Grammar::Kubectl,
+    )
+    .map_err(|error| error.in_file(&args.file))?;
     let refused = |mistakes: Vec<String>| manifest::refused(&args.file, &mistakes);
     let accept = |resource: &CabloyCluster| {
         validated(resource, now).map_err(|errors| refused(manifest.mistakes(&errors)))

@@ -5,11 +5,10 @@ use std::sync::Arc;
 use cabloy_redlock::ErrorKind;
 use futures::TryFutureExt as _;
 use redis::{InfoDict, RedisError, RedisResult};
-use tokio::time::timeout;
 
 use super::script::{self, Keys};
 use crate::redis::Server;
-use crate::redis::dial::{self, CONNECT_TIMEOUT, Connection, check_role};
+use crate::redis::dial::{self, Connection, check_role};
 use crate::redis::error::{NodeError, classify};
 use cabloy_crds::names::KEY_PREFIX;
 
@@ -54,11 +53,7 @@ pub(super) async fn connect(
             }),
         }
     };
-    let late = |_| NodeError {
-        kind: ErrorKind::Timeout,
-        message: "no connection".into(),
-    };
-    timeout(CONNECT_TIMEOUT, connected).await.map_err(late)?
+    dial::in_time(master, Box::pin(connected)).await
 }
 
 /// Returns the keys and channels that the user must be able to access.

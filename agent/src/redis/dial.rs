@@ -67,6 +67,32 @@ impl ConnectionLike for Connection {
     }
 }
 
+/// Limits the time of an attempt to connect. The look-up of the server has its own time before that.
+pub(crate) async fn in_time<T>(
+    server: &Server,
+    attempt: impl Future<Output = Result<T, NodeError>>,
+) -> Result<T, NodeError> {
+    let hosts = match &server.endpoint {
+        Endpoint::Server(address) => std::slice::from_ref(address),
+        Endpoint::Sentinel { sentinels, .. } => sentinels,
+    };
+    if !hosts.is_empty() {
+        let any = futures::future::select_ok(
+            hosts
+                .iter()
+                .map(|address| Box::pin(super::lookup::known(&address.host))),
+        );
+        any.await.map_err(|error| classify_io(&error))?;
+    }
+    let late = |_| NodeError {
+        kind: ErrorKind::Timeout,
+        message: "no connection".into(),
+    };
+    tokio::time::timeout(CONNECT_TIMEOUT, attempt)
+        .await
+        .map_err(late)?
+}
+
 /// Connects to a server and logs in.
 pub(crate) async fn connect(
     server: &Server,
@@ -211,8 +237,31 @@ async fn open(
                 message: "the server has no password: remove passwordSecretRef".to_owned(),
             })
         }
+        Err(error) if error.kind == ErrorKind::WrongPassword => {
+            Err(other_refusal(address, tls, login).await.unwrap_or(error))
+        }
         opened => opened,
     }
+}
+
+/// Returns a refusal of the login that is not about the password, such as that of a provider's list of addresses. The
+/// client library reports all refusals alike.
+async fn other_refusal(
+    address: &HostPort,
+    tls: Option<&Tls>,
+    login: &RedisConnectionInfo,
+) -> Option<NodeError> {
+    let password = login.password()?;
+    let (stream, anonymous) = (stream(address, tls).await.ok()?, credentials(None));
+    // No other command comes first, because such a server closes the connection after its answer.
+    let (mut commands, driver) = MultiplexedConnection::new(&anonymous, stream).await.ok()?;
+    let mut auth = redis::cmd("AUTH");
+    auth.arg(login.username()).arg(password);
+    let answer = async move { auth.exec_async(&mut commands).await };
+    let refusal = tokio::join!(answer, driver).0.err()?;
+    let text = refusal.detail()?;
+    let is_of_password = text.contains(password) || text.to_lowercase().contains("password");
+    (!is_of_password && refusal.code().is_some()).then(|| refusal.into())
 }
 
 /// Returns an error for a replica. If the host is a stable DNS name, the next connection may reach the master.

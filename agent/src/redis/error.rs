@@ -149,7 +149,7 @@ fn describe_tls(error: &rustls::Error) -> String {
             | Alert::CertificateExpired,
         ) => "the server refuses the client certificate",
         rustls::Error::InvalidMessage(_) => PLAIN_PORT,
-        // For example, the server uses the certificate of an authority, which OpenSSL creates with one command.
+        // For example, the certificate is of X.509 version 1.
         rustls::Error::InvalidCertificate(Bad::Other(_) | Bad::BadEncoding) => {
             "the server's certificate is not one of a server: issue one with CA:FALSE and a subjectAltName, signed by the \
              authority in tls.caSecretRef"

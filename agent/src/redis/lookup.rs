@@ -10,6 +10,8 @@ use tokio::sync::watch;
 
 /// Maximum time for which a connection waits for a newer address than the last one.
 const PATIENCE: Duration = Duration::from_millis(300);
+/// Timeout of a look-up. The resolver tries another name server after 5 s.
+const TIMEOUT: Duration = Duration::from_secs(12);
 /// Parts of the errors of glibc, musl and macOS for a name that does not exist. Its address may be another server's now.
 const NO_SUCH_NAME: [&str; 3] = ["not known", "does not resolve", "No address"];
 
@@ -35,6 +37,26 @@ pub(super) async fn addresses(host: &str) -> io::Result<Vec<IpAddr>> {
             .collect())
     })
     .await
+}
+
+/// Waits until a host has an address, old or new.
+pub(super) async fn known(host: &str) -> io::Result<()> {
+    if NAMES
+        .lock()
+        .get(host)
+        .is_some_and(|lookup| !lookup.borrow().addresses.is_empty())
+    {
+        return Ok(());
+    }
+    let late = |_| {
+        io::Error::other(format!(
+            "the name server does not answer the look-up of {host}"
+        ))
+    };
+    tokio::time::timeout(TIMEOUT, addresses(host))
+        .await
+        .map_err(late)?
+        .map(drop)
 }
 
 async fn look_up(

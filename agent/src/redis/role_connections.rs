@@ -10,8 +10,8 @@ use redis::RedisResult;
 use tokio::time::timeout;
 
 use crate::redis::Server;
+use crate::redis::dial::check_role;
 use crate::redis::dial::{self, Connection};
-use crate::redis::dial::{CONNECT_TIMEOUT, check_role};
 use crate::redis::error::{NodeError, classify};
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -97,12 +97,5 @@ pub(crate) async fn connect(server: &Server) -> Result<Connection, NodeError> {
         check(&mut connection).await?;
         Ok(connection)
     };
-    timeout(CONNECT_TIMEOUT, connected)
-        .await
-        .unwrap_or_else(|_| {
-            Err(NodeError {
-                kind: ErrorKind::Timeout,
-                message: "no connection".into(),
-            })
-        })
+    dial::in_time(server, Box::pin(connected)).await
 }

@@ -16,9 +16,11 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::sleep;
 use tokio_rustls::client::TlsStream;
+use tokio_rustls::rustls::client::WebPkiServerVerifier;
 use tokio_rustls::{TlsConnector, rustls};
 
 use super::error::{NodeError, PLAIN_PORT, classify_io, tls_error};
+use super::self_signed::Verifier;
 use super::tcp::tcp;
 use cabloy_crds::digest;
 
@@ -87,20 +89,26 @@ impl Tls {
             }
         };
         let mut roots = RootCertStore::empty();
-        match ca {
-            None => roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned()),
-            Some(pem) => {
-                for authority in parse_chain(pem, "ca")? {
-                    roots
-                        .add(authority)
-                        .map_err(|error| invalid("ca")(&error))?;
-                }
-            }
+        let trusted = ca
+            .as_ref()
+            .map_or(Ok(Vec::new()), |pem| parse_chain(pem, "ca"))?;
+        if ca.is_none() {
+            roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
         }
-        let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        for authority in &trusted {
+            roots
+                .add(authority.clone())
+                .map_err(|error| invalid("ca")(&error))?;
+        }
+        let provider = Arc::new(ring::default_provider());
+        let usual = WebPkiServerVerifier::builder_with_provider(roots.into(), provider.clone())
+            .build()
+            .map_err(|error| invalid("ca")(&error))?;
+        let config = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|error| invalid("ca")(&error))?
-            .with_root_certificates(roots);
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(Verifier { usual, trusted }));
         let config = match (cert, key) {
             (None, None) => config.with_no_client_auth(),
             (Some(cert), Some(key)) => {

@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use crate::config::files::LoadedConfig;
 use crate::masters::memory::{MemoryMaster, Packet};
 use crate::redis::Server;
-use crate::redis::dial::{self, CONNECT_TIMEOUT};
+use crate::redis::dial::{self};
 use crate::redis::error::NodeError;
 
 /// Field of a message with the id of its installation.
@@ -175,9 +175,7 @@ impl Link {
                 dial::connect(master, Some(MAX_SILENCE))
             )
         };
-        let (subscription, mut connection) = timeout(CONNECT_TIMEOUT, opened)
-            .await
-            .map_err(|_| failure(ErrorKind::Timeout, "no connection"))??;
+        let (subscription, mut connection) = dial::in_time(master, Box::pin(opened)).await?;
         let mut messages = subscription.into_on_message();
         let receive = async {
             while let Ok(message) = timeout(MAX_SILENCE, messages.next()).await {

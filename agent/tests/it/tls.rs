@@ -100,7 +100,7 @@ async fn each_mistake_with_tls_has_its_own_message() {
         ),
         (
             over_tls(&self_signed, &trusting(&authority)),
-            "not one of a server",
+            "has no subjectAltName",
         ),
         (
             over_tls(&mutual, &trusting(&authority)),

@@ -205,10 +205,11 @@ mod tests {
     use crate::manifest;
 
     fn file(text: &str) -> AgentFile {
-        let mut cluster = manifest::Manifest::find("f".as_ref(), text, None)
-            .unwrap()
-            .cluster()
-            .unwrap();
+        let mut cluster =
+            manifest::Manifest::find("f".as_ref(), text, None, manifest::Grammar::Any)
+                .unwrap()
+                .cluster()
+                .unwrap();
         cluster.metadata.namespace = Some("dev".into());
         let mut validated = crate::app::validated(&cluster, jiff::Timestamp::UNIX_EPOCH).unwrap();
         let rerun = cabloy_crds::request::Request::Rerun("migrate".into(), "2".into());

@@ -21,7 +21,7 @@ spec:
 ";
 
 fn find(text: &str, app: Option<&str>) -> Result<Manifest, String> {
-    Manifest::find(Path::new("f"), text, app).map_err(|error| error.to_string())
+    Manifest::find(Path::new("f"), text, app, Grammar::Kubectl).map_err(|error| error.to_string())
 }
 
 fn read(text: &str, app: Option<&str>) -> Result<CabloyCluster, String> {
@@ -31,7 +31,7 @@ fn read(text: &str, app: Option<&str>) -> Result<CabloyCluster, String> {
 }
 
 fn value(text: &str) -> Result<Value, String> {
-    let documents = yaml::documents(text).map_err(|it| it.message)?;
+    let documents = yaml::documents(text, Grammar::Kubectl).map_err(|it| it.message)?;
     Ok(json!(*documents[0]))
 }
 

@@ -1,32 +1,23 @@
 //! Reads YAML and JSON as kubectl does, and remembers the line of each value.
 //!
-//! The parser of `serde-saphyr` reads the syntax. Its deserializer is not used: it cannot tell the line of a value in
-//! a body, and gives words such as `yEs` another meaning than kubectl.
+//! [`syntax`] has the parsers. Their deserializers are not used: they cannot tell the line of a value in a body, and
+//! give words such as `yEs` another meaning than kubectl.
 
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
 use serde::{Serialize, Serializer};
 use serde_json::{Value, value::RawValue};
-use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle, Tag};
 
 use super::scalar;
+pub(super) use super::syntax::Mistake;
+use super::syntax::{self, Event, Grammar, MAX_DEPTH, too_deep};
 
 /// Maximum size of a file, and of all its values with aliases replaced.
 pub(super) const MAX_SIZE: usize = 16 << 20;
 
 /// Size that a value counts beside its text.
 const VALUE_SIZE: usize = 8;
-
-/// Maximum number of levels. It is above the limit of a resource, whose message names the field.
-const MAX_DEPTH: usize = 200;
-
-/// Mistake in a file.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Mistake {
-    pub line: usize,
-    pub message: String,
-}
 
 /// Value in a file. Aliases share their node.
 #[derive(Debug)]
@@ -94,7 +85,7 @@ pub(super) fn decode(bytes: &[u8]) -> String {
 }
 
 /// Returns the documents of a text.
-pub(super) fn documents(text: &str) -> Result<Vec<Rc<Node>>, Mistake> {
+pub(super) fn documents(text: &str, grammar: Grammar) -> Result<Vec<Rc<Node>>, Mistake> {
     let mut reader = Reader::default();
     // JSON objects need no `---` between them.
     let objects = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>();
@@ -104,12 +95,12 @@ pub(super) fn documents(text: &str) -> Result<Vec<Rc<Node>>, Mistake> {
             for object in objects {
                 let (before, after) =
                     rest.split_at(rest.len() - rest.trim_start().len() + object.get().len());
-                reader.read(before)?;
+                reader.read(syntax::of_yaml_1_2(before))?;
                 reader.lines_before += before.matches('\n').count();
                 rest = after;
             }
         }
-        _ => reader.read(text)?,
+        _ => reader.read(syntax::events(text, grammar)?)?,
     }
     Ok(reader.documents)
 }
@@ -118,35 +109,35 @@ pub(super) fn documents(text: &str) -> Result<Vec<Rc<Node>>, Mistake> {
 struct Reader {
     documents: Vec<Rc<Node>>,
     /// Lists and maps that have not ended: line, anchor, and the nodes so far. Keys and values take turns.
-    open: Vec<(usize, usize, Vec<Rc<Node>>)>,
-    anchors: HashMap<usize, Rc<Node>>,
+    open: Vec<(usize, Option<String>, Vec<Rc<Node>>)>,
+    anchors: HashMap<String, Rc<Node>>,
     /// Size of all values so far.
     size: usize,
     lines_before: usize,
 }
 
 impl Reader {
-    fn read(&mut self, text: &str) -> Result<(), Mistake> {
-        for event in Parser::new_from_str(text) {
-            let (event, span) = event.map_err(|error| Mistake {
-                line: self.lines_before + error.marker().line(),
-                // The parser reads ahead in brackets, and has a limit of its own.
-                message: if error.info().contains("recursion limit") {
-                    too_deep()
-                } else {
-                    format!("this is no valid YAML: {}", error.info())
-                },
+    fn read(&mut self, events: syntax::Events<'_>) -> Result<(), Mistake> {
+        for event in events {
+            let (event, line) = event.map_err(|Mistake { line, message }| Mistake {
+                line: self.lines_before + line,
+                message,
             })?;
-            self.take(event, self.lines_before + span.start.line())?;
+            self.take(event, self.lines_before + line)?;
         }
         Ok(())
     }
 
-    fn take(&mut self, event: Event<'_>, line: usize) -> Result<(), Mistake> {
+    fn take(&mut self, event: Event, line: usize) -> Result<(), Mistake> {
         let mistake = |message: String| Mistake { line, message };
         let (node, anchor, size) = match event {
-            Event::Scalar(text, style, anchor, tag) => {
-                let content = content(&text, style, tag.as_deref()).map_err(mistake)?;
+            Event::Scalar {
+                text,
+                is_plain,
+                anchor,
+                tag,
+            } => {
+                let content = content(&text, is_plain, tag.as_deref()).map_err(mistake)?;
                 let size = text.len() + VALUE_SIZE;
                 (
                     Rc::new(Node {
@@ -166,9 +157,9 @@ impl Reader {
                     mistake("an alias must come after the end of its anchor".into())
                 })?;
                 let size = node.size;
-                (node, 0, size)
+                (node, None, size)
             }
-            Event::SequenceStart(_, anchor, _) | Event::MappingStart(_, anchor, _) => {
+            Event::Start(anchor) => {
                 self.open.push((line, anchor, Vec::new()));
                 return self.check_depth(0).map_err(mistake);
             }
@@ -180,7 +171,6 @@ impl Reader {
                     VALUE_SIZE,
                 )
             }
-            _ => return Ok(()),
         };
         self.check_depth(node.depth).map_err(mistake)?;
         self.size += size;
@@ -190,7 +180,7 @@ impl Reader {
                 MAX_SIZE >> 20
             )));
         }
-        if anchor != 0 {
+        if let Some(anchor) = anchor {
             self.anchors.insert(anchor, Rc::clone(&node));
         }
         self.open
@@ -208,17 +198,11 @@ impl Reader {
     }
 }
 
-fn too_deep() -> String {
-    format!("the file has more than {MAX_DEPTH} levels: write flatter data")
-}
-
-fn content(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Content, String> {
-    let value = match (tag, style) {
-        (None, ScalarStyle::Plain) if text == "<<" => return Ok(Content::Merge),
-        (None, ScalarStyle::Plain) => scalar::plain(text)?,
-        (Some(tag), _) if tag.handle() == "tag:yaml.org,2002:" => {
-            scalar::tagged(text, tag.suffix())?
-        }
+fn content(text: &str, is_plain: bool, tag: Option<&str>) -> Result<Content, String> {
+    let value = match tag.map(|tag| tag.strip_prefix("tag:yaml.org,2002:")) {
+        None if is_plain && text == "<<" => return Ok(Content::Merge),
+        None if is_plain => scalar::plain(text)?,
+        Some(Some(core)) => scalar::tagged(text, core)?,
         _ => text.into(),
     };
     Ok(Content::Scalar(value))
