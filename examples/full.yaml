@@ -117,8 +117,9 @@ spec:
   notifications:
     secretRef: {name: shop-notify}         # keys ops.url, ops.secret, finance.url, watchdog.url
     language: zh
+    environment: production
     receivers:
-      - {name: ops, type: DingTalk}
+      - {name: ops, type: DingTalk, mentions: ["13800138000"]}
       - {name: finance, type: Feishu, schedules: [nightly-report], details: false}
       - {name: watchdog, type: Heartbeat}
   rollout: {onRedisChange: Restart}

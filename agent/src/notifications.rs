@@ -8,6 +8,7 @@
 
 mod delivery;
 mod formats;
+mod mentions;
 mod post;
 mod text;
 

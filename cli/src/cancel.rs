@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use crate::app::App;
 use crate::cluster::ClusterArgs;
-use crate::cluster::{MAX_WAIT, POLL_INTERVAL};
+use crate::cluster::{MAX_WAIT, pause};
 use crate::failure::Failure;
 use crate::schedule::Schedule;
 use crate::text;
@@ -53,8 +53,9 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
     before.retain(|it| it.is_open());
     let request = user_request::cancel(&name, at, &cluster.user().await);
     cluster.request(&request).await?;
-    for _ in 0..MAX_WAIT.as_millis() / POLL_INTERVAL.as_millis() {
-        tokio::time::sleep(POLL_INTERVAL).await;
+    let asked = std::time::Instant::now();
+    while asked.elapsed() < MAX_WAIT {
+        pause(asked).await;
         // Another pod may be taking over.
         let Some(app) = read().await.ok().filter(App::is_led) else {
             continue;

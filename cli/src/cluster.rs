@@ -40,7 +40,9 @@ use crate::{
     user_request::{self, Edit, UserRequest},
 };
 
-/// Interval between two reads of the result of a request.
+/// Minimum interval between two reads of the result of a request.
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(40);
+/// Maximum interval between them.
 pub const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Maximum time until a leader has acted. Kubelet may take a minute to update its files.
@@ -393,6 +395,11 @@ impl Cluster {
             .await
             .unwrap_or(Err(error))
     }
+}
+
+/// Waits before the next read of a result. Quick results show at once, and long runs cost the API server little.
+pub async fn pause(asked: std::time::Instant) {
+    tokio::time::sleep((asked.elapsed() / 25).clamp(MIN_POLL_INTERVAL, POLL_INTERVAL)).await;
 }
 
 /// Returns a resource with its parsed spec.

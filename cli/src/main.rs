@@ -12,6 +12,7 @@ mod history;
 mod in_words;
 mod lookup;
 mod manifest;
+mod notify;
 mod plan;
 mod queues;
 mod redis;
@@ -66,6 +67,8 @@ enum Command {
     Queues(queues::QueuesArgs),
     /// Gives failed jobs of a queue one more attempt
     Retry(retry::RetryArgs),
+    /// Checks the notifications of an app
+    Notify(notify::NotifyArgs),
     /// Shows the load of each Redis server, and which role to move
     Redis(redis::RedisArgs),
     /// Checks the cluster, the operator and the apps of a namespace
@@ -120,6 +123,7 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Rewind(args) => rewind::run(args).await,
         Command::Queues(args) => queues::run(args).await,
         Command::Retry(args) => retry::run(args).await,
+        Command::Notify(args) => notify::run(args).await,
         Command::Redis(args) => redis::run(args).await,
         Command::Doctor(args) => doctor::run(args).await,
         Command::Plan(args) => plan::run(*args).await,

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use self::progress::{Follower, Progress};
 use crate::cluster::Cluster;
-use crate::cluster::POLL_INTERVAL;
+use crate::cluster::pause;
 use crate::repair::Repair;
 use crate::{
     cluster::ClusterArgs,
@@ -153,7 +153,7 @@ async fn follow(
     let print = |text: &str| args.print(text);
     let (mut seen, mut last_read, mut has_explained) = (Progress::Waiting, asked, false);
     loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
+        pause(asked).await;
         let read = async {
             let resource = cluster.resource().await?;
             let app = cluster.read(&resource, 1).await?;

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 
 use crate::{
-    cluster::{Cluster, ClusterArgs, MAX_WAIT, POLL_INTERVAL},
+    cluster::{Cluster, ClusterArgs, MAX_WAIT, pause},
     failure::Failure,
     text,
     user_request::{self, Names, UserRequest},
@@ -143,7 +143,7 @@ async fn await_leader(
         if names.iter().all(|name| health(name).is_some_and(has_acted)) {
             return Ok(());
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
+        pause(started.into_std()).await;
     }
     let (state, doctor) = (
         if suspends {

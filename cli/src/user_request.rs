@@ -221,7 +221,7 @@ fn append(cluster: &CabloyCluster, new: &Request, now: Timestamp) -> Vec<String>
             schedule != *name && now.duration_since(old.at).abs() < 2 * MAX_AGE
         }
         (Ok(Request::Retry(old)), Request::Retry(retry)) => old.jobs != retry.jobs,
-        (_, Request::Cancel(..) | Request::Rewind(_)) => false,
+        (_, Request::Cancel(..) | Request::Rewind(_) | Request::TestNotifications(_)) => false,
         (Ok(old), _) => {
             let is_recent = |asked| now.duration_since(asked) <= MAX_AGE;
             old != *new && (old.asked_at().is_none_or(is_recent) || is_open(&old))

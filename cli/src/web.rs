@@ -41,13 +41,16 @@ pub struct DashboardArgs {
     /// Port of the page on 127.0.0.1. Default: the first free one, beginning with 7099
     #[arg(long)]
     port: Option<u16>,
+    /// Show the apps of all namespaces
+    #[arg(short = 'A', long)]
+    all_namespaces: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
 
 /// Runs `cabloy dashboard` until it is interrupted.
 pub async fn run(args: DashboardArgs) -> Result<(), Failure> {
-    let source = Source::cluster(args.cluster.connect().await?).await?;
+    let source = Source::cluster(args.cluster, args.all_namespaces).await?;
     let address = args.port.map(|port| (Ipv4Addr::LOCALHOST, port).into());
     let dashboard = Dashboard::bind(source, address).await?;
     anstream::println!("{}\nCtrl-C ends it.", dashboard.address());

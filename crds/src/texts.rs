@@ -2,6 +2,8 @@
 //!
 //! The Chinese ones use the words that users of XXL-JOB know. [`fill`] replaces `{0}`, `{1}` and so on.
 
+mod chinese;
+
 use std::fmt::Display;
 
 use crate::judge::Health;
@@ -229,12 +231,17 @@ texts! {
     cancel_other: "CancelOther", "取消正在进行的执行（CancelOther）";
     allow_all: "AllowAll", "同时执行（AllowAll）";
     // Name of the reason of a problem or run.
-    reason as fn(&str) -> &str: |reason| reason, chinese_reason;
+    reason as fn(&str) -> &str: |reason| reason, chinese::reason;
+    // What to do about a problem. English messages say that themselves.
+    advice as fn(ProblemKind) -> &'static str: |_| "", chinese::advice;
+    write_edit: ". Write:", "\n请写入：";
+    no_load: "", "请检查是否有 leader，以及它的 agent 是否为最新版本。";
 
     // Messages to receivers.
     headline as fn(Health) -> &'static str: Health::as_str, |health| ZH.health(health);
     warning: "Warning", "警告";
     connected: "Connected", "已连接";
+    test: "Test", "测试";
     gets_messages: " gets messages about failures from now on", " 从现在起接收故障通知";
     is_over: " is over", " 已消除";
     works_again: " works again", " 已恢复正常";
@@ -309,132 +316,4 @@ pub fn fill(text: &str, values: &[&dyn Display]) -> String {
         .fold(text.to_owned(), |text, (index, value)| {
             text.replace(&format!("{{{index}}}"), &value.to_string())
         })
-}
-
-fn chinese_reason(reason: &str) -> &str {
-    match ProblemKind::named(reason).unwrap_or(ProblemKind::Other) {
-        ProblemKind::Invalid => "资源无效",
-        ProblemKind::AcceptedWithWarnings => "资源有效，但设置特殊",
-        ProblemKind::WorkloadNotFound => "工作负载不存在",
-        ProblemKind::AlreadyClaimed => "工作负载属于其他资源",
-        ProblemKind::ContainerNotFound => "找不到应用的容器",
-        ProblemKind::NodeOptionsConflict => "NODE_OPTIONS 冲突",
-        ProblemKind::NameConflict => "名称冲突",
-        ProblemKind::ConfigMapConflict => "ConfigMap 冲突",
-        ProblemKind::RepeatedlyRemoved => "Agent 被反复移除",
-        ProblemKind::WorkloadRefused => "工作负载被集群拒绝",
-        ProblemKind::AppliedOverEnvFrom => "envFrom 可能设置 NODE_OPTIONS",
-        ProblemKind::ContainerUnclear => "无法确定应用所在的容器",
-        ProblemKind::PortUnclear => "无法确定应用的端口",
-        ProblemKind::OtherDatabase => "应用自己配置了另一个 Redis 数据库",
-        ProblemKind::RemovedByDeploy => "上次发布移除了注入的字段",
-        ProblemKind::NotGuaranteed => "Pod 不再是 Guaranteed",
-        ProblemKind::PodsNotChecked => "未能预检新 Pod",
-        ProblemKind::GracePeriodTooShort => "终止宽限期过短",
-        ProblemKind::UpdateAvailable => "有新版 Agent",
-        ProblemKind::TestingRedis => "正在测试新的 Redis 设置",
-        ProblemKind::AwaitingRedis => "等待新的 Redis 服务器",
-        ProblemKind::RedisTestFailed => "新的 Redis 设置未通过测试",
-        ProblemKind::RedisNotChecked => "新的 Redis 设置未经测试",
-        ProblemKind::KeyspaceShared => "另一套安装在使用相同的键",
-        ProblemKind::RollingOut => "正在滚动更新",
-        ProblemKind::RolloutFailed => "滚动更新失败",
-        ProblemKind::RolloutPending => "等待重启 Pod",
-        ProblemKind::MovingData => "正在迁移数据",
-        ProblemKind::DataNotMoved => "数据无法迁移",
-        ProblemKind::StartupPending => "启动任务等待中",
-        ProblemKind::StartupRunning => "启动任务进行中",
-        ProblemKind::StartupFailed => "启动任务失败",
-        ProblemKind::Unreachable => "Redis 无法连接",
-        ProblemKind::Timeout => "响应超时",
-        ProblemKind::Loading => "Redis 正在加载数据",
-        ProblemKind::TlsFailed => "Redis TLS 连接失败",
-        ProblemKind::WrongPassword => "Redis 密码错误",
-        ProblemKind::NoPermission => "Redis 用户权限不足",
-        ProblemKind::ReadOnlyMaster => "Redis 只读",
-        ProblemKind::OutOfMemory => "Redis 内存不足",
-        ProblemKind::UnexpectedAnswer => "Redis 响应异常",
-        ProblemKind::RedisConfiguration => "Redis 配置不安全",
-        ProblemKind::LostMemory => "Redis 数据待恢复",
-        ProblemKind::StateLost => "执行状态丢失",
-        ProblemKind::MastersMissing => "多数锁服务器不可用",
-        ProblemKind::NoLeader => "没有 leader",
-        ProblemKind::MissingFile => "缺少配置文件",
-        ProblemKind::UnreadableFile => "配置文件无法读取",
-        ProblemKind::InvalidFile => "配置文件无效",
-        ProblemKind::MissingSecret => "缺少 Secret",
-        ProblemKind::UnknownRevision => "Pod 版本未知",
-        ProblemKind::AppUnhealthy => "应用不健康",
-        ProblemKind::NotWarm => "应用未预热",
-        ProblemKind::NoAnswer => "Agent 无响应",
-        ProblemKind::MissingSigningKey => "缺少签名密钥",
-        ProblemKind::InvalidSigningKey => "签名密钥无效",
-        ProblemKind::SpansNotExported => "链路数据无法导出",
-        ProblemKind::NotDelivered => "通知未送达",
-        ProblemKind::HistoryNotSaved => "执行历史未保存",
-        ProblemKind::OutdatedLeader => "Leader 的 Agent 版本过旧",
-        ProblemKind::RoleUnreachable => "无法连接角色的 Redis",
-        ProblemKind::RedisEvicts => "Redis 可能淘汰数据",
-        ProblemKind::RedisFull => "Redis 内存将满",
-        ProblemKind::RedisBusy => "Redis CPU 繁忙",
-        ProblemKind::RedisCrowded => "Redis 连接数将满",
-        ProblemKind::QueueStuck => "队列停滞",
-        ProblemKind::DatabaseIgnored => "URL 中的数据库参数未生效",
-        ProblemKind::QueuesNotCounted => "未统计队列",
-        ProblemKind::QueuesUnknown => "无法统计队列",
-        ProblemKind::BadTrigger => "无效的手动请求",
-        ProblemKind::RequestAbandoned => "手动请求已放弃",
-        ProblemKind::TickFailed => "执行失败",
-        ProblemKind::TickUnknown => "执行无结果",
-        ProblemKind::RunSilent => "执行已失联",
-        ProblemKind::StartupSilent => "启动任务已失联",
-        ProblemKind::TicksMissed => "错过调度",
-        ProblemKind::TickOverdue => "逾期未执行",
-        ProblemKind::ClockAhead => "任务状态超前于时钟",
-        ProblemKind::NoPod => "没有 Pod",
-        ProblemKind::NotReported => "尚无任务状态",
-        ProblemKind::AllSuspended => "所有任务已暂停",
-        ProblemKind::Suspended => "部分任务已暂停",
-        ProblemKind::ScheduleDisabled => "任务已停用",
-        ProblemKind::SchedulePaused => "任务已暂停",
-        ProblemKind::InstanceLocked => "租户已停用或未配置",
-        ProblemKind::NativeStartupFailed => "应用自带的启动项失败",
-        ProblemKind::JobsFailing => "作业持续失败",
-        ProblemKind::NotWatched => "部分应用自带的任务未受监控",
-        ProblemKind::SchedulesRestored => "应用自带的任务已恢复",
-        ProblemKind::NotGuarded => "应用自带的任务未受守护",
-        ProblemKind::NotTakenOver => "应用自带的任务仍在执行",
-        ProblemKind::Other => chinese_result(reason),
-    }
-}
-
-/// Returns the Chinese name of the reason of a run. Apps and newer agents have further ones.
-fn chinese_result(reason: &str) -> &str {
-    match reason {
-        "ServerError" => "服务器错误",
-        "Refused" => "请求被拒绝",
-        "Forbidden" => "没有权限",
-        "BadRequest" => "请求无效",
-        "Unavailable" => "服务不可用",
-        "TooManyRequests" => "请求过多",
-        "ConnectionBroke" => "连接中断",
-        "NoConnection" => "无法连接应用",
-        "NotStarted" => "未能开始",
-        "Busy" => "并发调用过多",
-        "NobodyListens" => "没有进程监听",
-        "Cancelled" => "已取消",
-        "DeadlineExceeded" => "超过截止时间",
-        "AppFailed" => "应用返回失败",
-        "UnreadableResult" => "结果无法读取",
-        "UnreadableState" => "任务状态无法读取",
-        "UnclearAnswer" => "无法判断应用的响应",
-        "Skipped" => "被应用跳过",
-        "NoResult" => "没有结果",
-        "Gone" => "应用不再需要",
-        "NotInThisVersion" => "此版本没有该路由",
-        "Interrupted" => "执行被中断",
-        "PodEnded" => "Pod 已结束",
-        "StaleToken" => "令牌已过期",
-        other => other,
-    }
 }

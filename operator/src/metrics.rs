@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use cabloy_crds::problem::ProblemKind;
 use cabloy_plan::StoredCluster;
 use kube::ResourceExt as _;
 use parking_lot::Mutex;
@@ -30,6 +31,42 @@ struct StateLabels {
     state: String,
 }
 
+/// Labels of an open problem.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct ProblemLabels {
+    resource: String,
+    reason: &'static str,
+    severity: String,
+}
+
+/// Gauges that are 1 while they exist.
+struct Present<L> {
+    family: Family<L, Gauge>,
+    /// Series by watched namespace.
+    shown: Mutex<BTreeMap<Option<String>, HashSet<L>>>,
+}
+
+impl<L: Clone + Eq + std::hash::Hash> Present<L> {
+    fn new() -> Self {
+        Self {
+            family: Family::default(),
+            shown: Mutex::default(),
+        }
+    }
+
+    fn replace(&self, namespace: Option<&str>, series: HashSet<L>) {
+        let mut shown = self.shown.lock();
+        let shown = shown.entry(namespace.map(str::to_owned)).or_default();
+        for new in series.difference(shown) {
+            self.family.get_or_create(new).set(1);
+        }
+        for old in shown.difference(&series) {
+            self.family.remove(old);
+        }
+        *shown = series;
+    }
+}
+
 /// Metrics of the operator.
 pub struct Metrics {
     registry: Registry,
@@ -41,9 +78,8 @@ pub struct Metrics {
     ready: Gauge<f64, AtomicU64>,
     /// Numbers of all and of ready resources, by watched namespace.
     counts: Mutex<BTreeMap<Option<String>, (usize, usize)>>,
-    states: Family<StateLabels, Gauge>,
-    /// Series of `states`, by watched namespace.
-    shown_states: Mutex<BTreeMap<Option<String>, HashSet<StateLabels>>>,
+    states: Present<StateLabels>,
+    problems: Present<ProblemLabels>,
 }
 
 impl Default for Metrics {
@@ -57,8 +93,8 @@ impl Default for Metrics {
             resources: Gauge::default(),
             ready: Gauge::default(),
             counts: Mutex::default(),
-            states: Family::default(),
-            shown_states: Mutex::default(),
+            states: Present::new(),
+            problems: Present::new(),
         };
         // A standby replica must not look as if its resources were not ready.
         metrics.ready.set(1.0);
@@ -99,7 +135,12 @@ impl Metrics {
         registry.register(
             "schedule_state",
             "1 for the present state of each schedule",
-            self.states.clone(),
+            self.states.family.clone(),
+        );
+        registry.register(
+            "problems",
+            "1 for each open problem of a resource",
+            self.problems.family.clone(),
         );
         self
     }
@@ -152,17 +193,21 @@ impl Metrics {
                 state: it.state.clone().unwrap_or_else(|| "Unknown".to_owned()),
             })
         });
-        let states: HashSet<_> = states.collect();
-        let mut shown = self.shown_states.lock();
+        self.states.replace(namespace, states.collect());
+    }
 
-        let shown = shown.entry(namespace.map(str::to_owned)).or_default();
-        for new in states.difference(shown) {
-            self.states.get_or_create(new).set(1);
-        }
-        for old in shown.difference(&states) {
-            self.states.remove(old);
-        }
-        *shown = states;
+    /// Records the open problems in a watched namespace, each with the `<namespace>/<name>` of its resource.
+    pub fn set_problems(
+        &self,
+        namespace: Option<&str>,
+        problems: impl Iterator<Item = (String, ProblemKind)>,
+    ) {
+        let series = problems.map(|(resource, kind)| ProblemLabels {
+            resource,
+            reason: kind.as_str(),
+            severity: format!("{:?}", kind.severity()),
+        });
+        self.problems.replace(namespace, series.collect());
     }
 
     /// Returns all metrics in the text format.

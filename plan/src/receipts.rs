@@ -53,6 +53,9 @@ pub fn settle_requests(
     if let Some(queues) = &mut file.queues {
         queues.retries.clone_from(&requests.retries);
     }
+    if let Some(notifications) = &mut file.notifications {
+        notifications.test = requests.notification_test;
+    }
     let mut receipts = Vec::new();
     for (request, was_accepted) in &requests.runs {
         let key = request.key().unwrap_or_default();

@@ -3,6 +3,8 @@
 // A story says in which minutes each series exists, and in which minutes each alert fires. The test compares all firing
 // alerts in each minute. So it also finds a second alert for one cause, and an alert that ends and starts again.
 
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { monitoring, render } from './chart.mjs';
 import { run, write } from './programs.mjs';
@@ -361,6 +363,52 @@ for (const reason of ['RedisBusy', 'RedisCrowded', 'RedisEvicts', 'RedisFull', '
     [fires('CabloyWorkAtRisk', { ...SHOP, reason }, 15, 42)],
   );
 }
+
+// Each kind of problem. Another test keeps this table equal to the operator's. Its column "Not ready" has the next alert.
+
+const conditions = readFileSync(new URL('../../docs/reference/conditions.md', import.meta.url), 'utf8');
+const warnings = conditions.split('\n').flatMap(row => row.split('|')[4]?.match(/(?<=`)\w+(?=`)/g) ?? []);
+const open = reason =>
+  series('cabloy_operator_problems', { ...OPERATOR, resource: 'prod/shop', reason, severity: 'Warning' }, 1, 0, END);
+const attention = fires('CabloyScheduleNeedsAttention', NIGHTLY, 2, END);
+const ofSchedule = state => [leader('a', state, 0, END), attention];
+/** Warnings with an alert of their own: the series that come with them, and that alert. */
+const OWN_ALERT = {
+  TickFailed: ofSchedule('Failed'),
+  TickUnknown: ofSchedule('Unknown'),
+  RunSilent: ofSchedule('Unknown'),
+  TicksMissed: ofSchedule('Missed'),
+  TickOverdue: ofSchedule('Overdue'),
+  ClockAhead: ofSchedule('Overdue'),
+  ScheduleDisabled: ofSchedule('Disabled'),
+  SchedulePaused: ofSchedule('Paused'),
+  NotReported: [[idleLeader('a', 0, END), stored('Unknown', 0, END)], attention],
+  NoPod: [stored('NoPod', 0, END), fires('CabloyPodsGone', SHOP, 3, END)],
+  NotDelivered: [receiver('a', 1, 0, END), fires('CabloyNotificationsFailing', { ...SHOP, receiver: 'ops' }, 10, END)],
+  RoleUnreachable: [
+    agent('redis_up', 'a', { server: 'cache' }, 0, 0, END),
+    fires('CabloyRoleUnreachable', { ...SHOP, server: 'cache' }, 2, END),
+  ],
+};
+/** A person has asked for these. A move that cannot go on becomes DataNotMoved. */
+const WANTED = ['AllSuspended', 'MovingData'];
+
+test('the table of conditions has the warnings', () => {
+  for (const reason of [...WANTED, ...Object.keys(OWN_ALERT)]) assert.ok(warnings.includes(reason), reason);
+});
+
+for (const [reason, [parts, alert]] of Object.entries(OWN_ALERT)) {
+  story(`${reason} has one alert`, [operator(0, END), open(reason), parts], [alert], { minutes: 12 });
+}
+
+story(
+  'each other warning reaches an alert',
+  [operator(0, END), warnings.map(open)],
+  warnings
+    .filter(reason => !OWN_ALERT[reason] && !WANTED.includes(reason))
+    .map(reason => fires('CabloyWorkAtRisk', { ...SHOP, reason }, 5, END)),
+  { minutes: 12 },
+);
 
 // CabloyClusterNotReady
 

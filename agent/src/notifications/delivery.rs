@@ -31,6 +31,9 @@ const MAX_DOUBLINGS: u32 = 3;
 /// Time for which a receiver may fail before the heartbeat pauses.
 const LONG_FAILURE: SignedDuration = SignedDuration::from_mins(10);
 
+/// Maximum age of a request for a test message. It stays in the file, and must wake nobody after a loss of state.
+const MAX_TEST_AGE: SignedDuration = SignedDuration::from_mins(15);
+
 /// What all receivers share in one round.
 pub(super) struct Dispatch<'a> {
     pub cluster: &'a str,
@@ -57,6 +60,8 @@ struct State {
     tried_at: Option<Timestamp>,
     delivered_at: Option<Timestamp>,
     failure: Option<Failure>,
+    /// Last request for a test message that was handled.
+    tested: Option<Timestamp>,
 }
 
 /// Errors since the last delivery.
@@ -156,6 +161,7 @@ impl Delivery {
             name: self.receiver.name.clone(),
             kind: format!("{:?}", self.receiver.kind),
             delivered_at: self.state.delivered_at,
+            tested: self.state.tested,
             error: self.state.failure.as_ref().map(|it| it.error.clone()),
         }
     }
@@ -168,9 +174,19 @@ impl Delivery {
         is_long.then(|| self.receiver.name.clone())
     }
 
+    /// Returns whether a person waits for a test message, and records the request.
+    fn take_test(&mut self, dispatch: &Dispatch<'_>) -> bool {
+        let asked = dispatch
+            .notifications
+            .test
+            .filter(|at| dispatch.now.duration_since(*at).abs() < MAX_TEST_AGE);
+        asked.is_some_and(|at| self.state.tested.replace(at) != Some(at))
+    }
+
     /// Sends the news, if there is any and the receiver is due.
     pub(super) async fn tell(&mut self, dispatch: &Dispatch<'_>, ledger: &Ledger, term: &Term) {
         self.state.problems = Some(dispatch.problems.seen.clone());
+        let is_test = self.take_test(dispatch);
         if let Some(address) = self.address(dispatch) {
             let is_new = self.state.url != address.url_digest();
             let new = Heard::default();
@@ -184,14 +200,18 @@ impl Delivery {
             );
             let has_news = !items.is_empty();
             // Only a delivery shows that an error is over.
-            if is_new || self.state.failure.is_some() && !has_news {
+            if is_test || is_new || self.state.failure.is_some() && !has_news {
                 let name = self.receiver.name.clone();
                 items.insert(
                     0,
                     Item {
                         kind: Kind::Receiver,
                         name,
-                        state: cabloy_engine::news::State::Connected,
+                        state: if is_test {
+                            cabloy_engine::news::State::Test
+                        } else {
+                            cabloy_engine::news::State::Connected
+                        },
                         ..Item::default()
                     },
                 );
@@ -205,7 +225,7 @@ impl Delivery {
                 if heard.differs_from(&self.state.heard) {
                     self.state.heard = heard;
                 }
-            } else if self.state.is_due(dispatch.now, true)
+            } else if (is_test || self.state.is_due(dispatch.now, true))
                 && self.send(dispatch, &address, items).await
             {
                 (self.state.url, self.state.heard) = (address.url_digest(), heard);
@@ -224,13 +244,16 @@ impl Delivery {
         ledger: &Ledger,
         term: &Term,
     ) {
+        let is_test = self.take_test(dispatch);
         if let Some(silent) = silent {
             let error = format!(
                 "the heartbeat pauses, because receiver {silent} has failed for 10 minutes"
             );
             self.state.fail(error, 0, dispatch.now);
         } else if let Some(address) = self.address(dispatch).filter(|_| {
-            self.beaten_in != Some(term.token()) || self.state.is_due(dispatch.now, false)
+            is_test
+                || self.beaten_in != Some(term.token())
+                || self.state.is_due(dispatch.now, false)
         }) {
             self.beaten_in = Some(term.token());
             self.state.tried_at = Some(dispatch.now);
@@ -293,9 +316,11 @@ impl Delivery {
         sent.is_ok()
     }
 
-    fn style<'a>(&self, dispatch: &Dispatch<'a>) -> Style<'a> {
+    fn style<'a>(&'a self, dispatch: &Dispatch<'a>) -> Style<'a> {
         Style {
             cluster: dispatch.cluster,
+            environment: dispatch.notifications.environment.as_deref(),
+            mentions: &self.receiver.mentions,
             language: dispatch.notifications.language,
             has_commands: dispatch.has_commands,
             escape: formats::escape(self.receiver.kind),
@@ -383,6 +408,7 @@ mod tests {
             (ReceiverType::Heartbeat, 10, false),
         ] {
             let receiver = Receiver {
+                mentions: Vec::new(),
                 name: "ops".to_owned(),
                 kind,
                 schedules: Vec::new(),

@@ -70,7 +70,7 @@ pub(super) fn message(
     now: Timestamp,
 ) -> Result<Message, String> {
     let (text, mut message) = (style.text(items), Message::default());
-    let body = match kind {
+    let mut body = match kind {
         ReceiverType::Heartbeat => return Ok(message),
         ReceiverType::DingTalk | ReceiverType::WeCom => {
             if let Some(key) = key.filter(|_| kind == ReceiverType::DingTalk) {
@@ -102,6 +102,10 @@ pub(super) fn message(
             json!({ "type": "io.cabloy.notification", "cluster": style.cluster, "text": text, "items": items })
         }
     };
+    if let (ReceiverType::Webhook, Some(environment)) = (kind, style.environment) {
+        body["environment"] = environment.into();
+    }
+    super::mentions::add(kind, style.mentions, items, &mut body);
     let body = body.to_string();
     if let Some(key) = key.filter(|_| kind == ReceiverType::Webhook) {
         let previous = previous.unwrap_or_default().to_string();

@@ -43,6 +43,9 @@ struct Line<'a> {
 pub(super) struct Style<'a> {
     /// `<namespace>/<name>`.
     pub cluster: &'a str,
+    pub environment: Option<&'a str>,
+    /// People to mention if there is trouble.
+    pub mentions: &'a [String],
     pub language: Language,
     /// Whether `cabloy` can reach the app. It cannot outside Kubernetes.
     pub has_commands: bool,
@@ -59,6 +62,9 @@ impl Style<'_> {
     /// Returns the text of a message, and the items that do not fit into it.
     pub(super) fn fit<'a>(&self, items: &'a [Item]) -> (String, Vec<&'a Item>) {
         let (mut text, lines) = (format!("[cabloy] {}", self.cluster), self.lines(items));
+        if let Some(environment) = self.environment {
+            _ = write!(text, " ({})", (self.escape)(environment));
+        }
         for (index, line) in lines.iter().enumerate() {
             let mut line = (self.escape)(&self.written(line));
             let room = (MAX_BYTES - LAST_LINE_BYTES).saturating_sub(text.len());
@@ -145,6 +151,7 @@ impl Style<'_> {
             State::Of(health) => (texts.headline)(*health),
             State::Warning => texts.warning,
             State::Connected => texts.connected,
+            State::Test => texts.test,
         };
         let mut rows = vec![format!("{} {names}{rest}", headline.to_uppercase())];
         if commands.len() > MAX_COMMANDS {
@@ -229,7 +236,7 @@ impl Style<'_> {
         } = item;
         let texts @ Texts { colon, comma, .. } = self.texts();
         let mut line = String::from(match (state, kind) {
-            (State::Connected, _) => texts.gets_messages,
+            (State::Connected | State::Test, _) => texts.gets_messages,
             (State::Of(Health::Ok), Kind::Problem) => texts.is_over,
             (State::Of(Health::Ok), _) => texts.works_again,
             _ => "",

@@ -486,6 +486,12 @@ spec:
                 description: 'Messages about failures, to chat groups and other services. Default: none.'
                 nullable: true
                 properties:
+                  environment:
+                    description: 'Name that the first line of each message shows, such as `production`. Default: none.'
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
                   language:
                     description: |-
                       Language of the messages. `en`: English. `zh`: Simplified Chinese. Reasons and text of the app are not translated.
@@ -503,6 +509,16 @@ spec:
                           description: Set it to false to keep error messages of the app and of Redis out of the messages. Default `true`.
                           nullable: true
                           type: boolean
+                        mentions:
+                          description: |-
+                            People whom messages about trouble mention: user ids, or `all`. DingTalk and WeCom also take mobile numbers.
+                            Default: none.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 20
+                          type: array
                         name:
                           description: Name of the receiver, and start of its keys in the Secret.
                           maxLength: 63

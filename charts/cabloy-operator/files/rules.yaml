@@ -92,13 +92,24 @@ groups:
             unless on (namespace, cabloy_io_cluster) cabloy_agent_leader == 1
           )
 
+      # The agents' part works without the operator. The operator's has each warning, except those with an alert of
+      # their own, and those that a person has asked for.
       - record: cabloy:work_problems
         expr: |
           max by (namespace, cabloy_io_cluster, reason) (
             cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"JobsFailing|KeyspaceShared|NativeStartupFailed|NotGuarded|QueueStuck|RedisBusy|RedisCrowded|RedisEvicts|RedisFull|StartupSilent"}
           )
+          or max by (namespace, cabloy_io_cluster, reason) (
+            label_replace(
+              label_replace(
+                cabloy_operator_problems{job="cabloy-operator", namespace="cabloy-system", severity="Warning", reason!~"Tick.*|RunSilent|ClockAhead|NoPod|NotReported|ScheduleDisabled|SchedulePaused|NotDelivered|RoleUnreachable|AllSuspended|MovingData"},
+                "cabloy_io_cluster", "$1", "resource", ".+/(.+)"
+              ),
+              "namespace", "$1", "resource", "(.+)/.+"
+            )
+          )
           or (
-            cabloy:work_problems{namespace!=""}
+            cabloy:work_problems{namespace!="", reason!="NoAnswer"}
             and on (namespace, cabloy_io_cluster) cabloy:app_expected:timestamp_seconds
             unless on (namespace, cabloy_io_cluster) cabloy_agent_leader == 1
           )
@@ -180,7 +191,7 @@ groups:
         annotations:
           summary: '{{ $labels.namespace }}/{{ $labels.cabloy_io_cluster }} has the problem {{ $labels.reason }}'
           description: >-
-            Jobs, startups or Redis servers of the app do not work as they should. This command shows the cause:
+            Jobs, startups, agents or Redis servers of the app do not work as they should. This command shows the cause:
             cabloy status --namespace {{ $labels.namespace }} --app {{ $labels.cabloy_io_cluster }}
           runbook_url: docs/guides/troubleshooting.md#cabloyworkatrisk
 

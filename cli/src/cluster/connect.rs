@@ -22,7 +22,7 @@ pub struct ClusterArgs {
     pub namespace: Option<String>,
     /// Context of the kubeconfig. Default: the current one
     #[arg(long)]
-    context: Option<String>,
+    pub context: Option<String>,
     /// Name of the app's resource. Default: the only one in the namespace
     #[arg(long)]
     pub app: Option<String>,
@@ -161,6 +161,9 @@ impl ClusterArgs {
             return Err(NotDirect::Unsupported("these flags"));
         }
         let (mut config, context) = self.config().await?;
+        if config.cluster_url.scheme().is_none() {
+            return Err(NotDirect::Unsupported("a server without https://"));
+        }
         if config.proxy_url.is_some() {
             return Err(NotDirect::Unsupported("a proxy"));
         }
@@ -184,23 +187,24 @@ impl ClusterArgs {
 
     async fn through_kubectl(&self) -> anyhow::Result<Cluster> {
         let kubectl = self.kubectl();
-        let (client, view) = tokio::join!(
-            kubectl.proxy(),
-            kubectl.output(&["config", "view", "--minify", "--output=json"])
-        );
+        // One follows the other, because kubectl rewrites the kubeconfig when it renews a login.
+        let view = kubectl.output(&["config", "view", "--output=json"]).await?;
+        let client = kubectl.proxy().await?;
         // With --server, or in a pod, there may be no context.
-        let view: serde_json::Value =
-            serde_json::from_str(&view.unwrap_or_default()).unwrap_or_default();
-        let text = |pointer| Some(view.pointer(pointer)?.as_str()?.to_owned());
+        let view: serde_json::Value = serde_json::from_str(&view)?;
+        let name = self.context.as_deref().or(view["current-context"].as_str());
+        let mut contexts = view["contexts"].as_array().into_iter().flatten();
+        let context = contexts.find(|context| context["name"].as_str() == name);
+        let text = |pointer| Some(context?.pointer(pointer)?.as_str()?.to_owned());
         let of_pod = || {
             Config::incluster()
                 .ok()
                 .map(|config| config.default_namespace)
         };
-        let namespace = text("/contexts/0/context/namespace").or_else(of_pod);
+        let namespace = text("/context/namespace").or_else(of_pod);
         Ok(self.cluster(
-            client?,
-            text("/contexts/0/name"),
+            client,
+            text("/name"),
             namespace.unwrap_or_else(|| "default".to_owned()),
         ))
     }

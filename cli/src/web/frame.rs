@@ -120,6 +120,10 @@ impl View {
         Page {
             w,
             title: title.into(),
+            key: app
+                .map(|app| self.shared.source.key(app))
+                .unwrap_or_default(),
+            name: app.map(|app| app.name.clone()).unwrap_or_default(),
             place,
             language_link: format!("{}{}", self.path, query(&fields)),
             tabs: Vec::new(),
@@ -141,7 +145,7 @@ impl View {
         let mut tabs = vec![(self.w.schedules, "")];
         tabs.extend(app.has_queues.then_some((self.w.queues, "queues")));
         tabs.push((pods, "pods"));
-        let link = |page: &str| format!("/{}/{page}", app.name);
+        let link = |page: &str| format!("/{}/{page}", self.shared.source.key(app));
         // The page of one schedule belongs to the first tab.
         let current = tabs
             .iter()

@@ -5,7 +5,6 @@ use super::frame::{LANGUAGE, View, fields, query, redirect, render};
 use super::past::PastRuns;
 use super::queues::FailedPage;
 use super::queues::QueuesPage;
-use super::source::Source;
 use super::view::{self, AppsPage, AskPage, Filter, PodsPage, SchedulePage, SchedulesPage};
 use super::words::Words;
 use crate::app::App;
@@ -108,8 +107,10 @@ async fn check(
 /// Opens the only app, or lists all.
 async fn index(view: View) -> Response {
     match view.shared.source.apps().await {
-        Ok(apps) if apps.len() == 1 => redirect(&format!("/{}/", apps[0].name)),
-        Ok(apps) => render(&AppsPage::new(view.page(view.w.apps, None), apps)),
+        Ok(apps) if apps.len() == 1 => redirect(&format!("/{}/", view.shared.source.key(&apps[0]))),
+        Ok(apps) => render(&AppsPage::new(view.page(view.w.apps, None), apps, |app| {
+            view.shared.source.key(app)
+        })),
         Err(failure) => view.failure(&failure),
     }
 }
@@ -160,8 +161,7 @@ async fn schedule(
 
 async fn queues(view: View, Path(app): Path<String>) -> Result<Response, Response> {
     let known = view.app(&app).await?;
-    let (Source::Cluster { cluster, .. }, true) = (&view.shared.source, known.app.has_queues)
-    else {
+    let (Some(cluster), true) = (view.shared.source.cluster_of(&app), known.app.has_queues) else {
         return Err(view.message(StatusCode::NOT_FOUND, view.w.not_found, ""));
     };
     let by_tenant = view.field("tenants") == "true";
@@ -180,7 +180,7 @@ async fn queues(view: View, Path(app): Path<String>) -> Result<Response, Respons
 
 async fn failed_jobs(view: View, Path(app): Path<String>) -> Result<Response, Response> {
     let known = view.app(&app).await?;
-    let Source::Cluster { cluster, .. } = &view.shared.source else {
+    let Some(cluster) = view.shared.source.cluster_of(&app) else {
         return Err(view.message(StatusCode::NOT_FOUND, view.w.not_found, ""));
     };
     let jobs = JobSelector {
@@ -304,7 +304,11 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
         None => Ok(None),
     };
     let command = command.map_err(|failure| view.failure(&failure))?;
-    let subject = if name.is_empty() { &app } else { &name };
+    let subject = if name.is_empty() {
+        &known.app.name
+    } else {
+        &name
+    };
     Ok(render(&AskPage {
         page: view.page(format!("{verb}{}{subject}", w.colon), Some(&known.app)),
         explanation,
@@ -319,7 +323,6 @@ async fn request_page(view: View, Path(app): Path<String>) -> Result<Response, R
         ticks,
         back: place(&app, schedule.map(|found| found.name)),
         is_laptop: view.shared.source.is_laptop(),
-        name: app,
     }))
 }
 

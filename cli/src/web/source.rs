@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use cabloy_crds::history::History;
+use cabloy_crds::{request::Request, task_id::TaskId};
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
 };
@@ -13,10 +14,11 @@ use kube::api::PostParams;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::app::{self, App};
+use crate::cluster::ClusterArgs;
 use crate::cluster::{Cluster, failure};
 use crate::failure::Failure;
 use crate::text::quoted;
-use crate::user_request::{self, Edit, UserRequest};
+use crate::user_request::{self, Names, UserRequest};
 
 /// Maximum number of agents that are asked for one page.
 const MAX_AGENTS: usize = 20;
@@ -31,6 +33,8 @@ pub enum Source {
         cluster: Cluster,
         user: String,
         may_act: bool,
+        args: Box<ClusterArgs>,
+        all_namespaces: bool,
     },
     /// Agents of `cabloy dev`.
     Laptop(Laptop),
@@ -54,7 +58,8 @@ pub struct LaptopRequest {
 
 impl Source {
     /// Reads from a cluster. Queries the user's name and right once.
-    pub async fn cluster(cluster: Cluster) -> Result<Self, Failure> {
+    pub async fn cluster(args: ClusterArgs, all_namespaces: bool) -> Result<Self, Failure> {
+        let cluster = args.connect().await?;
         let review = SelfSubjectAccessReview {
             spec: SelfSubjectAccessReviewSpec {
                 resource_attributes: Some(ResourceAttributes {
@@ -72,10 +77,54 @@ impl Source {
         let review = reviews.create(&PostParams::default(), &review).await;
         let review = review.map_err(failure)?;
         Ok(Self::Cluster {
-            may_act: review.status.is_some_and(|status| status.allowed),
+            args: Box::new(args),
+            all_namespaces,
+            // Rights differ between namespaces. The API server names a missing one.
+            may_act: all_namespaces || review.status.is_some_and(|status| status.allowed),
             user: cluster.user().await,
             cluster,
         })
+    }
+
+    /// Returns the name of an app in paths. Names in Kubernetes have no underscore.
+    pub fn key(&self, app: &App) -> String {
+        match self {
+            Self::Cluster {
+                all_namespaces: true,
+                ..
+            } => format!("{}_{}", app.namespace, app.name),
+            _ => app.name.clone(),
+        }
+    }
+
+    /// Returns the place of the app with this key. A laptop has none.
+    pub fn cluster_of(&self, key: &str) -> Option<Cluster> {
+        match self {
+            Self::Cluster { cluster, .. } => Some(self.locate(cluster, key)),
+            Self::Laptop(_) => None,
+        }
+    }
+
+    fn locate(&self, cluster: &Cluster, key: &str) -> Cluster {
+        // The namespace becomes a part of a path of the API server.
+        let is_label = |text: &str| {
+            text.bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+        };
+        match (self, key.split_once('_')) {
+            (
+                Self::Cluster {
+                    all_namespaces: true,
+                    ..
+                },
+                Some((namespace, name)),
+            ) if is_label(namespace) => {
+                let mut other = cluster.named(name);
+                namespace.clone_into(&mut other.namespace);
+                other
+            }
+            _ => cluster.named(key),
+        }
     }
 
     /// Returns whether the user may run and suspend schedules.
@@ -110,8 +159,16 @@ impl Source {
     /// Returns all apps, as the operator reports them.
     pub async fn apps(&self) -> Result<Vec<App>, Failure> {
         match self {
-            Self::Cluster { cluster, .. } => {
-                let apps = cluster.resources().await?;
+            Self::Cluster {
+                cluster,
+                all_namespaces,
+                ..
+            } => {
+                let apps = if *all_namespaces {
+                    cluster.resources_everywhere().await?
+                } else {
+                    cluster.resources().await?
+                };
                 let (agents, now) = (BTreeMap::new(), jiff::Timestamp::now());
                 Ok(apps
                     .iter()
@@ -126,7 +183,8 @@ impl Source {
     pub async fn app(&self, name: &str) -> Result<App, Failure> {
         match self {
             Self::Cluster { cluster, .. } => {
-                let resource = cluster.named(name).resource().await?;
+                let cluster = self.locate(cluster, name);
+                let resource = cluster.resource().await?;
                 cluster.read(&resource, MAX_AGENTS).await
             }
             Self::Laptop(laptop) => {
@@ -143,7 +201,11 @@ impl Source {
     /// Reads the history of a schedule. If that fails, it has the last results and says why.
     pub async fn history(&self, app: &App, name: &str) -> History {
         let read = match self {
-            Self::Cluster { cluster, .. } => cluster.history(app, name).await,
+            Self::Cluster { cluster, .. } => {
+                self.locate(cluster, &self.key(app))
+                    .history(app, name)
+                    .await
+            }
             Self::Laptop(laptop) => {
                 let leader = *laptop.leader.borrow();
                 read_history(leader, name).await
@@ -158,30 +220,25 @@ impl Source {
         name: &str,
         request: &UserRequest,
     ) -> Result<Option<String>, Failure> {
-        let Self::Cluster { cluster, .. } = self else {
+        let Self::Cluster { cluster, args, .. } = self else {
             return Ok(None);
         };
-        let resource = cluster.named(name).resource().await?;
-        let Edit { annotation, value } =
-            user_request::edit(&resource, request, jiff::Timestamp::now())?;
-        let context = cluster.context.as_ref();
-        let context = context
-            .map(|it| format!(" --context {}", quoted(it)))
-            .unwrap_or_default();
-        let edit = match value {
-            Some(value) => quoted(&format!("{annotation}={value}")),
-            None => format!("{annotation}-"),
-        };
-        let (name, namespace) = (quoted(name), quoted(&cluster.namespace));
-        Ok(Some(format!(
-            "kubectl annotate cabloycluster {name} --overwrite --namespace {namespace}{context} {edit}"
-        )))
+        let cluster = self.locate(cluster, name);
+        let resource = cluster.resource().await?;
+        user_request::edit(&resource, request, jiff::Timestamp::now())?;
+        let mut place = args.clone();
+        (place.namespace, place.context, place.app) = (
+            Some(cluster.namespace),
+            cluster.context,
+            resource.metadata.name,
+        );
+        Ok(arguments(request).map(|arguments| place.command(&arguments)))
     }
 
     /// Carries out a request.
     pub async fn request(&self, name: &str, request: UserRequest) -> Result<(), Failure> {
         match self {
-            Self::Cluster { cluster, .. } => cluster.named(name).request(&request).await,
+            Self::Cluster { cluster, .. } => self.locate(cluster, name).request(&request).await,
             Self::Laptop(laptop) => {
                 let (answer, answered) = oneshot::channel();
                 let gone = || Failure::Cluster("`cabloy dev` is ending".into());
@@ -194,6 +251,40 @@ impl Source {
             }
         }
     }
+}
+
+/// Returns the arguments with which the command makes a request of a page.
+fn arguments(request: &UserRequest) -> Option<String> {
+    let list = |names: &Names| match names {
+        Names::All => "--all".to_owned(),
+        Names::These(names) => names
+            .iter()
+            .map(|name| quoted(name))
+            .collect::<Vec<_>>()
+            .join(" "),
+    };
+    Some(match request {
+        UserRequest::Suspend(names) => format!("suspend {}", list(names)),
+        UserRequest::Resume(names) => format!("resume {}", list(names)),
+        UserRequest::Add(Request::Trigger(name, _)) => format!("run {}", quoted(name)),
+        UserRequest::Add(Request::Repair(name, _)) => format!("run {} --failed", quoted(name)),
+        UserRequest::Add(Request::Rerun(task, _)) => format!("run {}", TaskId::Startup(task)),
+        UserRequest::Add(Request::Cancel(name, _)) => format!("cancel {}", quoted(name)),
+        UserRequest::Add(Request::Retry(retry)) => {
+            let job = retry.jobs.id.as_deref().map_or("--all".to_owned(), quoted);
+            let tenant = retry
+                .jobs
+                .tenant
+                .as_deref()
+                .map(|tenant| format!(" --tenant={}", quoted(tenant)));
+            format!(
+                "retry {} {job}{}",
+                quoted(&retry.jobs.queue),
+                tenant.unwrap_or_default()
+            )
+        }
+        UserRequest::Add(_) => return None,
+    })
 }
 
 /// Reads a history from the agent at `address`.

@@ -30,6 +30,10 @@ const MANY_SCHEDULES: usize = 6;
 pub struct Page {
     pub w: &'static Words,
     pub title: String,
+    /// First part of the paths of the app's pages.
+    pub key: String,
+    /// Name of the app.
+    pub name: String,
     /// Where the app runs: what each part is, and its name.
     pub place: Vec<(&'static str, String)>,
     /// This page in the other language.
@@ -65,7 +69,6 @@ pub struct Filter<'a> {
 #[template(path = "schedules.html")]
 pub struct SchedulesPage {
     page: Page,
-    name: String,
     summary: Summary,
     /// Moves of jobs, each with its text.
     moves: Vec<(MoveBar, String)>,
@@ -138,7 +141,6 @@ struct Task {
 #[template(path = "schedule.html")]
 pub struct SchedulePage {
     page: Page,
-    name: String,
     row: Row,
     shards: Vec<Row>,
     failure: Option<String>,
@@ -184,7 +186,6 @@ pub struct PodsPage {
 #[template(path = "ask.html")]
 pub struct AskPage {
     pub page: Page,
-    pub name: String,
     pub explanation: &'static str,
     /// Whether the requested run would start beside an open one.
     pub has_open_run: bool,
@@ -216,6 +217,8 @@ pub struct AppsPage {
 
 /// App in one line.
 struct AppRow {
+    key: String,
+    namespace: String,
     name: String,
     class: &'static str,
     state: &'static str,
@@ -231,19 +234,21 @@ pub struct MessagePage {
 }
 
 impl AppsPage {
-    pub fn new(page: Page, apps: Vec<App>) -> Self {
+    pub fn new(page: Page, apps: Vec<App>, key: impl Fn(&App) -> String) -> Self {
         let w = page.w;
         let row = |app: App| {
             let (class, state) = app_state(w, &app);
             AppRow {
+                key: key(&app),
                 class,
                 state,
                 message: match app.problems.first() {
-                    Some(problem) => problem.message.clone(),
+                    Some(problem) => w.advised(&problem.reason, &problem.message),
                     None if app.state == AppState::NotReady => app.message,
                     None => String::new(),
                 },
                 name: app.name,
+                namespace: app.namespace,
             }
         };
         Self {
@@ -292,7 +297,6 @@ impl SchedulesPage {
         Self {
             edit_steps: app.edit_steps(w),
             moves: app.move_bars().into_iter().map(with_text).collect(),
-            name: app.name.clone(),
             summary: summary(w, app, is_laptop),
             no_match: rows.iter().all(|row| row.is_hidden),
             rows,
@@ -326,7 +330,6 @@ impl SchedulePage {
         ]
         .map(|(name, count)| format!("{name} {count}"));
         Self {
-            name: app.name.clone(),
             row: row(w, view, app.read_at, zone),
             shards: shards
                 .map(|shard| row(w, &shard, app.read_at, zone))
@@ -424,19 +427,28 @@ fn summary(w: &'static Words, app: &App, is_laptop: bool) -> Summary {
     problems.extend(app.problems.iter().map(|it| {
         let is_progress = is_progress(&it.reason);
         let class = if is_progress { "none" } else { "failed" };
-        problem(class, w.reason(&it.reason), it.message.clone())
+        problem(
+            class,
+            w.reason(&it.reason),
+            w.advised(&it.reason, &it.message),
+        )
     }));
     if app.state == AppState::NotReady && problems.is_empty() {
         problems.push(problem("failed", w.not_ready, app.message.clone()));
     }
     let abandoned = app.requests.iter().filter_map(RequestStatus::hint);
-    let title = w.reason(ProblemKind::RequestAbandoned.as_str());
-    problems.extend(abandoned.map(|hint| problem("none", title, hint)));
-    let title = w.reason(ProblemKind::NotWatched.as_str());
+    let hint = |kind: ProblemKind, message: &str| {
+        problem(
+            "none",
+            w.reason(kind.as_str()),
+            w.advised(kind.as_str(), message),
+        )
+    };
+    problems.extend(abandoned.map(|message| hint(ProblemKind::RequestAbandoned, &message)));
     problems.extend(
         app.not_watched
             .iter()
-            .map(|hint| problem("none", title, hint.clone())),
+            .map(|message| hint(ProblemKind::NotWatched, message)),
     );
     if let Some(why) = &app.summary_only {
         problems.push(problem("none", w.details_missing, why.clone()));
@@ -470,10 +482,12 @@ fn why(w: &'static Words, schedule: &Schedule) -> String {
 fn cause(w: &Words, schedule: &Schedule) -> Option<String> {
     let judgement = &schedule.judgement;
     let is_of_run = judgement.problem.is_some_and(is_judged);
-    match schedule.results.iter().find(|it| it.has_failed()) {
-        Some(failed) if is_of_run => Some(w.explain(&failed.reason, &failed.message)),
-        _ => Some(judgement.advice(&schedule.name, "")).filter(|it| !it.is_empty()),
-    }
+    let message = match schedule.results.iter().find(|it| it.has_failed()) {
+        Some(failed) if is_of_run => w.explain(&failed.reason, &failed.message),
+        _ => judgement.advice(&schedule.name, ""),
+    };
+    Some(w.advised(judgement.problem.map_or("", ProblemKind::as_str), &message))
+        .filter(|text| !text.is_empty())
 }
 
 fn row(w: &'static Words, view: &View<'_>, now: Timestamp, zone: &TimeZone) -> Row {
@@ -649,6 +663,8 @@ pub(super) mod tests {
         Page {
             w: Words::by_key("en").unwrap(),
             title: String::new(),
+            key: String::new(),
+            name: String::new(),
             place: Vec::new(),
             language_link: String::new(),
             tabs: Vec::new(),

@@ -133,6 +133,12 @@ impl Words {
         }
     }
 
+    /// Returns the English message of a problem, after a line of advice in another language.
+    pub fn advised(&self, reason: &str, message: &str) -> String {
+        let advice = cabloy_crds::problem::ProblemKind::named(reason).map_or("", self.advice);
+        format!("{advice}\n{message}").trim().to_owned()
+    }
+
     /// Returns the name of a reason. The messages stay English.
     pub fn reason<'a>(&self, reason: &'a str) -> &'a str {
         (self.reason)(reason)
@@ -154,9 +160,11 @@ mod tests {
     }
 
     #[test]
-    fn every_problem_has_a_chinese_name() {
+    fn every_problem_has_a_chinese_name_and_chinese_advice() {
         for kind in ProblemKind::ALL {
             assert_ne!(ZH_CN.reason(kind.as_str()), kind.as_str());
+            assert!(ZH_CN.advised(kind.as_str(), "why").ends_with("。\nwhy"));
+            assert_eq!(EN.advised(kind.as_str(), "why"), "why");
         }
     }
 

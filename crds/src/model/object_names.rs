@@ -36,6 +36,12 @@ pub const REWIND: &str = "cabloy.io/rewind";
 /// Annotation that retries failed jobs of a queue.
 pub const RETRY: &str = "cabloy.io/retry";
 
+/// Annotation that sends a test message to each receiver.
+pub const TEST_NOTIFICATIONS: &str = "cabloy.io/test-notifications";
+
+/// Options of each `kubectl annotate` that we print. Flux removes what kubectl's own field manager has written.
+pub const ANNOTATE_OPTIONS: &str = "--field-manager=cabloy --overwrite";
+
 /// Annotation of the resource: abandons moves of data to other Redis servers. Comma-separated list of `<role>/<id>`.
 pub const ABANDON_MOVE: &str = "cabloy.io/abandon-move";
 

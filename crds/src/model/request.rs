@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 use super::native_requests::JobRetry;
 use super::object_names::{
     ABANDON_MOVE, BACKFILL, CANCEL, CONFIRM_MOVE, RERUN, RETRY, REWIND, SKIP_REDIS_TEST, SUSPEND,
-    TRIGGER,
+    TEST_NOTIFICATIONS, TRIGGER,
 };
 use super::task_id::{is_native, native_name};
 use crate::syntax::is_default;
 
 /// Annotations with requests.
-pub const ANNOTATIONS: [&str; 10] = [
+pub const ANNOTATIONS: [&str; 11] = [
     TRIGGER,
     BACKFILL,
     RERUN,
@@ -26,6 +26,7 @@ pub const ANNOTATIONS: [&str; 10] = [
     CONFIRM_MOVE,
     SKIP_REDIS_TEST,
     RETRY,
+    TEST_NOTIFICATIONS,
 ];
 
 /// Name by which a suspension means all schedules of the resource.
@@ -71,6 +72,8 @@ pub enum Request {
     SkipRedisTest(String),
     /// `shop.mail/<time>` retries the jobs of a queue that failed up to that time.
     Retry(JobRetry),
+    /// `<time>` sends a test message to each receiver.
+    TestNotifications(Timestamp),
 }
 
 impl Request {
@@ -127,6 +130,7 @@ impl Request {
                 "the id of the edit, as the condition Ready and cabloy plan name it"
             }
             (SUSPEND, _) => return Ok(Self::Suspend(part.into())),
+            (TEST_NOTIFICATIONS, _) => return time(part).map(Self::TestNotifications),
             (REWIND, _) => return checked_id(part).map(Self::Rewind),
             (TRIGGER, _) => "<schedule>/<id>, such as nightly-report/2026-11-23",
             (RERUN, _) => "<task>/<id>, such as migrate/2026-11-23",
@@ -181,6 +185,7 @@ impl Request {
             Self::Cancel(..) => CANCEL,
             Self::Rewind(_) => REWIND,
             Self::Retry(_) => RETRY,
+            Self::TestNotifications(_) => TEST_NOTIFICATIONS,
             Self::AbandonMove(..) => ABANDON_MOVE,
             Self::ConfirmMove(..) => CONFIRM_MOVE,
             Self::SkipRedisTest(_) => SKIP_REDIS_TEST,
@@ -201,6 +206,7 @@ impl Request {
             | Self::AbandonMove(..)
             | Self::ConfirmMove(..)
             | Self::SkipRedisTest(_)
+            | Self::TestNotifications(_)
             | Self::Retry(_) => None,
         }
     }
@@ -235,6 +241,7 @@ impl fmt::Display for Request {
                 write!(formatter, "{name}/{at}/{}", by.as_deref().unwrap_or(""))
             }
             Self::Retry(retry) => retry.fmt(formatter),
+            Self::TestNotifications(at) => at.fmt(formatter),
             Self::Suspend(text) | Self::Rewind(text) | Self::SkipRedisTest(text) => {
                 formatter.write_str(text)
             }

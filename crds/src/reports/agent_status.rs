@@ -122,11 +122,14 @@ pub const TESTS_CONNECTIONS: &str = "unproved";
 /// Feature of agents that watch native schedules and retry jobs.
 pub const WATCHES_NATIVE: &str = "native schedules and failed jobs";
 
+/// Feature of agents that mention people, name the environment and send test messages.
+pub const MENTIONS: &str = "mentions, environment and test messages";
+
 /// Feature of agents that list and repeat undone ticks.
 pub const REPAIRS: &str = "repairs";
 
 /// Fields of `agent.json` that agents of earlier releases ignore.
-pub const FEATURES: [&str; 10] = [
+pub const FEATURES: [&str; 11] = [
     "cancel",
     "headers",
     "history",
@@ -134,6 +137,7 @@ pub const FEATURES: [&str; 10] = [
     "queues",
     "runOn",
     "onInterrupt",
+    MENTIONS,
     REPAIRS,
     TESTS_CONNECTIONS,
     WATCHES_NATIVE,
@@ -151,6 +155,8 @@ pub struct ReceiverStatus {
     pub kind: String,
     /// Time of the last message that the receiver accepted.
     pub delivered_at: Option<Timestamp>,
+    /// Time in the last request for a test message that was handled.
+    pub tested: Option<Timestamp>,
     /// Reason why the last message was not delivered, or why the heartbeat pauses.
     pub error: Option<String>,
 }

@@ -17,6 +17,10 @@ pub struct Notifications {
     /// translated. Default `en`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub language: Option<Language>,
+    /// Name that the first line of each message shows, such as `production`. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 63))]
+    pub environment: Option<String>,
     /// Receivers of the messages.
     #[schemars(length(min = 1, max = 8))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
@@ -42,4 +46,9 @@ pub struct Receiver {
     /// Set it to false to keep error messages of the app and of Redis out of the messages. Default `true`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub details: Option<bool>,
+    /// People whom messages about trouble mention: user ids, or `all`. DingTalk and WeCom also take mobile numbers.
+    /// Default: none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 20), inner(length(min = 1, max = 64)))]
+    pub mentions: Vec<String>,
 }

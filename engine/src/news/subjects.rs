@@ -50,6 +50,8 @@ pub enum State {
     Warning,
     /// The receiver gets messages.
     Connected,
+    /// A person has asked for this message.
+    Test,
     /// State of a schedule or task.
     #[serde(untagged)]
     Of(Health),
@@ -143,7 +145,7 @@ impl Judged for Item {
     fn health(&self) -> Health {
         match self.state {
             State::Of(health) => health,
-            State::Warning | State::Connected => Health::Unknown,
+            State::Warning | State::Connected | State::Test => Health::Unknown,
         }
     }
 }

@@ -20,6 +20,7 @@ use kube::{
 };
 use serde_json::json;
 
+use crate::api_error::sentence;
 use crate::{
     api_error::refusal,
     signing::{self, Need, SecretOutcome},
@@ -35,7 +36,7 @@ const MAX_SYNCED_PODS: usize = 500;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// A `ConfigMap` could not be written.
-    #[error("ConfigMap {name} cannot be applied: {source}")]
+    #[error("ConfigMap {name} cannot be applied: {}", sentence(.source))]
     ApplyConfigMap {
         /// Name of the `ConfigMap`.
         name: String,
@@ -43,7 +44,7 @@ pub enum Error {
         source: Box<kube::Error>,
     },
     /// A `ConfigMap` could not be deleted.
-    #[error("ConfigMap {name} cannot be deleted: {source}")]
+    #[error("ConfigMap {name} cannot be deleted: {}", sentence(.source))]
     DeleteConfigMap {
         /// Name of the `ConfigMap`.
         name: String,
@@ -51,7 +52,7 @@ pub enum Error {
         source: Box<kube::Error>,
     },
     /// The Secret with the signing key could not be created.
-    #[error("Secret {name} cannot be created: {source}")]
+    #[error("Secret {name} cannot be created: {}", sentence(.source))]
     MakeSigningKey {
         /// Name of the Secret.
         name: String,
@@ -59,10 +60,10 @@ pub enum Error {
         source: Box<kube::Error>,
     },
     /// The revisions of the workloads could not be listed.
-    #[error("revisions cannot be listed: {0}")]
+    #[error("revisions cannot be listed: {}", sentence(.0))]
     ListRevisions(Box<kube::Error>),
     /// A workload could not be written.
-    #[error("{workload} cannot be applied: {source}")]
+    #[error("{workload} cannot be applied: {}", sentence(.source))]
     ApplyWorkload {
         /// Workload that could not be written.
         workload: WorkloadRef,
@@ -70,7 +71,7 @@ pub enum Error {
         source: Box<kube::Error>,
     },
     /// The injected fields could not be removed from a workload.
-    #[error("the agent cannot be removed from {workload}: {source}")]
+    #[error("the agent cannot be removed from {workload}: {}", sentence(.source))]
     WithdrawWorkload {
         /// Workload that still has the injected fields.
         workload: WorkloadRef,

@@ -44,6 +44,8 @@ pub(super) struct ResourceState {
     pub schema_errors: Option<(i64, Vec<ValidationError>)>,
     /// Status that was last written, and the time of the write.
     pub last_status: Option<(Deflated<CabloyClusterStatus>, Instant)>,
+    /// All open problems. A condition names only its worst one.
+    pub problems: Vec<cabloy_crds::problem::ProblemKind>,
     /// Failures that Events have reported. `None` before the first reconciliation.
     pub reported_failures: Option<ReportedFailures>,
     /// Removals of the injected fields, by UID of the workload.

@@ -21,13 +21,14 @@ use kube::{
     runtime::reflector::Store,
 };
 
+use crate::api_error::sentence;
 use crate::{agent_poller::AgentPoller, former, terminated_pods::terminated_pods, watches::Stores};
 
 /// Reason why the state could not be read. The variant's name is the reason of the Event.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// A workload could not be read.
-    #[error("{workload} cannot be read: {source}")]
+    #[error("{workload} cannot be read: {}", sentence(.source))]
     ReadWorkload {
         /// Workload that could not be read.
         workload: WorkloadRef,
@@ -35,10 +36,10 @@ pub enum Error {
         source: Box<kube::Error>,
     },
     /// The Argo Rollouts of the namespace could not be listed.
-    #[error("Argo Rollouts cannot be listed: {0}")]
+    #[error("Argo Rollouts cannot be listed: {}", sentence(.0))]
     ListRollouts(Box<kube::Error>),
     /// A `ConfigMap` could not be read.
-    #[error("ConfigMap {name} cannot be read: {source}")]
+    #[error("ConfigMap {name} cannot be read: {}", sentence(.source))]
     ReadConfigMap {
         /// Name of the `ConfigMap`.
         name: String,

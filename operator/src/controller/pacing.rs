@@ -86,11 +86,10 @@ pub(super) fn requeue_interval(status: &CabloyClusterStatus, now: Timestamp) -> 
         let stored = status.schedules.iter().filter_map(ScheduleStatus::stored);
         let overdue = stored.filter_map(|it| it.overdue_in(now));
         overdue.fold(status::TICK_STATUS_INTERVAL, Duration::min)
-    } else if status
-        .conditions
-        .iter()
-        .any(|it| it.type_ == "Stalled" && it.status == "True")
-    {
+    } else if status.conditions.iter().any(|it| {
+        it.type_ == "Stalled" && it.status == "True"
+            || it.reason == ProblemKind::RollingOut.as_str()
+    }) {
         STALLED_REQUEUE
     } else {
         RESYNC

@@ -16,6 +16,7 @@ use super::events::{self, FailureEvent, ReportedFailures, change_event};
 use super::pacing::requeue_interval;
 use super::status::{self, ConditionChange, Hold};
 use super::{Error, apply, dereference};
+use crate::api_error::sentence;
 use crate::deflated::Deflated;
 
 /// Interval between two reconciliations until the first agent has answered.
@@ -25,7 +26,7 @@ const AGENTS_REQUEUE: Duration = Duration::from_secs(1);
 #[derive(Debug, thiserror::Error)]
 pub enum WriteError {
     /// The API server does not answer, or rejects the status.
-    #[error("the status cannot be written: {0}")]
+    #[error("the status cannot be written: {}", sentence(.0))]
     WriteStatus(Box<kube::Error>),
 }
 
@@ -80,8 +81,13 @@ pub(super) async fn update_status(
     if before.is_some() && status::awaits_agents(found) {
         return Ok(Action::requeue(AGENTS_REQUEUE));
     }
-    let (status, changes) =
+    let (status, changes, problems) =
         status::compute(identity, found, result, before.as_ref(), Timestamp::now());
+    scope
+        .memory()
+        .entry(identity.uid.clone())
+        .or_default()
+        .problems = problems;
     publish_failures(identity, before.as_ref(), &status, scope).await;
     write_status(identity, status, changes, before, scope).await
 }
@@ -157,6 +163,12 @@ pub(super) async fn not_reconciled(
     scope: &Context,
 ) -> Result<Action, Error> {
     let before = last_status(scope, identity, resource.status.as_ref());
+    scope
+        .memory()
+        .entry(identity.uid.clone())
+        .or_default()
+        .problems
+        .clear();
     let now = Timestamp::now();
     let found = dereference::agents(&scope.stores, &scope.agents, identity);
     let present = before.as_ref();

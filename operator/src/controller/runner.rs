@@ -23,6 +23,9 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 
+/// Maximum number of write conflicts in a row that are not reported.
+const MAX_QUIET_CONFLICTS: u32 = 4;
+
 /// Interval between two counts of the resources for the metrics.
 const COUNT_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -149,7 +152,7 @@ async fn reconcile(resource: Arc<StoredCluster>, scope: Arc<Context>) -> Result<
     // The semaphore is never closed.
     let _permit = scope.shared.permits.acquire().await;
     let started = Instant::now();
-    let result = reconcile_steps(&resource, &identity, &scope).await;
+    let result = Box::pin(reconcile_steps(&resource, &identity, &scope)).await;
     scope
         .shared
         .metrics
@@ -170,8 +173,9 @@ async fn reconcile(resource: Arc<StoredCluster>, scope: Arc<Context>) -> Result<
         Ok(_) => tracing::debug!(duration = ?started.elapsed(), "reconciled"),
         Err(error) => {
             tracing::warn!(reason = error.reason(), %error, failures, "could not be reconciled");
-            // Does not report a single failure, such as a write conflict. The retry a second later usually succeeds.
-            if failures > 1 {
+            // A retry usually succeeds. During a rollout, other controllers often write first.
+            let is_conflict = matches!(error, Error::Apply(error) if error.is_conflict());
+            if failures > if is_conflict { MAX_QUIET_CONFLICTS } else { 1 } {
                 report::failure(&resource, &identity, error, &scope).await;
             }
         }
@@ -203,6 +207,18 @@ fn count_resources(scope: &Context, namespace: Option<&str>) {
     let resources = clusters.iter().map(|it| &**it);
     let metrics = &scope.shared.metrics;
     metrics.set_schedule_states(namespace, resources);
+    let problems = clusters.iter().flat_map(|cluster| {
+        let identity = ClusterRef::of(cluster.meta());
+        let kinds = scope
+            .memory()
+            .get(&identity.uid)
+            .map(|known| known.problems.clone());
+        kinds
+            .into_iter()
+            .flatten()
+            .map(move |kind| (format!("{}/{}", identity.namespace, identity.name), kind))
+    });
+    metrics.set_problems(namespace, problems);
     let present: HashSet<_> = clusters
         .iter()
         .filter_map(|cluster| cluster.meta().uid.as_deref())

@@ -120,7 +120,7 @@ fn draft(
     }
 }
 
-/// Computes the status of a resource, and returns the changed conditions.
+/// Computes the status of a resource, and returns the changed conditions and all open problems.
 #[must_use]
 pub fn compute(
     identity: &ClusterRef,
@@ -128,7 +128,7 @@ pub fn compute(
     result: &Result<'_>,
     before: Option<&CabloyClusterStatus>,
     now: Timestamp,
-) -> (CabloyClusterStatus, Vec<ConditionChange>) {
+) -> (CabloyClusterStatus, Vec<ConditionChange>, Vec<ProblemKind>) {
     let mut status = before.cloned().unwrap_or_default();
     let types = expected_conditions(result, &status);
     let mut findings = Vec::new();
@@ -204,7 +204,10 @@ pub fn compute(
     };
     findings.extend(schedules::update(&mut status, wanted, identity, found, now));
     let has_finding = |type_| findings.iter().any(|it| it.kind.condition() == type_);
-    let mut drafts = summarize(&findings);
+    let mut drafts = summarize(
+        &findings,
+        matches!(result, Result::Applied(_, applied) if workloads::only_grow(applied, identity, before, now)),
+    );
     drafts.extend(
         ConditionType::ALL
             .iter()
@@ -225,7 +228,8 @@ pub fn compute(
         .filter_map(|draft| change(draft, before))
         .collect();
     replace_conditions(&mut status, drafts, before, identity, now);
-    (status, changes)
+    let problems = findings.iter().map(|finding| finding.kind).collect();
+    (status, changes, problems)
 }
 
 /// Returns whether agents run, but none has answered yet, or not the one that leads according to others.
@@ -373,12 +377,20 @@ fn lack_of_evidence(
 }
 
 /// Creates the summary: `Ready`, and `Reconciling` or `Stalled` if necessary.
-fn summarize(findings: &[Finding]) -> Vec<Draft> {
+fn summarize(findings: &[Finding], only_grows: bool) -> Vec<Draft> {
+    let severity = |kind: ProblemKind| match kind {
+        ProblemKind::RollingOut | ProblemKind::StartupPending | ProblemKind::StartupRunning
+            if only_grows =>
+        {
+            Severity::Hint
+        }
+        _ => kind.severity(),
+    };
     let Some(worst) = findings
         .iter()
         // Most apps have `envFrom`, and no field ends this hint.
         .filter(|finding| finding.kind != ProblemKind::AppliedOverEnvFrom)
-        .min_by_key(|finding| Reverse(finding.kind.severity()))
+        .min_by_key(|finding| Reverse(severity(finding.kind)))
     else {
         return vec![draft(
             "Ready",
@@ -412,7 +424,7 @@ fn summarize(findings: &[Finding]) -> Vec<Draft> {
         messages.extend(causes.map(|it| it.message.as_str()));
     }
     let (reason, message) = (worst.kind.as_str(), &messages.join("; "));
-    match worst.kind.severity() {
+    match severity(worst.kind) {
         // `kubectl get` shows this message, so people see the warning.
         Severity::Hint | Severity::Warning => vec![draft("Ready", "True", "Ready", message)],
         Severity::Transient => {

@@ -65,6 +65,8 @@ pub struct CheckedRequests {
     pub native_suspensions: BTreeSet<String>,
     /// Requests to retry failed jobs.
     pub retries: Vec<JobRetry>,
+    /// Time of the last request for a test message.
+    pub notification_test: Option<Timestamp>,
 }
 
 impl Requests<'_> {
@@ -155,6 +157,9 @@ impl CheckedRequests {
             }
             Request::Retry(JobRetry { until, .. }) if is_ahead(*until, now) => {
                 return Err(format!("{until} is in the future: write the present time"));
+            }
+            Request::TestNotifications(at) => {
+                self.notification_test = self.notification_test.max(Some(*at));
             }
             Request::Retry(retry) => self.retries.push(retry.clone()),
             Request::Trigger(name, id) => {

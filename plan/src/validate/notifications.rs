@@ -17,6 +17,7 @@ pub(super) fn resolve(
     let Notifications {
         secret_ref,
         language,
+        environment,
         receivers,
     } = written;
     let names: Vec<_> = schedules.iter().map(|it| it.name.as_str()).collect();
@@ -24,6 +25,8 @@ pub(super) fn resolve(
     agent_config::Notifications {
         secret: Some(secret_ref.name.clone()),
         language: language.unwrap_or_default(),
+        environment: environment.as_deref().map(cabloy_crds::one_line::one_line),
+        test: None,
         receivers: receivers.collect(),
     }
 }
@@ -38,7 +41,17 @@ fn receiver(
         kind,
         schedules,
         details,
+        mentions,
     } = written.clone();
+    if let Some(message) = mentions
+        .iter()
+        .find_map(|person| mention_mistake(kind, person))
+    {
+        refusals.push(ValidationError::invalid(
+            format!("notifications.receivers[{name}].mentions"),
+            message,
+        ));
+    }
     let mut refuse = |message: String| {
         let field = format!("notifications.receivers[{name}].schedules");
         refusals.push(ValidationError::invalid(field, message));
@@ -60,5 +73,55 @@ fn receiver(
         kind,
         schedules,
         details,
+        mentions,
+    }
+}
+
+/// Services ignore a mention of the wrong form, and then nobody wakes up.
+fn mention_mistake(kind: ReceiverType, person: &str) -> Option<String> {
+    let is_id = !person.starts_with('@')
+        && person
+            .chars()
+            .all(|char| char.is_ascii_alphanumeric() || "-_.@+".contains(char));
+    let (fits, form) = match kind {
+        ReceiverType::Heartbeat => return Some("a heartbeat has no text: remove it".to_owned()),
+        ReceiverType::Webhook => return None,
+        ReceiverType::Slack => (
+            person.starts_with(['U', 'W', 'S']) && person == person.to_uppercase(),
+            "the id of a member or group, such as U024BE7LH",
+        ),
+        ReceiverType::Feishu => (!person.contains('@'), "an open id, such as ou_7d8a6e6d"),
+        ReceiverType::DingTalk | ReceiverType::WeCom => (true, "a user id or a mobile number"),
+    };
+    (person != "all" && !(is_id && fits)).then(|| {
+        format!(
+            "{kind:?} cannot mention {:?}: write {form}, or all",
+            shortened(person)
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mention_must_have_the_form_of_its_service() {
+        use ReceiverType::{DingTalk, Feishu, Heartbeat, Slack};
+        for (kind, person, is_valid) in [
+            (Slack, "U024BE7LH", true),
+            (Slack, "Ursula", false),
+            (Slack, "all", true),
+            (DingTalk, "@mei", false),
+            (DingTalk, "+86-13800138000", true),
+            (Feishu, "ou_1\">", false),
+            (Heartbeat, "all", false),
+        ] {
+            assert_eq!(
+                mention_mistake(kind, person).is_none(),
+                is_valid,
+                "{kind:?} {person}"
+            );
+        }
     }
 }

@@ -9,6 +9,8 @@ fn style(kind: ReceiverType, language: Language) -> Style<'static> {
         cluster: "shop-prod/shop",
         language,
         has_commands: true,
+        environment: None,
+        mentions: &[],
         escape: escape(kind),
     }
 }
@@ -277,4 +279,56 @@ fn a_retry_keeps_its_id_and_the_same_text_after_a_delivery_has_another() {
     };
     assert_eq!(id(None, 1), id(None, 61));
     assert_ne!(id(None, 1), id(Some(Timestamp::MAX), 1));
+}
+
+#[test]
+fn trouble_mentions_the_people_of_the_resource_and_names_the_environment() {
+    for (kind, people, wanted) in [
+        (
+            ReceiverType::DingTalk,
+            "13800138000 0147 all",
+            r#""atMobiles":["13800138000"],"atUserIds":["0147"],"isAtAll":true"#,
+        ),
+        (
+            ReceiverType::WeCom,
+            "13800138000 mei all",
+            r#""mentioned_list":["mei","@all"],"mentioned_mobile_list":["13800138000"]"#,
+        ),
+        (
+            ReceiverType::Feishu,
+            "ou_1",
+            r#"\n<at user_id=\"ou_1\">ou_1</at>"#,
+        ),
+        (
+            ReceiverType::Slack,
+            "U1 S2 all",
+            r"\n<@U1> <!subteam^S2> <!channel>",
+        ),
+        (ReceiverType::Webhook, "mei", r#""mentions":["mei"]"#),
+    ] {
+        let people: Vec<_> = people.split(' ').map(str::to_owned).collect();
+        let style = Style {
+            environment: Some("生产"),
+            mentions: &people,
+            ..style(kind, Language::En)
+        };
+        for (state, mentions) in [
+            (State::Of(Health::Failed), true),
+            (State::Test, true),
+            (State::Of(Health::Ok), false),
+            (State::Connected, false),
+        ] {
+            let items = [Item {
+                state,
+                ..failure("<!here>")
+            }];
+            let body = message(kind, &style, &items, None, None, Timestamp::UNIX_EPOCH)
+                .unwrap()
+                .body
+                .unwrap();
+            assert_eq!(body.contains(wanted), mentions, "{body}");
+            assert!(body.contains(r"[cabloy] shop-prod/shop (生产)\n"), "{body}");
+            assert!(kind != ReceiverType::Slack || !body.contains("<!here>"));
+        }
+    }
 }

@@ -1,5 +1,6 @@
 //! Receivers of messages.
 
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::is_default;
@@ -15,6 +16,12 @@ pub struct Notifications {
     /// Language of the messages.
     #[serde(default)]
     pub language: Language,
+    /// Name of the environment, for the first line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub environment: Option<String>,
+    /// Time at which a person has asked for a test message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub test: Option<Timestamp>,
     /// Receivers of the messages.
     pub receivers: Vec<Receiver>,
 }
@@ -34,4 +41,7 @@ pub struct Receiver {
     /// Whether messages contain text of the app. Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub details: Option<bool>,
+    /// People whom messages about trouble mention.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub mentions: Vec<String>,
 }

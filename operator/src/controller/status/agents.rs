@@ -62,6 +62,7 @@ pub(super) fn awaits_leader(found: &ObservedState) -> bool {
 
 /// Returns the problems that agents report, and those that the operator sees itself.
 pub(super) fn findings(found: &ObservedState, needs_leader: bool) -> Vec<Finding> {
+    let mut superseded = None;
     // Many pods report the same problem. The status shows it once.
     let mut problems: BTreeMap<&Problem, Vec<&str>> = BTreeMap::new();
     for (pod, status) in answers(found) {
@@ -75,7 +76,24 @@ pub(super) fn findings(found: &ObservedState, needs_leader: bool) -> Vec<Finding
             .iter()
             .filter(|problem| problem.reason != ProblemKind::RedisTestFailed);
         let own = status.problems.iter().filter(|it| !is_judged(it.reason));
+        let revision = found
+            .agent_file
+            .as_ref()
+            .and_then(|file| file.revisions.get(&status.revision.hash));
         for problem in own.chain(more).chain(next) {
+            // A task that comes with its image may reach an old pod first. That must not fail the deploy.
+            if problem.reason == ProblemKind::StartupFailed
+                && revision.is_some_and(|revision| revision.outdated)
+            {
+                superseded = Some(finding(
+                    ProblemKind::StartupPending,
+                    format!(
+                        "a task has failed in pod {}, which a newer revision replaces: {}",
+                        pod.name, problem.message
+                    ),
+                ));
+                continue;
+            }
             // Only new pods can have the Secrets that a role has needed since the last edit.
             if problem.reason != ProblemKind::MissingSecret || !is_outdated(found, pod) {
                 problems.entry(problem).or_default().push(&pod.name);
@@ -86,6 +104,7 @@ pub(super) fn findings(found: &ObservedState, needs_leader: bool) -> Vec<Finding
         .into_iter()
         .map(|(problem, pods)| from_problem(problem, &pods))
         .collect();
+    findings.extend(superseded);
     findings.extend(unreachable(found));
     if needs_leader && found.leader.is_none() && have_answered(found) {
         findings.push(no_leader(found));
@@ -127,6 +146,13 @@ pub(super) fn outdated_leader(
             .schedules
             .iter()
             .any(|schedule| schedule.on_interrupt == OnInterrupt::Retry),
+        validated.notifications.as_ref().is_some_and(|all| {
+            all.environment.is_some()
+                || all
+                    .receivers
+                    .iter()
+                    .any(|receiver| !receiver.mentions.is_empty())
+        }),
     ];
     let ignored = agent_status::FEATURES.into_iter().zip(is_used);
     let ignored = ignored.filter(|(name, is_used)| *is_used && !leader.features.contains(*name));

@@ -1,5 +1,6 @@
 //! Reports the move of the election to other masters.
 
+use cabloy_crds::object_names::ANNOTATE_OPTIONS;
 use cabloy_crds::{
     agent_config::{MasterSet, RedisClient},
     agent_status::ElectionStatus,
@@ -72,7 +73,7 @@ fn way_out(found: &ObservedState, newest: &MasterSet) -> String {
     let cluster = file.and_then(|file| file.cluster.split_once('/'));
     format!(
         "; agents do not answer the operator: if the former masters do not return, abandon them: kubectl annotate \
-         cabloycluster {} --overwrite {ABANDON_MOVE}={REDLOCK_ROLE}/{}",
+         cabloycluster {} {ANNOTATE_OPTIONS} {ABANDON_MOVE}={REDLOCK_ROLE}/{}",
         cluster.map_or("", |(_, name)| name),
         newest.epoch
     )

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::object_names::ANNOTATE_OPTIONS;
 use cabloy_crds::{
     object_names::{ABANDON_MOVE, CONFIRM_MOVE},
     problem::{ConditionType, ProblemKind},
@@ -77,7 +78,7 @@ fn report(
         (ProblemKind::DataNotMoved, message.to_owned())
     } else if let Some(error) = error {
         let annotate = format!(
-            "kubectl annotate cabloycluster {} --overwrite",
+            "kubectl annotate cabloycluster {} {ANNOTATE_OPTIONS}",
             validated.identity.name
         );
         let confirm = if details.needs_confirmation {

@@ -158,13 +158,14 @@ fn compute_from(
     before: Option<&CabloyClusterStatus>,
 ) -> (CabloyClusterStatus, Vec<ConditionChange>) {
     let validated = sound(spec);
-    compute(
+    let (status, changes, _) = compute(
         &identity(),
         found,
         &Result::Applied(&validated, applied),
         before,
         now(),
-    )
+    );
+    (status, changes)
 }
 
 fn status_of(spec: &Value, found: &ObservedState, applied: &Applied) -> CabloyClusterStatus {
@@ -584,7 +585,7 @@ fn data_that_moves_is_shown_and_leaves_the_resource_ready() {
     let stuck = status(false, Some(Some("no connection")));
     assert_eq!(condition(&stuck, "DataMoved"), "False:DataNotMoved");
     assert_eq!(condition(&stuck, "Ready"), "True:Ready");
-    let command = "kubectl annotate cabloycluster mall --overwrite cabloy.io/abandon-move=queue/7";
+    let command = "kubectl annotate cabloycluster mall --field-manager=cabloy --overwrite cabloy.io/abandon-move=queue/7";
     let message = message(&stuck, "Ready");
     assert!(
         message.contains("12 moved, 3 left") && message.ends_with(command),
@@ -663,7 +664,7 @@ fn an_invalid_resource_keeps_the_status_of_its_schedules() {
         "redis.connections.default.host",
         "must be a host name",
     )];
-    let (status, changes) = compute(
+    let (status, changes, _) = compute(
         &identity(),
         &agents,
         &Result::Refused(&errors),
@@ -920,7 +921,7 @@ fn invalid_manual_runs_appear_in_the_schedules_condition() {
     let agents = found(vec![leader("web-0")]);
     let applied = rolled_out();
     let result = Result::Applied(&validated, &applied);
-    let (status, changes) = compute(&identity(), &agents, &result, None, now());
+    let (status, changes, _) = compute(&identity(), &agents, &result, None, now());
     assert_eq!(condition(&status, "SchedulesHealthy"), "False:BadTrigger");
     assert_eq!(condition(&status, "Ready"), "True:Ready");
     assert!(
@@ -945,7 +946,7 @@ fn without_agents_the_status_has_no_schedules() {
     let applied = rolled_out();
     let result = Result::Applied(&validated, &applied);
     let none = ObservedState::default();
-    let (status, _) = compute(&identity(), &none, &result, Some(&before), now());
+    let (status, ..) = compute(&identity(), &none, &result, Some(&before), now());
     assert_eq!((status.schedules.len(), status.startups.len()), (0, 0));
     assert_eq!((status.leader, status.schedule_summary), (None, None));
     let types: Vec<_> = status.conditions.iter().map(|it| &*it.type_).collect();
@@ -1175,4 +1176,72 @@ fn advice_about_a_redis_server_is_a_warning_and_the_app_stays_ready() {
         assert_eq!(condition(&status, "RedisHealthy"), format!("False:{kind}"));
         assert!(condition(&status, "Ready").starts_with("True"));
     }
+}
+
+#[test]
+fn a_resource_stays_ready_only_while_it_merely_grows() {
+    let (validated, found) = (sound(&json!({})), found(vec![leader("a")]));
+    let next = |before: &CabloyClusterStatus, [wanted, updated, ready]: [i64; 3], minutes| {
+        let mut live = live(ready);
+        (
+            live.0["spec"]["replicas"],
+            live.0["status"]["replicas"],
+            live.0["status"]["updatedReplicas"],
+        ) = (wanted.into(), wanted.into(), updated.into());
+        let applied = applied(WorkloadOutcome::Applied {
+            live,
+            notes: Vec::new(),
+        });
+        compute(
+            &identity(),
+            &found,
+            &Result::Applied(&validated, &applied),
+            Some(before),
+            now() + Duration::from_mins(minutes),
+        )
+        .0
+    };
+    let steady = status_of(&json!({}), &found, &rolled_out());
+    let growing = next(&steady, [4, 4, 2], 0);
+    assert_eq!(condition(&growing, "RolledOut"), "False:RollingOut");
+    for (before, pods, minutes, is_ready) in [
+        (&steady, [4, 4, 2], 0, true),
+        (&growing, [4, 4, 3], 4, true),
+        (&growing, [4, 4, 3], 6, false),
+        (&growing, [4, 4, 1], 1, false),
+        (&steady, [4, 2, 2], 0, false),
+        (&steady, [2, 2, 1], 0, false),
+    ] {
+        assert_eq!(
+            condition(&next(before, pods, minutes), "Ready") == "True:Ready",
+            is_ready,
+            "{pods:?} {minutes}"
+        );
+    }
+}
+
+#[test]
+fn each_open_problem_has_a_gauge_although_a_condition_names_one() {
+    let mut leader = leader("a");
+    leader.more_problems = vec![
+        problem(ProblemKind::QueueStuck, "mail"),
+        problem(ProblemKind::JobsFailing, "bill"),
+    ];
+    let (.., kinds) = compute(
+        &identity(),
+        &found(vec![leader]),
+        &Result::Applied(&sound(&json!({})), &rolled_out()),
+        None,
+        now(),
+    );
+    let metrics = crate::metrics::Metrics::default();
+    metrics.set_problems(
+        None,
+        kinds.into_iter().map(|kind| ("prod/mall".to_owned(), kind)),
+    );
+    for reason in ["QueueStuck", "JobsFailing"] {
+        assert!(metrics.text().contains(&format!(r#"cabloy_operator_problems{{resource="prod/mall",reason="{reason}",severity="Warning"}} 1"#)));
+    }
+    metrics.set_problems(None, std::iter::empty());
+    assert!(!metrics.text().contains("QueueStuck"));
 }

@@ -1,13 +1,54 @@
 //! Reports whether workloads have their configuration, and how far their rollouts are.
 
+use cabloy_crds::CabloyClusterStatus;
 use cabloy_crds::{
     problem::ProblemKind,
     resource::{WorkloadKind, WorkloadStatus},
 };
+use cabloy_plan::ClusterRef;
 use cabloy_plan::{AgentPod, LiveWorkload, WorkloadNotice, WorkloadRef, refusal_hint};
+use jiff::{SignedDuration, Timestamp};
 
 use super::{Finding, finding};
 use crate::controller::apply::{Applied, WorkloadOutcome};
+
+/// Maximum time for which a resource stays ready while added pods start.
+const MAX_GROWTH: SignedDuration = SignedDuration::from_mins(5);
+
+/// Returns whether a ready resource has only been scaled up, and all its earlier pods still serve.
+pub(super) fn only_grow(
+    applied: &Applied,
+    identity: &ClusterRef,
+    before: Option<&CabloyClusterStatus>,
+    now: Timestamp,
+) -> bool {
+    let Some(before) =
+        before.filter(|before| before.observed_generation == Some(identity.generation))
+    else {
+        return false;
+    };
+    let condition = |type_: &str, status: &str| {
+        before
+            .conditions
+            .iter()
+            .find(|known| known.type_ == type_ && known.status == status)
+    };
+    let since = condition("RolledOut", "False").map(|known| known.last_transition_time.0);
+    let pairs = || applied.workloads.iter().zip(&before.workloads);
+    let are_intact = pairs().all(|((reference, outcome), old)| {
+let new = status(reference, outcome);
+let keeps_revision = matches!(outcome, WorkloadOutcome::Applied { live, .. } if !live.is_rolling(reference.kind));
+keeps_revision && new.boot == old.boot && new.updated >= old.updated && (new.updated > Some(0) || new.replicas == Some(0))
+});
+    let grows = pairs().any(|((reference, outcome), old)| {
+        let new = status(reference, outcome);
+        new.replicas > new.updated
+            && since.map_or(new.replicas > old.replicas, |since| {
+                now.duration_since(since) < MAX_GROWTH
+            })
+    });
+    condition("Ready", "True").is_some() && are_intact && grows
+}
 
 /// Returns the problems of all workloads.
 pub(super) fn findings(applied: &Applied, pods: &[AgentPod]) -> Vec<Finding> {

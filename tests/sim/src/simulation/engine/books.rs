@@ -244,6 +244,7 @@ impl Simulation {
             name: String::new(),
             kind: ReceiverType::Slack,
             details: None,
+            mentions: Vec::new(),
             schedules: Vec::new(),
         };
         let (lines, mut heard) = news(&receiver, &self.books.heard, &subjects, now, now);

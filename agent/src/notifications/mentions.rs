@@ -1,0 +1,55 @@
+//! Mentions people in the way of each service. This module does no I/O.
+
+use cabloy_crds::{enums::ReceiverType, judge::Health};
+use cabloy_engine::news::{Item, State};
+use serde_json::{Value, json};
+
+/// Adds `people` to the body of a message, unless all its items are good news.
+pub(super) fn add(kind: ReceiverType, people: &[String], items: &[Item], body: &mut Value) {
+    let is_good = |item: &Item| matches!(item.state, State::Connected | State::Of(Health::Ok));
+    if people.is_empty() || items.iter().all(is_good) {
+        return;
+    }
+    let is_everybody = people.iter().any(|person| person == "all");
+    let named = people
+        .iter()
+        .map(String::as_str)
+        .filter(|person| *person != "all");
+    let (mobiles, mut ids): (Vec<_>, Vec<_>) = named.partition(|person| is_mobile(person));
+    let append = |text: &mut Value, tag: fn(&str) -> String| {
+        let tags: Vec<_> = people.iter().map(|person| tag(person)).collect();
+        *text = format!("{}\n{}", text.as_str().unwrap_or_default(), tags.join(" ")).into();
+    };
+    match kind {
+        ReceiverType::DingTalk => {
+            body["at"] = json!({"atMobiles": mobiles, "atUserIds": ids, "isAtAll": is_everybody});
+        }
+        ReceiverType::WeCom => {
+            ids.extend(is_everybody.then_some("@all"));
+            body["text"]["mentioned_list"] = ids.into();
+            body["text"]["mentioned_mobile_list"] = mobiles.into();
+        }
+        ReceiverType::Feishu => append(&mut body["content"]["text"], |id| {
+            format!("<at user_id=\"{id}\">{id}</at>")
+        }),
+        ReceiverType::Slack => {
+            // Mentions are markup. That of the app is escaped.
+            body["mrkdwn"] = true.into();
+            append(&mut body["text"], |id| match id {
+                "all" => "<!channel>".to_owned(),
+                _ if id.starts_with('S') => format!("<!subteam^{id}>"),
+                _ => format!("<@{id}>"),
+            });
+        }
+        ReceiverType::Webhook => body["mentions"] = people.into(),
+        ReceiverType::Heartbeat => {}
+    }
+}
+
+/// User ids may be digits too, so only Chinese numbers need no country code.
+fn is_mobile(person: &str) -> bool {
+    person.starts_with('+')
+        || person.len() == 11
+            && person.starts_with('1')
+            && person.bytes().all(|byte| byte.is_ascii_digit())
+}

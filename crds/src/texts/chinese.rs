@@ -1,0 +1,231 @@
+//! Chinese names of problems, and advice for each. Messages of agents and operator are English.
+
+use crate::model::problem::ProblemKind;
+
+pub(super) fn reason(reason: &str) -> &str {
+    match ProblemKind::named(reason).unwrap_or(ProblemKind::Other) {
+        ProblemKind::Invalid => "资源无效",
+        ProblemKind::AcceptedWithWarnings => "资源有效，但设置特殊",
+        ProblemKind::WorkloadNotFound => "工作负载不存在",
+        ProblemKind::AlreadyClaimed => "工作负载属于其他资源",
+        ProblemKind::ContainerNotFound => "找不到应用的容器",
+        ProblemKind::NodeOptionsConflict => "NODE_OPTIONS 冲突",
+        ProblemKind::NameConflict => "名称冲突",
+        ProblemKind::ConfigMapConflict => "ConfigMap 冲突",
+        ProblemKind::RepeatedlyRemoved => "Agent 被反复移除",
+        ProblemKind::WorkloadRefused => "工作负载被集群拒绝",
+        ProblemKind::AppliedOverEnvFrom => "envFrom 可能设置 NODE_OPTIONS",
+        ProblemKind::ContainerUnclear => "无法确定应用所在的容器",
+        ProblemKind::PortUnclear => "无法确定应用的端口",
+        ProblemKind::OtherDatabase => "应用自己配置了另一个 Redis 数据库",
+        ProblemKind::RemovedByDeploy => "上次发布移除了注入的字段",
+        ProblemKind::NotGuaranteed => "Pod 不再是 Guaranteed",
+        ProblemKind::PodsNotChecked => "未能预检新 Pod",
+        ProblemKind::GracePeriodTooShort => "终止宽限期过短",
+        ProblemKind::UpdateAvailable => "有新版 Agent",
+        ProblemKind::TestingRedis => "正在测试新的 Redis 设置",
+        ProblemKind::AwaitingRedis => "等待新的 Redis 服务器",
+        ProblemKind::RedisTestFailed => "新的 Redis 设置未通过测试",
+        ProblemKind::RedisNotChecked => "新的 Redis 设置未经测试",
+        ProblemKind::KeyspaceShared => "另一套安装在使用相同的键",
+        ProblemKind::RollingOut => "正在滚动更新",
+        ProblemKind::RolloutFailed => "滚动更新失败",
+        ProblemKind::RolloutPending => "等待重启 Pod",
+        ProblemKind::MovingData => "正在迁移数据",
+        ProblemKind::DataNotMoved => "数据无法迁移",
+        ProblemKind::StartupPending => "启动任务等待中",
+        ProblemKind::StartupRunning => "启动任务进行中",
+        ProblemKind::StartupFailed => "启动任务失败",
+        ProblemKind::Unreachable => "Redis 无法连接",
+        ProblemKind::Timeout => "响应超时",
+        ProblemKind::Loading => "Redis 正在加载数据",
+        ProblemKind::TlsFailed => "Redis TLS 连接失败",
+        ProblemKind::WrongPassword => "Redis 密码错误",
+        ProblemKind::NoPermission => "Redis 用户权限不足",
+        ProblemKind::ReadOnlyMaster => "Redis 只读",
+        ProblemKind::OutOfMemory => "Redis 内存不足",
+        ProblemKind::UnexpectedAnswer => "Redis 响应异常",
+        ProblemKind::RedisConfiguration => "Redis 配置不安全",
+        ProblemKind::LostMemory => "Redis 数据待恢复",
+        ProblemKind::StateLost => "执行状态丢失",
+        ProblemKind::MastersMissing => "多数锁服务器不可用",
+        ProblemKind::NoLeader => "没有 leader",
+        ProblemKind::MissingFile => "缺少配置文件",
+        ProblemKind::UnreadableFile => "配置文件无法读取",
+        ProblemKind::InvalidFile => "配置文件无效",
+        ProblemKind::MissingSecret => "缺少 Secret",
+        ProblemKind::UnknownRevision => "Pod 版本未知",
+        ProblemKind::AppUnhealthy => "应用不健康",
+        ProblemKind::NotWarm => "应用未预热",
+        ProblemKind::NoAnswer => "Agent 无响应",
+        ProblemKind::MissingSigningKey => "缺少签名密钥",
+        ProblemKind::InvalidSigningKey => "签名密钥无效",
+        ProblemKind::SpansNotExported => "链路数据无法导出",
+        ProblemKind::NotDelivered => "通知未送达",
+        ProblemKind::HistoryNotSaved => "执行历史未保存",
+        ProblemKind::OutdatedLeader => "Leader 的 Agent 版本过旧",
+        ProblemKind::RoleUnreachable => "无法连接角色的 Redis",
+        ProblemKind::RedisEvicts => "Redis 可能淘汰数据",
+        ProblemKind::RedisFull => "Redis 内存将满",
+        ProblemKind::RedisBusy => "Redis CPU 繁忙",
+        ProblemKind::RedisCrowded => "Redis 连接数将满",
+        ProblemKind::QueueStuck => "队列停滞",
+        ProblemKind::DatabaseIgnored => "URL 中的数据库参数未生效",
+        ProblemKind::QueuesNotCounted => "未统计队列",
+        ProblemKind::QueuesUnknown => "无法统计队列",
+        ProblemKind::BadTrigger => "无效的手动请求",
+        ProblemKind::RequestAbandoned => "手动请求已放弃",
+        ProblemKind::TickFailed => "执行失败",
+        ProblemKind::TickUnknown => "执行无结果",
+        ProblemKind::RunSilent => "执行已失联",
+        ProblemKind::StartupSilent => "启动任务已失联",
+        ProblemKind::TicksMissed => "错过调度",
+        ProblemKind::TickOverdue => "逾期未执行",
+        ProblemKind::ClockAhead => "任务状态超前于时钟",
+        ProblemKind::NoPod => "没有 Pod",
+        ProblemKind::NotReported => "尚无任务状态",
+        ProblemKind::AllSuspended => "所有任务已暂停",
+        ProblemKind::Suspended => "部分任务已暂停",
+        ProblemKind::ScheduleDisabled => "任务已停用",
+        ProblemKind::SchedulePaused => "任务已暂停",
+        ProblemKind::InstanceLocked => "租户已停用或未配置",
+        ProblemKind::NativeStartupFailed => "应用自带的启动项失败",
+        ProblemKind::JobsFailing => "作业持续失败",
+        ProblemKind::NotWatched => "部分应用自带的任务未受监控",
+        ProblemKind::SchedulesRestored => "应用自带的任务已恢复",
+        ProblemKind::NotGuarded => "应用自带的任务未受守护",
+        ProblemKind::NotTakenOver => "应用自带的任务仍在执行",
+        ProblemKind::Other => result(reason),
+    }
+}
+
+/// Returns the Chinese name of the reason of a run. Apps and newer agents have further ones.
+fn result(reason: &str) -> &str {
+    match reason {
+        "ServerError" => "服务器错误",
+        "Refused" => "请求被拒绝",
+        "Forbidden" => "没有权限",
+        "BadRequest" => "请求无效",
+        "Unavailable" => "服务不可用",
+        "TooManyRequests" => "请求过多",
+        "ConnectionBroke" => "连接中断",
+        "NoConnection" => "无法连接应用",
+        "NotStarted" => "未能开始",
+        "Busy" => "并发调用过多",
+        "NobodyListens" => "没有进程监听",
+        "Cancelled" => "已取消",
+        "DeadlineExceeded" => "超过截止时间",
+        "AppFailed" => "应用返回失败",
+        "UnreadableResult" => "结果无法读取",
+        "UnreadableState" => "任务状态无法读取",
+        "UnclearAnswer" => "无法判断应用的响应",
+        "Skipped" => "被应用跳过",
+        "NoResult" => "没有结果",
+        "Gone" => "应用不再需要",
+        "NotInThisVersion" => "此版本没有该路由",
+        "Interrupted" => "执行被中断",
+        "PodEnded" => "Pod 已结束",
+        "StaleToken" => "令牌已过期",
+        other => other,
+    }
+}
+
+pub(super) fn advice(kind: ProblemKind) -> &'static str {
+    use ProblemKind as Kind;
+    match kind {
+        Kind::Invalid => "请按提示改正字段。在此之前，上一个有效的版本继续生效。",
+        Kind::AcceptedWithWarnings => "请确认这些设置是你想要的。",
+        Kind::WorkloadNotFound => "请改正 workloads[].name，或者创建该工作负载。",
+        Kind::AlreadyClaimed => "请只在一个资源中列出该工作负载。",
+        Kind::ContainerNotFound | Kind::ContainerUnclear => {
+            "请在 workloads[].container 中写明应用的容器。"
+        }
+        Kind::NodeOptionsConflict | Kind::AppliedOverEnvFrom => {
+            "请把 NODE_OPTIONS 的参数移到 workloads[].nodeOptions。"
+        }
+        Kind::NameConflict | Kind::ConfigMapConflict => {
+            "请给提示中的对象改名，agent 需要这个名称。"
+        }
+        Kind::RepeatedlyRemoved => {
+            "发布时不要使用 replace 或空的 initContainers，然后编辑一次资源。"
+        }
+        Kind::WorkloadRefused => "请在策略或配额中放行 agent 的容器，或者设置 agent.resources。",
+        Kind::PortUnclear => "请在 app.port 中写明应用的端口。",
+        Kind::OtherDatabase | Kind::DatabaseIgnored => {
+            "请在 Redis 连接的 db 中写明要使用的数据库。"
+        }
+        Kind::RemovedByDeploy => "请删掉资源清单中的空键，或者使用服务端应用。",
+        Kind::NotGuaranteed => "请在 agent.resources 中写上相同的 requests 和 limits。",
+        Kind::PodsNotChecked | Kind::RedisNotChecked => "请留意新 Pod 能否就绪。",
+        Kind::GracePeriodTooShort => {
+            "请调大 terminationGracePeriodSeconds，或者调小 app.drain.pause。"
+        }
+        Kind::UpdateAvailable | Kind::OutdatedLeader => "请用 kubectl rollout restart 更新 agent。",
+        Kind::TestingRedis | Kind::AwaitingRedis => "测试通过之前，Pod 继续使用原来的设置。",
+        Kind::RedisTestFailed => "Pod 仍在使用原来的设置。请改正或撤销这次修改。",
+        Kind::KeyspaceShared => "请让每套安装使用自己的服务器或数据库。",
+        Kind::RollingOut
+        | Kind::StartupPending
+        | Kind::StartupRunning
+        | Kind::Loading
+        | Kind::NotWarm
+        | Kind::UnknownRevision
+        | Kind::MissingFile => "通常稍后就会完成。如果一直如此，请运行 cabloy doctor。",
+        Kind::RolloutFailed => "请用 kubectl describe pod 查看原因，或者回滚发布。",
+        Kind::RolloutPending => "把 rollout.onRedisChange 设为 Restart 即可重启 Pod。",
+        Kind::MovingData => "迁移结束之前，请不要删除旧服务器。",
+        Kind::DataNotMoved => "请排除故障，或者用提示中的命令确认或放弃迁移。不要删除旧服务器。",
+        Kind::StartupFailed => "请修复应用或回滚发布，也可以重新执行该启动任务。",
+        Kind::StartupSilent => "确认任务已经停止后，请重新执行它。",
+        Kind::NativeStartupFailed => "请修复该启动项，或者回滚发布。",
+        Kind::Unreachable | Kind::RoleUnreachable | Kind::MastersMissing => {
+            "请检查服务器是否在运行，以及主机、端口和网络策略。"
+        }
+        Kind::Timeout => "请检查 Redis 的负载和域名解析。如果距离太远，请调大 agent.election.ttl。",
+        Kind::TlsFailed => "请按提示改正证书、名称或端口。",
+        Kind::WrongPassword => "请改正用户名，或者 Secret 中的密码。",
+        Kind::NoPermission
+        | Kind::QueuesUnknown
+        | Kind::QueuesNotCounted
+        | Kind::HistoryNotSaved => "请查看 Redis 的错误，并检查该用户的权限。",
+        Kind::ReadOnlyMaster => "请使用可以写入的主节点。",
+        Kind::OutOfMemory => "请释放内存，或者调大 maxmemory。",
+        Kind::UnexpectedAnswer => "请查看服务器给出的原因。",
+        Kind::RedisConfiguration => "请按提示修改 Redis 的配置。",
+        Kind::LostMemory | Kind::StateLost => {
+            "这段时间的任务可能执行了两次，请检查。开启 appendonly 可以在重启后保留数据。"
+        }
+        Kind::NoLeader | Kind::NotReported => "请检查 Redis、启动任务和应用的健康状况。",
+        Kind::UnreadableFile | Kind::InvalidFile => "请恢复或改正提示中的文件。",
+        Kind::MissingSecret | Kind::MissingSigningKey | Kind::InvalidSigningKey => {
+            "请按提示创建或改正 Secret 中的键。"
+        }
+        Kind::AppUnhealthy => "请查看应用的日志，并检查 app.port 和 app.healthPath。",
+        Kind::NoAnswer => "请在网络策略中放行 7070 端口。如果只涉及个别 Pod，请检查它所在的节点。",
+        Kind::SpansNotExported => "请检查链路收集器的地址。",
+        Kind::NotDelivered => "请检查接收方的地址、密钥和网络，然后运行 cabloy notify test。",
+        Kind::RedisEvicts => "请设置 maxmemory-policy noeviction。",
+        Kind::RedisFull | Kind::RedisBusy | Kind::RedisCrowded => {
+            "请扩容，或者把负载最高的角色迁到单独的服务器。"
+        }
+        Kind::QueueStuck => "请启动运行 worker 的工作负载，或者修复该租户的启动项。",
+        Kind::JobsFailing => "排除故障后，请在队列页面重试失败的作业。",
+        Kind::BadTrigger => "请改正或删除提示中的注解。",
+        Kind::RequestAbandoned => "请先查看执行历史。如果仍然需要，请重新发起。",
+        Kind::TickFailed => "排除故障后，请重新执行失败的部分。",
+        Kind::TickUnknown => "请查看应用的日志，确认工作是否完成。如果是超时，请调大 timeout。",
+        Kind::RunSilent => "确认工作已经停止后，请取消这次执行。",
+        Kind::TicksMissed => "请补执行错过的调度。调大 catchUp.window 可以避免这种情况。",
+        Kind::TickOverdue => "请检查是否有 leader、应用能否连接，以及是否有执行卡住。",
+        Kind::ClockAhead => "请校准 Redis 的时钟，然后运行 cabloy rewind。",
+        Kind::NoPod => "请给某个工作负载扩容。",
+        Kind::AllSuspended | Kind::Suspended => "维护结束后，请恢复任务。",
+        Kind::ScheduleDisabled => "应用返回了 410。请编辑或删除这个任务。",
+        Kind::SchedulePaused => "排除故障后，请手动执行一次，或者编辑这个任务。",
+        Kind::InstanceLocked => "请在应用中启用或配置该租户。",
+        Kind::NotGuarded | Kind::NotTakenOver => "请检查 app.name 和 Redis 用户的权限。",
+        Kind::NotWatched => "本页不显示这些任务，暂停对它们也无效。",
+        Kind::SchedulesRestored => "Redis 丢失过数据。请检查这段时间的任务是否需要补执行。",
+        Kind::Other => "",
+    }
+}
