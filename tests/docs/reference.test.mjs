@@ -10,7 +10,7 @@ for (const page of Object.keys(PAGES)) {
   });
 }
 
-// A program prints the labels of a metric only while it has a series. So that page is not generated.
+// That page comes from running programs, which print a metric only while it has a series.
 for (const [section, sources] of [
   ['Agent', 'agent/src/*/metrics.rs'],
   ['Operator', 'operator/src/metrics.rs'],

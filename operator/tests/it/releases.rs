@@ -78,6 +78,7 @@ async fn no_public_name_of_any_release_is_gone() {
     let present = names::of(cluster, &checkout(), agent.parent().unwrap())
         .await
         .unwrap();
+    assert_metrics_page(&present);
     let guide = retired_names_page();
     for version in release::all() {
         let read = |file| fs::read_to_string(Sample::of(version).path(file));
@@ -522,4 +523,17 @@ async fn the_operator_reports_files_of_a_newer_format_and_changes_nothing() {
         .await;
     assert!(message.contains("in format 3"), "{message}");
     assert_eq!(stage.config_maps().await, before);
+}
+
+fn assert_metrics_page(present: &names::Names) {
+    let file = checkout().join("docs/reference/metrics.md");
+    let written = fs::read_to_string(&file).unwrap();
+    let page = written.split_once("## Agent").unwrap().0.to_owned() + &names::metrics_page(present);
+    if std::env::var_os("UPDATE_GOLDEN").is_some() {
+        return fs::write(file, page).unwrap();
+    }
+    assert_eq!(
+        written, page,
+        "run UPDATE_GOLDEN=1 tests/run.sh no_public_name"
+    );
 }

@@ -59,7 +59,7 @@ function rows([name, schema], parent, prefix, seen) {
   const path = prefix + name;
   const required = entry(parent).required?.includes(name) ? ', required' : '';
   /** @param {string} type */
-  const row = type => [code(path), type + required, schema.description ?? ''];
+  const row = type => [code(path), type + required, schema.description?.replace(/\sDefault:\snone\./, '') ?? ''];
   const inner = children(schema);
   const isFlat = inner.every(([, it]) => !it.properties);
   if (inner.length === 0 || (WELL_KNOWN.test(name) && isFlat)) return [row(outline(schema))];

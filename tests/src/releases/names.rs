@@ -4,6 +4,7 @@ mod command;
 mod compiled;
 mod declared;
 mod json;
+mod metrics_page;
 mod routes;
 mod running;
 
@@ -14,6 +15,8 @@ use anyhow::Result;
 use cabloy_testkit::cache::checkout;
 
 use crate::cluster::Cluster;
+
+pub use self::metrics_page::metrics_page;
 
 /// Names, such as `flag cabloy-agent run --listen`.
 pub type Names = BTreeSet<String>;
@@ -59,5 +62,8 @@ pub fn missing<'a>(release: &'a str, present: &Names) -> BTreeSet<&'a str> {
         present.contains(moved.as_deref().unwrap_or(name))
             || present.contains(name.trim_end_matches(" (required)"))
     };
-    release.lines().filter(|name| !is_present(name)).collect()
+    release
+        .lines()
+        .filter(|name| !name.starts_with(metrics_page::HELP) && !is_present(name))
+        .collect()
 }

@@ -33,6 +33,7 @@ const RESULTS: &[&str] = &[
     "answer /history .rows.trigger",
     "answer /status .schedules.runs",
     "answer /status .startups.state = Failed",
+    "metric cabloy_agent_problems",
 ];
 
 /// Names that show that each periodic duty of the leader has reported. A metric without a sample is invisible.
@@ -58,11 +59,11 @@ pub(super) async fn names(cluster: &Cluster, programs: &Path) -> Result<Names> {
     let start = || pod.start(&programs.join("cabloy-agent"), &name, &hash);
     let mut agent = start()?;
 
-    await_names(RESULTS, async || of_agent(&pod).await).await?;
+    let mut names = await_names(RESULTS, async || of_agent(&pod).await).await?;
     // A receiver gets one message a minute. So it gets its address when there are failures to report.
     pod.write_secret("hook.secret", SIGNING_KEY)?;
     pod.write_secret("hook.url", &format!("{app}/hook"))?;
-    let mut names = await_names(DUTIES, async || of_agent(&pod).await).await?;
+    names.extend(await_names(DUTIES, async || of_agent(&pod).await).await?);
     for (program, address) in [
         ("cabloy-agent", pod.address),
         ("cabloy-agent", (pod.address.ip(), pod.control_port).into()),
@@ -97,7 +98,11 @@ pub(super) async fn names(cluster: &Cluster, programs: &Path) -> Result<Names> {
         unreadable,
     ];
     let _ = cluster.kubectl(&patch).await.success();
-    let failure = ["metric cabloy_operator_failures"];
+    let failure = [
+        "metric cabloy_operator_failures",
+        "metric cabloy_operator_problems",
+        "metric cabloy_operator_schedule_state",
+    ];
     names.extend(await_names(&failure, async || metrics(operator.address).await).await?);
     Ok(names)
 }
@@ -170,6 +175,10 @@ async fn metrics(address: SocketAddr) -> Result<Names> {
     let label = Regex::new(r#"[{,]([a-zA-Z_]+)=""#)?;
     let (mut names, mut metric) = (Names::new(), String::new());
     for line in get(address, "/metrics").await?.lines() {
+        names.extend(
+            line.strip_prefix("# HELP ")
+                .map(|help| format!("{}{help}", super::metrics_page::HELP)),
+        );
         if let Some((name, kind)) = line
             .strip_prefix("# TYPE ")
             .and_then(|rest| rest.split_once(' '))
