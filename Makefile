@@ -6,8 +6,11 @@ each-of = env MAKE='$(MAKE)' tests/parts.sh
 ignored = tests/run.sh --run-ignored only
 
 # A sample app with schedules on this computer. Needs Rust and Node.js. Ctrl-C ends it.
+# It builds without what only tests need: optimized crates, debug info, and state for later builds.
+OPTIMIZED = $(shell sed -n 's/^.profile\.dev\.package\.\([a-z0-9_-]*\)].*/\1/p' Cargo.toml)
 try:
-	@cargo build --locked -p cabloy-cli
+	@CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false cargo build --locked -p cabloy-cli \
+		$(OPTIMIZED:%=--config profile.dev.package.%.opt-level=0)
 	@node examples/try/app.js & app=$$!; trap 'kill $$app 2> /dev/null' EXIT; trap : INT; \
 		target/debug/cabloy dev examples/try/shop.yaml --agents 3
 
@@ -41,7 +44,7 @@ e2e-operations: build
 	target/debug/cabloy-operations --each --lanes $(LANES)
 
 # All parts below. `make nightly-helm` runs one. They draw new seeds, and SEED=… repeats a night.
-NIGHTLY = dist helm argo-rollouts vona scale-out files upgrades alpha-2 oldest-kubernetes ipv6 \
+NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 oldest-kubernetes ipv6 \
 	election engine any-pod nights chaos moves operations operations-cabloy4 operations-vona
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-rust test-node e2e-simulator e2e-tests e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
@@ -51,12 +54,12 @@ nightly:
 nightly-parts:
 	@echo $(NIGHTLY)
 nightly-dist: dist
-nightly-dist nightly-helm nightly-argo-rollouts nightly-vona nightly-scale-out nightly-files: nightly-%: build
+nightly-dist nightly-helm nightly-argo-cd nightly-argo-rollouts nightly-vona nightly-scale-out nightly-files: nightly-%: build
 	$(ignored) --profile nightly $(subst -,_,$*)::nightly_
 # It takes each nightly test that has no part of its own, so that none is forgotten.
 nightly-upgrades: build
 	$(ignored) --profile nightly \
-		-E 'test(nightly_) - test(alpha_2) - test(/^(dist|helm|argo_rollouts|vona|scale_out|files|platforms)::/)'
+		-E 'test(nightly_) - test(alpha_2) - test(/^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms)::/)'
 nightly-alpha-2: export CABLOY_LAST_RELEASE = 0.1.0-alpha.2
 nightly-alpha-2: build
 	target/debug/cabloy-test-cluster prepare-release

@@ -13,7 +13,7 @@ redis-server faketime
 mariadb-server-core mariadb-client-core
 containerd runc containernetworking-plugins iptables iproute2 util-linux
 buildah debootstrap
-gcc git make
+gcc git make curl openssl
 chromium fonts-noto-cjk
 prometheus
 shellcheck lua-check

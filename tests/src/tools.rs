@@ -123,20 +123,34 @@ pub fn helm_4() -> Result<PathBuf> {
     Ok(downloaded("kubernetes-helm==4.2.0")?.join("helm"))
 }
 
+fn go_sources(module: &str) -> Result<PathBuf> {
+    let output = child_command("go")
+        .args(["mod", "download", "-json", module])
+        .output()?;
+    let module: serde_json::Value = serde_json::from_slice(&output.stdout)?;
+    Ok(module["Dir"]
+        .as_str()
+        .with_context(|| module.to_string())?
+        .into())
+}
+
+/// Returns the sources of Argo CD, with its manifests, and the program that contains all its parts.
+///
+/// # Errors
+/// Fails without micromamba, or if a download fails.
+pub fn argo_cd() -> Result<(PathBuf, PathBuf)> {
+    Ok((
+        go_sources("github.com/argoproj/argo-cd/v3@v3.4.3")?,
+        downloaded("argocd-cli==3.4.3")?.join("argocd"),
+    ))
+}
+
 /// Returns the sources of Argo Rollouts, with its manifests, and its controller. The first call compiles that.
 ///
 /// # Errors
 /// Fails if the download or the build fails.
 pub fn argo_rollouts() -> Result<(PathBuf, PathBuf)> {
-    let mut download = child_command("go");
-    download.args([
-        "mod",
-        "download",
-        "-json",
-        "github.com/argoproj/argo-rollouts@v1.9.0",
-    ]);
-    let module: serde_json::Value = serde_json::from_slice(&download.output()?.stdout)?;
-    let sources = PathBuf::from(module["Dir"].as_str().with_context(|| module.to_string())?);
+    let sources = go_sources("github.com/argoproj/argo-rollouts@v1.9.0")?;
     let folder = cache::made_once("argo-rollouts-1.9.0", |folder| {
         cache::progress("building Argo Rollouts (minutes, once) …");
         let mut build = child_command("go");

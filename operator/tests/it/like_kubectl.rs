@@ -1,52 +1,18 @@
-//! Compares `cabloy` with kubectl, which users already have.
+//! Compares our programs with the tools that users already have.
 
-use cabloy_testkit::process::program;
+use cabloy_testkit::{network::Network, npm, process::program, require};
 use serde_json::{Value, json};
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy_bidirectional};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpStream, UnixListener};
 
 use crate::harness::{Stage, deployment, shop};
 
-/// Commands that change a copy of the kubeconfig or the environment, and flags.
-const SETTINGS: &[(&str, &str)] = &[
-    ("export https_proxy=http://me:sesame@127.0.0.1:1", ""),
-    (
-        "kubectl config set-cluster $cluster --proxy-url=$proxy --server=https://127.0.0.1:1",
-        "",
-    ),
-    ("KUBECONFIG=deleted:config", ""),
-    (
-        r#"echo 'current-context: ""' >first; KUBECONFIG=first:config"#,
-        "",
-    ),
-    ("KUBECONFIG=deleted", "--kubeconfig config"),
-    (
-        "kubectl config set-cluster $cluster --server=https://127.0.0.1:1",
-        "-s $server",
-    ),
-    (
-        "true",
-        "--as mei --as-group staff --as-group system:masters --request-timeout=20s",
-    ),
-    (
-        "kubectl config set-cluster $cluster --tls-server-name=other",
-        "--insecure-skip-tls-verify",
-    ),
-];
-
-/// Connects each tunnel to `server`.
-async fn proxy(listener: TcpListener, server: String) {
+/// Leads from the namespace of the office to the API server.
+async fn forward(listener: UnixListener, server: String) {
     let mut tunnels = tokio::task::JoinSet::new();
-    while let Ok((client, _)) = listener.accept().await {
-        let (mut client, mut server) = (
-            BufReader::new(client),
-            TcpStream::connect(&server).await.unwrap(),
-        );
-        tunnels.spawn(async move {
-            while client.read_line(&mut String::new()).await? > 2 {}
-            client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await?;
-            copy_bidirectional(&mut client, &mut server).await
-        });
+    while let Ok((mut client, _)) = listener.accept().await {
+        let mut server = TcpStream::connect(&server).await.unwrap();
+        tunnels.spawn(async move { copy_bidirectional(&mut client, &mut server).await });
     }
 }
 
@@ -59,41 +25,32 @@ async fn with_app(name: &'static str) -> Stage {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_command_connects_wherever_kubectl_does() {
-    let (stage, dir) = (with_app("like-kubectl").await, tempfile::tempdir().unwrap());
+async fn in_an_office_our_programs_connect_wherever_kubectl_ioredis_and_curl_do() {
+    require!(Network::check());
+    let (stage, dir) = (with_app("office").await, tempfile::tempdir().unwrap());
     let server = stage
         .cluster
         .shell("kubectl config view --minify -o jsonpath={..server}")
         .await
         .success();
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let start = format!(
-        "cd {}; kubectl config view --flatten >config; export KUBECONFIG=config
-        kubectl config set-context --current --namespace={}
-        cabloy={} server={} proxy=http://me:sesame@{} cluster=$(kubectl config view --minify -o jsonpath={{.clusters..name}})",
-        dir.path().display(), &*stage.namespace, program("cabloy").unwrap().display(), server.trim(), listener.local_addr().unwrap()
+    let listener = UnixListener::bind(dir.path().join("api.sock")).unwrap();
+    let forward = tokio::spawn(forward(listener, server.trim().replace("https://", "")));
+    let script = format!(
+        "cd {}; ns={}; printf $ns >namespace
+        kubectl config view --flatten --minify --output=json >admin
+        kubectl -n $ns create serviceaccount ci
+        kubectl -n $ns create rolebinding ci --clusterrole=cluster-admin --serviceaccount=$ns:ci
+        kubectl -n $ns create token ci >token
+        unshare --net --mount-proc --pid --kill-child node {}/../tests/office/compare.mjs {} {} {}",
+        dir.path().display(),
+        &*stage.namespace,
+        env!("CARGO_MANIFEST_DIR"),
+        program("cabloy").unwrap().display(),
+        program("cabloy-agent").unwrap().display(),
+        npm::modules("redlock").display()
     );
-    let proxy = tokio::spawn(proxy(listener, server.trim().replace("https://", "")));
-    let run = async |script: &str| {
-        stage
-            .cluster
-            .shell(&format!("{start}\n{script}"))
-            .await
-            .success()
-    };
-    for (setting, flags) in SETTINGS {
-        let said = run(&format!(
-            "{setting}; kubectl get cabloycluster shop {flags}; $cabloy status {flags} 2>&1 || true"
-        ))
-        .await;
-        assert!(said.contains("every 30s"), "{setting}; {flags}: {said}");
-    }
-    let closed = "kubectl config set-cluster $cluster --proxy-url=http://me:sesame@127.0.0.1:1";
-    for (path, cause) in [("$PATH", "refused"), ("none", "install kubectl")] {
-        let said = run(&format!("{closed}; ! PATH={path} $cabloy status 2>&1")).await;
-        assert!(said.contains(cause) && !said.contains("sesame"), "{said}");
-    }
-    proxy.abort();
+    let _ = stage.cluster.shell(&script).await.success();
+    forward.abort();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,6 +5,7 @@
     reason = "tests and their helpers fail by panicking"
 )]
 
+mod argo_cd;
 mod argo_rollouts;
 mod cabloy_v4;
 mod cli;

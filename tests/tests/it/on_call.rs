@@ -61,7 +61,7 @@ async fn start(stage: &Testbed) {
     let spec = json!({
         "app": {"framework": "generic", "headers": [{"name": "Authorization", "valueFrom": token}]},
         "schedules": schedules("0 3 1 1 *"),
-        "notifications": {"secretRef": {"name": "shop-notify"}, "receivers": [{"name": "ops", "type": "Webhook"}]},
+        "notifications": {"secretRef": {"name": "shop-notify"}, "receivers": [{"name": "ops", "type": "Webhook", "mentions": ["mei"]}]},
     });
     stage.apply(&shop_manifest(&spec)).await;
     stage.condition("Ready", "True", "", POD).await;
@@ -246,5 +246,23 @@ async fn a_run_that_fails_at_night_is_reported_found_and_repeated() {
         )
         .await;
     assert!(objects.contains("header-secrets/shop-jobs/authorization") && !objects.contains(TOKEN));
+    test_message(&stage).await;
     change_token(&stage, &mei).await;
+}
+
+/// Sends a test message, and reads its result by port forwarding.
+async fn test_message(stage: &Testbed) {
+    let script = format!(
+        "node {}/office/without-pod-proxy.mjs {} notify test --namespace {}",
+        env!("CARGO_MANIFEST_DIR"),
+        cabloy_testkit::process::program("cabloy")
+            .unwrap()
+            .display(),
+        stage.namespace()
+    );
+    assert_eq!(
+        stage.cluster.shell(&script).await.success().trim(),
+        "ops (Webhook): delivered"
+    );
+    assert_eq!(message(stage, "TEST ops").await["mentions"], json!(["mei"]));
 }
