@@ -215,7 +215,10 @@ impl HistoryLog {
             if self.state.lock().is_silent(master) {
                 return Err(classify_io(&std::io::ErrorKind::TimedOut.into()));
             }
-            self.lists(loaded, master).await?.read(&name).await
+            self.lists(loaded, master)
+                .await?
+                .read(std::slice::from_ref(&name))
+                .await
         });
         let (mut texts, mut errors) = (
             of(&self.state.lock().pending).collect::<BTreeSet<_>>(),

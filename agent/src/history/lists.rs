@@ -10,6 +10,7 @@ use cabloy_crds::task_id::TaskId;
 use cabloy_redlock::ErrorKind;
 use cabloy_redlock::node_sets::Epoch;
 use jiff::Timestamp;
+use redis::aio::ConnectionLike as _;
 use redis::{AsyncCommands as _, InfoDict, Script};
 
 use super::retention::{ABANDONED_MS, Memory, Retention};
@@ -142,17 +143,26 @@ impl Lists {
         Ok(set.query_async(&mut self.connection).await?)
     }
 
-    /// Returns both lists of a history.
-    pub(super) async fn read(&mut self, name: &Arc<str>) -> Result<Batch, NodeError> {
+    /// Returns both lists of each history.
+    pub(super) async fn read(&mut self, names: &[Arc<str>]) -> Result<Batch, NodeError> {
+        let ids = names
+            .iter()
+            .flat_map(|name| [false, true].map(|of_failures| (Arc::clone(name), of_failures)));
+        let (ids, mut reads): (Vec<_>, _) = (ids.collect(), redis::pipe());
+        let last = isize::try_from(self.limits.runs).unwrap_or_default() - 1;
+        for (name, of_failures) in &ids {
+            reads.lrange(self.key(name, *of_failures), 0, last);
+        }
+        // The error of a whole pipeline would hide the code of the server.
+        let answers = self
+            .connection
+            .req_packed_commands(&reads, 0, ids.len())
+            .await?;
         let mut batch = Batch::new();
-        for of_failures in [false, true] {
-            let key = self.key(name, of_failures);
-            let last = isize::try_from(self.limits.runs).unwrap_or_default() - 1;
-            let rows: Vec<String> = self.connection.lrange(key, 0, last).await?;
-            batch.insert(
-                (Arc::clone(name), of_failures),
-                rows.into_iter().rev().collect(),
-            );
+        for (id, answer) in ids.into_iter().zip(answers) {
+            let rows: Vec<String> = redis::from_redis_value(answer.extract_error()?)
+                .map_err(redis::RedisError::from)?;
+            batch.insert(id, rows.into_iter().rev().collect());
         }
         Ok(batch)
     }

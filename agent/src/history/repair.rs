@@ -16,6 +16,8 @@ use crate::duty::Leadership;
 use crate::redis::Server;
 use crate::redis::error::NodeError;
 
+/// Maximum number of runs in one read of a copy. It limits the memory of the agent.
+const MAX_ROWS_PER_READ: u32 = 1_000;
 /// Interval between two checks of the masters.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -124,7 +126,7 @@ async fn repair(
     }
 }
 
-/// Merges the rows of `copies` into `lists`, and returns whether there were any. Drops copies that cannot be read.
+/// Adds the rows of `copies` that `lists` lacks, and returns whether there were any. Drops copies that cannot be read.
 async fn copy(
     leadership: &Leadership,
     names: &[Arc<str>],
@@ -132,13 +134,16 @@ async fn copy(
     lists: &mut Lists,
 ) -> Result<bool, NodeError> {
     let mut has_written = false;
-    for name in names {
-        let reads = join_all(copies.iter_mut().map(|it| it.read(name))).await;
+    for names in names.chunks((MAX_ROWS_PER_READ / lists.limits.runs.max(1)).max(1) as usize) {
+        let reads = join_all(copies.iter_mut().map(|it| it.read(names))).await;
         let mut answers = reads.iter();
         copies.retain(|_| answers.next().is_some_and(Result::is_ok));
         let mut batches: Vec<Batch> = reads.into_iter().flatten().collect();
         batches.dedup();
-        for batch in batches {
+        for mut batch in batches {
+            // Masters that are all new have got the same rows, and a merge costs them much more than a read.
+            let own = lists.read(names).await?;
+            batch.retain(|id, rows| own.get(id) != Some(rows));
             lists.write(&batch, true, leadership.time()).await?;
             has_written |= batch.values().any(|rows| !rows.is_empty());
         }

@@ -24,10 +24,16 @@ local function merged(key, rows)
     return all
 end
 
--- Keeps at most `kept` rows, and drops old ones. Returns whether any are left.
-local function trim(key, kept)
-    redis.call('LTRIM', key, 0, kept - 1)
-    local last = redis.call('LRANGE', key, -1, -1)[1]
+-- Keeps at most `kept` rows, and drops old ones. Returns whether any are left. A known `length` saves commands.
+local function trim(key, kept, length)
+    if length > kept then
+        redis.call('LTRIM', key, '0', string.format('%d', kept - 1))
+    elseif length <= spared then
+        redis.call('PEXPIRE', key, lifetime)
+        return true
+    end
+    -- Redis formats numbers slowly, as floating point.
+    local last = redis.call('LRANGE', key, '-1', '-1')[1]
     if last and kept > spared and time_of(last) < oldest then
         local rows = redis.call('LRANGE', key, 0, kept - 1)
         kept = #rows
@@ -54,16 +60,16 @@ for _, key in ipairs(KEYS) do
     local count = tonumber(ARGV[at])
     local rows = {unpack(ARGV, at + 1, at + count)}
     at = at + count + 1
-    local kept = limit
+    local kept, length = limit, math.huge
     if merges then
         -- The whole list is pushed before its former rows are cut off. So an error loses nothing.
         rows = merged(key, rows)
         kept = math.min(limit, #rows)
     end
     if count > 0 then
-        redis.call('LPUSH', key, unpack(rows, math.max(1, #rows - limit + 1)))
+        length = redis.call('LPUSH', key, unpack(rows, math.max(1, #rows - limit + 1)))
     end
-    if trim(key, kept) then
+    if trim(key, kept, length) then
         existing = existing + 1
     end
 end
