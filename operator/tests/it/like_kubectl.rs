@@ -2,7 +2,7 @@
 
 use cabloy_testkit::{network::Network, npm, process::program, require};
 use serde_json::{Value, json};
-use tokio::io::copy_bidirectional;
+use tokio::io::{AsyncBufReadExt as _, BufReader, copy_bidirectional};
 use tokio::net::{TcpStream, UnixListener};
 
 use crate::harness::{Stage, deployment, shop};
@@ -65,7 +65,7 @@ async fn a_cancel_needs_no_agent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn status_and_doctor_find_an_app_in_another_namespace() {
+async fn status_doctor_and_dashboard_find_an_app_in_another_namespace() {
     let stage = Stage::set("everywhere").await;
     let mut resource = shop(&json!({}));
     resource["metadata"]["name"] = json!("faraway");
@@ -81,6 +81,26 @@ async fn status_and_doctor_find_an_app_in_another_namespace() {
             .await
             .success()
     };
+    let mut dashboard = tokio::process::Command::new(&cabloy)
+        .args(["dashboard", "-A", "--app=faraway", "--port=0"])
+        .env("KUBECONFIG", stage.cluster.kubeconfig())
+        .stdout(std::process::Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(dashboard.stdout.take().unwrap()).lines();
+    let address = lines.next_line().await.unwrap().unwrap();
+    let page = stage
+        .cluster
+        .shell(&format!(
+            "curl --noproxy '*' --location --cookie '' '{address}'"
+        ))
+        .await
+        .success();
+    assert!(
+        page.contains(&format!("/{}_faraway/pods", &*stage.namespace)),
+        "{page}"
+    );
     let status: Value = serde_json::from_str(&run("status -o json").await).unwrap();
     assert_eq!(status["apps"][0]["namespace"], &*stage.namespace);
     assert!(
