@@ -148,6 +148,7 @@ measured-native = cabloy-agent
 MEASURED = $(if $(WHAT),$(measured-$(WHAT)),cabloy-agent cabloy-bench-elector cabloy-operator)
 measured-node = cabloy-agent cabloy-bench-elector
 measured-ticks = cabloy-agent cabloy-bench-elector
+measured-everyday = cabloy-agent
 measured-move = cabloy-agent
 measured-spread = cabloy-agent
 measured-election = cabloy-bench-elector

@@ -5,7 +5,6 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use cabloy_crds::agent_config::RunHistory;
 use cabloy_crds::names::{AGENT_FILE, role_file};
 use cabloy_testkit::http::get;
 use cabloy_testkit::port::free_port;
@@ -33,7 +32,7 @@ const START: Duration = Duration::from_mins(2);
 #[derive(Clone, Copy, Debug)]
 pub enum Caller {
     /// The agent with an app in Node.js.
-    Agent { masters: usize, has_history: bool },
+    Agent { masters: usize },
     /// Job schedulers with their worker and one Redis server.
     BullMq,
     /// A client that only calls the agent's app.
@@ -106,14 +105,14 @@ impl Caller {
             Self::BullMq => node("bullmq.js")?,
             Self::Bare => child_command(settings.programs.join("cabloy-bench-client")),
         };
-        if let Self::Agent { has_history, .. } = self {
+        if let Self::Agent { .. } = self {
             let masters = ports.map(|port| json!({"host": "127.0.0.1", "port": port, "db": 0}));
             fs::create_dir_all(dir.path().join("config/redis/redlock"))?;
             let write = |file: &str, json: Value| {
                 fs::write(dir.path().join("config").join(file), json.to_string())
             };
             write(&role_file("redlock"), masters.collect())?;
-            write(AGENT_FILE, agent_file(port, interval, has_history))?;
+            write(AGENT_FILE, agent_file(port, interval))?;
             command.args([
                 "run",
                 "--name=bench",
@@ -158,15 +157,12 @@ impl Caller {
     }
 }
 
-fn agent_file(port: u16, interval: u32, has_history: bool) -> Value {
-    let mut history = RunHistory::default();
-    history.runs *= u32::from(has_history);
+fn agent_file(port: u16, interval: u32) -> Value {
     let target = json!({"http": {"path": "/run", "method": "POST"}});
     json!({
         "cluster": "bench/agent",
         "app": {"name": "bench", "framework": "vona", "port": port, "health": {"tcp": {}}},
         "election": {"ttlMs": 10_000},
-        "history": history,
         "schedules": schedules(SCHEDULES, "everyMs", &json!(interval), &target),
     })
 }

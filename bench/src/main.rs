@@ -4,6 +4,7 @@
 
 mod chart;
 mod election;
+mod everyday;
 mod fleet;
 mod load;
 mod machine;
@@ -67,6 +68,8 @@ enum Part {
     Spread,
     /// The cost of the native schedules of 200 tenants
     Native,
+    /// Delay and cost of runs beside `CronJobs`, and the cost of an ordinary app
+    Everyday,
 }
 
 /// Settings that all parts share.
@@ -108,6 +111,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Election => vec![election::run(&settings)?],
             Part::Operator => vec![operator::run(&settings).await?],
             Part::Fleet => vec![fleet::run(&settings).await?],
+            Part::Everyday => vec![everyday::run(&settings).await?],
             Part::Native => vec![native::run(&settings).await?],
             Part::Move => vec![moves::run(&settings).await?],
             Part::Spread => vec![

@@ -29,7 +29,7 @@ use crate::program::memory;
 use crate::report::{OURS, PROFILE, Section};
 
 /// Port of the apps.
-const PORT: u16 = 7002;
+pub const PORT: u16 = 7002;
 
 /// Number of new pods of each kind in a round. Kubelet works in steps of a second, so one pod says little.
 const NEW_PODS: u32 = 4;
@@ -57,8 +57,8 @@ const METHOD: &str = "The app runs on a real node, with the operator, three mast
     each second. The bare client sends prepared requests to the same app, 50 at a time. A hand-over among three \
     candidates in one pod lasts from the resignation until the next leader has read all records and written them back.";
 
-/// Runs all rounds.
-pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
+/// Returns a namespace whose pods get the optimised agent.
+pub async fn optimised_stage(settings: &Settings) -> anyhow::Result<Testbed> {
     let cluster = Cluster::node().map_err(|why| anyhow::anyhow!("{why}"))?;
     let stage = Testbed::new(cluster, "bench", &SERVERS).await;
     let (dir, name) = (
@@ -68,6 +68,13 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let optimised = images::of_program(&settings.programs.join("cabloy-agent"), &name, dir.path())?;
     cluster.import_image(&optimised).await;
 
+    Ok(stage)
+}
+
+/// Runs all rounds.
+pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
+    let stage = optimised_stage(settings).await?;
+    let cluster = stage.cluster;
     let mut section = Section::new("What users feel").with_method(METHOD);
     stage.app(1, "1").await;
     stage.apply(&app_manifest("plain", 1, "1")).await;
@@ -137,7 +144,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
 }
 
 /// Returns the resource with `count` schedules that run each second.
-fn shop(count: u32) -> serde_json::Result<Value> {
+pub fn shop(count: u32) -> serde_json::Result<Value> {
     let target = json!({"http": {"path": "/run"}});
     let schedule = |index| json!({"name": format!("schedule-{index}"), "cron": "* * * * * *", "target": target});
     let schedules: Value = (0..count).map(schedule).collect();
@@ -156,7 +163,7 @@ async fn pods_of(stage: &Testbed, app: &str) -> anyhow::Result<Vec<Pod>> {
 }
 
 /// Waits until a Deployment has only new and ready pods, and returns the first.
-async fn settled(stage: &Testbed, app: &str) -> anyhow::Result<Pod> {
+pub async fn settled(stage: &Testbed, app: &str) -> anyhow::Result<Pod> {
     stage.rolled_out(&format!("deployment/{app}")).await;
     let only_new = async || {
         let pods = pods_of(stage, app).await?;
@@ -290,7 +297,7 @@ async fn changes_under_stress(cluster: &'static Cluster, span: Duration) -> anyh
 }
 
 /// Replaces the app by one pod that only counts its calls.
-async fn start_counting_app(stage: &Testbed) -> anyhow::Result<()> {
+pub async fn start_counting_app(stage: &Testbed) -> anyhow::Result<()> {
     let read = |file: &str| fs::read_to_string(checkout().join("bench/node").join(file));
     let data = json!({"server.js": read("app.js")?, "runs.js": read("runs.js")?});
     stage.apply(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "shop-code"}, "data": data}).to_string()).await;

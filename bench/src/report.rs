@@ -282,8 +282,10 @@ pub fn number(value: f64) -> String {
         format!("{value:.0}")
     } else if value >= 10.0 {
         format!("{value:.1}")
-    } else {
+    } else if value >= 0.01 {
         format!("{value:.2}")
+    } else {
+        format!("{value:.4}")
     }
 }
 

@@ -20,7 +20,7 @@ const LONG_SPAN: Duration = Duration::from_secs(10);
 pub const WITH_HISTORY: &str = "ticks per second, three masters, with history";
 
 const ONE_REDIS: &str = "ticks per second, one Redis";
-const THROUGHPUT: &str = "ticks per second, three masters";
+
 const OVERLOAD: &str = "served at twice the capacity, % of it";
 const COST: &str = "CPU time of a tick, all processes, µs";
 const MEMORY: &str = "memory, MB";
@@ -28,31 +28,25 @@ const BARE: &str = "bare client";
 
 const METHOD: &str = "A resource has at most 500 schedules, each with at most one tick a second. So capacity means \
     headroom. Here 5,000 schedules tick more and more often, until less than 80 % of their calls arrive at an app in \
-    Node.js. The best step counts. BullMQ has one Redis in all rows, calls a function, and keeps no history; so the \
-    history is off, except in one row. CPU time and memory are measured at 5,000 ticks a second. The bare client sends \
+    Node.js. The best step counts. BullMQ has one Redis in all rows, calls a function, and keeps no history. The \
+    agent sends HTTP, and keeps its history. CPU time and memory are measured at 5,000 ticks a second. The bare client sends \
     prepared requests with the same headers to the same app.";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let bullmq = versioned("BullMQ", "bullmq")?;
     let mut section = Section::new("Capacity").with_method(METHOD);
-    let agent = |masters, has_history| Caller::Agent {
-        masters,
-        has_history,
-    };
+    let agent = |masters| Caller::Agent { masters };
     let mut used = String::new();
     for _ in 0..settings.rounds {
         let theirs = capacity(settings, Caller::BullMq).await?;
-        let ours = capacity(settings, agent(3, false)).await?;
+        let ours = capacity(settings, agent(3)).await?;
         // It follows at once, because the speed of a shared machine drifts.
         let interval = format!("{:.0}", (f64::from(SCHEDULES) * 500.0 / ours).floor()).parse()?;
-        let overloaded = agent(3, false)
-            .measure(settings, interval, settings.span)
-            .await?;
+        let overloaded = agent(3).measure(settings, interval, settings.span).await?;
         for (what, ours) in [
-            (ONE_REDIS, capacity(settings, agent(1, false)).await?),
-            (THROUGHPUT, ours),
-            (WITH_HISTORY, capacity(settings, agent(3, true)).await?),
+            (ONE_REDIS, capacity(settings, agent(1)).await?),
+            (WITH_HISTORY, ours),
         ] {
             section.record(what, OURS, ours);
             section.record(what, &bullmq, theirs);
@@ -60,7 +54,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         section.record(OVERLOAD, OURS, overloaded.per_second / ours * 100.0);
 
         for (name, caller) in [
-            (OURS, agent(3, false)),
+            (OURS, agent(3)),
             (BARE, Caller::Bare),
             (&bullmq, Caller::BullMq),
         ] {
@@ -77,14 +71,14 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
             }
         }
     }
-    let [one, three] = [ONE_REDIS, THROUGHPUT].map(|what| section.ratio(what, &bullmq));
+    let [one, three] = [ONE_REDIS, WITH_HISTORY].map(|what| section.ratio(what, &bullmq));
     section.at_least(
         "3 × the ticks of BullMQ, one Redis each",
         one,
         3.0,
         used.clone(),
     );
-    section.at_least("2.5 × with three masters", three, 2.5, used.clone());
+    section.at_least("2 × with three masters", three, 2.0, used.clone());
     let cost = section.ratio(COST, BARE);
     section.below(
         "at most 2.5 × the CPU time of the bare client",

@@ -17,6 +17,18 @@ impl Writes {
     /// # Errors
     /// Fails if the API server does not answer, or has no such metric.
     pub async fn read(client: &Client) -> anyhow::Result<Self> {
+        Self::read_kinds(client, false).await
+    }
+
+    /// Works like [`Writes::read`], for all kinds except Leases.
+    ///
+    /// # Errors
+    /// Fails if the API server does not answer, or has no such metric.
+    pub async fn read_all(client: &Client) -> anyhow::Result<Self> {
+        Self::read_kinds(client, true).await
+    }
+
+    async fn read_kinds(client: &Client, of_all: bool) -> anyhow::Result<Self> {
         let request = http::Request::get("/metrics").body(Vec::new())?;
         let text = client.request_text(request).await?;
         let mut writes = BTreeMap::new();
@@ -25,7 +37,7 @@ impl Writes {
                 continue;
             };
             let (labels, count) = sample.split_once("} ").context(line.to_owned())?;
-            if let Some(name) = name_of_write(labels) {
+            if let Some(name) = name_of_write(labels, of_all) {
                 *writes.entry(name).or_default() += count.parse::<u32>()?;
             }
         }
@@ -51,7 +63,7 @@ impl Writes {
     }
 }
 
-fn name_of_write(labels: &str) -> Option<String> {
+fn name_of_write(labels: &str, of_all: bool) -> Option<String> {
     let label = |name: &str| {
         let mut labels = labels.split(',');
         labels.find_map(|it| {
@@ -63,6 +75,7 @@ fn name_of_write(labels: &str) -> Option<String> {
     let (verb, resource, part) = (label("verb")?, label("resource")?, label("subresource")?);
     // Kubernetes' own controllers write ReplicaSets, the status of workloads, and Events of the core group.
     let is_ours = match label("group")? {
+        _ if of_all => resource != "leases",
         "" => ["configmaps", "pods", "secrets"].contains(&resource) && part.is_empty(),
         "apps" => resource != "replicasets" && part.is_empty(),
         group => ["cabloy.io", "events.k8s.io"].contains(&group),
