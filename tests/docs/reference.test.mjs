@@ -18,7 +18,7 @@ for (const [section, sources] of [
   test(`the metrics in section ${section} are the registered ones`, () => {
     // The registry adds prefix, unit and `_total`.
     /** @param {string[]} names */
-    const stems = names => names.map(it => it.replace(/^cabloy_operator_|_(total|seconds)$/g, '')).sort();
+    const stems = names => names.map(it => it.replace(/^cabloy_(agent|operator)_|_(total|seconds)$/g, '')).sort();
     const code = files(sources).map(file => read(file).split('#[cfg(test)]')[0]);
     const registered = captures(code.join(), /\(\s*"([a-z_]+)",\s*(?:"[A-Z1]|help,)/g);
     const text = read('docs/reference/metrics.md').split(`## ${section}\n`)[1].split('\n## ')[0];

@@ -2,6 +2,7 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import dgram from 'node:dgram';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
@@ -25,6 +26,7 @@ execFileSync('sh', ['-ec', `
 
 // Each name under office.test is this machine. The first address of "two" is closed.
 const names = dgram.createSocket('udp4').bind(53, '127.0.0.1');
+await once(names, 'listening');
 names.on('message', (query, from) => {
   const end = query.indexOf(0, 12);
   const name = query.toString('latin1', 13, end).replace(/[^\w-]/g, '.');
@@ -77,6 +79,7 @@ for (const [index, [settings, ...flags]] of servers.entries()) {
   spawn('redis-server', [`${index}.conf`, ...flags], { stdio: 'ignore' });
 }
 // A provider whose list of addresses lacks ours.
-net
+const provider = net
   .createServer(near => near.on('error', () => {}).once('data', () => near.end('-ERR illegal address\r\n')))
   .listen(6384, '127.0.0.1');
+await once(provider, 'listening');

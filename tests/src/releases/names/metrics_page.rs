@@ -16,7 +16,7 @@ pub fn metrics_page(names: &Names) -> String {
     let sections = ["Agent", "Operator"].map(|program| {
         let prefix = format!("cabloy_{}_", program.to_lowercase());
         let mut lines = vec![format!(
-            "## {program}\n\n| `{prefix}…` | Type | Labels | Meaning |\n|---|---|---|---|"
+            "## {program}\n\n| Metric | Type | Labels | Meaning |\n|---|---|---|---|"
         )];
         for (name, help) in after(format!("{HELP}{prefix}")).filter_map(|line| line.split_once(' '))
         {
@@ -26,7 +26,7 @@ pub fn metrics_page(names: &Names) -> String {
                 .collect();
             let suffix = if kind == "counter" { "_total" } else { "" };
             lines.push(format!(
-                "| `{name}{suffix}` | {kind} | {} | {help} |",
+                "| `{prefix}{name}{suffix}` | {kind} | {} | {help} |",
                 labels.join(", ")
             ));
         }
