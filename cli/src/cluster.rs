@@ -57,6 +57,9 @@ const REDIS_TIMEOUT: Duration = Duration::from_secs(15);
 /// Maximum number of agents that are asked for it.
 const MAX_ASKED_PODS: usize = 3;
 
+/// Endpoint that each command reads first.
+const STATUS: &str = "status";
+
 /// Reason that kube gives to an error in plain text, as agents send it. Those of the API server are JSON.
 const NO_STATUS: &str = "Failed to parse error data";
 
@@ -329,7 +332,7 @@ impl Cluster {
 
     /// Reads `/status` of an agent.
     async fn agent(&self, pod: &str) -> Result<AgentStatus, String> {
-        self.ask(pod, "status", AGENT_TIMEOUT).await
+        self.ask(pod, STATUS, AGENT_TIMEOUT).await
     }
 
     /// Reads an endpoint of an agent by port forwarding. Returns `None` if that does not reach it.
@@ -377,8 +380,9 @@ impl Cluster {
                     self.namespace
                 ));
             }
+            // An agent that is reached gives its status. So a gateway or `kubectl proxy` has sent an error about that.
             Ok(Err(kube::Error::Api(status)))
-                if status.reason == NO_STATUS && status.code >= 500 =>
+                if status.reason == NO_STATUS && status.code >= 500 && endpoint != STATUS =>
             {
                 return Err(status.message);
             }
@@ -442,7 +446,7 @@ pub fn failure(error: kube::Error) -> Failure {
 /// Returns the cause of an error, without the layers of the HTTP client.
 fn describe(error: kube::Error) -> String {
     match error {
-        kube::Error::Api(status) => status.message.clone(),
+        kube::Error::Api(status) => status.message.trim().to_owned(),
         error => anyhow::Error::from(error).root_cause().to_string(),
     }
 }
