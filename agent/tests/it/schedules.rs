@@ -313,6 +313,14 @@ async fn a_trigger_runs_once_even_after_a_failover() {
     };
     let leader = crate::harness::leader(&agents).await;
     leader.until("it is done", done).await;
+    // The status shows a success a moment before it is saved. Its record is deleted after that.
+    cabloy_testkit::wait::until("the success is saved", SOON, async || {
+        stage.redis.iter().all(|master| {
+            let ids: Vec<String> = master.run(&["HKEYS", "cabloy:{prod/shop}:records"]);
+            ids.iter().all(|id| id == "m/a" || id == "seed")
+        })
+    })
+    .await;
     let name = leader.name().to_owned();
     let index = agents
         .iter()
