@@ -416,7 +416,11 @@ impl AppClient {
     async fn open(&self, from: Ipv4Addr) -> Result<AppConnection, CallError> {
         let (stream, port) = self.connect(from).await?;
         let stream = TokioIo::new(stream);
-        let (sender, driver) = hyper::client::conn::http1::handshake(stream).await?;
+        // Requests are small, and one buffer costs the kernel less than a vector.
+        let (sender, driver) = hyper::client::conn::http1::Builder::new()
+            .writev(false)
+            .handshake(stream)
+            .await?;
         Ok(AppConnection {
             sender,
             driver,

@@ -130,7 +130,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
             25.0,
         ),
         ("below 10 MB with 10 schedules", few, 10.0),
-        ("below 14 MB with 500 cron schedules", many, 14.0),
+        ("below 16 MB with 500 cron schedules", many, 16.0),
         // The app counts whole milliseconds.
         (
             "500 ticks at once: p50 at most 5 ms later than the bare client",

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::io::Write as _;
 use std::sync::Arc;
 
 use serde::de::{DeserializeOwned, Error as _};
@@ -207,17 +208,17 @@ impl Record {
         let encoded = results
             .iter()
             .map(|result| (Cow::from(&result.nonce), result.encode()));
-        let Data(json) = Data::new(&Stored {
+        let stored = Stored {
             attempt: *attempt,
             nonce: nonce.into(),
             data: Cow::from(&**data),
             results: encoded.collect(),
-        });
-        [
-            &format!("{token} {seq} {} ", u8::from(!results.is_empty())),
-            &*json,
-        ]
-        .concat()
+        };
+        let mut text = Vec::with_capacity(USUAL_SIZE);
+        // Texts and numbers can always be written to memory.
+        _ = write!(text, "{token} {seq} {} ", u8::from(!results.is_empty()));
+        _ = serde_json::to_writer(&mut text, &stored);
+        String::from_utf8(text).unwrap_or_default()
     }
 
     /// Decodes a stored record.

@@ -17,6 +17,9 @@ const BATCH_INTERVAL: Duration = Duration::from_millis(250);
 /// Delay before a master that has failed gets rows again. Until then it cannot delay those of the others.
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 
+/// Maximum time for which the first rows wait until new masters are marked.
+const MARK_TIMEOUT: Duration = Duration::from_millis(250);
+
 /// Maximum time to write the last rows at shutdown.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -31,6 +34,19 @@ pub(crate) async fn keep_history(
     }
     let append = async {
         let mut failed = BTreeMap::new();
+        if end
+            .run_until_cancelled(log.has_rows.notified())
+            .await
+            .is_some()
+        {
+            // Without the marks, the leader only compares the lists.
+            _ = tokio::time::timeout(
+                MARK_TIMEOUT,
+                Box::pin(repair::mark_if_all_new(log, leadership)),
+            )
+            .await;
+            log.has_rows.notify_one();
+        }
         while !end.is_cancelled() {
             end.run_until_cancelled(log.has_rows.notified()).await;
             flush(log, leadership, &mut failed).await;

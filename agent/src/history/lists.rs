@@ -125,13 +125,19 @@ impl Lists {
 
     fn key(&self, name: &str, of_failures: bool) -> String {
         let list = if of_failures { "failures" } else { "runs" };
-        format!("{}:{name}:{list}", self.root)
+        [&self.root, ":", name, ":", list].concat()
     }
 
     /// Returns whether the server has received the history for this set of masters, and has not lost its data since.
     pub(super) async fn is_marked(&mut self, epoch: Epoch) -> Result<bool, NodeError> {
         let mark: Option<String> = self.connection.get(&self.root).await?;
         Ok(mark == Some(epoch.to_string()))
+    }
+
+    /// Returns whether no leader has looked after the history on this server.
+    pub(super) async fn is_new(&mut self) -> Result<bool, NodeError> {
+        let mark: Option<String> = self.connection.get(&self.root).await?;
+        Ok(mark.is_none() && self.former_names(&[]).await?.is_empty())
     }
 
     pub(super) async fn mark(&mut self, epoch: Epoch) -> Result<(), NodeError> {
@@ -186,8 +192,10 @@ impl Lists {
                     message: "more than 90 % of maxmemory is used".to_owned(),
                 });
             }
-            // A user who may push but not trim would let the lists grow without end.
-            let () = self.connection.ltrim(self.key("", false), 0, 0).await?;
+            if index == 0 {
+                // A user who may push but not trim would let the lists grow without end.
+                let () = self.connection.ltrim(self.key("", false), 0, 0).await?;
+            }
             self.apply(lists, self.retention(), merges, now).await?;
         }
         Ok(())

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join_all, try_join_all};
 use tokio::time::{Instant, sleep};
 
 use super::HistoryLog;
@@ -66,6 +66,26 @@ pub(super) async fn keep_complete(log: &HistoryLog, leadership: &Leadership) {
             () = sleep(CHECK_INTERVAL) => {}
         }
     }
+}
+
+/// Marks the masters as complete if none has a history yet. They get the same rows, so nothing needs to be compared.
+pub(super) async fn mark_if_all_new(
+    log: &HistoryLog,
+    leadership: &Leadership,
+) -> Result<(), NodeError> {
+    let Some(loaded) = leadership.config.borrow().loaded.clone() else {
+        return Ok(());
+    };
+    let masters = masters(&loaded);
+    let mut all = try_join_all(masters.iter().map(|master| log.lists(&loaded, master))).await?;
+    if !try_join_all(all.iter_mut().map(Lists::is_new))
+        .await?
+        .contains(&false)
+    {
+        // A later set of masters has former ones to copy from, so this mark does not count for it.
+        try_join_all(all.iter_mut().map(|lists| lists.mark(0))).await?;
+    }
+    Ok(())
 }
 
 /// Returns whether no agent leads. A full master may be the cause, until the history gives way.

@@ -24,14 +24,9 @@ local function merged(key, rows)
     return all
 end
 
--- Keeps at most `kept` rows, and drops old ones. Returns whether any are left. A known `length` saves commands.
-local function trim(key, kept, length)
-    if length > kept then
-        redis.call('LTRIM', key, '0', string.format('%d', kept - 1))
-    elseif length <= spared then
-        redis.call('PEXPIRE', key, lifetime)
-        return true
-    end
+-- Keeps at most `kept` rows, and drops old ones. Returns whether any are left.
+local function trim(key, kept)
+    redis.call('LTRIM', key, '0', string.format('%d', kept - 1))
     -- Redis formats numbers slowly, as floating point.
     local last = redis.call('LRANGE', key, '-1', '-1')[1]
     if last and kept > spared and time_of(last) < oldest then
@@ -55,22 +50,35 @@ local function trim(key, kept, length)
     return true
 end
 
-local at, existing = 6, 0
-for _, key in ipairs(KEYS) do
-    local count = tonumber(ARGV[at])
-    local rows = {unpack(ARGV, at + 1, at + count)}
-    at = at + count + 1
-    local kept, length = limit, math.huge
+-- Adds the rows from ARGV[first] to ARGV[last], and returns whether the list exists.
+local function add(key, first, last)
     if merges then
         -- The whole list is pushed before its former rows are cut off. So an error loses nothing.
-        rows = merged(key, rows)
-        kept = math.min(limit, #rows)
+        local rows = merged(key, {unpack(ARGV, first, last)})
+        if first <= last then
+            redis.call('LPUSH', key, unpack(rows, math.max(1, #rows - limit + 1)))
+        end
+        return trim(key, math.min(limit, #rows))
     end
-    if count > 0 then
-        length = redis.call('LPUSH', key, unpack(rows, math.max(1, #rows - limit + 1)))
+    local length = first <= last and redis.call('LPUSH', key, unpack(ARGV, first, last))
+    if not length or spared == 0 then
+        return trim(key, limit)
     end
-    if trim(key, kept, length) then
+    -- With the default age, the leader's hourly trim drops old rows and renews the lifetime.
+    if length > limit then
+        redis.call('LTRIM', key, '0', string.format('%d', limit - 1))
+    elseif length == last - first + 1 then
+        redis.call('PEXPIRE', key, lifetime)
+    end
+    return true
+end
+
+local at, existing = 6, 0
+for index = 1, #KEYS do
+    local last = at + assert(tonumber(ARGV[at]))
+    if add(KEYS[index], at + 1, last) then
         existing = existing + 1
     end
+    at = last + 1
 end
 return existing

@@ -53,6 +53,17 @@ fn failing_once(stage: Stage) -> Stage {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_new_list_has_a_lifetime_before_its_first_trim() {
+    let stage = failing_once(Stage::new(3));
+    let _agent = stage.agent("a").start();
+    for master in &stage.redis {
+        until_stored(master).await;
+        let lists: Vec<String> = master.run(&["KEYS", "*:history:*:failures"]);
+        assert!(master.run::<i64>(&["PTTL", &lists[0]]) > 0);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_failure_outlives_successes_its_pod_and_each_master_in_turn() {
     let stage = failing_once(Stage::new(3));
     let first = stage.agent("a").start();

@@ -24,7 +24,10 @@ pub(super) const CLOCK_DRIFT_DIVISOR: u32 = 100;
 /// Maximum number of claims in one round. Their calls start together, and need not wait for further claims.
 const MAX_CLAIMS: usize = 100;
 
-/// Maximum time after a round in which further claims wait for its reply. So a distant ledger does not double delays.
+/// While schedules wait for room, a round waits until it has this part of the room. A round costs more than its claims.
+const ROUND_DIVISOR: u32 = 2;
+
+/// Maximum time after a round in which further claims wait for others. So a distant ledger does not double delays.
 const COLLECT_FOR: Duration = Duration::from_millis(5);
 
 /// A claim that waits to be sent, or is in flight.
@@ -107,14 +110,17 @@ impl Core {
     }
 
     /// Sends the waiting claims. While a round is on its way, further claims wait a moment for its reply, so that they
-    /// share the next one.
+    /// share the next one. They also wait for schedules that get room soon.
     pub(super) fn send_claims(&mut self, now: Timestamp) {
         let Claims {
             next,
             sent,
             last_round,
         } = &mut self.claims;
-        let is_collecting = !sent.is_empty() && (1..MAX_CLAIMS).contains(&next.len());
+        let is_small = next.len() < (self.file.app.max_concurrent_calls / ROUND_DIVISOR) as usize;
+        let expects_more =
+            !sent.is_empty() || (is_small && self.concurrency.waiting().next().is_some());
+        let is_collecting = expects_more && (1..MAX_CLAIMS).contains(&next.len());
         let until = pause_after(*last_round, COLLECT_FOR, now).filter(|_| is_collecting);
         self.timers.set(WakeKey::Claims, until);
         if until.is_some() {

@@ -134,7 +134,7 @@ impl ConcurrencyLimit {
     }
 
     /// Returns the kinds for which schedules wait.
-    fn waiting(&self) -> impl Iterator<Item = CallKind> {
+    pub(super) fn waiting(&self) -> impl Iterator<Item = CallKind> {
         let waits = |kind: &CallKind| !self.lanes[*kind as usize].queue.is_empty();
         CallKind::ALL.into_iter().filter(waits)
     }

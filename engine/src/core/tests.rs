@@ -588,6 +588,34 @@ fn new_calls_to_the_app_and_through_redis_share_the_room_and_slow_ones_do_not() 
 }
 
 #[test]
+fn schedules_that_wait_for_room_share_a_round_of_claims_but_wait_only_a_moment_for_it() {
+    let mut many = AgentFile::clone(&file(&[]));
+    many.app.max_concurrent_calls = 4;
+    let first = many.schedules[0].clone();
+    let named = |number| Schedule {
+        name: format!("job-{number}"),
+        ..first.clone()
+    };
+    many.schedules = (0..9).map(named).collect();
+    let mut term = Term::start(Arc::new(many), Records::new(), 500);
+    term.step(Event::GateOpen);
+    term.take();
+    term.wake(1_000);
+    term.take();
+    let running = [(); 3].map(|()| {
+        let call = term.calls.remove(0);
+        term.end(&call, OutcomeKind::Done);
+        term.take();
+        term.calls.len()
+    });
+    assert_eq!(running, [3, 4, 3]);
+    assert_eq!(term.core.wake(), Some(at(1_005)));
+    term.wake(1_005);
+    term.take();
+    assert_eq!(term.calls.len(), 4);
+}
+
+#[test]
 fn after_a_late_start_one_tick_waits_and_further_ones_are_skipped() {
     let first = Term::scheduled();
     let mut late = Term::start(file(&[]), first.records.clone(), 1_900);

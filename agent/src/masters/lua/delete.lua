@@ -5,12 +5,16 @@ end
 local token, seq = promised, tonumber(ARGV[3])
 -- Lua limits the number of arguments of a call.
 local batch = 1000
+local match, tonumber, of_this_term = string.match, tonumber, '^' .. ARGV[2] .. ' (%d+) '
 for first = 4, #ARGV, batch do
     local older = {}
     local records = redis.call('HMGET', KEYS[3], unpack(ARGV, first, math.min(first + batch - 1, #ARGV)))
     for index = 1, #records do
         if records[index] then
-            local newest, newest_seq = numbers(records[index])
+            local newest, newest_seq = token, tonumber((match(records[index], of_this_term)))
+            if not newest_seq then
+                newest, newest_seq = numbers(records[index])
+            end
             if newest < token or (newest == token and newest_seq <= seq) then
                 older[#older + 1] = ARGV[first + index - 1]
             end

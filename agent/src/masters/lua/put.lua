@@ -7,9 +7,15 @@ if not intact or promised ~= tonumber(ARGV[2]) then
 end
 note_led()
 local token, claims = promised, ARGV[3]
+local match, tonumber, own = string.match, tonumber, ARGV[2]
 
 -- Returns the record that replaces a stored one, or nil and the reason.
 local function merge(stored, record, index)
+    -- Most stored records are older and have no results.
+    local writer, seq = match(stored, '^(%d+) (%d+) 0 ')
+    if writer == own and tonumber(seq) <= tonumber(match(record, ' (%d+)')) or writer and tonumber(writer) < token then
+        return record
+    end
     local newest, newest_seq, has_results = numbers(stored)
     local known = has_results and decode(stored)
     local new = known and decode(record)
