@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use cabloy_testkit::process::program;
+use cabloy_testkit::wait::try_until;
 use cabloy_tests::testbed::{POD, Testbed, processes_of};
 use cabloy_tests::writes::Writes;
 use jiff::Timestamp;
@@ -26,6 +27,8 @@ const LATE: &str = "20 schedules due together: start after the tick, p50, ms";
 const COST: &str = "CPU time of a run, ms";
 const WRITES: &str = "writes to the API server for a run";
 const COMMAND: &str = "from the end of a run to the end of `cabloy run`, ms";
+const CANCEL: &str = "the same for `cabloy cancel`, ms";
+const SUSPEND: &str = "from the suspension in the leader to the end of `cabloy suspend`, ms";
 
 const METHOD: &str = "Both call the same app once a minute, on a real node with default settings and three masters. A \
     CronJob does more: it starts a pod, in which Node.js sends the request. Its CPU time is that of the machine, \
@@ -59,13 +62,14 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
             );
         }
     }
-    for round in 0..settings.rounds {
-        section.record(COMMAND, OURS, after_manual_run(&stage, round % 10).await?);
-    }
+    commands(&stage, settings.rounds, &mut section).await?;
     beside_cron_jobs(&stage, settings.rounds, &mut section).await?;
     let (sooner, command) = (
         1.0 / section.ratio(LATE, CRON_JOBS),
-        section.median(COMMAND, OURS),
+        [COMMAND, CANCEL, SUSPEND]
+            .map(|what| section.median(what, OURS))
+            .into_iter()
+            .fold(0.0, f64::max),
     );
     section.at_least(
         "300 × sooner than CronJobs",
@@ -74,7 +78,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         PROFILE.to_owned(),
     );
     section.below(
-        "the command ends within 0.2 s of the run",
+        "each command ends within 0.2 s of its effect",
         command,
         200.0,
         String::new(),
@@ -112,18 +116,68 @@ fn sum(processes: &[u32], read: fn(u32) -> anyhow::Result<f64>) -> anyhow::Resul
     processes.iter().copied().map(read).sum()
 }
 
-async fn after_manual_run(stage: &Testbed, index: u32) -> anyhow::Result<f64> {
-    let command = format!(
-        "{} run schedule-{index} --namespace {}",
-        program("cabloy")?.display(),
-        stage.namespace()
-    );
-    let _ = stage.cluster.shell(&command).await.success();
-    let ended = Timestamp::now();
-    let last = stage.calls().await.pop().context("no call has arrived")?;
-    Ok(ended
-        .duration_since(Timestamp::from_millisecond(last.at)?)
-        .as_millis_f64())
+/// Measures how long commands go on after the leader has done what they ask for.
+async fn commands(stage: &Testbed, rounds: u32, section: &mut Section) -> anyhow::Result<()> {
+    let mut resource = shop(10)?;
+    resource["spec"]["schedules"][1]["target"]["http"]["path"] = json!("/run?ms=20000");
+    stage
+        .apply(&resource.to_string().replace("* * * * * *", "0 3 * * *"))
+        .await;
+    stage.condition("Ready", "True", "", POD).await;
+    let program = program("cabloy")?;
+    // Returns the end of the command.
+    let cabloy = async |arguments: &str| {
+        let command = format!(
+            "{} {arguments} --namespace {}",
+            program.display(),
+            stage.namespace()
+        );
+        let _ = stage.cluster.shell(&command).await.success();
+        Timestamp::now()
+    };
+    let leader = async || {
+        let mut agents = stage.agents().await.into_iter();
+        agents
+            .find(|agent| !agent.schedules.is_empty())
+            .context("no agent leads")
+    };
+    let last_end = async |index: usize| {
+        let end = leader().await?.schedules[index]
+            .results
+            .first()
+            .map(|run| run.at);
+        end.context("no run has ended")
+    };
+    let mut record = |what, ended: Timestamp, effect| {
+        section.record(what, OURS, ended.duration_since(effect).as_millis_f64());
+    };
+    for _ in 0..rounds {
+        record(COMMAND, cabloy("run schedule-0").await, last_end(0).await?);
+        cabloy("run schedule-1 --no-wait").await;
+        try_until("the long run", POD, async || {
+            leader().await.ok()?.schedules[1].runs.first()?.start
+        })
+        .await?;
+        record(
+            CANCEL,
+            cabloy("cancel schedule-1").await,
+            last_end(1).await?,
+        );
+        // The operator removes finished requests. That edit must not count as the suspension.
+        sleep(SPAN).await;
+        let ended = cabloy("suspend schedule-2").await;
+        record(
+            SUSPEND,
+            ended,
+            leader()
+                .await?
+                .config
+                .loaded_at
+                .context("no file is loaded")?,
+        );
+        cabloy("resume schedule-2").await;
+    }
+    Ok(())
 }
 
 /// Sleeps until this second of a minute.
