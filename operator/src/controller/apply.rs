@@ -306,7 +306,9 @@ async fn sync_pods(
 ) -> usize {
     let mut due = Vec::new();
     for pod in pods {
-        if pod.agent_image.is_some()
+        // Each request takes kilobytes before it starts.
+        if due.len() < MAX_SYNCED_PODS
+            && pod.agent_image.is_some()
             && !pod.terminating
             && let Some(hash) = wanted(pod)
         {
@@ -318,7 +320,6 @@ async fn sync_pods(
         }
     }
     futures::stream::iter(due)
-        .take(MAX_SYNCED_PODS)
         .buffer_unordered(WRITE_CONCURRENCY)
         .filter(|touched| std::future::ready(*touched))
         .count()
