@@ -11,25 +11,24 @@ pub const PROFILE: &str = "see the profile in bench/RESULTS.md";
 /// Last section of the results. `make bench` does not measure it.
 const PROFILE_SECTION: &str = "## Where the time goes
 
-This profile is recorded separately, with `perf record --all-cpus`. The table has shares of its samples, in percent. All
-programs run on loopback, without history. The agent is that of `agent/release.sh`, with `-C strip=none`. The hand-over
-is that of `cabloy-bench-elector`, which has the same election.
+This profile is recorded separately, with `perf record --all-cpus`, while 10,000 ticks a second are offered. All
+programs run on loopback, with history. The agent is that of `agent/release.sh`, with `-C strip=none`.
 
-| | 5,000 ticks a second | 500 ticks at once | hand-over with 500 schedules |
-|---|--:|--:|--:|
-| app in Node.js | 27 | 43 | |
-| three masters, with their scripts | 31 | 27 | 63 |
-| agent: allocating, copying and comparing | 12 | 7 | 12 |
-| agent: kernel | 8 | 6 | 6 |
-| agent: engine, ledger and maps | 8 | 6 | 3 |
-| agent: hyper and tokio | 7 | 5 | 2 |
-| agent: JSON and times | 2 | 2 | 7 |
-| agent: the rest | 5 | 4 | 8 |
+| | share of the CPU time, % |
+|---|--:|
+| app in Node.js | 21 |
+| three masters, with their scripts | 36 |
+| agent: allocating, copying and comparing | 15 |
+| agent: kernel | 7 |
+| agent: engine, ledger and maps | 6 |
+| agent: hyper and tokio | 5 |
+| agent: JSON and times | 3 |
+| agent: the rest | 7 |
 
 On two cores, the CPU time of agent, masters and app together is the limit. No function of the agent has more than 5 %.
 Each tick needs three writes on each master: its claim, the state of its schedule, and the deletion of its record. Each
-write reads the stored record first, because of rule 3 of the [protocol](../docs/internals/protocol.md). A new leader
-reads all records from each master, and writes them back.
+write reads the stored record first, because of rule 3 of the [protocol](../docs/internals/protocol.md). The history
+adds a fourth write. A new leader reads all records from each master, and writes them back.
 
 The agent neither delays saves during a burst nor claims a tick early. With either, a crash would lose more runs.
 ";
@@ -233,7 +232,7 @@ pub fn results(rounds: u32, machine: &str, sections: &[Section]) -> String {
     format!(
         "# Results
 
-`make bench` wrote this page. It takes half an hour with one round. `make bench WHAT=ticks` repeats one part.
+`make bench` wrote this page. It takes about an hour. `make bench WHAT=ticks` repeats one part.
 
 ![Ticks per second, and the time without a leader](chart.svg)
 
