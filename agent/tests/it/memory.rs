@@ -100,6 +100,15 @@ async fn masters_may_lose_their_data_one_after_another() {
         let () = redis.run(&["FLUSHALL"]);
     }];
     for (server, lose) in servers.iter().zip(lose) {
+        // The leader takes the lock of a master a moment after its seed. A loss before that leaves it no majority.
+        let is_held = |master: &Redis| {
+            let owner: Option<String> = master.run(&["GET", "cabloy:{prod/shop}:lock"]);
+            owner.is_some_and(|owner| owner.ends_with(&format!(":{}", term.token())))
+        };
+        wait::until("the leader to hold all locks", SOON, async || {
+            servers.iter().all(is_held)
+        })
+        .await;
         lose(server);
         seeded(server).await;
         assert!(term.may_claim(), "the leader stays");
