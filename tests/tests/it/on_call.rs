@@ -61,7 +61,7 @@ async fn start(stage: &Testbed) {
     let spec = json!({
         "app": {"framework": "generic", "headers": [{"name": "Authorization", "valueFrom": token}]},
         "schedules": schedules("0 3 1 1 *"),
-        "notifications": {"secretRef": {"name": "shop-notify"}, "receivers": [{"name": "ops", "type": "Webhook", "mentions": ["mei"]}]},
+        "notifications": {"secretRef": {"name": "shop-notify"}, "receivers": [{"name": "ops", "type": "Webhook"}]},
     });
     stage.apply(&shop_manifest(&spec)).await;
     stage.condition("Ready", "True", "", POD).await;
@@ -252,6 +252,11 @@ async fn a_run_that_fails_at_night_is_reported_found_and_repeated() {
 
 /// Sends a test message, and reads its result by port forwarding.
 async fn test_message(stage: &Testbed) {
+    // Until this test had the node for itself, that of upgrades could install an earlier CRD, which drops the field.
+    let receiver = json!({"name": "ops", "type": "Webhook", "mentions": ["mei"]});
+    stage
+        .edit(&json!({"notifications": {"receivers": [receiver]}}))
+        .await;
     let script = format!(
         "node {}/office/without-pod-proxy.mjs {} notify test --namespace {}",
         env!("CARGO_MANIFEST_DIR"),
