@@ -416,7 +416,7 @@ impl AppClient {
     async fn open(&self, from: Ipv4Addr) -> Result<AppConnection, CallError> {
         let (stream, port) = self.connect(from).await?;
         let stream = TokioIo::new(stream);
-        // Requests are small, and one buffer costs the kernel less than a vector.
+        // Requests are small, and a plain write costs less than a vectored one.
         let (sender, driver) = hyper::client::conn::http1::Builder::new()
             .writev(false)
             .handshake(stream)

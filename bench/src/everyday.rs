@@ -26,7 +26,7 @@ const CRON_JOBS: &str = "CronJobs";
 const LATE: &str = "20 schedules due together: start after the tick, p50, ms";
 const COST: &str = "CPU time of a run, ms";
 const WRITES: &str = "writes to the API server for a run";
-const COMMAND: &str = "from the end of a run to the end of `cabloy run`, ms";
+const RUN: &str = "from the end of a run to the end of `cabloy run`, ms";
 const CANCEL: &str = "the same for `cabloy cancel`, ms";
 const SUSPEND: &str = "from the suspension in the leader to the end of `cabloy suspend`, ms";
 
@@ -66,7 +66,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     beside_cron_jobs(&stage, settings.rounds, &mut section).await?;
     let (sooner, command) = (
         1.0 / section.ratio(LATE, CRON_JOBS),
-        [COMMAND, CANCEL, SUSPEND]
+        [RUN, CANCEL, SUSPEND]
             .map(|what| section.median(what, OURS))
             .into_iter()
             .fold(0.0, f64::max),
@@ -116,7 +116,7 @@ fn sum(processes: &[u32], read: fn(u32) -> anyhow::Result<f64>) -> anyhow::Resul
     processes.iter().copied().map(read).sum()
 }
 
-/// Measures how long commands go on after the leader has done what they ask for.
+/// Measures the delay between the leader's action and the end of the command.
 async fn commands(stage: &Testbed, rounds: u32, section: &mut Section) -> anyhow::Result<()> {
     let mut resource = shop(10)?;
     resource["spec"]["schedules"][1]["target"]["http"]["path"] = json!("/run?ms=20000");
@@ -152,7 +152,7 @@ async fn commands(stage: &Testbed, rounds: u32, section: &mut Section) -> anyhow
         section.record(what, OURS, ended.duration_since(effect).as_millis_f64());
     };
     for _ in 0..rounds {
-        record(COMMAND, cabloy("run schedule-0").await, last_end(0).await?);
+        record(RUN, cabloy("run schedule-0").await, last_end(0).await?);
         cabloy("run schedule-1 --no-wait").await;
         try_until("the long run", POD, async || {
             leader().await.ok()?.schedules[1].runs.first()?.start

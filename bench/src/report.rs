@@ -232,7 +232,7 @@ pub fn results(rounds: u32, machine: &str, sections: &[Section]) -> String {
     format!(
         "# Results
 
-`make bench` wrote this page. It takes about an hour. `make bench WHAT=ticks` repeats one part.
+`make bench` measures these figures in about an hour. `make bench WHAT=ticks` repeats one part.
 
 ![Ticks per second, and the time without a leader](chart.svg)
 

@@ -58,7 +58,7 @@ const REDIS_TIMEOUT: Duration = Duration::from_secs(15);
 const MAX_ASKED_PODS: usize = 3;
 
 /// Endpoint that each command reads first.
-const STATUS: &str = "status";
+const STATUS_ENDPOINT: &str = "status";
 
 /// Reason that kube gives to an error in plain text, as agents send it. Those of the API server are JSON.
 const NO_STATUS: &str = "Failed to parse error data";
@@ -332,7 +332,7 @@ impl Cluster {
 
     /// Reads `/status` of an agent.
     async fn agent(&self, pod: &str) -> Result<AgentStatus, String> {
-        self.ask(pod, STATUS, AGENT_TIMEOUT).await
+        self.ask(pod, STATUS_ENDPOINT, AGENT_TIMEOUT).await
     }
 
     /// Reads an endpoint of an agent by port forwarding. Returns `None` if that does not reach it.
@@ -380,9 +380,11 @@ impl Cluster {
                     self.namespace
                 ));
             }
-            // An agent that is reached gives its status. So a gateway or `kubectl proxy` has sent an error about that.
+            // Plain text is the agent's own error, except for its status: then a gateway or `kubectl proxy` sent it.
             Ok(Err(kube::Error::Api(status)))
-                if status.reason == NO_STATUS && status.code >= 500 && endpoint != STATUS =>
+                if status.reason == NO_STATUS
+                    && status.code >= 500
+                    && endpoint != STATUS_ENDPOINT =>
             {
                 return Err(status.message);
             }

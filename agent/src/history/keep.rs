@@ -39,12 +39,13 @@ pub(crate) async fn keep_history(
             .await
             .is_some()
         {
-            // Without the marks, the leader only compares the lists.
+            // A failure is harmless: the leader then compares the lists.
             _ = tokio::time::timeout(
                 MARK_TIMEOUT,
                 Box::pin(repair::mark_if_all_new(log, leadership)),
             )
             .await;
+            // The wait above has used up the signal for these rows.
             log.has_rows.notify_one();
         }
         while !end.is_cancelled() {

@@ -134,7 +134,7 @@ impl Lists {
         Ok(mark == Some(epoch.to_string()))
     }
 
-    /// Returns whether no leader has looked after the history on this server.
+    /// Returns whether the history on this server was never marked or trimmed.
     pub(super) async fn is_new(&mut self) -> Result<bool, NodeError> {
         let mark: Option<String> = self.connection.get(&self.root).await?;
         Ok(mark.is_none() && self.former_names(&[]).await?.is_empty())

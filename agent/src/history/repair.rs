@@ -78,11 +78,9 @@ pub(super) async fn mark_if_all_new(
     };
     let masters = masters(&loaded);
     let mut all = try_join_all(masters.iter().map(|master| log.lists(&loaded, master))).await?;
-    if !try_join_all(all.iter_mut().map(Lists::is_new))
-        .await?
-        .contains(&false)
-    {
-        // A later set of masters has former ones to copy from, so this mark does not count for it.
+    let are_new = try_join_all(all.iter_mut().map(Lists::is_new)).await?;
+    if are_new.into_iter().all(|is_new| is_new) {
+        // Only the first epoch is marked. A later set of masters must still copy from the former one.
         try_join_all(all.iter_mut().map(|lists| lists.mark(0))).await?;
     }
     Ok(())

@@ -306,7 +306,7 @@ async fn sync_pods(
 ) -> usize {
     let mut due = Vec::new();
     for pod in pods {
-        // Each request takes kilobytes before it starts.
+        // The limit applies here, because even a request that is never sent takes kilobytes.
         if due.len() < MAX_SYNCED_PODS
             && pod.agent_image.is_some()
             && !pod.terminating
