@@ -239,10 +239,18 @@ impl Cluster {
 
     /// Writes a request of the user into the resource.
     pub async fn request(&self, request: &UserRequest) -> Result<(), Failure> {
+        self.request_with(|_| request.clone()).await
+    }
+
+    /// Sends a request that depends on the resource. If another user was quicker, it makes the request anew.
+    pub async fn request_with(
+        &self,
+        mut make: impl FnMut(&CabloyCluster) -> UserRequest,
+    ) -> Result<(), Failure> {
         for _ in 0..MAX_EDITS {
             let resource = self.resource().await?;
             let Edit { annotation, value } =
-                user_request::edit(&resource, request, Timestamp::now())?;
+                user_request::edit(&resource, &make(&resource), Timestamp::now())?;
             // The resource version prevents overwriting the request of another user.
             let patch = json!({ "metadata": {
                 "resourceVersion": resource.resource_version(),

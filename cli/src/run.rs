@@ -4,10 +4,11 @@ mod progress;
 
 use std::time::{Duration, Instant};
 
-use cabloy_crds::request::{Request, new_id};
+use cabloy_crds::request::{Request, new_id, unused_id};
 use cabloy_crds::task_id::TaskId;
 use clap::Args;
 use jiff::Timestamp;
+use kube::ResourceExt as _;
 use serde_json::json;
 
 use self::progress::{Follower, Progress};
@@ -91,7 +92,8 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
     let (tick, range) = (time(&args.tick)?, time(&args.from)?.zip(time(&args.to)?));
 
     let cluster = args.cluster.connect().await?;
-    let id = new_id(&cluster.user().await, Timestamp::now());
+    let user = cluster.user().await;
+    let mut id = new_id(&user, Timestamp::now());
     let mut request = request(&args.name, tick, range, id.clone())?;
     let resource = cluster.resource().await?;
     let mut runs = None;
@@ -124,7 +126,13 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
     {
         eprintln!("{}", text::harmless(&warning));
     }
-    cluster.request(&UserRequest::Add(request.clone())).await?;
+    cluster
+        .request_with(|current| {
+            id = unused_id(current.annotations(), &args.name, &user, Timestamp::now());
+            request.set_id(&id);
+            UserRequest::Add(request.clone())
+        })
+        .await?;
     args.print(&format!("asked for, as {id}"));
     if args.no_wait {
         return args.print_result(&id, "Requested", "");

@@ -320,8 +320,8 @@ fn check_tick(schedule: &Plan, tick: Timestamp, now: Timestamp) -> Result<(), Fa
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::object_names::{RERUN, TRIGGER};
-    use cabloy_crds::request::new_id as id;
+    use cabloy_crds::object_names::{BACKFILL, RERUN, TRIGGER};
+    use cabloy_crds::request::{new_id as id, unused_id};
     use serde_json::{Value, json};
 
     use super::*;
@@ -352,6 +352,32 @@ mod tests {
                 .unwrap(),
             "restock/li.20261217T010000Z,restock/after-fix,restock/zhen.20261217T021500Z"
         );
+    }
+
+    #[test]
+    fn runs_that_are_asked_for_in_one_second_get_different_ids() {
+        let now = "2026-12-17T02:15:00.7Z".parse().unwrap();
+        let range = "restock/li.20261217T021500Z/2026-12-01T00:00:00Z/2026-12-02T00:00:00Z";
+        for (annotation, earlier, name, second) in [
+            (TRIGGER, "restock/li.20261217T021500Z", "restock", 1),
+            (TRIGGER, "restock.1of2/li.20261217T021500Z", "restock", 1),
+            (TRIGGER, "app/a-b.c/li.20261217T021500Z", "app/a-b.c", 1),
+            (BACKFILL, range, "restock", 1),
+            // It has replaced the request of the first second.
+            (RERUN, "migrate/li.20261217T021501Z", "startup/migrate", 2),
+            (
+                TRIGGER,
+                "restock/li.20261217T021459Z,restock/fix",
+                "restock",
+                0,
+            ),
+            (TRIGGER, "restock/mei.20261217T021500Z", "restock", 0),
+            (TRIGGER, "report/li.20261217T021500Z", "restock", 0),
+        ] {
+            let cluster = shop(&json!({ annotation: earlier }));
+            let id = unused_id(cluster.annotations(), name, "li", now);
+            assert_eq!(id, format!("li.20261217T02150{second}Z"), "{earlier}");
+        }
     }
 
     #[test]

@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::agent_config::{AgentFile, Target};
-use cabloy_crds::request::{Request, RequestState, new_id};
+use cabloy_crds::request::{Request, RequestState, unused_id};
 use cabloy_crds::{agent_status::AgentStatus, resource::RequestStatus};
 use cabloy_plan::{ObservedState, PollResult, Settings, build, settle_requests};
 use jiff::Timestamp;
+use kube::ResourceExt as _;
 use tempfile::TempDir;
 
 use super::laptop::{self, Laptop};
@@ -96,7 +97,8 @@ impl Session {
 
     /// Returns the request to run a schedule now, or to repeat the startup task of this name.
     pub fn run(&self, name: &str) -> UserRequest {
-        let (name, id) = (name.to_owned(), new_id("dev", Timestamp::now()));
+        let id = unused_id(self.cluster.annotations(), name, "dev", Timestamp::now());
+        let name = name.to_owned();
         if self.file.startups.iter().any(|task| task.name == name) {
             UserRequest::Add(Request::Rerun(name, id))
         } else {

@@ -11,7 +11,7 @@ use super::object_names::{
     ABANDON_MOVE, BACKFILL, CANCEL, CONFIRM_MOVE, RERUN, RETRY, REWIND, SKIP_REDIS_TEST, SUSPEND,
     TEST_NOTIFICATIONS, TRIGGER,
 };
-use super::task_id::{is_native, native_name};
+use super::task_id::{TaskId, is_native, native_name};
 use crate::syntax::is_default;
 
 /// Annotations with requests.
@@ -211,6 +211,17 @@ impl Request {
         }
     }
 
+    /// Replaces the id of a request that starts runs.
+    pub fn set_id(&mut self, new: &str) {
+        if let Self::Trigger(_, id)
+        | Self::Backfill(_, Backfill { id, .. })
+        | Self::Repair(_, Backfill { id, .. })
+        | Self::Rerun(_, id) = self
+        {
+            new.clone_into(id);
+        }
+    }
+
     /// Returns the name of the request's [`Receipt`], if it starts runs.
     #[must_use]
     pub fn key(&self) -> Option<String> {
@@ -278,6 +289,32 @@ pub fn new_id(user: &str, now: Timestamp) -> String {
         .take(MAX_USER)
         .collect();
     format!("{name}.{}", now.strftime(ID_TIME))
+}
+
+/// Returns the id for a new run of `name`, which no request in these annotations has.
+///
+/// A script can ask several times in one second, and agents run each id once. So its later requests take the next seconds.
+#[must_use]
+pub fn unused_id(
+    annotations: &BTreeMap<String, String>,
+    name: &str,
+    user: &str,
+    now: Timestamp,
+) -> String {
+    let own = |request: Request| {
+        let ((other, id), asked) = (request.run()?, request.asked_at()?);
+        let is_same_task = TaskId::parse(other).name() == TaskId::parse(name).name();
+        (is_same_task && id == new_id(user, asked)).then_some(asked)
+    };
+    let requests = [TRIGGER, BACKFILL, RERUN]
+        .into_iter()
+        .flat_map(|annotation| {
+            parts(annotations, annotation).flat_map(|part| Request::parse(annotation, part))
+        });
+    let next = requests
+        .filter_map(own)
+        .flat_map(|asked| asked.checked_add(SignedDuration::from_secs(1)));
+    new_id(user, next.fold(now, Timestamp::max))
 }
 
 /// Returns the person in an id of the command, and any other id itself.

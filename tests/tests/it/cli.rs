@@ -1,6 +1,7 @@
 //! Tests of the command `cabloy` with real clusters.
 
 use std::{
+    collections::BTreeSet,
     fs,
     io::{Read as _, Write as _},
     net::TcpStream,
@@ -102,6 +103,15 @@ async fn commands_say_what_a_cluster_or_its_user_lacks() {
     kubectl(&["apply", "--filename", file]).await;
     admin.expect(&["status"], 0, "NOT READY").await;
     admin.expect(&["run", "tock"], 2, "did you mean tick").await;
+    // A script asks several times in one second.
+    let run = async || {
+        let said = admin
+            .expect(&["run", "tick", "--no-wait"], 0, "asked for, as ")
+            .await;
+        said.split_once(", as ").unwrap().1.to_owned()
+    };
+    let (first, second, third) = tokio::join!(run(), run(), run());
+    assert_eq!(BTreeSet::from([first, second, third]).len(), 3);
     admin
         .expect(
             &["suspend", "tick"],
