@@ -538,6 +538,7 @@ async fn install_upgrade_uninstall() {
     })
     .await;
 
+    assert!(!notes.contains("kubectl rollout restart"), "{notes}");
     // Run the commands of the notes, as a user does.
     let (_, rest) = notes.split_once("<<'EOF'\n").unwrap();
     let (example, _) = rest.split_once("\nEOF\n").unwrap();
@@ -651,6 +652,7 @@ async fn install_upgrade_uninstall() {
     let notes = helm("upgrade", &["--set", &watched, "--set", "log.level=debug"])
         .await
         .success();
+    assert!(notes.contains("kubectl rollout restart"), "{notes}");
     assert!(
         notes.contains(&format!(
             "kubectl --namespace {namespace} apply --filename -"
