@@ -233,6 +233,13 @@ fn a_runner_that_knows_of_a_jump_of_the_clock_refuses_a_late_start() {
     assert!(found.is_none(), "{found:?}");
 }
 
+#[test]
+fn a_runner_that_cannot_know_of_a_jump_of_the_clock_breaks_no_invariant() {
+    let (seed, rules) = (1_798_512_078_001_981, with_runners(Rules::default()));
+    let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
+    assert!(found.is_none(), "{found:?}");
+}
+
 fn run_worlds_with_runners(worlds: u64) {
     let (sum, found) = run_all(
         0..worlds,

@@ -36,6 +36,8 @@ pub(crate) struct RunOracle {
     senders: BTreeMap<String, (PodId, u32, Time)>,
     /// Nonce of the last attempt that was claimed for a runner, by run.
     assigned: BTreeMap<String, String>,
+    /// Time of day minus each pod's own clock, by the last roll call that it has answered.
+    pub(super) roll_offsets: BTreeMap<PodId, i128>,
     losses: u64,
     /// True if a pod's gate is open.
     open: BTreeMap<PodId, bool>,
@@ -386,10 +388,23 @@ impl Simulation {
     /// Returns whether the caller's clock has kept running since the claim. Otherwise it may call when the deadline has
     /// passed for everyone else. Only the caller's clock counts: a runner must refuse the late start of a leader that
     /// has slept.
-    fn keeps_time(&self, pod: PodId, start: &CallRequest) -> bool {
+    fn keeps_time(&mut self, pod: PodId, start: &CallRequest) -> bool {
         let sender = self.run_oracle.senders.get(&start.attempt.nonce);
         let has_slept = sender.is_some_and(|(_, _, sent)| self.pods[pod].resumed > *sent);
-        self.plan.clocks != Clocks::Jump && !has_slept
+        self.plan.clocks != Clocks::Jump && !has_slept && !self.misses_jump(pod, start)
+    }
+
+    /// Returns whether the masters' time has jumped past the deadline while the start was on its way to a runner, and no
+    /// roll call has shown that yet. The runner has seen all the same as in a world without the jump.
+    fn misses_jump(&mut self, pod: PodId, start: &CallRequest) -> bool {
+        let (nonce, deadline) = (&start.attempt.nonce, start.attempt.deadline);
+        let sender = self.run_oracle.senders.get(nonce);
+        let has_jumped =
+            sender.is_some_and(|(_, _, sent)| self.nodes.iter().any(|node| node.jumped > *sent));
+        let clock = i128::from(self.pods[pod].clock.read(self.now).as_nanos());
+        let offset = self.run_oracle.roll_offsets.get(&pod);
+        let is_told = offset.is_none_or(|offset| clock + offset >= deadline.as_nanosecond());
+        any_pod::ticket(nonce).is_some() && has_jumped && !is_told && self.is_past(deadline)
     }
 
     /// Returns whether a call may start beside an attempt with this deadline: the earlier of both has reached its own.

@@ -139,7 +139,13 @@ impl Simulation {
             is_failing: false,
         };
         match self.hosts[pod].runner.handle(context, *message) {
-            Some(RunnerAction::Send(envelope)) => self.publish_message(pod, envelope),
+            Some(RunnerAction::Send(envelope)) => {
+                if let Message::Here(answer) = &envelope.message {
+                    let offset = answer.roll.as_nanosecond() - i128::from(context.clock.as_nanos());
+                    self.run_oracle.roll_offsets.insert(pod, offset);
+                }
+                self.publish_message(pod, envelope);
+            }
             Some(RunnerAction::Call {
                 request,
                 token,
