@@ -242,7 +242,7 @@ impl Cluster {
         self.request_with(|_| request.clone()).await
     }
 
-    /// Sends a request that depends on the resource. If another user was quicker, it makes the request anew.
+    /// Writes the request that `make` derives from the resource. After a conflict, it calls `make` again.
     pub async fn request_with(
         &self,
         mut make: impl FnMut(&CabloyCluster) -> UserRequest,

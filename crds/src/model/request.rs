@@ -291,7 +291,7 @@ pub fn new_id(user: &str, now: Timestamp) -> String {
     format!("{name}.{}", now.strftime(ID_TIME))
 }
 
-/// Returns the id for a new run of `name`, which no request in these annotations has.
+/// Returns an id that no request for `name` in these annotations has.
 ///
 /// A script can ask several times in one second, and agents run each id once. So its later requests take the next seconds.
 #[must_use]
@@ -301,7 +301,7 @@ pub fn unused_id(
     user: &str,
     now: Timestamp,
 ) -> String {
-    let own = |request: Request| {
+    let time_of_own = |request: Request| {
         let ((other, id), asked) = (request.run()?, request.asked_at()?);
         let is_same_task = TaskId::parse(other).name() == TaskId::parse(name).name();
         (is_same_task && id == new_id(user, asked)).then_some(asked)
@@ -312,7 +312,7 @@ pub fn unused_id(
             parts(annotations, annotation).flat_map(|part| Request::parse(annotation, part))
         });
     let next = requests
-        .filter_map(own)
+        .filter_map(time_of_own)
         .flat_map(|asked| asked.checked_add(SignedDuration::from_secs(1)));
     new_id(user, next.fold(now, Timestamp::max))
 }

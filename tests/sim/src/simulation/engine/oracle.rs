@@ -385,9 +385,9 @@ impl Simulation {
         self.attempt_begins(pod, start)
     }
 
-    /// Returns whether the caller's clock has kept running since the claim. Otherwise it may call when the deadline has
-    /// passed for everyone else. Only the caller's clock counts: a runner must refuse the late start of a leader that
-    /// has slept.
+    /// Returns whether the caller's clock has kept pace with the masters since the claim. Otherwise it may call when the
+    /// deadline has passed for everyone else. Only the caller's clock counts: a runner must refuse the late start of a
+    /// leader that has slept.
     fn keeps_time(&mut self, pod: PodId, start: &CallRequest) -> bool {
         let sender = self.run_oracle.senders.get(&start.attempt.nonce);
         let has_slept = sender.is_some_and(|(_, _, sent)| self.pods[pod].resumed > *sent);
@@ -395,7 +395,7 @@ impl Simulation {
     }
 
     /// Returns whether the masters' time has jumped past the deadline while the start was on its way to a runner, and no
-    /// roll call has shown that yet. The runner has seen all the same as in a world without the jump.
+    /// roll call has shown that yet. The runner cannot distinguish this from a world without the jump.
     fn misses_jump(&mut self, pod: PodId, start: &CallRequest) -> bool {
         let (nonce, deadline) = (&start.attempt.nonce, start.attempt.deadline);
         let sender = self.run_oracle.senders.get(nonce);
