@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { blocks, captures, files, prose } from './manual.mjs';
 
 /** Pages that link to some English sections instead of translating them. Only their code must match. */
-const ABRIDGED = ['docs/operate/upgrade.zh-CN.md'];
+const ABRIDGED = ['docs/operate/upgrade-from-alpha.zh-CN.md'];
 
 /**
  * Returns the parts of a page that a translation keeps.
