@@ -320,10 +320,20 @@ async fn is_deleted(stage: &Stage) {
     .await;
 }
 
+/// Returns the objects of a sample with the UID that its resource got when it was restored. The agent's files name it.
+async fn restored_objects(cluster: &Cluster, sample: &Sample, namespace: &str) -> Value {
+    let objects = sample.json("objects.json", namespace).unwrap();
+    let recorded_uid = text(&objects["resource"]["metadata"]["uid"]);
+    let get =
+        format!("kubectl -n {namespace} get cabloycluster shop -o jsonpath={{.metadata.uid}}");
+    let uid = cluster.shell(&get).await.success();
+    serde_json::from_str(&objects.to_string().replace(&recorded_uid, &uid)).unwrap()
+}
+
 /// Starts this operator on the stored objects of a release. They keep their meaning.
 async fn objects_open(cluster: &'static Cluster, version: &str, namespace: Namespace) {
     let sample = Sample::of(version);
-    let old = sample.json("objects.json", &namespace).unwrap();
+    let old = restored_objects(cluster, &sample, &namespace).await;
     // The open CRD has no keys for conditions, so nobody owns them. In a real upgrade the operator does.
     let own = format!(
         "kubectl --namespace {namespace} get cabloycluster shop --output json |

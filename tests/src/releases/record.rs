@@ -184,7 +184,7 @@ async fn run_programs(
     ])
 }
 
-/// Removes fields of the metadata, all that the API server sets, and the preload script, which is long.
+/// Removes fields of the metadata, all that the API server sets, and the scripts of the preload, which are long.
 fn remove(object: &mut Value, fields: &[&str]) {
     for field in fields
         .iter()
@@ -194,8 +194,11 @@ fn remove(object: &mut Value, fields: &[&str]) {
             .as_object_mut()
             .map(|it| it.remove(*field));
     }
-    if let Some(script) = object.pointer_mut("/data/preload.cjs") {
-        *script = json!("");
+    let files = object.get_mut("data").and_then(Value::as_object_mut);
+    for (name, text) in files.into_iter().flatten() {
+        if Path::new(name).extension() == Some("cjs".as_ref()) {
+            *text = json!("");
+        }
     }
 }
 
