@@ -5,7 +5,9 @@ FROM docker.io/library/rust:1.95-bookworm AS build
 WORKDIR /src
 COPY . .
 # .dockerignore excludes the code of these crates. Cargo needs at least an empty file.
-RUN for crate in tests tests/fuzz tests/sim tests/testkit; do mkdir -p $crate/src && touch $crate/src/lib.rs; done; \
+RUN for crate in tests tests/fuzz tests/sim tests/testkit tests/workspace-hack; do \
+        mkdir -p $crate/src && touch $crate/src/lib.rs; \
+    done; \
     for crate in bench bench/elector; do mkdir -p $crate/src && touch $crate/src/main.rs; done
 # Cargo detects changes by modification times, and the cache may come from another commit. So only files with different
 # content are copied into it, with the current time. Agent and operator are built separately, because a common build would

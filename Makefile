@@ -6,12 +6,8 @@ each-of = env MAKE='$(MAKE)' tests/parts.sh
 ignored = tests/run.sh --run-ignored only
 
 # A sample app with schedules on this computer. Needs Rust and Node.js. Ctrl-C ends it.
-# It builds without what only tests need: optimized crates, debug info and checks, unwinding, and state for later builds.
-OPTIMIZED = $(shell sed -n 's/^.profile\.dev\.package\.\([a-z0-9_-]*\)].*/\1/p' Cargo.toml)
-QUICK = debug=false debug-assertions=false overflow-checks=false codegen-units=4 build-override.codegen-units=4
 try:
-	@CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_PANIC=abort cargo build --locked -p cabloy-cli \
-		$(QUICK:%=--config profile.dev.%) $(OPTIMIZED:%=--config profile.dev.package.%.opt-level=0)
+	@cargo build --workspace --locked --bin cabloy
 	@node examples/try/app.js & app=$$!; trap 'kill $$app 2> /dev/null' EXIT; trap : INT; \
 		target/debug/cabloy dev examples/try/shop.yaml --agents 3
 

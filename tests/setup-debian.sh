@@ -19,9 +19,6 @@ prometheus
 shellcheck lua-check
 "
 
-# Redis of other versions comes in packages of PyPI.
-python3 -m pip --version >/dev/null 2>&1 || packages="$packages python3-pip"
-
 missing=""
 for package in $packages; do
     state=$(dpkg-query --show --showformat='${db:Status-Status}' "$package" 2>/dev/null || true)

@@ -124,7 +124,8 @@ impl Cluster {
         stdin: Stdio,
         stderr: Stdio,
     ) -> anyhow::Result<(Child, Info)> {
-        Tools::get();
+        // Here the progress of a first download is visible.
+        crate::supervisor::programs(shape)?;
         let supervisor = program(SUPERVISOR)?;
         let mut process = Command::new(&supervisor)
             .args(["up", "--shape"])

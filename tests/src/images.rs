@@ -23,7 +23,7 @@ use std::{
 
 use anyhow::{Context, Result, bail, ensure};
 
-use cabloy_testkit::{cache, process};
+use cabloy_testkit::{cache, process, programs::in_path};
 
 use crate::oci::Image;
 
@@ -462,12 +462,9 @@ fn script(root: &Path, name: &str, text: &str) -> Result<()> {
 
 /// Returns the path of a program of this machine.
 fn program(name: &str) -> Result<PathBuf> {
-    env::split_paths(&env::var_os("PATH").unwrap_or_default())
-        .map(|dir| dir.join(name))
-        .find(|file| file.is_file())
-        .with_context(|| {
-            format!("{name} is not installed (tests/setup-debian.sh installs what the tests need)")
-        })
+    in_path(name).with_context(|| {
+        format!("{name} is not installed (tests/setup-debian.sh installs what the tests need)")
+    })
 }
 
 /// Runs a command and waits for it. Its output goes to stderr.

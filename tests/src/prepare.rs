@@ -4,42 +4,49 @@ use std::path::PathBuf;
 use std::thread;
 
 use anyhow::{Result, bail};
-use cabloy_testkit::redis::Version;
+use cabloy_testkit::redis::{self, Version};
 use cabloy_testkit::{cabloy, cache, go, mariadb, npm};
 
 use crate::images::{self, cabloy_v4};
 use crate::supervisor::check_node;
-use crate::tools::Tools;
+use crate::tools::{NodeTools, Tools};
 
-/// Folders in `tests` that have npm packages.
-const PACKAGES: [&str; 9] = [
-    "cabloyjs",
-    "cabloy-v4",
-    "cron-parser",
-    "dashboard",
-    "egg",
-    "preload",
-    "redlock",
-    "vona",
-    "webhooks",
-];
+/// Tests to prepare for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Suite {
+    /// Those of `make test`. They need neither root nor Go, and each of them must be able to run.
+    Test,
+    /// Those of `make test` and `make e2e`.
+    E2e,
+}
 
 /// Name and function of a task.
 type Task = (&'static str, fn() -> Result<()>);
 
-/// The tasks run in parallel. If two need the same folder of the cache, one waits for the other.
-const TASKS: &[Task] = &[
+/// Tasks for `make test`. All tasks run in parallel. If two need the same folder of the cache, one waits for the other.
+const TEST_TASKS: &[Task] = &[
+    ("Kubernetes", || Tools::build().map(drop)),
+    ("Redis", || Ok(redis::any_server().map(drop)?)),
+    ("npm packages", || {
+        install(&[
+            "cabloyjs",
+            "cron-parser",
+            "preload",
+            "redlock",
+            "vona",
+            "webhooks",
+        ])
+    }),
+];
+
+/// Further tasks for `make e2e`.
+const E2E_TASKS: &[Task] = &[
     ("Go programs", || {
         go::collector()?;
-        Tools::build().map(drop)
+        NodeTools::build().map(drop)
     }),
-    ("npm packages", || {
-        if npm::available().is_ok() {
-            for name in PACKAGES {
-                drop(npm::modules(name));
-            }
-        }
-        Ok(())
+    ("npm packages of real apps", || {
+        install(&["cabloy-v4", "dashboard", "egg", "node-versions"])
     }),
     ("Redis versions", || {
         for version in Version::ALL {
@@ -70,14 +77,27 @@ const TASKS: &[Task] = &[
     }),
 ];
 
+/// Installs the npm packages of these folders of `tests`.
+fn install(fixtures: &[&str]) -> Result<()> {
+    npm::available()?;
+    for fixture in fixtures {
+        npm::install(&npm::fixture(fixture))?;
+    }
+    Ok(())
+}
+
 /// Builds and downloads everything that is missing from the cache.
 ///
 /// # Errors
-/// Fails if a task fails. Tasks that this machine does not support are skipped, and the tests that need them report
-/// that.
-pub fn prepare() -> Result<()> {
+/// Fails if a task fails. Tasks for `make e2e` that this machine does not support are skipped, and the tests that need
+/// them report that.
+pub fn prepare(suite: Suite) -> Result<()> {
+    let tasks = match suite {
+        Suite::Test => TEST_TASKS.to_vec(),
+        Suite::E2e => [TEST_TASKS, E2E_TASKS].concat(),
+    };
     let failed: Vec<String> = thread::scope(|scope| {
-        let running: Vec<_> = TASKS
+        let running: Vec<_> = tasks
             .iter()
             .map(|(name, make)| (name, scope.spawn(make)))
             .collect();

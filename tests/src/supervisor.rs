@@ -32,7 +32,7 @@ pub use state::{down, sweep_all};
 
 use crate::client::client;
 use crate::forward::Forward;
-use crate::tools::Tools;
+use crate::tools::{NodeTools, Tools};
 use cabloy_testkit::cache::progress;
 use cabloy_testkit::process::Process;
 use cabloy_testkit::wait::try_until;
@@ -132,12 +132,26 @@ fn stop_requested(detached: bool) -> anyhow::Result<impl Future<Output = ()>> {
 /// Starts the cluster and watches its programs. Returns only errors. Dropping the future stops the cluster.
 async fn live(shape: Shape, state: &State) -> anyhow::Result<()> {
     // A build takes minutes. A separate thread does it, so that a stop request does not have to wait.
-    let tools = tokio::task::spawn_blocking(Tools::get).await?;
-    let mut cluster = start(shape, state, tools).await?;
+    let (tools, node_tools) = tokio::task::spawn_blocking(move || programs(shape)).await??;
+    let mut cluster = start(state, &tools, node_tools.as_ref()).await?;
     let announcement = serde_json::to_string(&cluster.info)?;
     fs::write(state.dir().join("cluster.json"), &announcement)?;
     println!("{announcement}");
     Err(ended(&mut cluster.processes).await)
+}
+
+/// Returns the programs of a cluster. Downloads or compiles them first if the cache does not have them.
+///
+/// # Errors
+/// Fails if the download or the build fails.
+pub fn programs(shape: Shape) -> anyhow::Result<(Tools, Option<NodeTools>)> {
+    let mut tools = Tools::build()?;
+    if shape == Shape::ControlPlane {
+        return Ok((tools, None));
+    }
+    let node_tools = NodeTools::build()?;
+    tools.etcd.clone_from(&node_tools.etcd);
+    Ok((tools, Some(node_tools)))
 }
 
 /// A running cluster.
@@ -149,10 +163,14 @@ struct Cluster {
     info: Info,
 }
 
-async fn start(shape: Shape, state: &State, tools: &Tools) -> anyhow::Result<Cluster> {
+async fn start(
+    state: &State,
+    tools: &Tools,
+    node_tools: Option<&NodeTools>,
+) -> anyhow::Result<Cluster> {
     let mut attempt = 1;
     loop {
-        match start_once(shape, state, tools).await {
+        match start_once(state, tools, node_tools).await {
             Err(error)
                 if attempt < ATTEMPTS
                     && format!("{error:#}").contains("address already in use") =>
@@ -166,12 +184,16 @@ async fn start(shape: Shape, state: &State, tools: &Tools) -> anyhow::Result<Clu
     }
 }
 
-async fn start_once(shape: Shape, state: &State, tools: &Tools) -> anyhow::Result<Cluster> {
+async fn start_once(
+    state: &State,
+    tools: &Tools,
+    node_tools: Option<&NodeTools>,
+) -> anyhow::Result<Cluster> {
     let dir = state.dir();
     fs::create_dir_all(dir.join("logs"))?;
-    let namespaces = match shape {
-        Shape::ControlPlane => None,
-        Shape::Node => Some(Namespaces::create(state, tools)?),
+    let (shape, namespaces) = match node_tools {
+        None => (Shape::ControlPlane, None),
+        Some(node_tools) => (Shape::Node, Some(Namespaces::create(state, node_tools)?)),
     };
     let (place, addresses) = match &namespaces {
         None => (ExecContext::host(state.id()), Addresses::free()?),
@@ -181,9 +203,8 @@ async fn start_once(shape: Shape, state: &State, tools: &Tools) -> anyhow::Resul
         ),
     };
     let control = ControlPlane::new(dir, &place, tools, addresses)?;
-    let node = namespaces
-        .as_ref()
-        .map(|_| Node::new(state, &place, tools, &control))
+    let node = node_tools
+        .map(|node_tools| Node::new(state, &place, node_tools, &control))
         .transpose()?;
 
     let mut processes = Vec::from(control.start_server()?);
@@ -222,7 +243,7 @@ async fn start_once(shape: Shape, state: &State, tools: &Tools) -> anyhow::Resul
             netns: place.netns(),
             node_address: node.as_ref().map(|_| network::network().node),
             containerd: node.as_ref().map(|_| node::containerd_socket(dir)),
-            bin: tools.kube.clone(),
+            bin: tools.bin.clone(),
             pid: std::process::id(),
         },
         _namespaces: namespaces,

@@ -35,8 +35,8 @@ fn nothing_is_lost_on_redis_7_0() {
 
 #[test]
 #[ignore = "e2e"]
-fn nothing_is_lost_on_redis_8_2() {
-    usual_faults(require!(Config::new(AGENT, Version::V8_2)));
+fn nothing_is_lost_on_redis_8() {
+    usual_faults(require!(Config::new(AGENT, Version::V8)));
 }
 
 #[test]

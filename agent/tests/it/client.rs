@@ -38,7 +38,7 @@ fn the_client_passes_its_own_tests_on_each_node() {
         let redis = Redis::start();
         let log = dir.path().join(node);
         let output = std::fs::File::create(&log).unwrap();
-        let mut command = child_command(v4.join(node).join("bin/node"));
+        let mut command = child_command(npm::node(node));
         command
             .arg(script("run.js"))
             .arg(redis.addr().port().to_string())

@@ -7,6 +7,7 @@ use std::process::{Command, ExitCode, Stdio};
 use std::{fs, io};
 
 use anyhow::{Context as _, bail};
+use cabloy_tests::prepare::{Suite, prepare};
 use cabloy_tests::supervisor::{self, Shape};
 use cabloy_tests::{cluster::Cluster, forward, testbed, tools::Tools};
 use clap::{Parser, Subcommand};
@@ -49,7 +50,10 @@ enum Task {
     /// Build the programs of a cluster if necessary, and print the folder of kubectl and the other Kubernetes programs.
     Build,
     /// Fill the cache with everything that tests need, so that no test compiles or downloads.
-    Prepare,
+    Prepare {
+        #[arg(long, value_enum, default_value = "e2e")]
+        suite: Suite,
+    },
     /// Build the programs of the last release, or of the version in `CABLOY_LAST_RELEASE`, for the long tests.
     PrepareRelease,
     /// Record the samples and the public names of a release in tests/releases/<commit>. Its version must be new.
@@ -81,8 +85,8 @@ fn main() -> ExitCode {
             Ok(())
         }),
         Task::Sweep => supervisor::sweep_all(),
-        Task::Build => Tools::build().map(|tools| println!("{}", tools.kube.display())),
-        Task::Prepare => cabloy_tests::prepare::prepare(),
+        Task::Build => Tools::build().map(|tools| println!("{}", tools.bin.display())),
+        Task::Prepare { suite } => prepare(suite),
         Task::PrepareRelease => {
             // The tests report a missing commit.
             _ = cabloy_testkit::release::Release::last();
@@ -116,7 +120,7 @@ fn run(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
 /// Starts a supervisor that outlives this process and its terminal. Returns when the cluster is ready.
 fn detach(shape: Shape, dir: &Path) -> anyhow::Result<()> {
     // Build here, so that the progress appears in the terminal and not in the supervisor's log.
-    Tools::build()?;
+    supervisor::programs(shape)?;
     let log = tempfile::NamedTempFile::with_prefix("cabloy-test-cluster-")?;
     let mut supervisor = Command::new("setsid")
         .arg(std::env::current_exe()?)

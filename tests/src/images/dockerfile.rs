@@ -13,7 +13,7 @@ use super::{
 };
 
 /// Files and folders of the checkout that the images are built from.
-const SOURCES: [&str; 19] = [
+const SOURCES: [&str; 20] = [
     ".dockerignore",
     "Cargo.lock",
     "Cargo.toml",
@@ -32,6 +32,7 @@ const SOURCES: [&str; 19] = [
     "redlock",
     "tests/sim/Cargo.toml",
     "tests/testkit/Cargo.toml",
+    "tests/workspace-hack/Cargo.toml",
     "tests/Cargo.toml",
 ];
 

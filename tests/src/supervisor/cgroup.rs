@@ -40,6 +40,9 @@ pub fn create(id: &str) -> anyhow::Result<()> {
 
 /// Removes the group and all groups below it. Fails while processes are in them.
 pub fn remove(id: &str) -> io::Result<()> {
+    if !cfg!(target_os = "linux") {
+        return Ok(());
+    }
     for root in hierarchies().map_err(io::Error::other)? {
         remove_tree(&group(&root, id))?;
     }

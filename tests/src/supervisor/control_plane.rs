@@ -108,7 +108,9 @@ impl<'a> ControlPlane<'a> {
             .arg(format!("--advertise-client-urls=http://{etcd}"))
             .arg(format!("--listen-peer-urls=http://{etcd_peers}"))
             .arg(format!("--initial-advertise-peer-urls=http://{etcd_peers}"))
-            .arg(format!("--initial-cluster=default=http://{etcd_peers}"));
+            .arg(format!("--initial-cluster=default=http://{etcd_peers}"))
+            // etcd 3.4 refuses to start on Arm without this.
+            .env("ETCD_UNSUPPORTED_ARCH", "arm64");
         let etcd_process = self.spawn("etcd", command)?;
 
         let mut command = self.place.command(&self.tools.apiserver);

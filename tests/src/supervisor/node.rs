@@ -23,7 +23,7 @@ use super::network::network;
 use super::state::State;
 use super::{MARKER, START_TIMEOUT, cgroup};
 use crate::oci::Image;
-use crate::tools::Tools;
+use crate::tools::NodeTools;
 use cabloy_testkit::process::{Process, child_command, signal, succeed};
 use cabloy_testkit::skip::Unavailable;
 use cabloy_testkit::wait::{try_until, try_until_blocking};
@@ -121,7 +121,7 @@ pub struct Namespaces {
 }
 
 impl Namespaces {
-    pub fn create(state: &State, tools: &Tools) -> anyhow::Result<Self> {
+    pub fn create(state: &State, tools: &NodeTools) -> anyhow::Result<Self> {
         let root = state.dir().join("node");
         for hidden in ["/run", "/var/lib", "/var/log"] {
             ensure!(
@@ -216,7 +216,7 @@ exec "$pod" pause
 pub struct Node<'a> {
     state: &'a State,
     place: &'a ExecContext,
-    tools: &'a Tools,
+    tools: &'a NodeTools,
     control: &'a ControlPlane<'a>,
 }
 
@@ -225,7 +225,7 @@ impl<'a> Node<'a> {
     pub fn new(
         state: &'a State,
         place: &'a ExecContext,
-        tools: &'a Tools,
+        tools: &'a NodeTools,
         control: &'a ControlPlane<'a>,
     ) -> anyhow::Result<Self> {
         let node = Self {
@@ -271,7 +271,7 @@ impl<'a> Node<'a> {
                 .arg(self.file("pause.tar"));
             succeed(&mut command)
         })?;
-        let mut kubelet = self.place.command(self.tools.kube.join("kubelet"));
+        let mut kubelet = self.place.command(&self.tools.kubelet);
         let user = format!("system:node:{NAME}");
         let identity = self
             .control
@@ -281,7 +281,7 @@ impl<'a> Node<'a> {
             .arg(format!("--kubeconfig={}", identity.display()))
             .arg(format!("--hostname-override={NAME}"))
             .arg(format!("--node-ip={}", network().node));
-        let mut proxy = self.place.command(self.tools.kube.join("kube-proxy"));
+        let mut proxy = self.place.command(&self.tools.proxy);
         proxy.arg(format!(
             "--config={}",
             self.file("kube-proxy.yaml").display()

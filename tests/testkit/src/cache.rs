@@ -6,7 +6,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use sha2::{Digest as _, Sha256};
+use ring::digest::{SHA256, digest};
 
 /// Returns the root folder of the checkout.
 #[must_use]
@@ -18,7 +18,7 @@ pub fn checkout() -> PathBuf {
 #[must_use]
 pub fn sha256(content: &[u8]) -> String {
     let mut digits = String::new();
-    for byte in Sha256::digest(content) {
+    for byte in digest(&SHA256, content).as_ref() {
         // Writing to a string does not fail.
         let _ = write!(digits, "{byte:02x}");
     }

@@ -15,6 +15,7 @@ pub mod network;
 pub mod npm;
 pub mod port;
 pub mod process;
+pub mod programs;
 pub mod redis;
 pub mod release;
 pub mod skip;

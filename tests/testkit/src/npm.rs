@@ -3,6 +3,7 @@
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::LazyLock;
 use std::{fs, io};
 
 use anyhow::{Context as _, ensure};
@@ -65,6 +66,30 @@ pub fn available() -> Result<(), Unavailable> {
         }
     }
     Ok(())
+}
+
+/// Name of the Node.js that this machine has, for [`node`].
+pub const INSTALLED_NODE: &str = "installed";
+
+/// Returns the path of [`INSTALLED_NODE`], or of a version in `tests/node-versions`, such as `node24`.
+///
+/// # Panics
+/// Node.js is missing, or the versions cannot be installed.
+#[must_use]
+pub fn node(version: &str) -> PathBuf {
+    // The program in `PATH` may be the shim of a version manager, which fails in the empty environment of a test.
+    static INSTALLED: LazyLock<PathBuf> = LazyLock::new(|| {
+        let mut node = child_command("node");
+        match node.args(["--print", "process.execPath"]).output() {
+            Ok(output) => String::from_utf8_lossy(&output.stdout).trim_end().into(),
+            Err(error) => panic!("node: {error}"),
+        }
+    });
+    if version == INSTALLED_NODE {
+        INSTALLED.clone()
+    } else {
+        modules("node-versions").join(version).join("bin/node")
+    }
 }
 
 /// Returns the `node_modules` of a fixture. Installs them first if the cache does not have them, which takes up to half

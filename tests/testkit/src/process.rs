@@ -1,7 +1,8 @@
 //! Starts child processes that never outlive their owner.
 //!
 //! The owner kills them when it drops them. If the owner itself is killed, the kernel kills them. The program `setpriv`
-//! of util-linux requests this from the kernel. Rust code would need `unsafe` for it, between fork and exec.
+//! of util-linux requests this from the kernel. Rust code would need `unsafe` for it, between fork and exec. macOS has
+//! no such request, so there the children of a killed owner remain.
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -22,12 +23,14 @@ use crate::wait;
 ///
 /// An interrupt at the terminal reaches only the parent, which can then stop the child gracefully.
 pub fn child_command(program: impl AsRef<OsStr>) -> Command {
-    let mut command = Command::new("setpriv");
-    command
-        .args(["--pdeathsig", "KILL", "--"])
-        .arg(program.as_ref())
-        .stdin(Stdio::null())
-        .process_group(0);
+    let mut command = if cfg!(target_os = "linux") {
+        let mut setpriv = Command::new("setpriv");
+        setpriv.args(["--pdeathsig", "KILL", "--"]).arg(program);
+        setpriv
+    } else {
+        Command::new(program)
+    };
+    command.stdin(Stdio::null()).process_group(0);
     command
 }
 
@@ -267,7 +270,11 @@ mod tests {
         })
         .unwrap();
         let is_alive = || {
-            fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|stat| !stat.contains(") Z"))
+            // A process that has ended stays a zombie until its new parent collects it.
+            let is_zombie = fs::read_to_string(format!("/proc/{pid}/stat"))
+                .is_ok_and(|stat| stat.contains(") Z"));
+            let pid = Pid::from_raw(pid.cast_signed()).unwrap();
+            rustix::process::test_kill_process(pid).is_ok() && !is_zombie
         };
         assert!(is_alive());
         drop(group);

@@ -16,7 +16,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 pub use sentinel::Sentinels;
-pub use version::Version;
+pub use version::{Version, any_server};
 
 use crate::certs::{Authority, Identity};
 use crate::network::Namespace;
@@ -100,7 +100,7 @@ impl Certificates {
 }
 
 impl Builder {
-    /// Sets the path of `redis-server`. The default is the one in PATH.
+    /// Sets the path of `redis-server`. The default is [`any_server`].
     #[must_use]
     pub fn binary(mut self, path: impl Into<PathBuf>) -> Self {
         self.binary = Some(path.into());
@@ -193,7 +193,7 @@ impl Builder {
     pub fn start(self) -> Redis {
         match self.try_start() {
             Ok(redis) => redis,
-            Err(error) => panic!("redis-server: {error:#} (tests/setup-debian.sh installs it)"),
+            Err(error) => panic!("redis-server: {error:#}"),
         }
     }
 
@@ -530,7 +530,10 @@ fn launch(
     dir: &Path,
     settings: &[(&str, &str)],
 ) -> anyhow::Result<Process> {
-    let program = builder.binary.as_deref().unwrap_or("redis-server".as_ref());
+    let program = match &builder.binary {
+        Some(binary) => binary.clone(),
+        None => any_server()?,
+    };
     let mut command = match &builder.place {
         Some((namespace, _)) => namespace.command(program),
         None => child_command(program),

@@ -172,20 +172,25 @@ fn build(commit: &str, folder: &Path) -> anyhow::Result<()> {
         .current_dir(folder)
         .arg("-xmf")
         .arg(archive.path()))?;
+    use_profiles_of_checkout(&folder.join("Cargo.toml"))?;
     let mut cargo = Command::new("cargo");
     cargo.current_dir(folder);
-    cargo.args([
-        "build",
-        "--locked",
-        "--workspace",
-        "--config=profile.dev.debug=false",
-        "--target-dir=target",
-    ]);
+    cargo.args(["build", "--locked", "--workspace", "--target-dir=target"]);
     cargo.args(["--bin=cabloy-agent", "--bin=cabloy-operator"]);
     cargo.args(folder.join("cli").exists().then_some("--bin=cabloy"));
     // The checkout has compiled most dependencies already.
     cargo.env("CARGO_BUILD_BUILD_DIR", checkout().join("target"));
     run(cargo.env("CARGO_INCREMENTAL", "0")).map(drop)
+}
+
+/// Replaces the profiles of a manifest. With other profiles, Cargo would compile all dependencies again.
+fn use_profiles_of_checkout(manifest: &Path) -> anyhow::Result<()> {
+    const START: &str = "\n[profile.";
+    let released = fs::read_to_string(manifest)?;
+    let present = fs::read_to_string(checkout().join("Cargo.toml"))?;
+    let (workspace, _) = released.split_once(START).unwrap_or((&released, ""));
+    let (_, profiles) = present.split_once(START).context("no profile")?;
+    Ok(fs::write(manifest, [workspace, START, profiles].concat())?)
 }
 
 fn git(args: &[&str]) -> anyhow::Result<String> {

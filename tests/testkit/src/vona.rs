@@ -43,7 +43,7 @@ pub fn available() -> Result<(), Unavailable> {
 /// Returns the path of Node.js 24, which Vona needs.
 #[must_use]
 pub fn node() -> PathBuf {
-    npm::modules("preload").join("node24/bin/node")
+    npm::node("node24")
 }
 
 /// The app as a container would run it, with its files. Its process ends when this is dropped, or with the test

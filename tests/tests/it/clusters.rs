@@ -17,7 +17,7 @@ use cabloy_tests::cluster::{Cluster, Info, Shape};
 use cabloy_tests::oci::Image;
 use cabloy_tests::require_node;
 use cabloy_tests::supervisor::{self, MARKER};
-use cabloy_tests::tools::Tools;
+use cabloy_tests::tools::NodeTools;
 use k8s_openapi::api::apps::v1::ReplicaSet;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::Api;
@@ -119,7 +119,7 @@ async fn a_pod_on_the_node_answers_by_the_name_of_its_service() {
     let cluster = require_node!();
     let image = tempfile::NamedTempFile::new().expect("a file");
     Image::new("cabloy.test/web:1")
-        .file("/web", &Tools::get().pod)
+        .file("/web", &NodeTools::build().expect("programs").pod)
         .expect("the program")
         .entrypoint(&["/web"])
         .write(image.path())
@@ -180,7 +180,7 @@ async fn a_pod_on_the_node_answers_by_the_name_of_its_service() {
         .parse()
         .expect("an address");
     let forward = cluster.forward(address);
-    let answer = Command::new(&Tools::get().pod)
+    let answer = Command::new(&NodeTools::build().expect("programs").pod)
         .args(["get", &format!("http://{}/", forward.addr())])
         .output();
     let answer = String::from_utf8(answer.expect("the program").stdout).expect("text");

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use super::{FRAMEWORKS, MANY, World, jobs, reported};
 use crate::proxy::Proxy;
 
-const SERVERS: [Version; 3] = [Version::V7_0, Version::V8_2, Version::Valkey9_1];
+const SERVERS: [Version; 3] = [Version::V7_0, Version::V8, Version::Valkey9_1];
 
 /// Number of seeds by default: each framework on each server, with and without workers during the move.
 const SEEDS: u64 = 12;

@@ -2,6 +2,7 @@
 
 use std::os::unix::fs::symlink;
 
+use cabloy_testkit::npm::INSTALLED_NODE;
 use serde_json::{Value, json};
 
 use super::{NODES, Pod, assert_no_secret, facts, golden};
@@ -166,7 +167,7 @@ fn a_worker_thread_gets_it_too() {
 fn one_master_overrides_the_images_list_and_waits_as_ever() {
     let pod = Pod::new("cabloy4");
     pod.role("redlock", &json!([{"host": "lock", "port": 6379, "db": 0}]));
-    let ended = pod.node("node20", &["../load.js", "worker", "egg-core"]);
+    let ended = pod.node(INSTALLED_NODE, &["../load.js", "worker", "egg-core"]);
     let config = &facts(&ended.stdout)[0];
     assert_eq!(config["queue"]["redlock"]["clients"], json!(["redlock"]));
     let client = &config["redis"]["redlock"];
@@ -189,7 +190,7 @@ fn sessions_have_a_key_prefix_also_where_the_image_has_no_client_for_them() {
     let mut pod = Pod::new("cabloy4");
     pod.role("auth", &json!({"host": "auth", "port": 6379, "db": 0}));
     let prefix = |pod: &Pod| {
-        let ended = pod.node("node20", &["../load.js", "worker", "egg-core"]);
+        let ended = pod.node(INSTALLED_NODE, &["../load.js", "worker", "egg-core"]);
         facts(&ended.stdout)[0]["redis"]["auth"]["keyPrefix"].clone()
     };
     assert_eq!(prefix(&pod), "auth_shop:");
@@ -202,12 +203,12 @@ fn sessions_have_a_key_prefix_also_where_the_image_has_no_client_for_them() {
 fn without_roles_the_image_is_untouched() {
     let pod = Pod::new("cabloy4");
     let with = facts(
-        &pod.node("node20", &["../load.js", "worker", "egg-core"])
+        &pod.node(INSTALLED_NODE, &["../load.js", "worker", "egg-core"])
             .stdout,
     );
     pod.boot(|boot| boot["framework"] = "generic".into());
     let without = facts(
-        &pod.node("node20", &["../load.js", "worker", "egg-core"])
+        &pod.node(INSTALLED_NODE, &["../load.js", "worker", "egg-core"])
             .stdout,
     );
     assert_eq!(config(&with[0]), config(&without[0]));
@@ -218,7 +219,7 @@ fn without_roles_the_image_is_untouched() {
 fn egg_redis_makes_a_client_of_each_topology() {
     let pod = every_topology();
     let effective = facts(
-        &pod.node("node20", &["../load.js", "worker", "egg-core"])
+        &pod.node(INSTALLED_NODE, &["../load.js", "worker", "egg-core"])
             .stdout,
     );
     let clients = effective[0]["redis"].to_string();

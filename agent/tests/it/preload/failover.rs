@@ -5,6 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use cabloy_testkit::certs::Authority;
+use cabloy_testkit::npm::INSTALLED_NODE;
 use cabloy_testkit::process::tail;
 use cabloy_testkit::redis::{Redis, Sentinels};
 use cabloy_testkit::wait::try_until_blocking;
@@ -74,7 +75,7 @@ fn locks_work_after_sentinel_has_replaced_the_master() {
         "sentinelPassword": password, "password": password, "tls": pod.tls(&authority),
     });
     add_roles(&pod, &[client]);
-    let app = App::egg(&pod, "node20");
+    let app = App::egg(&pod, INSTALLED_NODE);
     let worker = &app.seen(2)[1];
     app.wait_started();
     assert_takes_lock(&app, worker, "the first master is there");

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cabloy_testkit::npm::INSTALLED_NODE;
 use cabloy_testkit::process::{self, tail};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::try_until_blocking;
@@ -79,7 +80,7 @@ fn was_asked(master: &Redis) -> bool {
 fn one_dead_master_of_three_stops_no_lock() {
     let masters: Vec<_> = (0..3).map(|_| Redis::start()).collect();
     let pod = pod_with(&masters, &json!({}));
-    let app = App::egg(&pod, "node20");
+    let app = App::egg(&pod, INSTALLED_NODE);
     let first = &app.seen(2)[1];
     app.wait_started();
     assert_takes_lock(&app, first, "all are there");
@@ -107,7 +108,7 @@ fn one_dead_master_of_three_stops_no_lock() {
 fn without_the_options_one_frozen_master_stops_all_locks() {
     let masters: Vec<_> = (0..3).map(|_| Redis::start()).collect();
     let pod = pod_with(&masters, &patient());
-    let app = App::egg(&pod, "node20");
+    let app = App::egg(&pod, INSTALLED_NODE);
     let worker = &app.seen(2)[1];
     assert_takes_lock(&app, worker, "all are there");
     masters[1].pause();

@@ -20,11 +20,13 @@ use std::sync::LazyLock;
 
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::npm;
+use cabloy_testkit::npm::INSTALLED_NODE;
+use cabloy_testkit::process::child_command;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 /// Versions of Node.js for the most important tests: the oldest supported one, that of the `CabloyJS` images, and the
-/// newest. Other tests use `node20`.
+/// newest. Other tests use the version of this machine.
 const NODES: [&str; 3] = ["node12", "node16", "node24"];
 
 /// Returns the folder of the test scripts and their expected results.
@@ -140,17 +142,11 @@ impl Pod {
         self.env.push((name.to_owned(), value.to_owned()));
     }
 
-    /// Runs a program in the app's folder, as the container does. If the program does not end in time, the exit code is
-    /// 124.
+    /// Runs a program in the app's folder, as the container does.
     fn run(&self, program: impl AsRef<Path>, args: &[&str]) -> Ended {
-        let mut command = Command::new("timeout");
-        self.prepare(&mut command, "node20");
-        let output = command
-            .arg("60")
-            .arg(program.as_ref())
-            .args(args)
-            .output()
-            .unwrap();
+        let mut command = child_command(program.as_ref());
+        self.prepare(&mut command, INSTALLED_NODE);
+        let output = command.args(args).output().unwrap();
         Ended {
             code: output.status.code(),
             stdout: String::from_utf8(output.stdout).unwrap(),
@@ -159,11 +155,11 @@ impl Pod {
     }
 
     fn node(&self, node: &str, args: &[&str]) -> Ended {
-        self.run(modules().join(node).join("bin/node"), args)
+        self.run(npm::node(node), args)
     }
 
     fn prepare(&self, command: &mut Command, node: &str) {
-        let bin = modules().join(node).join("bin");
+        let bin = npm::node(node).with_file_name("");
         command
             .current_dir(self.path("app"))
             .stdin(Stdio::null())

@@ -24,7 +24,7 @@ impl App {
     /// Starts an app. `args` are the arguments of Node.js.
     pub(super) fn start(pod: &Pod, node: &'static str, args: &[impl AsRef<OsStr>]) -> Self {
         let log = pod.path("log");
-        let mut command = child_command(modules().join(node).join("bin/node"));
+        let mut command = child_command(cabloy_testkit::npm::node(node));
         pod.prepare(&mut command, node);
         command.args(args);
         Self {

@@ -3,6 +3,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
+use cabloy_testkit::npm::INSTALLED_NODE;
 use serde_json::json;
 
 use super::{Ended, NODES, Pod, modules};
@@ -275,7 +276,7 @@ fn an_invalid_start_fails_with_one_line() {
     for (what, damage, message) in CABLOY4 {
         let mut pod = sound();
         pod.text("app/start-cluster.js", "process.stdout.write('started')");
-        assert_eq!(pod.node("node20", &[start]).stdout, "started");
+        assert_eq!(pod.node(INSTALLED_NODE, &[start]).stdout, "started");
         damage(&mut pod);
         for node in NODES {
             // If the preload recognizes the app's main process, it refuses before any other code runs …
@@ -287,7 +288,7 @@ fn an_invalid_start_fails_with_one_line() {
         }
         assert_refused(
             &pod,
-            &pod.node("node20", &["../load.js", "worker", "egg-core"]),
+            &pod.node(INSTALLED_NODE, &["../load.js", "worker", "egg-core"]),
             message,
             what,
         );
@@ -350,7 +351,7 @@ fn an_egg_core_that_ignores_the_variable_is_refused() {
         symlink(modules().join(package), link).unwrap();
     }
     assert_eq!(
-        pod.node("node20", &["start-cluster.js"]).code,
+        pod.node(INSTALLED_NODE, &["start-cluster.js"]).code,
         Some(0),
         "no framework is installed"
     );
@@ -364,7 +365,7 @@ fn an_egg_core_that_ignores_the_variable_is_refused() {
     );
     assert_refused(
         &pod,
-        &pod.node("node20", &["start-cluster.js"]),
+        &pod.node(INSTALLED_NODE, &["start-cluster.js"]),
         message,
         "nested",
     );
@@ -374,7 +375,7 @@ fn an_egg_core_that_ignores_the_variable_is_refused() {
 fn an_app_made_without_the_known_loader_is_refused() {
     let pod = sound();
     pod.text("app/bundled/egg-cluster/lib/app_worker.js", "");
-    let ended = pod.node("node20", &["bundled/egg-cluster/lib/app_worker.js"]);
+    let ended = pod.node(INSTALLED_NODE, &["bundled/egg-cluster/lib/app_worker.js"]);
     let message = "<pod>/app/bundled/egg-cluster/lib/app_worker.js: the app was made without the known loader of egg-core; do not bundle egg-core";
     assert_refused(&pod, &ended, message, "bundled");
 }
@@ -450,7 +451,7 @@ fn a_file_that_may_not_be_read_is_refused() {
     // Use a folder instead of a file without permission, because root can read every file.
     fs::remove_file(pod.path("boot/queue.json")).unwrap();
     fs::create_dir(pod.path("boot/queue.json")).unwrap();
-    let ended = pod.node("node20", &["../load.js", "worker", "egg-core"]);
+    let ended = pod.node(INSTALLED_NODE, &["../load.js", "worker", "egg-core"]);
     let message = "<pod>/boot/queue.json: cannot be read (EISDIR); see the conditions of the CabloyCluster (kubectl describe cabloycluster)";
     assert_refused(&pod, &ended, message, "a folder");
 }

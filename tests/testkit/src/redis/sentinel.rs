@@ -133,7 +133,7 @@ fn launch(master: &Redis, dir: &Path) -> anyhow::Result<Sentinel> {
     }
     let file = dir.join("sentinel.conf");
     fs::write(&file, config)?;
-    let mut command = child_command("redis-server");
+    let mut command = child_command(super::any_server()?);
     command.current_dir(dir).arg(&file).arg("--sentinel");
     let process = Process::spawn("sentinel", command, &dir.join("log")).context("sentinel")?;
     Ok(Sentinel {
