@@ -9,7 +9,8 @@
 
 #[path = "../tests/it/election_harness/mod.rs"]
 mod election_harness;
-#[path = "../tests/it/harness/mod.rs"]
+#[expect(dead_code, unused_imports, reason = "the tests use the rest")]
+#[path = "../tests/it/harness.rs"]
 mod harness;
 
 use std::time::Duration;

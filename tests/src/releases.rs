@@ -15,7 +15,7 @@ use cabloy_testkit::cache::checkout;
 use cabloy_testkit::release::commit_of;
 use serde_json::{Value, json};
 
-pub use self::pod::LocalPod;
+pub use self::pod::SamplePod;
 pub use self::record::record;
 use crate::cluster::Cluster;
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::harness::{Agent, SOON, Stage, Start, get, schedule};
+use crate::harness::{Agent, Pod, SOON, Stage, get, schedule};
 use cabloy_crds::agent_status::{FinishedRun, Verdict};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command, spawn, tail};
@@ -120,7 +120,7 @@ fn start_agent(stage: &Stage, app: &App) -> Agent {
 }
 
 /// Makes an agent sign with the first key.
-fn with_key<'a>(stage: &Stage, agent: Start<'a>) -> Start<'a> {
+fn with_key(stage: &Stage, agent: Pod) -> Pod {
     let key_file = stage.dir().join("key-of-the-agent");
     std::fs::write(&key_file, KEYS[0]).unwrap();
     agent.signing_key(&key_file)

@@ -124,7 +124,7 @@ async fn a_quote_in_one_path_stops_neither_schedules_nor_the_migration() {
         file["startups"] = json!([startup("migrate")]);
         file["revisions"] = revisions("r1");
     });
-    let agent = stage.agent("a").pod("new").start();
+    let agent = stage.agent("a").revision("new").start();
     let has = |calls: &[Call], path: &str| calls.iter().any(|it| it.path == path);
     let both = |calls: &[Call]| has(calls, "/quoted") && has(calls, "/plain");
     let calls = stage.calls_until("both schedules", both).await;
@@ -146,7 +146,7 @@ async fn a_pod_that_cannot_run_its_gating_task_is_not_ready_and_says_why() {
         file["startups"] = json!([migrate]);
         file["revisions"] = revisions("r1");
     });
-    let agent = stage.agent("a").pod("new").start();
+    let agent = stage.agent("a").revision("new").start();
     let names_it = |it: &AgentStatus| it.problems.iter().any(|it| it.message.contains("migrate"));
     agent.until("the reason", names_it).await;
     let (code, said) = agent.get("/readyz").await;

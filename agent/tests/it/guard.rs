@@ -135,7 +135,7 @@ impl Rig {
         let agent = self
             .stage
             .agent_beside(&format!("shop-web-{hash}-x2x4z"), pod.port())
-            .pod(&hash)
+            .revision(&hash)
             .start();
         pod.until_ready().await;
         PodProcess { agent, pod }

@@ -92,13 +92,13 @@ async fn an_old_pod_without_the_secret_leaves_the_run_to_a_new_one() {
         file["schedules"] = json!([report]);
         file["revisions"] = json!({"old": {"outdated": true}, "new": {}});
     });
-    let old = stage.agent("a").pod("old").start();
+    let old = stage.agent("a").revision("old").start();
     old.until("a run that waits", |it| {
         it.schedules.iter().any(|it| it.retry.is_some())
     })
     .await;
     std::fs::write(&secret, "Bearer new").unwrap();
-    let new = stage.agent("b").pod("new").start();
+    let new = stage.agent("b").revision("new").start();
     new.until_standing().await;
     old.drain();
     let status = new

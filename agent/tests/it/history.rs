@@ -195,7 +195,7 @@ async fn startup_tasks_have_a_history_and_zero_runs_switch_it_off() {
         file["startups"] = json!([startup("migrate"), own, slow]);
         file["revisions"] = json!({"a": {"startups": {"migrate": "v1", "slow": "v1"}}});
     });
-    let agent = stage.agent("a").pod("a").start();
+    let agent = stage.agent("a").revision("a").start();
     for (name, revision, result) in [
         ("migrate", Some("v1"), Verdict::Done),
         ("cache", None, Verdict::Done),

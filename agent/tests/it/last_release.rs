@@ -23,7 +23,7 @@ async fn old_and_new_agents_take_over_from_each_other() {
     });
     let mut agents = Vec::new();
     for (name, is_old) in [("a", true), ("b", false), ("c", true), ("d", false)] {
-        let agent = stage.agent(name).pod("a");
+        let agent = stage.agent(name).revision("a");
         let agent = if is_old { agent.program(&old) } else { agent };
         let next = agent.start();
         next.until_ready().await;
@@ -139,7 +139,7 @@ async fn with_a_file_of_format_1_status_409_means_that_the_run_is_in_progress() 
     );
     let agent = stage
         .agent("a")
-        .pod("b")
+        .revision("b")
         .control_port(free_port().unwrap())
         .start();
     agent.until_ready().await;
@@ -159,7 +159,7 @@ async fn nightly_agents_of_format_1_give_way_to_a_new_one_that_has_a_migration_t
     let agent = |name, revision| {
         stage
             .agent(name)
-            .pod(revision)
+            .revision(revision)
             .control_port(free_port().unwrap())
     };
     let ticks_of = async |names: &[&str]| {

@@ -350,8 +350,8 @@ async fn the_operator_reports_terminated_pods_so_that_nobody_awaits_their_runs()
 async fn agents_that_may_not_lead_do_not() {
     let stage = Stage::new(1);
     stage.files.edit(|file| file["revisions"] = revisions("r1"));
-    let job = stage.agent("job").pod("").start();
-    let web = stage.agent("web").pod("old").elect(false).start();
+    let job = stage.agent("job").revision("").start();
+    let web = stage.agent("web").revision("old").elect(false).start();
     for agent in [&job, &web] {
         agent.until_ready().await;
         agent
@@ -363,7 +363,7 @@ async fn agents_that_may_not_lead_do_not() {
             agent.name()
         );
     }
-    let leader = stage.agent("a").pod("old").start();
+    let leader = stage.agent("a").revision("old").start();
     leader
         .until("it leads", |status| {
             status.election.as_ref().is_some_and(|it| it.leading)

@@ -155,7 +155,7 @@ impl OnCall {
     fn agent(&self, name: &str, revision: &str) -> Agent {
         self.stage
             .agent(name)
-            .pod(revision)
+            .revision(revision)
             .notify_dir(&self.file(""))
             .start()
     }
@@ -486,7 +486,12 @@ async fn nightly_a_pause_under_a_leader_of_alpha_2_stays_and_is_reported_afterwa
     let first = on_call.agent("a", "a");
     on_call.round(&first, "ops").await;
     first.drain();
-    let old = on_call.stage.agent("b").pod("a").program(&program).start();
+    let old = on_call
+        .stage
+        .agent("b")
+        .revision("a")
+        .program(&program)
+        .start();
     on_call.fail();
     assert!(old.until("the pause", is_paused).await.features.is_empty());
     old.drain();
@@ -497,7 +502,12 @@ async fn nightly_a_pause_under_a_leader_of_alpha_2_stays_and_is_reported_afterwa
         "{body}"
     );
     next.drain();
-    let old = on_call.stage.agent("d").pod("a").program(&program).start();
+    let old = on_call
+        .stage
+        .agent("d")
+        .revision("a")
+        .program(&program)
+        .start();
     assert!(is_paused(
         &old.until("the schedule", |it| !it.schedules.is_empty())
             .await

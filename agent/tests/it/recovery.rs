@@ -165,11 +165,15 @@ async fn a_gate_opens_after_a_task_that_the_former_process_started() {
         file["revisions"] = json!({"new": {"startups": {"migrate": "r1"}}});
     });
     stage.answer("/migrate", Answer::Hang);
-    let agent = stage.agent("a").pod("new").uid(UID).start();
+    let agent = stage.agent("a").revision("new").uid(UID).start();
     let first = first_of(&stage, "/migrate").await;
     let app_port = agent.app_port();
     agent.kill();
-    let agent = stage.agent_again("a", app_port).pod("new").uid(UID).start();
+    let agent = stage
+        .agent_again("a", app_port)
+        .revision("new")
+        .uid(UID)
+        .start();
     agent.until_ready().await;
     let calls = stage.calls();
     let (begun, asked) = of_run(&calls, &first);

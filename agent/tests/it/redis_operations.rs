@@ -461,7 +461,7 @@ async fn startup_flags_are_found_among_many_keys_of_a_slow_redis() {
         });
     });
     let agent = stage.agent_beside("shop-web-new-x2x4z", free_port().unwrap());
-    let _agent = agent.pod("new").start();
+    let _agent = agent.revision("new").start();
     wait::until("the flag to go", SOON, async || {
         server.run::<i64>(&["EXISTS", flag]) == 0
     })

@@ -26,7 +26,7 @@ async fn a_cluster_task_is_done_once_and_gates_all() {
         file["revisions"] = revisions("r1");
     });
     stage.answer("/migrate", Answer::Hang);
-    let agents = ["a", "b", "c"].map(|name| stage.agent(name).pod("new").start());
+    let agents = ["a", "b", "c"].map(|name| stage.agent(name).revision("new").start());
     stage
         .calls_until("the task", |calls| !calls.is_empty())
         .await;
@@ -69,7 +69,7 @@ async fn a_cluster_task_is_done_once_and_gates_all() {
         "in each pod once"
     );
     // A later pod does not run the task again.
-    let late = stage.agent("d").pod("new").start();
+    let late = stage.agent("d").revision("new").start();
     late.until_ready().await;
     assert_eq!(
         stage
@@ -94,7 +94,7 @@ async fn a_task_that_a_crash_cut_short_is_handed_over() {
     });
     stage.answer("/migrate", Answer::Hang);
     let mut agents: Vec<Agent> = ["a", "b"]
-        .map(|name| stage.agent(name).pod("new").start())
+        .map(|name| stage.agent(name).revision("new").start())
         .into();
     let first = stage
         .calls_until("the task", |calls| !calls.is_empty())
@@ -127,7 +127,7 @@ async fn a_task_that_fails_keeps_the_gate_shut_and_one_that_the_file_says_is_don
         file["revisions"] = revisions("r1");
     });
     stage.answer("/migrate", Answer::Status(404));
-    let agent = stage.agent("a").pod("new").start();
+    let agent = stage.agent("a").revision("new").start();
     let failed = |status: &AgentStatus| {
         status
             .problems
@@ -151,7 +151,7 @@ async fn a_task_that_fails_keeps_the_gate_shut_and_one_that_the_file_says_is_don
     agent.until("its token is above the floor", above).await;
     // This works without Redis too.
     stage.redis[0].kill();
-    stage.agent("b").pod("new").start().until_ready().await;
+    stage.agent("b").revision("new").start().until_ready().await;
     assert_eq!(stage.calls().len(), 1);
 }
 
@@ -163,11 +163,11 @@ async fn an_old_revision_never_runs_the_task_of_the_new_one() {
         file["revisions"] = json!({"old": {}});
         file["schedules"] = json!([schedule("a", 200)]);
     });
-    let old = ["a", "b"].map(|name| stage.agent(name).pod("old").start());
+    let old = ["a", "b"].map(|name| stage.agent(name).revision("old").start());
     for agent in &old {
         agent.until_ready().await;
     }
-    let unknown = stage.agent("c").pod("new").start();
+    let unknown = stage.agent("c").revision("new").start();
     let said = |status: &AgentStatus| {
         status
             .problems
@@ -201,7 +201,7 @@ async fn each_of_two_workloads_runs_its_own_tasks() {
     });
     let mut agents = Vec::new();
     for name in ["green", "blue"] {
-        let agent = stage.agent(name).pod(name).start();
+        let agent = stage.agent(name).revision(name).start();
         agent.until_ready().await;
         agents.push(agent);
     }
@@ -225,7 +225,7 @@ async fn a_run_waits_for_the_revision_whose_app_has_its_route() {
         file["schedules"][1]["overlap"] = json!("BufferAll");
     });
     stage.answer_of("a", "/a", Answer::Status(404));
-    let old = stage.agent("a").pod("old").start();
+    let old = stage.agent("a").revision("old").start();
     let by = |calls: &[Call], path: &str, agent: &str| {
         let calls = calls.iter().filter(|it| it.path == path);
         calls.filter(|it| it.agent == agent).count()
@@ -236,7 +236,7 @@ async fn a_run_waits_for_the_revision_whose_app_has_its_route() {
     let line = status.schedules.iter().find(|it| it.name == "a").unwrap();
     assert!(line.results.is_empty(), "{line:?}");
 
-    let new = stage.agent("b").pod("new").start();
+    let new = stage.agent("b").revision("new").start();
     let done = |status: &AgentStatus| {
         let mut results = status.schedules.iter().flat_map(|it| &it.results);
         results.any(|it| it.trigger.as_deref() == Some("x") && it.verdict == Verdict::Done)
@@ -285,12 +285,12 @@ async fn schedules_run_on_while_a_new_revision_cannot_migrate() {
         file["schedules"][0]["overlap"] = json!("BufferAll");
     });
     let count = |calls: &[Call], path: &str| calls.iter().filter(|it| it.path == path).count();
-    let old = ["a", "b"].map(|name| stage.agent(name).pod("old").start());
+    let old = ["a", "b"].map(|name| stage.agent(name).revision("old").start());
     let ticks = |calls: &[Call]| count(calls, "/a") >= 2;
     stage.calls_until("ticks", ticks).await;
 
     stage.answer("/migrate", Answer::Hang);
-    let new = stage.agent("c").pod("new").start();
+    let new = stage.agent("c").revision("new").start();
     let begun = |calls: &[Call]| count(calls, "/migrate") == 1;
     let before = count(&stage.calls_until("the migration", begun).await, "/a");
     let more = |calls: &[Call]| count(calls, "/a") >= before + 5;

@@ -115,7 +115,7 @@ impl World {
         let start = self
             .stage
             .agent_beside(&format!("shop-web-{hash}-x2x4z"), pod.port());
-        let agent = start.pod(hash).signing_key(&self.key_file).start();
+        let agent = start.revision(hash).signing_key(&self.key_file).start();
         pod.until_ready().await;
         Member { agent, pod }
     }

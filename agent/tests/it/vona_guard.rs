@@ -104,7 +104,7 @@ impl World {
         let agent = self
             .stage
             .agent_beside(&format!("shop-web-{hash}-{name}"), pod.port())
-            .pod(&hash)
+            .revision(&hash)
             .start();
         Member { agent, pod }
     }

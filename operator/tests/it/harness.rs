@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cabloy_crds::{CabloyCluster, resource::WorkloadKind};
 use cabloy_plan::LiveWorkload;
-use cabloy_testkit::process::{Process, child_command, program};
+use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait::until;
 use cabloy_tests::cluster::{Cluster, Namespace};
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, ReplicaSet, StatefulSet};
@@ -107,21 +107,9 @@ impl Operator {
     }
 
     pub async fn get(&self, path: &str) -> String {
-        use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-        let Ok(mut stream) = tokio::net::TcpStream::connect(&self.listen).await else {
-            return String::new();
-        };
-        let request = format!("GET {path} HTTP/1.1\r\nhost: operator\r\nconnection: close\r\n\r\n");
-        let mut answer = String::new();
-        if stream.write_all(request.as_bytes()).await.is_err()
-            || stream.read_to_string(&mut answer).await.is_err()
-        {
-            return String::new();
-        }
-        answer
-            .split_once("\r\n\r\n")
-            .map(|(_, body)| body.to_owned())
-            .unwrap_or_default()
+        let address = self.listen.parse().expect("an address");
+        let body = cabloy_testkit::http::get(address, path).await;
+        body.unwrap_or_default()
     }
 
     pub async fn metric(&self, name: &str) -> u64 {
@@ -562,145 +550,4 @@ pub fn owners(object: &Value) -> Vec<String> {
         .cloned()
         .unwrap_or_default();
     owners.iter().map(|owner| text(&owner["kind"])).collect()
-}
-
-/// A pod that is running according to the API server. Its agent is a real process on this machine.
-pub struct RunningPod {
-    pub name: String,
-    pub process: Process,
-    pub files: TempDir,
-    pub app: std::net::TcpListener,
-}
-
-impl RunningPod {
-    pub async fn start(stage: &Stage, ip: &str) -> Self {
-        // For a generic app, the agent only checks that the port accepts connections.
-        let app = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let port = app.local_addr().expect("it is bound").port();
-        stage.edit(&json!({ "app": { "port": port } })).await;
-        let pod = stage.await_pod().await;
-        let (name, hash) = (
-            text(&pod["metadata"]["name"]),
-            text(&pod["metadata"]["labels"]["pod-template-hash"]),
-        );
-        let file = until("the pod's revision in agent.json", SOON, async || {
-            let text = text(&stage.get("configmap", "shop-agent").await["data"]["agent.json"]);
-            let file: Value = serde_json::from_str(&text).unwrap_or_default();
-            (file["app"]["port"] == port && file["revisions"].get(&hash).is_some()).then_some(text)
-        })
-        .await;
-        let files = TempDir::with_prefix("cabloy-agent-").expect("a folder for the files");
-        std::fs::create_dir_all(files.path().join("redis/redlock")).expect("a folder for the role");
-        let redlock =
-            text(&stage.get("configmap", "shop-redis-redlock").await["data"]["client.json"]);
-        std::fs::write(files.path().join("agent.json"), file).expect("it can be written");
-        std::fs::write(files.path().join("redis/redlock/client.json"), redlock)
-            .expect("it can be written");
-        let mut command = child_command(program("cabloy-agent").unwrap());
-        command.args([
-            "run",
-            "--listen",
-            &format!("{ip}:7070"),
-            "--pod-name",
-            &name,
-        ]);
-        command
-            .args(["--pod-hash", &hash, "--config-dir"])
-            .arg(files.path());
-        command
-            .arg("--signing-key-file")
-            .arg(files.path().join("signing/key"));
-        command
-            .arg("--secrets-dir")
-            .arg(files.path().join("secrets"));
-        let process =
-            Process::spawn("agent", command, &files.path().join("log")).expect("the agent starts");
-        let pod = Self {
-            name,
-            process,
-            files,
-            app,
-        };
-        pod.set_status(stage, &json!({ "phase": "Running", "podIP": ip, "podIPs": [{ "ip": ip }], "initContainerStatuses": [
-            { "name": "cabloy-agent", "image": "", "imageID": "", "ready": true, "restartCount": 0, "state": { "running": {} } },
-        ] }))
-        .await;
-        pod
-    }
-
-    /// Updates the agent's files from the ConfigMap, as kubelet does.
-    pub async fn sync(&self, stage: &Stage) {
-        let file = text(&stage.get("configmap", "shop-agent").await["data"]["agent.json"]);
-        std::fs::write(self.files.path().join("agent.json"), file).expect("it can be written");
-    }
-
-    /// Writes the signing key to the path where the agent expects it.
-    pub fn mount_signing_key(&self, key: &str) {
-        let folder = self.files.path().join("signing");
-        std::fs::create_dir_all(&folder).expect("a folder for the key");
-        std::fs::write(folder.join("key"), key).expect("it can be written");
-    }
-
-    /// Updates the mounted passwords as kubelet does: it creates a new folder, then replaces the link to it in one
-    /// step.
-    pub fn mount_secrets(&self, version: &str) {
-        let folder = self.files.path().join("secrets");
-        std::fs::create_dir_all(folder.join(version)).expect("a folder for the passwords");
-        std::os::unix::fs::symlink(version, folder.join("..data_tmp")).expect("a link to it");
-        std::fs::rename(folder.join("..data_tmp"), folder.join("..data"))
-            .expect("it takes the place of the one before");
-    }
-
-    /// Reports that the app has just started. Then waits for the next second, because the start time has no fractions.
-    pub async fn app_starts(&self, stage: &Stage) {
-        let now = jiff::Timestamp::now().as_second();
-        let started = jiff::Timestamp::from_second(now)
-            .expect("it is a time")
-            .to_string();
-        self.set_status(
-            stage,
-            &json!({ "containerStatuses": [
-            { "name": "app", "image": "", "imageID": "", "ready": true, "restartCount": 0,
-              "state": { "running": { "startedAt": started } } },
-        ] }),
-        )
-        .await;
-        until("the next second", SOON, async || {
-            jiff::Timestamp::now().as_second() > now
-        })
-        .await;
-    }
-
-    /// Writes the pod's status, as kubelet does.
-    pub async fn set_status(&self, stage: &Stage, status: &Value) {
-        let patch = json!({ "status": status }).to_string();
-        stage
-            .kubectl(&[
-                "patch",
-                "pod",
-                &self.name,
-                "--subresource=status",
-                "--type=merge",
-                "--patch",
-                &patch,
-            ])
-            .await;
-    }
-}
-
-/// Answers each request with this response.
-pub async fn answer_always(listener: std::net::TcpListener, response: String) {
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    listener.set_nonblocking(true).expect("it can be polled");
-    let listener = tokio::net::TcpListener::from_std(listener).expect("it listens");
-    while let Ok((mut stream, _)) = listener.accept().await {
-        // A health check only connects and sends nothing.
-        if stream
-            .read(&mut [0; 16 * 1024])
-            .await
-            .is_ok_and(|read| read > 0)
-        {
-            let _ = stream.write_all(response.as_bytes()).await;
-        }
-    }
 }

@@ -6,13 +6,14 @@ use cabloy_crds::{
     agent_status::AgentStatus,
     role_move::{MoveDetails, RoleMoveProgress},
 };
+use cabloy_testkit::pod::Apps;
+use cabloy_testkit::port::PodAddress;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::until;
 use serde_json::{Value, json};
 
-use crate::harness::{
-    RunningPod, SOON, Stage, agent, answer_always, boot, deployment, env, shop, text,
-};
+use crate::harness::{SOON, Stage, agent, boot, deployment, env, shop, text};
+use crate::kubelet::RunningPod;
 
 /// Password that must never appear in an object that the operator writes.
 const PASSWORD: &str = "correct-horse-battery-staple";
@@ -336,8 +337,9 @@ async fn changed_passwords_roll_pods_once_and_not_those_that_started_after() {
         )
     };
 
-    let pod = RunningPod::start(&stage, "127.88.31.9").await;
-    pod.mount_secrets("..1");
+    let apps = Apps::default();
+    let pod = RunningPod::start(&stage, &apps).await;
+    pod.mount_secrets();
     pod.app_starts(&stage).await;
     // This condition shows that the agent has responded.
     stage
@@ -346,7 +348,7 @@ async fn changed_passwords_roll_pods_once_and_not_those_that_started_after() {
     stage.settle("shop").await;
     let (first, since) = template().await;
     assert_eq!(since, "", "it runs on the passwords that it started with");
-    pod.mount_secrets("..2");
+    pod.mount_secrets();
     let (second, since) = until("the pods to be rolled", SOON, async || {
         let (generation, since) = template().await;
         (!since.is_empty()).then_some((generation, since))
@@ -370,8 +372,8 @@ async fn changed_passwords_roll_pods_once_and_not_those_that_started_after() {
     })
     .await;
 
-    let pod = RunningPod::start(&stage, "127.88.31.10").await;
-    pod.mount_secrets("..2");
+    let pod = RunningPod::start(&stage, &apps).await;
+    pod.mount_secrets();
     pod.app_starts(&stage).await;
     until("the new agent's answer", SOON, async || {
         let status = stage.get("cabloycluster", "shop").await["status"].clone();
@@ -390,7 +392,7 @@ async fn changed_passwords_roll_pods_once_and_not_those_that_started_after() {
         .edit(&json!({ "rollout": { "onRedisChange": "Manual" } }))
         .await;
     stage.settle("shop").await;
-    pod.mount_secrets("..3");
+    pod.mount_secrets();
     stage
         .await_condition("shop", "RolledOut", "False", "RolloutPending")
         .await;
@@ -516,18 +518,11 @@ async fn jobs_follow_an_edit_and_the_old_password_stays_readable() {
         moves: vec![report],
         ..AgentStatus::default()
     };
-    let report = serde_json::to_string(&report).expect("it is JSON");
-    let head = format!(
-        "HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n",
-        report.len()
-    );
-    let ip = "127.88.31.13";
-    let listener = std::net::TcpListener::bind((ip, 7070)).expect("a free port");
-    let agent = tokio::spawn(answer_always(listener, head + &report));
-    say(json!({ "podIP": ip, "podIPs": [{ "ip": ip }], "initContainerStatuses": [
-        { "name": "cabloy-agent", "image": "", "imageID": "", "ready": true, "restartCount": 0, "state": { "running": {} } },
-    ] }))
-    .await;
+    let address = PodAddress::reserve().expect("an address");
+    let listener = tokio::net::TcpListener::bind(address.agent).await;
+    let router = axum::Router::new().fallback(async move || axum::Json(report));
+    let agent = tokio::spawn(axum::serve(listener.expect("a free port"), router).into_future());
+    say(address.running_status()).await;
     stage
         .await_condition("shop", "DataMoved", "True", "Moved")
         .await;

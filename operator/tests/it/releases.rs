@@ -11,7 +11,7 @@ use cabloy_testkit::process::{program, succeed};
 use cabloy_testkit::wait::until;
 use cabloy_testkit::{http, release};
 use cabloy_tests::cluster::{Cluster, Namespace, Shape};
-use cabloy_tests::releases::{LocalPod, Sample, hashes, names, open_crd};
+use cabloy_tests::releases::{Sample, SamplePod, hashes, names, open_crd};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
@@ -130,7 +130,7 @@ async fn an_agent_shows_the_history_of_each_release() {
     // Earlier releases stored no history.
     for version in release::all().skip(2) {
         let sample = Sample::of(version);
-        let pod = LocalPod::new().await.unwrap();
+        let pod = SamplePod::new().unwrap();
         let lists = sample.json("history.json", "home").unwrap();
         for (key, rows) in lists.as_object().unwrap() {
             for row in items(rows) {
@@ -143,12 +143,12 @@ async fn an_agent_shows_the_history_of_each_release() {
         let maps = sample.json("objects.json", "home").unwrap()["configMaps"].to_string();
         let maps = maps.replace("31536000000", "3153600000000");
         pod.mount(&serde_json::from_str(&maps).unwrap()).unwrap();
-        let _agent = pod
-            .start(&program("cabloy-agent").unwrap(), "new", "new")
-            .unwrap();
+        let agent = pod
+            .agent(&program("cabloy-agent").unwrap(), "new", "new")
+            .start();
         for (schedule, result) in [("report", "Done"), ("fails", "Failed")] {
             until("the stored row", SOON, async || {
-                let answer = http::get(pod.address, &format!("/history/{schedule}"))
+                let answer = http::get(agent.address(), &format!("/history/{schedule}"))
                     .await
                     .unwrap_or_default();
                 let history: Value = serde_json::from_str(&answer).unwrap_or_default();
@@ -216,26 +216,26 @@ fn examples_and_reports_of_each_release_are_understood() {
 /// Runs this agent on the files and on the ledger of a release. Its history continues, and nothing repeats.
 async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
     let before = sample.json("status.json", namespace).unwrap();
-    let pod = LocalPod::new().await.unwrap();
+    let pod = SamplePod::new().unwrap();
     pod.store_ledger(sample.json("ledger.json", namespace).unwrap())
         .unwrap();
     pod.mount(config_maps).unwrap();
     let revisions = agent_file(config_maps)["revisions"].take();
     let mut revisions = revisions.as_object().unwrap().iter();
     let (hash, _) = revisions.find(|(_, it)| it["outdated"] != true).unwrap();
-    let agent = program("cabloy-agent").unwrap();
-    let process = pod.start(&agent, "new", hash).unwrap();
+    let program = program("cabloy-agent").unwrap();
+    let agent = pod.agent(&program, "new", hash).start();
     let done = |status: &Value| {
         named(&status["schedules"], "tick")["done"]
             .as_u64()
             .unwrap_or_default()
     };
     let now = until("further ticks", SOON, async || {
-        let now = pod.status().await;
+        let now = agent.status_json().await;
         let has_ticked = pod.calls("/tick") >= 3 && done(&now) >= done(&before) + 3;
         has_ticked
             .then_some(now.clone())
-            .ok_or_else(|| format!("{now:#}{}", process.log_tail(10)))
+            .ok_or_else(|| format!("{now:#}{}", agent.process.log_tail(10)))
     })
     .await;
     for path in ["/migrate", "/report", "/fails", "/gone"] {
@@ -259,9 +259,9 @@ async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
         }
     }
     let port = pod.control_port.to_string();
-    let drain = move || succeed(Command::new(agent).args(["drain", "--control-port", &port]));
+    let drain = move || succeed(Command::new(program).args(["drain", "--control-port", &port]));
     tokio::task::spawn_blocking(drain).await.unwrap().unwrap();
-    assert_eq!(pod.status().await["election"]["leading"], false);
+    assert_eq!(agent.status_json().await["election"]["leading"], false);
 }
 
 #[tokio::test]
@@ -284,7 +284,7 @@ async fn an_agent_opens_the_files_and_the_ledger_of_each_release() {
 #[tokio::test]
 async fn an_agent_reports_a_ledger_of_a_newer_format_and_changes_nothing() {
     let sample = Sample::of(release::all().last().unwrap());
-    let pod = LocalPod::new().await.unwrap();
+    let pod = SamplePod::new().unwrap();
     let mut ledger = sample.json("ledger.json", "home").unwrap();
     let mut hashes = ledger.as_object_mut().unwrap().iter_mut();
     hashes.find(|(key, _)| key.ends_with(":node")).unwrap().1["format"] = json!("3");
@@ -292,11 +292,11 @@ async fn an_agent_reports_a_ledger_of_a_newer_format_and_changes_nothing() {
     let before = pod.ledger();
     pod.mount(&sample.json("objects.json", "home").unwrap()["configMaps"])
         .unwrap();
-    let _agent = pod
-        .start(&program("cabloy-agent").unwrap(), "new", "new")
-        .unwrap();
+    let agent = pod
+        .agent(&program("cabloy-agent").unwrap(), "new", "new")
+        .start();
     until("the problem", SOON, async || {
-        let problems = pod.status().await["problems"].to_string();
+        let problems = agent.status_json().await["problems"].to_string();
         problems
             .contains("wrote its ledger in format 3,")
             .then_some(())

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use cabloy_testkit::pod::{Answer, Apps};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::until;
 use serde_json::{Value, json};
 
-use crate::harness::{RunningPod, SOON, Stage, answer_always, boot, deployment, shop, text};
+use crate::harness::{SOON, Stage, boot, deployment, shop, text};
+use crate::kubelet::RunningPod;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn annotations_trigger_runs_and_invalid_ones_are_reported() {
@@ -116,10 +118,8 @@ async fn failures_become_aggregated_events() {
         })))
         .await;
     stage.await_agent("deployment", "web").await;
-    let pod = RunningPod::start(&stage, "127.88.31.11").await;
-    let app = pod.app.try_clone().expect("a listener can be shared");
-    let failure = "HTTP/1.1 500 Internal Server Error\r\ncontent-length: 0\r\n\r\n";
-    let app = tokio::spawn(answer_always(app, failure.to_owned()));
+    let apps = Apps::answering(Answer::Status(500));
+    let pod = RunningPod::start(&stage, &apps).await;
     let expected = [
         ("RunSchedule/often", "TickFailed"),
         ("RunSchedule/once", "TickFailed"),
@@ -140,7 +140,7 @@ async fn failures_become_aggregated_events() {
             if kinds && again {
                 Ok(all)
             } else {
-                Err(format!("{all:?}\n{}", pod.process.log_tail(5)))
+                Err(format!("{all:?}\n{}", pod.agent.process.log_tail(5)))
             }
         },
     )
@@ -180,7 +180,6 @@ async fn failures_become_aggregated_events() {
         },
     )
     .await;
-    app.abort();
 }
 
 /// Returns count and note of the Events about runs, by action and reason.

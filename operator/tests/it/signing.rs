@@ -1,10 +1,12 @@
 //! Tests of the Secret with the signing key.
 
+use cabloy_testkit::pod::Apps;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::until;
 use serde_json::json;
 
-use crate::harness::{COLLECTED, RunningPod, SOON, Stage, agent, deployment, owners, shop, text};
+use crate::harness::{COLLECTED, SOON, Stage, agent, deployment, owners, shop, text};
+use crate::kubelet::RunningPod;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_signing_key_is_made_once_and_shown_nowhere() {
@@ -106,7 +108,8 @@ async fn calls_that_are_not_signed_are_a_condition_that_heals() {
         .await;
     stage.await_agent("deployment", "web").await;
     assert!(stage.get("secret", "shop-signing").await.is_null());
-    let pod = RunningPod::start(&stage, "127.88.31.8").await;
+    let apps = Apps::default();
+    let pod = RunningPod::start(&stage, &apps).await;
     let message = stage
         .await_condition("shop", "AgentsHealthy", "False", "MissingSigningKey")
         .await;
@@ -129,15 +132,7 @@ async fn calls_that_are_not_signed_are_a_condition_that_heals() {
         secret["data"]["key"].is_string()
     })
     .await;
-    let key = stage
-        .kubectl(&[
-            "get",
-            "secret",
-            "shop-signing",
-            "--template={{.data.key | base64decode}}",
-        ])
-        .await;
-    pod.mount_signing_key(&key);
+    pod.mount_stored_signing_key(&stage).await;
     stage
         .await_condition("shop", "AgentsHealthy", "True", "Healthy")
         .await;

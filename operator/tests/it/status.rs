@@ -1,10 +1,12 @@
 //! Tests of the status: what agents report, and what Kubernetes refuses.
 
+use cabloy_testkit::pod::Apps;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::until;
 use serde_json::{Value, json};
 
-use crate::harness::{COLLECTED, RunningPod, SOON, Stage, agent, deployment, resource, shop, text};
+use crate::harness::{COLLECTED, SOON, Stage, agent, deployment, resource, shop, text};
+use crate::kubelet::RunningPod;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn describe_names_the_quota_that_refuses_pods() {
@@ -89,7 +91,8 @@ async fn agent_reports_appear_in_the_status_and_the_election_moves_to_other_mast
     stage
         .await_condition("shop", "AgentsHealthy", "Unknown", "NoAgents")
         .await;
-    let mut pod = RunningPod::start(&stage, "127.88.31.7").await;
+    let apps = Apps::default();
+    let mut pod = RunningPod::start(&stage, &apps).await;
     stage
         .await_condition("shop", "LeaderElected", "True", "Elected")
         .await;
@@ -107,7 +110,7 @@ async fn agent_reports_appear_in_the_status_and_the_election_moves_to_other_mast
         status["leader"]["pod"],
         pod.name.as_str(),
         "{}",
-        pod.process.log_tail(20)
+        pod.agent.process.log_tail(20)
     );
     assert!(status["leader"]["token"].as_i64() > Some(0));
 
@@ -157,7 +160,7 @@ async fn agent_reports_appear_in_the_status_and_the_election_moves_to_other_mast
         .await;
 
     // The condition names an agent that does not respond.
-    pod.process.kill();
+    pod.agent.process.kill();
     let message = stage
         .await_condition("shop", "AgentsHealthy", "False", "NoAnswer")
         .await;

@@ -1,124 +1,73 @@
-//! A pod on this machine: a real agent of any release, with a Redis server and an app that answers every call.
+//! The pod of a sample: a real agent of any release, with a Redis server and an app that answers every call.
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Result;
-use axum::body::Bytes;
-use axum::http::{HeaderMap, StatusCode, Uri};
+use cabloy_testkit::pod::{Answer, Apps, Files, Pod};
 use cabloy_testkit::port::free_port;
-use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::redis::Redis;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::net::TcpListener;
-use tokio::task::JoinSet;
+
+use super::items;
 
 /// Hashes in Redis, by their keys.
 type Hashes = BTreeMap<String, BTreeMap<String, String>>;
 
-/// Request that the app has received.
-#[derive(Clone, Debug)]
-pub(super) struct Call {
-    path: String,
-    pub headers: HeaderMap,
-    pub body: Bytes,
-}
-
-/// The pod. Its app answers `/fails` with 500, `/gone` with 410, `/hangs` never, and all else with success.
+/// What the agent of a sample works with.
 #[derive(Debug)]
-pub struct LocalPod {
+pub struct SamplePod {
     /// Server of all roles.
     pub redis: Redis,
-    /// Address of the agent's endpoints.
-    pub address: SocketAddr,
+    /// The app. It answers `/fails` with 500, `/gone` with 410, `/hangs` never, and all else with success.
+    pub app: Apps,
     /// Value of `CABLOY_CONTROL_PORT`.
     pub control_port: u16,
-    calls: Arc<Mutex<Vec<Call>>>,
     pub(super) app_port: u16,
     folder: TempDir,
-    _app: JoinSet<std::io::Result<()>>,
 }
 
-impl LocalPod {
+impl SamplePod {
     /// Starts Redis and the app.
     ///
     /// # Errors
     /// There is no free port or no temporary folder.
-    pub async fn new() -> Result<Self> {
-        let listener = TcpListener::bind("127.0.0.1:0").await?;
-        let (app_port, calls) = (
-            listener.local_addr()?.port(),
-            Arc::<Mutex<Vec<_>>>::default(),
-        );
-        let seen = Arc::clone(&calls);
-        let router =
-            axum::Router::new().fallback(async move |uri: Uri, headers: HeaderMap, body: Bytes| {
-                let path = uri.path();
-                seen.lock()
-                    .unwrap_or_else(PoisonError::into_inner)
-                    .push(Call {
-                        path: path.to_owned(),
-                        headers,
-                        body,
-                    });
-                let status = match path {
-                    "/fails" => StatusCode::INTERNAL_SERVER_ERROR,
-                    "/gone" => StatusCode::GONE,
-                    "/hangs" => std::future::pending().await,
-                    _ => StatusCode::OK,
-                };
-                (status, axum::Json(json!({"code": 0})))
-            });
-        let mut app = JoinSet::new();
-        app.spawn(async { axum::serve(listener, router).await });
+    pub fn new() -> Result<Self> {
+        let success = json!({"code": 0});
+        let app = Apps::answering(Answer::Body(success.clone()));
+        app.answer("/fails", Answer::Text(500, success.to_string()));
+        app.answer("/gone", Answer::Text(410, success.to_string()));
+        app.answer("/hangs", Answer::Hang);
+        app.answer("?/hangs", Answer::Hang);
         Ok(Self {
             redis: Redis::start(),
-            address: ([127, 0, 0, 1], free_port()?).into(),
             control_port: free_port()?,
-            calls,
-            app_port,
+            app_port: app.start("sample", 0),
+            app,
             folder: TempDir::with_prefix("cabloy-pod-")?,
-            _app: app,
         })
     }
 
-    /// Writes the agent's files from the `ConfigMaps`, as kubelet does. All hosts become the local Redis server.
+    /// Mounts the agent's files from the `ConfigMaps`. All hosts become the local Redis server.
     ///
     /// # Errors
     /// A file is no JSON, or cannot be written.
     pub fn mount(&self, config_maps: &Value) -> Result<()> {
-        for map in config_maps.as_array().into_iter().flatten() {
-            let name = map["metadata"]["name"].as_str().unwrap_or_default();
-            let mut folder = self.folder.path().to_owned();
-            folder.extend(
-                name.split_once("-redis-")
-                    .into_iter()
-                    .flat_map(|(_, role)| ["redis", role]),
-            );
-            for file in ["agent.json", "leader.json", "client.json"] {
-                let Some(text) = map["data"][file].as_str() else {
-                    continue;
-                };
-                let mut json: Value = serde_json::from_str(text)?;
-                self.redirect(&mut json);
-                if let Some(port) = json.pointer_mut("/app/port") {
+        let files = Files::of_config_maps(items(config_maps)).edit(|file| {
+            self.redirect(file);
+            if let Some(port) = file.pointer_mut("/app/port") {
+                *port = json!(self.app_port);
+            }
+            let revisions = file.get_mut("revisions").and_then(Value::as_object_mut);
+            for (_, revision) in revisions.into_iter().flatten() {
+                if let Some(port) = revision.get_mut("port") {
                     *port = json!(self.app_port);
                 }
-                let revisions = json.get_mut("revisions").and_then(Value::as_object_mut);
-                for (_, revision) in revisions.into_iter().flatten() {
-                    if let Some(port) = revision.get_mut("port") {
-                        *port = json!(self.app_port);
-                    }
-                }
-                fs::create_dir_all(&folder)?;
-                fs::write(folder.join(file), json.to_string())?;
             }
-        }
-        Ok(())
+        })?;
+        Ok(files.mount(&self.folder.path().join("config"))?)
     }
 
     /// Writes a key of a Secret: `signing-key`, or one of a receiver.
@@ -139,54 +88,28 @@ impl LocalPod {
         }
     }
 
-    /// Starts an agent in the pod with this name, of the revision with this hash.
-    ///
-    /// # Errors
-    /// The program cannot be started.
-    pub fn start(&self, program: &Path, name: &str, hash: &str) -> Result<Process> {
-        let mut command = child_command(program);
-        command.args([
-            "run",
-            "--pod-name",
-            name,
-            "--pod-hash",
-            hash,
-            "--listen",
-            &self.address.to_string(),
-        ]);
-        command.arg("--config-dir").arg(self.folder.path());
-        command.env("CABLOY_CONTROL_PORT", self.control_port.to_string());
-        command.env("CABLOY_POD_UID", name);
-        command.env("CABLOY_WORKLOAD", "shop-web");
-        command.env("CABLOY_NOTIFY_DIR", self.folder.path());
-        let key = self.folder.path().join("signing-key");
-        command.envs(key.exists().then_some(("CABLOY_SIGNING_KEY_FILE", key)));
-        Ok(Process::spawn(
-            "agent",
-            command,
-            &self.folder.path().join("log"),
-        )?)
-    }
-
-    /// Returns the agent's `/status`, or `Null` if it does not answer.
-    pub async fn status(&self) -> Value {
-        let text = cabloy_testkit::http::get(self.address, "/status").await;
-        serde_json::from_str(&text.unwrap_or_default()).unwrap_or_default()
+    /// Describes the pod with this name, of the revision with this hash. Released variables set what they can.
+    pub fn agent(&self, program: &Path, name: &str, hash: &str) -> Pod {
+        let folder = self.folder.path();
+        let pod = Pod::new(name, program, folder)
+            .config(&folder.join("config"))
+            .revision(hash)
+            .env("CABLOY_CONTROL_PORT", self.control_port.to_string())
+            .env("CABLOY_POD_UID", name)
+            .env("CABLOY_WORKLOAD", "shop-web")
+            .env("CABLOY_NOTIFY_DIR", folder);
+        let key = folder.join("signing-key");
+        if key.exists() {
+            pod.env("CABLOY_SIGNING_KEY_FILE", key)
+        } else {
+            pod
+        }
     }
 
     /// Returns how often a path of the app was called.
     #[must_use]
     pub fn calls(&self, path: &str) -> usize {
-        self.requests(path).len()
-    }
-
-    pub(super) fn requests(&self, path: &str) -> Vec<Call> {
-        let calls = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
-        calls
-            .iter()
-            .filter(|call| call.path == path)
-            .cloned()
-            .collect()
+        self.app.calls_of(path).len()
     }
 
     /// Returns the hashes of the ledger.

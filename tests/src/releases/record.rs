@@ -4,18 +4,15 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use cabloy_crds::names::AGENT_PORT;
+use cabloy_testkit::port::PodAddress;
 use cabloy_testkit::release::{self, Entry, Release};
 use cabloy_testkit::wait::try_until;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::operator::LocalOperator;
-use super::{LocalPod, NAMESPACE, Sample, TIMEOUT, hashes, names};
+use super::{NAMESPACE, Sample, SamplePod, TIMEOUT, hashes, names};
 use crate::cluster::{Cluster, Shape};
-
-/// Address of the pod. The operator polls its agent there.
-const POD_IP: [u8; 4] = [127, 0, 0, 27];
 
 /// Records the samples and names of a release, and adds it to the index. It starts with the inputs of the last release,
 /// unless it has its own.
@@ -115,12 +112,11 @@ async fn run_programs(
     let operator = LocalOperator::start(cluster, &release.programs(), NAMESPACE, &input).await?;
     let (name, hash) = operator.await_pod().await?;
 
-    let mut pod = LocalPod::new().await?;
-    pod.address = (POD_IP, AGENT_PORT).into();
+    let (pod, address) = (SamplePod::new()?, PodAddress::reserve()?);
     pod.mount(&operator.of_shop("configmaps").await)?;
-    let agent = pod.start(&release.agent(), &name, &hash)?;
-    let sidecar = json!({"name": "cabloy-agent", "image": "", "imageID": "", "ready": true, "restartCount": 0, "state": {"running": {}}});
-    let running = json!({"status": {"phase": "Running", "podIP": pod.address.ip(), "initContainerStatuses": [sidecar]}});
+    let settings = pod.agent(&release.agent(), &name, &hash);
+    let mut agent = settings.listen(address.agent).try_start()?;
+    let running = json!({"status": address.running_status()});
     let patch = [
         "patch",
         "pod",
@@ -149,22 +145,19 @@ async fn run_programs(
             let status = resource["status"].to_string();
             has_results
                 .then_some(resource)
-                .ok_or_else(|| status + &agent.log_tail(10))
+                .ok_or_else(|| status + &agent.process.log_tail(10))
         },
     )
     .await?;
-    let status = pod.status().await;
+    let status = agent.status_json().await;
     // Right after a result, no run is open.
     let ticks = pod.calls("/tick");
     try_until("a further tick", TIMEOUT, async || {
         pod.calls("/tick") > ticks
     })
     .await?;
-    agent.signal(rustix::process::Signal::TERM)?;
-    try_until("the agent to end", TIMEOUT, async || {
-        pod.status().await.is_null()
-    })
-    .await?;
+    agent.terminate();
+    agent.exit().await;
 
     let mut workload = operator.get(&["deployment", "shop-web"]).await;
     let mut maps = operator.of_shop("configmaps").await;

@@ -13,6 +13,7 @@ pub mod http;
 pub mod mariadb;
 pub mod network;
 pub mod npm;
+pub mod pod;
 pub mod port;
 pub mod process;
 pub mod programs;

@@ -5,10 +5,13 @@
 //! the process.
 
 use std::fs::{self, File, TryLockError};
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::{env, io};
+
+use cabloy_crds::names::{AGENT_CONTAINER, AGENT_PORT};
+use serde_json::{Value, json};
 
 /// The system assigns ports from 32768 on. Kubernetes uses ports from 30000 on for services.
 const PORTS: std::ops::Range<u16> = 20_000..30_000;
@@ -49,6 +52,45 @@ pub fn free_port() -> io::Result<u16> {
         PORTS.start,
         PORTS.end - 1
     )))
+}
+
+/// A loopback address that stands in for the IP address of a pod. No other test gets it until this is dropped.
+#[derive(Debug)]
+pub struct PodAddress {
+    /// Address on which the operator expects the pod's agent.
+    pub agent: SocketAddr,
+    _lock: File,
+}
+
+impl PodAddress {
+    /// Reserves an address. macOS has only 127.0.0.1, so there the call waits until no other test has a pod.
+    ///
+    /// # Errors
+    /// The lock file cannot be created, or another program has the agent's port.
+    pub fn reserve() -> io::Result<Self> {
+        let ip = if cfg!(target_os = "linux") {
+            Ipv4Addr::new(127, 88, rand::random(), rand::random_range(1..255))
+        } else {
+            Ipv4Addr::LOCALHOST
+        };
+        fs::create_dir_all(lock_folder())?;
+        let lock = File::create(lock_folder().join(ip.to_string()))?;
+        lock.lock()?;
+        let agent = SocketAddr::from((ip, AGENT_PORT));
+        TcpListener::bind(agent).map_err(|error| io::Error::other(format!("{agent}: {error}")))?;
+        Ok(Self { agent, _lock: lock })
+    }
+
+    /// Returns the status that kubelet writes for a pod with this address whose agent runs.
+    #[must_use]
+    pub fn running_status(&self) -> Value {
+        let ip = self.agent.ip();
+        let agent = json!({
+            "name": AGENT_CONTAINER, "image": "", "imageID": "", "ready": true, "restartCount": 0,
+            "state": {"running": {}},
+        });
+        json!({"phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}], "initContainerStatuses": [agent]})
+    }
 }
 
 /// Returns the folder of the lock files. Each user has one, because others may not write to it.

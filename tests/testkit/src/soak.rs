@@ -9,7 +9,6 @@ pub mod pod;
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
-use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -231,7 +230,6 @@ impl Display for Report {
 
 /// All parts of a running test.
 struct World {
-    plan: Plan,
     pods: Vec<Mutex<Pod>>,
     masters: Vec<Redis>,
     count: pod::Shared,
@@ -262,7 +260,6 @@ impl World {
         let pods = (0..config.pods).map(start).collect::<anyhow::Result<_>>()?;
         let runtime = Builder::new_current_thread().enable_all().build()?;
         Ok(Self {
-            plan,
             pods,
             masters,
             count,
@@ -281,7 +278,7 @@ impl World {
     fn led(&self, schedules: usize) -> anyhow::Result<Vec<ScheduleStatus>> {
         let led = wait::try_until_blocking("a leader with all schedules", START, || {
             let all = (0..self.pods.len()).find_map(|index| {
-                let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.pod(index).port));
+                let address = self.pod(index).address()?;
                 let text = self.runtime.block_on(get(address, "/status")).ok()?;
                 let status: AgentStatus = serde_json::from_str(&text).ok()?;
                 (status.schedules.len() == schedules).then_some(status.schedules)
@@ -310,7 +307,7 @@ impl World {
             }
             *kills.entry(way).or_default() += 1;
             stop.rest(random(&DOWNTIME));
-            pod.revive(&self.plan)?;
+            pod.revive()?;
         }
         Ok(kills)
     }

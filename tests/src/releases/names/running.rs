@@ -11,7 +11,7 @@ use regex::Regex;
 use super::{Names, json, routes};
 use crate::cluster::Cluster;
 use crate::releases::operator::LocalOperator;
-use crate::releases::{LocalPod, TIMEOUT, items, text};
+use crate::releases::{SamplePod, TIMEOUT, items, text};
 
 const SIGNING_KEY: &str = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
 
@@ -48,7 +48,7 @@ const DUTIES: &[&str] = &[
 ];
 
 pub(super) async fn names(cluster: &Cluster, programs: &Path) -> Result<Names> {
-    let pod = LocalPod::new().await?;
+    let pod = SamplePod::new()?;
     let app = format!("http://127.0.0.1:{}", pod.app_port);
     let input = super::input("running.yaml")?.replace("APP_URL", &app);
     let namespace = cluster.namespace("names").await;
@@ -56,17 +56,18 @@ pub(super) async fn names(cluster: &Cluster, programs: &Path) -> Result<Names> {
     let (name, hash) = operator.await_pod().await?;
     pod.mount(&operator.of_shop("configmaps").await)?;
     pod.write_secret("signing-key", SIGNING_KEY)?;
-    let start = || pod.start(&programs.join("cabloy-agent"), &name, &hash);
-    let mut agent = start()?;
+    let settings = pod.agent(&programs.join("cabloy-agent"), &name, &hash);
+    let agent = settings.try_start()?;
+    let address = agent.address();
 
-    let mut names = await_names(RESULTS, async || of_agent(&pod).await).await?;
+    let mut names = await_names(RESULTS, async || of_agent(address).await).await?;
     // A receiver gets one message a minute. So it gets its address when there are failures to report.
     pod.write_secret("hook.secret", SIGNING_KEY)?;
     pod.write_secret("hook.url", &format!("{app}/hook"))?;
-    names.extend(await_names(DUTIES, async || of_agent(&pod).await).await?);
+    names.extend(await_names(DUTIES, async || of_agent(address).await).await?);
     for (program, address) in [
-        ("cabloy-agent", pod.address),
-        ("cabloy-agent", (pod.address.ip(), pod.control_port).into()),
+        ("cabloy-agent", address),
+        ("cabloy-agent", (address.ip(), pod.control_port).into()),
         ("cabloy-operator", operator.address),
     ] {
         names.extend(routes::names(program, address, "", ROUTES).await?);
@@ -80,7 +81,7 @@ pub(super) async fn names(cluster: &Cluster, programs: &Path) -> Result<Names> {
 
     // The next process queries the open run, with one more header.
     agent.kill();
-    let _agent = start()?;
+    let _agent = settings.try_start()?;
     names.extend(await_names(&["header only-if-known"], async || of_requests(&pod)).await?);
 
     names.extend(
@@ -122,8 +123,8 @@ async fn await_names(awaited: &[&str], read: impl AsyncFn() -> Result<Names>) ->
     Ok(names.await?)
 }
 
-async fn of_agent(pod: &LocalPod) -> Result<Names> {
-    let mut names = metrics(pod.address).await?;
+async fn of_agent(address: SocketAddr) -> Result<Names> {
+    let mut names = metrics(address).await?;
     for (route, rest) in [
         ("/status", ""),
         ("/queues", "?tenants=true"),
@@ -131,7 +132,7 @@ async fn of_agent(pod: &LocalPod) -> Result<Names> {
         ("/history", "/fails"),
         ("/history", "/startup/migrate"),
     ] {
-        let answer = get(pod.address, &format!("{route}{rest}")).await?;
+        let answer = get(address, &format!("{route}{rest}")).await?;
         let answer = serde_json::from_str(&answer).with_context(|| format!("{route}: {answer}"))?;
         names.extend(json::names(&format!("answer {route}"), &answer));
     }
@@ -139,17 +140,17 @@ async fn of_agent(pod: &LocalPod) -> Result<Names> {
 }
 
 /// Returns the headers of calls and webhooks, and the fields of webhooks.
-fn of_requests(pod: &LocalPod) -> Result<Names> {
+fn of_requests(pod: &SamplePod) -> Result<Names> {
     let mut names = Names::new();
     for (kind, path) in [("header", "/hangs"), ("webhook-header", "/hook")] {
-        for call in pod.requests(path) {
+        for call in pod.app.calls_of(path) {
             let headers = call.headers.keys();
             let own =
                 headers.filter(|name| !["connection", "content-length"].contains(&name.as_str()));
             names.extend(own.map(|name| format!("{kind} {name}")));
         }
     }
-    for call in pod.requests("/hook") {
+    for call in pod.app.calls_of("/hook") {
         names.extend(json::names("webhook", &serde_json::from_slice(&call.body)?));
     }
     Ok(names)

@@ -13,7 +13,7 @@ use clap::Parser;
 #[command(name = "cabloy-soak")]
 struct Args {
     /// Path of the agent's program.
-    #[arg(long, default_value = "target/debug/cabloy-agent")]
+    #[arg(long, default_value = "target/optimized/cabloy-agent")]
     agent: PathBuf,
     /// Time with faults, in minutes.
     #[arg(long, default_value_t = 2.0)]

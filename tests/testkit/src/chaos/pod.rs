@@ -1,9 +1,8 @@
 //! Runs an agent and its app as processes.
 
-use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
+use std::{fs, io};
 
 use anyhow::Context as _;
 use rustix::process::Signal;
@@ -11,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::cache::checkout;
 use crate::network::Namespace;
+use crate::pod::{self, Agent, Files};
 use crate::port::free_port;
 use crate::process::{Process, child_command, freeze, signal};
 use crate::wait;
@@ -36,21 +36,15 @@ pub struct Plan {
     pub dir: PathBuf,
 }
 
-/// Ports on loopback.
-#[derive(Debug, Clone, Copy)]
-struct Ports {
-    app: u16,
-    agent: u16,
-}
-
 /// A pod. Its processes end when it is dropped.
 #[derive(Debug)]
 pub struct Pod {
     name: String,
     dir: PathBuf,
     place: Option<Namespace>,
-    ports: Ports,
-    agent: Process,
+    app_port: u16,
+    settings: pod::Pod,
+    agent: Agent,
     app: Process,
     starts: u32,
 }
@@ -61,25 +55,17 @@ impl Pod {
     /// # Errors
     /// A program cannot be started.
     pub fn start(plan: &Plan, name: &str, place: Option<&Namespace>) -> anyhow::Result<Self> {
-        let ports = match place {
-            Some(_) => Ports {
-                app: 7002,
-                agent: 7070,
-            },
-            None => Ports {
-                app: free_port()?,
-                agent: free_port()?,
-            },
-        };
-        let (dir, place) = (plan.dir.join(name), place.cloned());
+        let (dir, app_port) = (plan.dir.join(name), free_port()?);
         fs::create_dir_all(&dir)?;
-        let app = start_app(plan, &dir, place.as_ref(), ports)?;
-        let agent = start_agent(plan, &dir, place.as_ref(), ports, &process_name(name, 1))?;
+        let settings = pod::Pod::new(name, &plan.agent, &dir).inside(place);
+        let app = start_app(plan, &dir, place, app_port)?;
+        let agent = start_agent(plan, &settings, app_port, &process_name(name, 1))?;
         Ok(Self {
             name: name.to_owned(),
             dir,
-            place,
-            ports,
+            place: place.cloned(),
+            app_port,
+            settings,
             agent,
             app,
             starts: 1,
@@ -95,7 +81,7 @@ impl Pod {
     /// Returns the last lines of its agent's log.
     #[must_use]
     pub fn log_tail(&self) -> String {
-        self.agent.log_tail(5)
+        self.agent.process.log_tail(5)
     }
 
     /// Returns the process ids of the agent and the app.
@@ -123,12 +109,12 @@ impl Pod {
 
     /// Kills only the agent.
     pub fn kill_agent(&mut self) {
-        self.agent.kill();
+        self.agent.process.kill();
     }
 
     /// Kills agent and app. The agent dies first, so it cannot report the end of its app.
     pub fn kill(&mut self) {
-        self.agent.kill();
+        self.agent.process.kill();
         self.app.kill();
     }
 
@@ -137,11 +123,11 @@ impl Pod {
     /// # Errors
     /// It does not exit in time.
     pub fn stop_agent(&mut self) -> anyhow::Result<()> {
-        signal(self.agent.pid(), Signal::TERM);
+        self.agent.terminate();
         wait::try_until_blocking("the agent to end", Duration::from_secs(10), || {
-            self.agent.exited()
+            self.agent.process.exited()
         })
-        .with_context(|| self.agent.log_tail(5))?;
+        .with_context(|| self.agent.process.log_tail(5))?;
         Ok(())
     }
 
@@ -151,17 +137,11 @@ impl Pod {
     /// A program cannot be started.
     pub(super) fn revive(&mut self, plan: &Plan) -> anyhow::Result<()> {
         if self.app.exited().is_some() {
-            self.app = start_app(plan, &self.dir, self.place.as_ref(), self.ports)?;
+            self.app = start_app(plan, &self.dir, self.place.as_ref(), self.app_port)?;
         }
-        if self.agent.exited().is_some() {
+        if self.agent.process.exited().is_some() {
             self.starts += 1;
-            self.agent = start_agent(
-                plan,
-                &self.dir,
-                self.place.as_ref(),
-                self.ports,
-                &self.agent(),
-            )?;
+            self.agent = start_agent(plan, &self.settings, self.app_port, &self.agent())?;
         }
         Ok(())
     }
@@ -171,26 +151,22 @@ fn process_name(pod: &str, start: u32) -> String {
     format!("{pod}.{start}")
 }
 
-fn command(place: Option<&Namespace>, program: &Path) -> Command {
-    match place {
-        Some(namespace) => namespace.command(program),
-        None => child_command(program),
-    }
-}
-
 fn start_app(
     plan: &Plan,
     dir: &Path,
     place: Option<&Namespace>,
-    ports: Ports,
+    port: u16,
 ) -> anyhow::Result<Process> {
     let ready = dir.join("ready");
     // The file does not exist at the first start.
     let _ = fs::remove_file(&ready);
     let script = checkout().join("tests/chaos/app.js");
-    let mut node = command(place, "node".as_ref());
+    let mut node = match place {
+        Some(namespace) => namespace.command("node"),
+        None => child_command("node"),
+    };
     node.arg(script)
-        .env("PORT", ports.app.to_string())
+        .env("PORT", port.to_string())
         .env("REGISTER", &plan.register)
         .env("READY", &ready);
     let process = Process::spawn("app", node, &dir.join("app.log")).context("node")?;
@@ -201,28 +177,9 @@ fn start_app(
     Ok(process)
 }
 
-fn start_agent(
-    plan: &Plan,
-    dir: &Path,
-    place: Option<&Namespace>,
-    ports: Ports,
-    name: &str,
-) -> anyhow::Result<Process> {
-    let config = dir.join("config");
-    let role = config.join("redis/redlock");
-    fs::create_dir_all(&role)?;
-    fs::write(
-        config.join("agent.json"),
-        agent_file(plan, ports.app, name).to_string(),
-    )?;
-    fs::write(role.join("client.json"), plan.masters.to_string())?;
-    let mut agent = command(place, &plan.agent);
-    agent
-        .arg("run")
-        .arg(format!("--name={name}"))
-        .arg(format!("--config-dir={}", config.display()))
-        .arg(format!("--listen=127.0.0.1:{}", ports.agent));
-    Process::spawn(name, agent, &dir.join("agent.log")).context("the agent")
+fn start_agent(plan: &Plan, settings: &pod::Pod, app_port: u16, name: &str) -> io::Result<Agent> {
+    Files::new(&agent_file(plan, app_port, name), &plan.masters).mount(settings.config_dir())?;
+    settings.clone().named(name).try_start()
 }
 
 /// Returns an `agent.json` with one schedule. Its calls name the agent's process.

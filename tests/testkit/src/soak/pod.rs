@@ -2,9 +2,8 @@
 //! its connections and its memory, like a killed process.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -18,8 +17,8 @@ use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
 
 use super::count::{Call, Count};
+use crate::pod::{self, Agent, Files};
 use crate::port::free_port;
-use crate::process::{Process, child_command};
 use crate::wait;
 
 /// Name prefix of schedules whose first attempts fail.
@@ -55,12 +54,11 @@ pub struct Pod {
     index: usize,
     count: Shared,
     app_port: u16,
-    /// Port of its agent.
-    pub port: u16,
+    settings: pod::Pod,
     /// Number of apps that it has had. With the pod's index it identifies an app process.
     apps: u64,
     app: Option<Runtime>,
-    agent: Option<Process>,
+    agent: Option<Agent>,
 }
 
 impl Pod {
@@ -69,17 +67,30 @@ impl Pod {
     /// # Errors
     /// A program cannot be started.
     pub fn start(plan: &Plan, index: usize, count: &Shared) -> anyhow::Result<Self> {
+        // With a line for each run, the agent would mostly write logs.
+        let settings =
+            pod::Pod::new(&format!("p{index}"), &plan.agent, &plan.dir).env("CABLOY_LOG", "warn");
+        let app_port = free_port()?;
+        let mut file = plan.file.clone();
+        file["app"]["port"] = app_port.into();
+        Files::new(&file, &plan.masters).mount(settings.config_dir())?;
         let mut pod = Self {
             index,
             count: Arc::clone(count),
-            app_port: free_port()?,
-            port: free_port()?,
+            app_port,
+            settings,
             apps: 0,
             app: None,
             agent: None,
         };
-        pod.revive(plan)?;
+        pod.revive()?;
         Ok(pod)
+    }
+
+    /// Returns the address of its agent, unless that was killed.
+    #[must_use]
+    pub fn address(&self) -> Option<SocketAddr> {
+        self.agent.as_ref().map(Agent::address)
     }
 
     /// Kills the agent.
@@ -105,7 +116,7 @@ impl Pod {
     ///
     /// # Errors
     /// A program cannot be started.
-    pub fn revive(&mut self, plan: &Plan) -> anyhow::Result<()> {
+    pub fn revive(&mut self) -> anyhow::Result<()> {
         if self.app.is_none() {
             self.apps += 1;
             let app = App {
@@ -117,33 +128,9 @@ impl Pod {
             self.app = Some(serve(self.app_port, app).context("the app")?);
         }
         if self.agent.is_none() {
-            self.agent = Some(self.start_agent(plan).context("the agent")?);
+            self.agent = Some(self.settings.try_start().context("the agent")?);
         }
         Ok(())
-    }
-
-    fn start_agent(&self, plan: &Plan) -> anyhow::Result<Process> {
-        let name = format!("p{}", self.index);
-        let config = plan.dir.join(&name).join("config");
-        let role = config.join("redis/redlock");
-        fs::create_dir_all(&role)?;
-        let mut file = plan.file.clone();
-        file["app"]["port"] = self.app_port.into();
-        fs::write(config.join("agent.json"), file.to_string())?;
-        fs::write(role.join("client.json"), plan.masters.to_string())?;
-        let mut command = child_command(&plan.agent);
-        command
-            .arg("run")
-            .arg(format!("--name={name}"))
-            .arg(format!("--config-dir={}", config.display()))
-            .arg(format!("--listen=127.0.0.1:{}", self.port))
-            // Otherwise the agent would mostly write logs: one line for each run.
-            .env("CABLOY_LOG", "warn");
-        Ok(Process::spawn(
-            &name,
-            command,
-            &plan.dir.join(format!("{name}.log")),
-        )?)
     }
 }
 

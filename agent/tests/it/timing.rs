@@ -1,24 +1,17 @@
-//! Measures how soon the next agent leads, with whole agents and real Redis servers. These tests have their own file,
-//! so that Cargo runs no other tests at the same time.
+//! Measures how soon the next agent leads, with whole agents and real Redis servers. `.config/nextest.toml` runs
+//! no other test at the same time.
 //!
 //! The limits apply to an idle machine. The tests add the time during which the machine stood still.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    reason = "tests and their helpers fail by panicking"
-)]
-
-#[path = "it/harness/mod.rs"]
-mod harness;
 
 use std::time::{Duration, SystemTime};
 
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::stalls::{StallMonitor, queued};
-use harness::{Agent, Stage};
 use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
 use serde_json::json;
 use tokio::sync::Mutex;
+
+use crate::harness::{self, Agent, Stage};
 
 const TTL: Duration = Duration::from_millis(1_500);
 
