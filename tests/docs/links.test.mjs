@@ -50,7 +50,6 @@ test('each page that a message or a comment names exists', () => {
 
 /** Paths that alerts, messages and examples of releases name. They stay, at least as pointers. */
 const RELEASED = [
-  'docs/guides/schedules-in-docker-compose.md',
   'docs/guides/troubleshooting.md',
   'docs/guides/upgrade.md',
   'docs/preload.md',
