@@ -1,5 +1,5 @@
 # The commands of the project. CONTRIBUTING.md says when to use which.
-.PHONY: try unit test e2e nightly build lint sim fuzz check-model chaos soak moves operations bench demo image dist publish crds release setup
+.PHONY: try unit test e2e nightly build lint mutants sim fuzz check-model chaos soak moves operations bench demo image dist publish crds release setup
 
 # Runs targets one after another, also after a failure, and ends with a table.
 each-of = env MAKE='$(MAKE)' tests/parts.sh
@@ -11,40 +11,53 @@ try:
 	@node examples/try/app.js & app=$$!; trap 'kill $$app 2> /dev/null' EXIT; trap : INT; \
 		target/debug/cabloy dev examples/try/shop.yaml --agents 3
 
-# Unit tests and a thousand simulated worlds: no root, no network, no Redis.
+# Unit tests and short simulations: no root, no network, no Redis.
 unit:
 	cargo test --workspace --locked --no-fail-fast --lib --bins
 
-# Every feature once: real Redis, real apps, a real API server, a real Kubernetes node and a real Prometheus.
-test: build
+# The unit tests, the main job from end to end, and each other feature that needs no Kubernetes node, with real Redis and
+# a real API server. Needs neither root nor Go. A test that cannot run fails.
+test: build-test
 	@$(each-of) test-rust test-node
 test-rust:
-	tests/run.sh
+	CI=true tests/run.sh
 test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modules/.package-lock.json
-	node --test --test-reporter=spec $(wildcard tests/*/*.test.mjs)
+	node --test --test-reporter=spec $(filter-out $(PROMETHEUS_TESTS),$(wildcard tests/*/*.test.mjs))
 
-# Chaos, soak, full node scenarios, negative controls, all simulated worlds, the Dockerfile, the upgrade from the last
-# release, and each kind of operation once. Nothing is drawn, so that a failure has to do with the change.
-# The long simulations get the processor only while all other tests wait.
+# All other tests: real apps, a real Kubernetes node, Prometheus, chaos, soak, negative controls, all simulated worlds, the
+# Dockerfile, the upgrade from the last release, and each kind of operation once. Needs root on Debian, and Go. Nothing is
+# drawn, so that a failure has to do with the change.
+# Operations and tests mostly wait, so they run side by side, and the long simulations take the processor time that is left.
 e2e: build
 	@tests/run.sh --help > /dev/null # Installs nextest before two runs need it.
-	@nice -n 19 $(each-of) e2e-simulator & simulator=$$!; $(each-of) e2e-tests e2e-operations; status=$$?; \
-		wait $$simulator && exit $$status
+	@nice -n 19 $(each-of) e2e-simulator build-optimized & simulator=$$!; \
+		$(each-of) e2e-operations e2e-monitoring & operations=$$!; \
+		status=0; $(each-of) e2e-features || status=1; \
+		wait $$operations || status=1; wait $$simulator || status=1; \
+		$(each-of) e2e-timing && exit $$status
 e2e-simulator:
-	$(ignored) --profile nightly -E 'package(cabloy-sim)'
-e2e-tests: build
-	target/debug/cabloy-test-cluster prepare-release
-	$(ignored) --profile e2e -E 'not package(cabloy-sim) - test(nightly_)'
+	$(ignored) --profile nightly --cargo-profile optimized --package cabloy-sim
+e2e-tests:
+	@$(each-of) e2e-features e2e-timing e2e-monitoring
+TIMING_TESTS = test(/^(timing|soak)::/)
+e2e-features: build build-release
+	$(ignored) --profile e2e -E 'not package(cabloy-sim) - test(nightly_) - $(TIMING_TESTS)'
+# These need a machine that does nothing else.
+e2e-timing: build build-optimized
+	$(ignored) --profile e2e -E '$(TIMING_TESTS)'
+PROMETHEUS_TESTS = tests/monitoring/alerts.test.mjs tests/monitoring/prometheus.test.mjs
+e2e-monitoring: build tests/monitoring/node_modules/.package-lock.json
+	node --test --test-reporter=spec $(PROMETHEUS_TESTS)
 # A lane is a cluster, and needs two cores. On fewer, it only takes the time that the simulations would use.
 LANES ?= $(shell [ "$$(getconf _NPROCESSORS_ONLN)" -ge 4 ] && echo 2 || echo 1)
 e2e-operations: build
 	target/debug/cabloy-operations --each --lanes $(LANES)
 
 # All parts below. `make nightly-helm` runs one. They draw new seeds, and SEED=… repeats a night.
-NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 oldest-kubernetes ipv6 \
-	election engine any-pod nights chaos moves operations operations-cabloy4 operations-vona
+NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 alpha-3 oldest-kubernetes ipv6 \
+	others election engine any-pod nights chaos moves operations operations-cabloy4 operations-vona
 NIGHT := $(or $(SEED),$(shell date +%s))
-.PHONY: test-rust test-node e2e-simulator e2e-tests e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
+.PHONY: test-rust test-node e2e-simulator e2e-tests e2e-features e2e-timing e2e-monitoring e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly:
 	@echo "nightly: SEED=$(NIGHT)"
 	@SEED=$(NIGHT) $(each-of) $(NIGHTLY:%=nightly-%)
@@ -53,14 +66,20 @@ nightly-parts:
 nightly-dist: dist
 nightly-dist nightly-helm nightly-argo-cd nightly-argo-rollouts nightly-vona nightly-scale-out nightly-files: nightly-%: build
 	$(ignored) --profile nightly $(subst -,_,$*)::nightly_
-# It takes each nightly test that has no part of its own, so that none is forgotten.
 nightly-upgrades: build
+	$(ignored) --profile nightly -E 'test(nightly_) & test(format_1)'
+# Pinned frameworks without our help, further versions of Redis, and the tools of the tests. It takes each nightly test
+# that has no part of its own, so that none is forgotten.
+nightly-others: build
 	$(ignored) --profile nightly \
-		-E 'test(nightly_) - test(alpha_2) - test(/^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms)::/)'
+		-E 'test(nightly_) - test(/alpha_2|format_1|^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms)::/)'
+WITH_LAST_RELEASE = test(/last_release|^upgrades::/) - test(nightly_)
 nightly-alpha-2: export CABLOY_LAST_RELEASE = 0.1.0-alpha.2
-nightly-alpha-2: build
-	target/debug/cabloy-test-cluster prepare-release
-	$(ignored) --profile e2e -E 'test(/last_release|^upgrades::/) - test(nightly_) | test(alpha_2)'
+nightly-alpha-2: build build-release
+	$(ignored) --profile e2e -E '$(WITH_LAST_RELEASE) | test(alpha_2)'
+nightly-alpha-3: export CABLOY_LAST_RELEASE = 0.1.0-alpha.3
+nightly-alpha-3: build build-release
+	$(ignored) --profile e2e -E '$(WITH_LAST_RELEASE)'
 nightly-oldest-kubernetes: build
 	CABLOY_KUBERNETES=1.30.3 $(ignored) --profile nightly platforms::
 nightly-ipv6: build
@@ -82,11 +101,34 @@ nightly-operations:
 nightly-operations-cabloy4 nightly-operations-vona: nightly-operations-%:
 	$(MAKE) --no-print-directory operations MINUTES=10 SEED=$(NIGHT) OPERATIONS='--app $*'
 
-# Everything that tests need: programs, Kubernetes, npm packages, images. No test compiles or downloads.
-build: setup
-	cargo build --workspace --locked --bins
-	@target/debug/cabloy-test-cluster prepare & prepare=$$!; \
+# Compiles all tests, and meanwhile downloads what those of a suite need. No test compiles or downloads.
+define build-suite
+	cargo build --workspace --locked --bin cabloy-test-cluster
+	@target/debug/cabloy-test-cluster prepare --suite $(1) & prepare=$$!; \
 		cargo test --workspace --locked --no-run --quiet && wait $$prepare
+endef
+.PHONY: build-test build-release build-optimized
+
+# What `make test` needs.
+build-test:
+	@for tool in cargo node npm; do \
+		command -v $$tool > /dev/null || { echo "$$tool is missing: install Rust 1.95 and Node.js 20, or later ones"; exit 1; }; \
+	done
+	$(call build-suite,test)
+
+# What all tests need: programs, Kubernetes, npm packages, images.
+build: setup
+	$(call build-suite,e2e)
+	cargo build --workspace --locked --bins
+
+# The programs of the last release, or of the version in CABLOY_LAST_RELEASE.
+build-release:
+	cargo build --workspace --locked --bin cabloy-test-cluster
+	target/debug/cabloy-test-cluster prepare-release
+
+# The agent for the soak test.
+build-optimized:
+	cargo build --locked --profile optimized --package cabloy-agent
 
 # Rust, its dependencies, Markdown, and the JavaScript, shell, Go and Lua that is newer than release 0.1.0-alpha.2.
 lint: setup tests/docs/node_modules/.package-lock.json tests/lint/node_modules/.package-lock.json
@@ -98,14 +140,19 @@ lint: setup tests/docs/node_modules/.package-lock.json tests/lint/node_modules/.
 tests/%/node_modules/.package-lock.json: tests/%/package-lock.json
 	npm ci --prefix tests/$* --ignore-scripts --no-audit --no-fund
 
+# Changes each line of the crates without I/O that differs from commit SINCE, and lists the changes that no unit test
+# notices. SINCE=HEAD~3 covers three commits. MUTANTS=--help lists all options.
+SINCE ?= HEAD
+mutants:
+	@tests/mutants.sh $(SINCE) $(MUTANTS)
+
 # The election in simulated worlds; one world with all that happens: cargo run -p cabloy-sim -- --seed N.
 # ENGINE=1: with the schedule engine on top of it. ANY_POD=1: also with runs on any pod. NIGHTS=1: with rare and long
 # jobs. FROM is the first seed.
 SEEDS ?= 1000000
 FROM ?= 0
 sim:
-	@cargo build --workspace --locked --bin cabloy-sim
-	@target/debug/cabloy-sim --seeds $(SEEDS) --from $(FROM) \
+	@cargo run --locked --profile optimized --package cabloy-sim -- --seeds $(SEEDS) --from $(FROM) \
 		$(if $(ENGINE)$(ANY_POD)$(NIGHTS),--engine) $(if $(ANY_POD),--spread) $(if $(NIGHTS),--nights)
 
 # Our own parsers under libFuzzer, each for five minutes. TARGETS='cron ledger' selects some of tests/fuzz/seeds.
@@ -118,7 +165,7 @@ LARGER ?= 0
 SECONDS ?= 120
 check-model:
 	@CHECK_LARGER=$(LARGER) CHECK_SECONDS=$(SECONDS) \
-		cargo test --locked -p cabloy-sim --test exhaustive -- --ignored --nocapture invariants
+		cargo test --locked --profile optimized -p cabloy-sim --test it -- --ignored --nocapture exhaustive::invariants
 
 # Real agents on real Redis while pods, servers, links and clocks fail around them. SEED=… repeats a run.
 # CHAOS='--faults server-empty,partition' selects faults; CHAOS=--help lists all options.
@@ -127,13 +174,13 @@ chaos: build
 	@RUST_BACKTRACE=0 target/debug/cabloy-chaos --agent target/debug/cabloy-agent --minutes $(MINUTES) $(if $(SEED),--seed $(SEED)) $(CHAOS)
 
 # A thousand schedules while leaders are killed and masters come back empty. SOAK=--help lists all options.
-soak: build
-	@RUST_BACKTRACE=0 target/debug/cabloy-soak --agent target/debug/cabloy-agent --minutes $(MINUTES) $(SOAK)
+soak: build build-optimized
+	@RUST_BACKTRACE=0 target/debug/cabloy-soak --agent target/optimized/cabloy-agent --minutes $(MINUTES) $(SOAK)
 
 # Moves of random queues of BullMQ while agents die, connections break and servers are full. FROM is the first seed.
 MOVES ?= 100
 moves: build
-	MOVES_FROM=$(FROM) MOVES_SEEDS=$(MOVES) tests/run.sh --profile nightly moves::property
+	MOVES_FROM=$(FROM) MOVES_SEEDS=$(MOVES) $(ignored) --profile nightly moves::property
 
 # Random everyday operations on a real Kubernetes node. SEED=… repeats a sequence. OPERATIONS=--help lists all options.
 operations: build
@@ -151,11 +198,13 @@ measured-spread = cabloy-agent
 measured-election = cabloy-bench-elector
 measured-operator = cabloy-agent cabloy-operator
 measured-fleet = cabloy-agent cabloy-operator
+# The API server gets a present etcd, as in a real cluster. With that of conda-forge, it serves no list from its cache.
 bench: setup
-	cargo build --workspace --locked --bins
+	cargo build --workspace --locked --profile optimized --bins
+	go -C tests/kube build -o $(CURDIR)/target/bench-assets/ ./etcd
 	$(if $(filter cabloy-agent,$(MEASURED)),agent/release.sh)
 	@set -e; for package in $(filter-out cabloy-agent,$(MEASURED)); do cargo build --release --locked -p $$package; done
-	@RUST_BACKTRACE=0 target/debug/cabloy-bench $(WHAT) $(BENCH)
+	@RUST_BACKTRACE=0 KUBEBUILDER_ASSETS=$${KUBEBUILDER_ASSETS:-target/bench-assets} target/optimized/cabloy-bench $(WHAT) $(BENCH)
 
 # The whole product on a real cluster: that of KUBECONFIG or CABLOY_NODE, one of kind, or else a node on this machine.
 # KEEP=1 leaves it running.

@@ -3,16 +3,8 @@
 set -eu
 cd "$(dirname "$0")/.."
 
-version=0.9.132
-tools=${CABLOY_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}}/cabloy/nextest-$version
-PATH=$PATH:$tools/bin
-if command -v cargo-nextest >/dev/null; then
-    :
-elif command -v micromamba >/dev/null; then
-    micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge "cargo-nextest=$version"
-else
-    cargo install --locked --debug --root "$tools" "cargo-nextest@$version"
-fi
+# shellcheck source=tests/install-nextest.sh
+. tests/install-nextest.sh
 
 # Tests start their shared clusters in this folder. Those end when the pipe closes, also if this script is killed.
 # The path is short, because it has sockets.
@@ -28,7 +20,11 @@ finish() {
 trap finish EXIT
 trap 'exit 130' INT TERM
 
-CABLOY_TEST_RUN=$run CABLOY_NOT_RUN=$run/not-run cargo nextest run --workspace --locked "$@" 9>&-
+case " $* " in
+    *" --package "*) ;;
+    *) set -- --workspace "$@" ;;
+esac
+CABLOY_TEST_RUN=$run CABLOY_NOT_RUN=$run/not-run cargo nextest run --locked "$@" 9>&-
 
 if [ -s "$run/not-run" ]; then
     echo "$(sort -u "$run/not-run" | wc -l) tests did not run:"

@@ -152,6 +152,7 @@ fn a_file_runs_without_kubernetes_and_without_redis() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn the_example_for_egg_runs_a_schedule_of_the_app_for_the_agent_only() {
     require!(npm::available());
     let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/egg");
@@ -321,6 +322,7 @@ fn chromium() -> Result<(), Unavailable> {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn the_dashboard_works_in_a_browser() {
     require!(npm::available());
     require!(chromium());
@@ -453,6 +455,7 @@ fn headers_history_cancel_and_messages_work_on_a_laptop() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn an_edit_of_shards_keeps_pause_and_history_and_repeats_no_manual_run() {
     let file = |shards: &str| {
         let more = format!(

@@ -20,6 +20,7 @@ mod views;
 mod wrong_edit;
 
 use std::{
+    collections::BTreeSet,
     fmt::Write as _,
     num::NonZero,
     path::{Path, PathBuf},
@@ -215,6 +216,7 @@ impl World {
             begin: Timestamp::now().as_second(),
             end: i64::MAX,
         });
+        let pods = self.pod_names().await;
         self.watched(Box::pin(self.operate(&operations))).await?;
         if edits_workload {
             self.written = checks::owner_part(&self.deployment().await?);
@@ -224,6 +226,16 @@ impl World {
             // The jobs that have moved still wait.
             self.watched(Box::pin(self.settled(TICKS + checks::LATER)))
                 .await?;
+        }
+        if operations
+            .iter()
+            .all(|operation| operation.kind == Kind::FailOver)
+        {
+            let now = self.pod_names().await;
+            anyhow::ensure!(
+                now.is_subset(&pods),
+                "a failover replaced pods: {pods:?}, then {now:?}"
+            );
         }
         if let Some(step) = self.steps.last_mut() {
             step.end = Timestamp::now().as_second();
@@ -312,7 +324,29 @@ impl World {
                 return Err(view.text);
             }
         }
-        Ok(())
+        self.names_cause(harm).await
+    }
+
+    /// Checks that the status names the cause of a harm that concerns a password, and that no password shows.
+    async fn names_cause(&self, harm: Kind) -> Result<(), String> {
+        let cause = match harm {
+            Kind::MissingSecret => ["redis-typo", "password"],
+            Kind::WrongPassword => ["WrongPassword", ":6379"],
+            _ => return Ok(()),
+        };
+        let conditions =
+            self.shell("kubectl get cabloycluster shop --output=jsonpath={.status.conditions}");
+        let conditions = conditions.await.stdout;
+        if !cause.iter().all(|part| conditions.contains(part)) {
+            return Err(format!("the conditions lack {cause:?}: {conditions}"));
+        }
+        let objects = self.shell("kubectl get configmaps,pods,events,cabloyclusters --output=yaml");
+        checks::no_password(&objects.await.stdout)
+    }
+
+    async fn pod_names(&self) -> BTreeSet<String> {
+        let pods = self.stage.pods().await;
+        pods.iter().map(kube::ResourceExt::name_any).collect()
     }
 
     /// Does `work`, and fails at a false OK or a false alarm in the meantime.

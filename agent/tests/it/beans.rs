@@ -229,6 +229,7 @@ fn result_of(status: &AgentStatus, name: &str) -> Option<FinishedRun> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn beans_of_a_real_app_run_for_its_tenants() {
     require!(cabloy::available());
     let _turn = TURN.lock().await;
@@ -252,6 +253,7 @@ async fn beans_of_a_real_app_run_for_its_tenants() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn beans_of_a_real_app_of_vona_run_for_its_tenants() {
     require!(full_app::available());
     let _turn = TURN.lock().await;
@@ -659,4 +661,29 @@ async fn without_redis_nothing_runs(app: &App) {
     let answer = tokio::time::timeout(SOON, app.call(id, 1, &body, |_| {})).await;
     assert_eq!(answer.map(|answer| answer.status), Ok(503));
     assert_eq!(begun(&app.reports(), id), counts([]));
+}
+
+/// The other tests run beans in real apps, which need a database.
+#[tokio::test]
+async fn a_bean_is_called_at_the_route_of_the_module_and_a_missing_module_is_named() {
+    let stage = Stage::new(1);
+    let mut report = schedule("report", 200);
+    report["target"] =
+        json!({"bean": {"path": PATH, "module": "shop-report", "name": "schedule.nightly"}});
+    stage.files.edit(|file| {
+        file["app"]["framework"] = json!("vona");
+        file["schedules"] = json!([report]);
+    });
+    stage.answer(PATH, crate::harness::Answer::Status(404));
+    let agent = stage.agent("a").start();
+    let advises_module = |status: &AgentStatus| {
+        let mut results = status.schedules.iter().flat_map(|report| &report.results);
+        results.any(|run| run.message.contains("install the integration module"))
+    };
+    agent.until("the advice", advises_module).await;
+    let body: Value = serde_json::from_slice(&stage.calls_of(PATH)[0].body).unwrap();
+    assert_eq!(
+        (&body["module"], &body["name"]),
+        (&json!("shop-report"), &json!("schedule.nightly"))
+    );
 }

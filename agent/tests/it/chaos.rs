@@ -28,14 +28,14 @@ fn nothing_is_lost_on_redis_6_2() {
 }
 
 #[test]
-#[ignore = "e2e"]
-fn nothing_is_lost_on_redis_7_0() {
+#[ignore = "nightly"]
+fn nightly_nothing_is_lost_on_redis_7_0() {
     usual_faults(require!(Config::new(AGENT, Version::V7_0)));
 }
 
 #[test]
-#[ignore = "e2e"]
-fn nothing_is_lost_on_redis_8() {
+#[ignore = "nightly"]
+fn nightly_nothing_is_lost_on_redis_8() {
     usual_faults(require!(Config::new(AGENT, Version::V8)));
 }
 

@@ -25,6 +25,7 @@ fn script(name: &str) -> PathBuf {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn the_client_passes_its_own_tests_on_each_node() {
     // `preload` contains koa and the ioredis of `CabloyJS` 4. `redlock` contains a newer ioredis.
     let (v4, newer) = (npm::modules("preload"), npm::modules("redlock"));

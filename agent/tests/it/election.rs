@@ -139,6 +139,7 @@ async fn shutdown_resigns_and_ends_every_task() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn one_dead_node_of_three_does_not_matter() {
     despite_stalls(async || {
         let servers = servers::<3>();
@@ -197,6 +198,7 @@ async fn a_late_server_counts_as_healthy_once_it_answers_again() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn without_a_majority_nobody_leads() {
     let servers = servers::<3>();
     let terms = Terms::default();
@@ -238,6 +240,7 @@ async fn without_a_majority_nobody_leads() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn killed_servers_that_return_are_found_again() {
     let servers: [Redis; 3] = std::array::from_fn(|_| Redis::builder().durable().start());
     let terms = Terms::default();
@@ -382,6 +385,7 @@ pub async fn records_results(masters: &(impl Into<MasterSets> + Clone)) {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_result_that_one_master_holds_counts_once_most_of_them_do() {
     let servers = servers::<3>();
     let terms = Terms::default();
@@ -458,6 +462,7 @@ async fn a_result_that_one_master_holds_counts_once_most_of_them_do() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn another_redlock_client_is_respected() {
     let servers = servers::<3>();
     let terms = Terms::default();
@@ -551,6 +556,7 @@ async fn an_eviction_policy_is_warned_of() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_follower_costs_nearly_nothing() {
     despite_stalls(async || {
         let servers = servers::<3>();

@@ -44,6 +44,7 @@ fn judged(report: &ScheduleStatus) -> Judgement {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_nightly_run_that_never_happened_is_missed_until_it_is_run() {
     let library = require!(clock::library());
     let stage = Stage::with(vec![Redis::builder().movable_clock(library).start()]);
@@ -154,6 +155,7 @@ async fn a_pod_that_cannot_run_its_gating_task_is_not_ready_and_says_why() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_clock_of_redis_that_was_ahead_is_reported_until_the_schedule_is_rewound() {
     let library = require!(clock::library());
     let stage = Stage::with(vec![Redis::builder().movable_clock(library).start()]);
@@ -234,6 +236,7 @@ async fn the_log_has_a_line_for_each_run_and_none_of_the_file_watcher() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_master_that_closes_idle_connections_causes_no_warning() {
     let master = cabloy_testkit::redis::Redis::builder().setting("timeout", "2");
     let stage = Stage::with(vec![master.start()]);
@@ -255,6 +258,7 @@ async fn a_master_that_closes_idle_connections_causes_no_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_master_that_is_too_distant_is_reported_with_its_round_trip_and_a_fix_that_works() {
     let (stage, redis) = (Stage::new(0), cabloy_testkit::redis::Redis::start());
     let link =

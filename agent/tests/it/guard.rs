@@ -282,14 +282,15 @@ async fn rolling_updates(rounds: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn no_schedule_is_lost_in_rolling_updates() {
     require!(cabloy::available());
     rolling_updates(rounds()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn without_the_guard_a_rolling_update_loses_schedules() {
+#[ignore = "nightly"]
+async fn nightly_without_the_guard_a_rolling_update_loses_schedules() {
     require!(cabloy::available());
     let mut world = Rig::new(false, 1).await;
     let old = world.roll(1, 2_000).await;
@@ -337,8 +338,8 @@ async fn no_schedule_is_lost_in_quick_replacements() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn without_the_guard_a_quick_replacement_loses_all_schedules() {
+#[ignore = "nightly"]
+async fn nightly_without_the_guard_a_quick_replacement_loses_all_schedules() {
     require!(cabloy::available());
     let mut world = Rig::new(false, 120_000).await;
     let old = world.roll(1, 2_000).await;

@@ -82,6 +82,7 @@ async fn a_changed_secret_takes_effect_and_its_value_appears_nowhere() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn an_old_pod_without_the_secret_leaves_the_run_to_a_new_one() {
     let stage = Stage::new(1);
     let secret = stage.dir().join("token");

@@ -64,6 +64,7 @@ async fn a_new_list_has_a_lifetime_before_its_first_trim() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_failure_outlives_successes_its_pod_and_each_master_in_turn() {
     let stage = failing_once(Stage::new(3));
     let first = stage.agent("a").start();
@@ -107,6 +108,7 @@ async fn a_failure_outlives_successes_its_pod_and_each_master_in_turn() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_history_follows_a_move_also_if_another_agent_leads_afterwards() {
     let (old, new) = (Redis::start(), Redis::start());
     let set = |epoch: u64, redis: &Redis| json!({"epoch": epoch, "masters": [{"host": "127.0.0.1", "port": redis.addr().port(), "db": 0}]});
@@ -140,6 +142,7 @@ async fn the_history_follows_a_move_also_if_another_agent_leads_afterwards() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_missing_permission_or_a_nearly_full_master_gives_a_hint_and_loses_nothing() {
     for (cause, fix) in [
         ("ltrim", "+ltrim"),
@@ -302,6 +305,7 @@ async fn a_lower_limit_trims_without_a_run_also_the_rows_of_a_removed_schedule()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_last_ten_rows_stay_at_any_age_until_max_age_is_written_or_the_schedule_goes() {
     for (field, value) in [
         ("history", json!({"maxAgeMs": 720 * 3_600_000_u64})),
@@ -320,6 +324,7 @@ async fn the_last_ten_rows_stay_at_any_age_until_max_age_is_written_or_the_sched
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_history_gives_way_as_the_app_fills_redis() {
     let stage = with_rows(false);
     let (agent, redis) = (stage.agent("a").start(), &stage.redis[0]);
@@ -357,6 +362,7 @@ async fn the_history_stays_small_if_the_memory_is_unknown_and_gives_way_also_wit
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn readers_do_not_wait_in_turn_for_a_silent_master() {
     let stage = failing_once(Stage::new(3));
     let agent = stage.agent("a").start();

@@ -198,16 +198,19 @@ async fn redlock_respects_our_lock() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_lock_of_redlock_is_respected() {
     its_lock_is_respected("redlock").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn sesamecare_redlock_respects_our_lock() {
     it_respects_our_lock("@sesamecare-oss/redlock").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_lock_of_sesamecare_redlock_is_respected() {
     its_lock_is_respected("@sesamecare-oss/redlock").await;
 }

@@ -226,6 +226,7 @@ async fn a_pod_stays_ready_while_redis_is_away() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_leader_whose_app_is_down_hands_over() {
     let stage = Stage::new(1);
     stage
@@ -372,6 +373,7 @@ async fn agents_that_may_not_lead_do_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn records_of_finished_runs_are_deleted() {
     let stage = Stage::new(3);
     stage

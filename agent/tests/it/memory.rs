@@ -134,6 +134,7 @@ async fn masters_may_lose_their_data_one_after_another() {
 
 /// An old snapshot contains an old promise. It must not lead to a token that was already used.
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_master_with_an_old_snapshot_does_not_vote() {
     let servers = servers::<3>();
     let terms = Terms::default();
@@ -164,6 +165,7 @@ async fn a_master_with_an_old_snapshot_does_not_vote() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_total_loss_is_reported_and_tokens_keep_rising() {
     let servers = servers::<3>();
     let terms = Terms::default();
@@ -210,6 +212,7 @@ async fn a_total_loss_is_reported_and_tokens_keep_rising() {
 
 /// If every write is on disk, nothing is lost when all masters restart at the same time.
 #[tokio::test]
+#[ignore = "e2e"]
 async fn durable_masters_keep_everything() {
     for count in [1, 3] {
         let servers: Vec<_> = (0..count)

@@ -157,6 +157,7 @@ async fn a_schedule_runs_while_the_ledger_moves_to_other_masters() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_dead_master_of_three_is_replaced() {
     let redis = servers(4);
     let ports: Vec<_> = redis.iter().map(|redis| redis.addr().port()).collect();
@@ -171,6 +172,7 @@ async fn a_dead_master_of_three_is_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_mistyped_host_leaves_the_ledger_where_it_is_until_the_next_edit() {
     let redis = [servers(1), servers(3)];
     let nowhere = cabloy_testkit::port::free_port().unwrap();
@@ -194,6 +196,7 @@ async fn a_mistyped_host_leaves_the_ledger_where_it_is_until_the_next_edit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn dead_masters_can_be_abandoned() {
     let redis = [servers(1), servers(1)];
     let sets = [set(1, &redis[0]), set(2, &redis[1])];

@@ -140,13 +140,15 @@ async fn startups_that_fail_or_die(guarded: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_startup_that_failed_or_died_is_run_again_and_no_other() {
     require!(cabloy::available());
     startups_that_fail_or_die(true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_the_guard_a_startup_that_failed_or_died_is_skipped() {
+#[ignore = "nightly"]
+async fn nightly_without_the_guard_a_startup_that_failed_or_died_is_skipped() {
     require!(cabloy::available());
     startups_that_fail_or_die(false).await;
 }

@@ -32,6 +32,7 @@ fn broken(stage: &Stage) -> [(&'static str, String); 2] {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_work_of_a_cabloy4_app_is_seen_healed_and_controlled() {
     let (stage, redis, project, database) = (
         Stage::new(1),
@@ -71,6 +72,7 @@ async fn the_work_of_a_cabloy4_app_is_seen_healed_and_controlled() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_work_of_a_vona_app_is_seen_healed_and_controlled() {
     let (stage, redis, database) = (Stage::new(1), Redis::start(), full_app::database());
     let report = json!({"enable": true, "repeat": {"pattern": "* * * * * *"}, "templateOptions": {"removeOnComplete": true}});
@@ -95,6 +97,7 @@ async fn the_work_of_a_vona_app_is_seen_healed_and_controlled() {
 
 /// `BullMQ` 2 starts its whole wait again on each new connection, so here it would never see that a tick is due.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_worker_of_cabloy4_that_keeps_losing_its_connection_is_woken() {
     let (redis, project) = (Redis::start(), cabloy::Project::new());
     let database = cabloy::database().await;

@@ -298,6 +298,7 @@ async fn each_service_hears_of_a_failure_once_although_the_leader_dies() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn runs_do_not_wait_for_a_silent_receiver_and_the_next_leader_repeats_the_message() {
     let on_call = OnCall::new().await;
     on_call.stage.files.edit(|file| {
@@ -328,6 +329,7 @@ async fn runs_do_not_wait_for_a_silent_receiver_and_the_next_leader_repeats_the_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn each_fault_of_a_receiver_names_its_fix_and_never_the_token() {
     let on_call = OnCall::new().await;
     on_call.add(&json!({"name": "ops", "type": "DingTalk"}));
@@ -424,6 +426,7 @@ async fn the_leader_reports_the_failed_migration_of_another_revision() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_heartbeat_stays_away_while_redis_takes_no_write() {
     let on_call = OnCall::new().await;
     let (agent, redis) = (on_call.agent("a", "a"), &on_call.stage.redis[0]);

@@ -145,6 +145,7 @@ async fn counts_equal_those_of_both_versions_of_bullmq() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn only_the_newest_finished_jobs_stay_also_on_a_full_server() {
     require!(npm::available());
     for (framework, queue) in FRAMEWORKS {
@@ -190,6 +191,7 @@ async fn only_the_newest_finished_jobs_stay_also_on_a_full_server() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn any_agent_answers_and_none_answers_a_false_zero() {
     let server = Redis::start();
     let (stage, queue) = (watching("cabloy4", &server), FRAMEWORKS[0].1);
@@ -236,6 +238,7 @@ async fn any_agent_answers_and_none_answers_a_false_zero() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn tenants_are_summed_and_a_stuck_or_serial_queue_is_known() {
     let server = Redis::start();
     let stage = watching("cabloy4", &server);
@@ -293,6 +296,7 @@ async fn tenants_are_summed_and_a_stuck_or_serial_queue_is_known() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_missing_permission_is_named() {
     let server = Redis::start();
     let stage = watching("cabloy4", &server);
@@ -311,6 +315,7 @@ async fn a_missing_permission_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn counts_are_exact_up_to_2000_queues_and_say_so_beyond() {
     let server = Redis::start();
     let fill = "for n = 1, 1999 do local queue = 'bull_shop:queue:q' .. n redis.call('SET', queue .. ':id', 1) \

@@ -181,6 +181,7 @@ async fn a_gate_opens_after_a_task_that_the_former_process_started() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn calls_unknown_to_the_app_end_at_their_deadline() {
     let stage = Stage::new(1);
     stage.files.edit(|file| {

@@ -142,6 +142,7 @@ async fn script_share(server: &Redis, mut work: impl AsyncFnMut()) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn jobs_count_as_scripts_and_caches_do_not() {
     require!(npm::available());
     let (with_jobs, with_cache) = (Redis::start(), Redis::start());
@@ -194,6 +195,7 @@ async fn a_refused_command_or_a_missing_password_is_named_and_is_no_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_dead_server_of_any_role_is_a_warning_until_it_answers() {
     let (server, io) = (Redis::start(), Redis::start());
     let stage = watching(&server);

@@ -19,7 +19,7 @@ use cabloy_agent::{
 use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::redis::{Builder, Redis, Version};
-use cabloy_testkit::wait;
+use cabloy_testkit::{require, wait};
 use serde_json::json;
 
 const NODE: &str = "cabloy:{prod/shop}:node";
@@ -170,6 +170,7 @@ async fn renewed(server: &Redis) {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_leader_stays_while_redis_has_no_memory_left() {
     let server = Redis::start();
     let agents = start_with::<1>(LONG, &masters([&server]), &Terms::default());
@@ -204,6 +205,7 @@ async fn an_evicted_ledger_counts_as_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn masters_in_another_region_elect() {
     let servers = servers::<3>();
     let mut masters = masters(&servers);
@@ -231,11 +233,10 @@ fn permissions_without(missing: &[&str]) -> String {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_missing_permission_is_named_as_it_is_granted() {
     for version in Version::ALL {
-        let Ok(program) = version.program() else {
-            continue;
-        };
+        let program = require!(version.program());
         let server = Redis::builder().binary(program).start();
         let set_user = |rules: &str| {
             let command = [
@@ -287,11 +288,10 @@ fn replica(builder: Builder) -> Redis {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn each_reason_to_refuse_an_agent_has_its_own_message() {
     for version in Version::ALL {
-        let Ok(program) = version.program() else {
-            continue;
-        };
+        let program = require!(version.program());
         let builder = || Redis::builder().binary(&program);
         let (open, closed) = (builder().start(), builder().password("right horse").start());
         let without_select = builder().without(&["SELECT"]).start();
@@ -310,7 +310,7 @@ async fn each_reason_to_refuse_an_agent_has_its_own_message() {
             (master.db, master.password) = (db, password.map(Into::into));
             master
         };
-        let cases = [
+        let mut cases = vec![
             (on(&closed, 0, None), "needs a password"),
             (on(&closed, 1, None), "needs a password"),
             (on(&closed, 0, Some("battery staple")), "password is wrong"),
@@ -320,10 +320,13 @@ async fn each_reason_to_refuse_an_agent_has_its_own_message() {
             (on(&without_scripts, 0, None), "not know the command EVAL"),
             (on(&replicas[0], 0, None), "is a replica"),
             (on(&replicas[1], 0, None), "is a replica"),
-            (on(&alone, 0, None), "fewer replicas"),
             (on(&unsaved, 0, None), "cannot save its data"),
             (on(&full, 0, None), "no memory left"),
         ];
+        // Redis 6.2.6 does not apply `min-replicas-to-write` to scripts, so it refuses nothing.
+        if version != Version::V6_2 {
+            cases.push((on(&alone, 0, None), "fewer replicas"));
+        }
         for (master, expected) in cases {
             let agent = Agent::start("a", vec![master], &Terms::default());
             let what = format!("{version}: {expected}");
@@ -342,11 +345,10 @@ async fn each_reason_to_refuse_an_agent_has_its_own_message() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_server_that_hides_its_run_id_elects_with_a_warning() {
     for version in Version::ALL {
-        let Ok(program) = version.program() else {
-            continue;
-        };
+        let program = require!(version.program());
         let hidden = ["INFO", "CONFIG", "HELLO", "SELECT"];
         let server = Redis::builder().binary(program).without(&hidden).start();
         let terms = Terms::default();
@@ -469,6 +471,7 @@ async fn startup_flags_are_found_among_many_keys_of_a_slow_redis() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn native_schedules_are_taken_over_among_many_keys() {
     const TENANTS: u64 = 20;
     let server = Redis::start();

@@ -210,6 +210,7 @@ impl Drop for Worker {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn restored_jobs_match_bullmq() {
     require!(npm::available());
     let mut bench = Bench::new(CABLOY4).await;
@@ -348,6 +349,7 @@ async fn another_version_is_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn an_idle_worker_runs_a_restored_schedule_at_its_ticks() {
     require!(npm::available());
     for (kind, name) in [(CABLOY4, ".shop.often"), (VONA, ".shop.schedule.often")] {

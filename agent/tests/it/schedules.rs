@@ -276,6 +276,7 @@ fn one_of_each_overlap(period: i64) -> serde_json::Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_trigger_runs_once_even_after_a_failover() {
     let stage = Stage::new(3);
     let asked = |ids: &[&str]| {
@@ -492,6 +493,7 @@ async fn a_failure_pauses_a_schedule_until_it_is_triggered() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_newer_tick_replaces_the_run_of_another_agent() {
     let stage = Stage::new(3);
     stage.files.edit(|file| {

@@ -199,12 +199,14 @@ fn run_id(server: &Redis) -> String {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn the_model_does_what_the_scripts_do() {
     let server = Redis::start();
     compare(&server, &run_id(&server), false);
 }
 
 #[test]
+#[ignore = "e2e"]
 fn the_model_does_so_without_a_run_id() {
     let server = Redis::builder().without(&["INFO"]).start();
     compare(&server, "-", true);

@@ -132,11 +132,13 @@ async fn follows_the_sentinels(tls: bool, how: Failover) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn agents_follow_a_planned_failover() {
     follows_the_sentinels(false, Failover::Planned).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn agents_follow_a_planned_failover_over_tls() {
     follows_the_sentinels(true, Failover::Planned).await;
 }
@@ -147,6 +149,7 @@ async fn agents_find_the_new_master_when_the_old_one_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn agents_find_the_new_master_when_the_old_one_is_frozen() {
     follows_the_sentinels(false, Failover::Frozen).await;
 }

@@ -90,6 +90,7 @@ fn left(redis: &Redis) -> (usize, usize) {
 
 /// Tests an app with two worker processes, an agent, and a queue that both workers consume.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_draining_app_finishes_its_work_and_starts_none() {
     require!(cabloy::available());
     let (project, redis, stage) = (Project::new(), Redis::start(), Stage::new(1));
@@ -241,6 +242,7 @@ async fn drain_and_restart(
 
 /// Tests an app with `agent.enabled: false`. Its first sign of the shutdown is SIGTERM.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn an_app_without_an_agent_finishes_its_work_after_sigterm_and_starts_none() {
     require!(cabloy::available());
     let (project, redis) = (Project::new(), Redis::start());

@@ -181,6 +181,7 @@ async fn a_later_tick_closes_the_call_in_another_pod() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn runs_wait_for_a_pod_of_their_workload_and_for_room_in_it() {
     let stage = shards(&["worker"]);
     stage
@@ -208,6 +209,7 @@ async fn runs_wait_for_a_pod_of_their_workload_and_for_room_in_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn each_tick_runs_once_while_all_pods_are_replaced() {
     let stage = Stage::new(3);
     stage

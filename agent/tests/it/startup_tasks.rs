@@ -215,6 +215,7 @@ async fn each_of_two_workloads_runs_its_own_tasks() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_run_waits_for_the_revision_whose_app_has_its_route() {
     let stage = Stage::new(1);
     stage.files.edit(|file| {
@@ -251,6 +252,7 @@ async fn a_run_waits_for_the_revision_whose_app_has_its_route() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_clock_that_is_set_back_delays_no_startup_task() {
     let library = require!(clock::library());
     let stage = Stage::new(1);
@@ -274,6 +276,7 @@ async fn a_clock_that_is_set_back_delays_no_startup_task() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn schedules_run_on_while_a_new_revision_cannot_migrate() {
     let stage = Stage::new(3);
     stage.files.edit(|file| {

@@ -152,6 +152,7 @@ async fn more(what: &str, count: usize, ticks: impl Fn() -> Vec<Tick>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_takeover_puts_one_tick_at_risk() {
     require!(cabloy::available());
     let world = World::new().await;

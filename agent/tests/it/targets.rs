@@ -421,6 +421,7 @@ async fn an_idle_worker_takes_it_at_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_run_is_done_once_whatever_its_attempts() {
     for (framework, removed) in [
         ("cabloy4", false),
@@ -518,6 +519,7 @@ async fn in_a_paused_queue_it_waits() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn beside_delayed_and_prioritised_jobs_it_comes_in_turn() {
     for framework in FRAMEWORKS {
         let server = Redis::start();
@@ -589,6 +591,7 @@ async fn a_job_that_fails_is_tried_again_by_the_worker() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn it_is_done_on_older_and_newer_servers() {
     for version in [Version::V6_2, Version::V8, Version::Valkey9_1] {
         let program = require!(version.program());
@@ -651,6 +654,7 @@ async fn keys_of_another_type_are_left_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn an_unreachable_server_starts_no_run() {
     for target in [queue_of("cabloy4"), broadcast_of("cabloy4")] {
         let server = Redis::builder().durable().start();
@@ -815,6 +819,7 @@ async fn apps_receive_a_broadcast_like_their_own() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn each_tick_of_a_schedule_is_one_job_though_the_leader_is_killed() {
     const PERIOD_MS: i64 = 200;
     let dir = TempDir::new().unwrap();

@@ -151,6 +151,7 @@ async fn assert_each_within(bound: Duration, crew: &mut AgentGroup<'_>, end: End
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_leader_that_is_drained_is_followed_within_50_ms() {
     let _alone = ALONE.lock().await;
     let stage = Stage::new(3);
@@ -159,6 +160,7 @@ async fn a_leader_that_is_drained_is_followed_within_50_ms() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_leader_that_is_killed_is_followed_within_its_ttl_and_100_ms() {
     let _alone = ALONE.lock().await;
     let stage = Stage::new(3);

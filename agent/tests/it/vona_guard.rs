@@ -299,14 +299,15 @@ async fn rolling_updates(rounds: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn no_schedule_is_lost_in_rolling_updates() {
     require!(vona::available());
     rolling_updates(rounds()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn without_the_guard_a_rolling_update_loses_schedules() {
+#[ignore = "nightly"]
+async fn nightly_without_the_guard_a_rolling_update_loses_schedules() {
     require!(vona::available());
     let mut world = World::new(false, 1);
     let mut old = world.start(1).await;
@@ -339,6 +340,7 @@ async fn without_the_guard_a_rolling_update_loses_schedules() {
 
 /// Uses the configuration that the preload writes when an agent takes over a native schedule.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_disabled_schedule_is_not_added() {
     require!(vona::available());
     let world = World::new(false, 1);
@@ -415,14 +417,15 @@ fn flags(world: &World) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn startups_are_not_skipped_for_those_that_failed_or_of_other_code() {
     require!(vona::available());
     assert_eq!(startups(true).await, [1, 1, 1]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn without_the_guard_startups_are_skipped() {
+#[ignore = "nightly"]
+async fn nightly_without_the_guard_startups_are_skipped() {
     require!(vona::available());
     assert_eq!(startups(false).await, [0, 0, 0]);
 }

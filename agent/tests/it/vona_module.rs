@@ -7,6 +7,7 @@ use cabloy_testkit::npm;
 use cabloy_testkit::process::child_command;
 
 #[test]
+#[ignore = "e2e"]
 fn the_module_for_vona_fits_the_types_of_vona() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let modules = npm::modules("vona");
@@ -40,6 +41,7 @@ fn the_module_for_vona_fits_the_types_of_vona() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn module_and_dockerfile_work_without_files_that_the_builder_does_not_write() {
     let (root, dir) = (
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples"),

@@ -11,6 +11,7 @@ use serde_json::json;
 use crate::harness::Stage;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn every_worker_takes_jobs_of_every_tenant_before_the_pod_is_ready() {
     require!(cabloy::available());
     let (project, redis, stage) = (Project::new(), Redis::start(), Stage::new(1));

@@ -309,6 +309,7 @@ fn old_kubernetes_is_refused() {
 
 /// Checks that the API server accepts all objects, even if it refuses unknown fields.
 #[tokio::test]
+#[ignore = "e2e"]
 async fn api_server_takes_every_object() {
     let cluster = Cluster::start(Shape::ControlPlane).unwrap();
     let namespace = cluster.namespace("cabloy-system").await;
@@ -440,6 +441,7 @@ async fn check_editors(cluster: &Cluster) {
 /// Installs the chart over a CRD that kubectl applied, creates the resource from the notes, upgrades, uninstalls and
 /// installs again.
 #[tokio::test]
+#[ignore = "e2e"]
 #[expect(
     clippy::too_many_lines,
     reason = "each step needs the release that the step before has left"

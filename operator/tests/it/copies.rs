@@ -38,6 +38,7 @@ async fn a_copy_that_no_resource_lists_loses_the_fields_with_an_event() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn an_edit_removes_fields_that_kubectl_owns_too_in_one_rollout() {
     let (copy, _) = exported(&Stage::set("export").await).await;
     let stage = Stage::set("import").await;
@@ -63,6 +64,7 @@ async fn an_edit_removes_fields_that_kubectl_owns_too_in_one_rollout() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_restore_that_begins_with_config_maps_loses_none() {
     let stage = Stage::set("backup").await;
     let (web, _) = exported(&stage).await;
@@ -102,6 +104,7 @@ async fn a_restore_that_begins_with_config_maps_loses_none() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn labels_that_a_tool_removes_return() {
     let stage = Stage::set("labels").await;
     let (web, _) = exported(&stage).await;

@@ -10,6 +10,7 @@ use crate::harness::{
 };
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_deletion_by_mistake_can_be_rolled_back() {
     let stage = Stage::set("delete").await;
     stage.apply(&deployment("web")).await;
@@ -217,6 +218,7 @@ async fn deletion_restores_the_manifest_with_names_like_ours_in_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_namespace_that_goes_takes_its_resources_along() {
     let stage = Stage::set("going").await;
     stage.apply(&deployment("web")).await;
@@ -230,6 +232,7 @@ async fn a_namespace_that_goes_takes_its_resources_along() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn an_event_names_the_policy_that_keeps_the_agent_in_a_workload() {
     let stage = Stage::set("locked").await;
     stage.apply(&deployment("web")).await;
@@ -249,6 +252,7 @@ async fn an_event_names_the_policy_that_keeps_the_agent_in_a_workload() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_definition_can_be_deleted_before_everything_else() {
     // Other tests need the definition in the shared cluster.
     let cluster = Cluster::start(Shape::ControlPlane).unwrap();

@@ -44,6 +44,7 @@ async fn the_first_deploy_after_an_upgrade_can_be_undone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_warning_names_the_revision_that_an_undo_would_miss() {
     for kind in ["Deployment", "StatefulSet"] {
         let stage = Stage::set("to-revision").await;
@@ -75,6 +76,7 @@ async fn a_warning_names_the_revision_that_an_undo_would_miss() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn empty_keys_that_remove_injected_fields_are_named_and_counted() {
     let stage = Stage::set("empty-key").await;
     stage.apply(&deployment("web")).await;
@@ -191,6 +193,7 @@ async fn a_running_pod_stays_if_its_successor_alone_exceeds_the_quota() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn missing_rights_for_a_dry_run_and_for_another_namespace_stop_nothing() {
     let mut stage = Stage::set("few-rights").await;
     stage.operator.process.kill();

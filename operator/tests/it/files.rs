@@ -236,6 +236,7 @@ async fn compare(seeds: std::ops::Range<u64>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn laptop_and_cluster_agree_on_generated_files() {
     compare(0..80).await;
 }

@@ -100,6 +100,7 @@ async fn a_workload_gets_its_agent_and_nothing_of_it_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn unchanged_objects_are_not_rewritten() {
     let mut stage = Stage::set("quiet").await;
     stage.apply(&deployment("web")).await;
@@ -191,6 +192,7 @@ async fn unchanged_objects_are_not_rewritten() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn users_go_on_working_on_their_workload() {
     let stage = Stage::set("users").await;
     let mut user = deployment("web");
@@ -317,6 +319,7 @@ async fn a_helm_upgrade_of_the_users_chart_leaves_the_agent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn fields_restored_by_another_manager_are_removed() {
     let stage = Stage::set("written-back").await;
     let user = deployment("web");
@@ -371,6 +374,7 @@ async fn fields_restored_by_another_manager_are_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_workload_belongs_to_one_resource() {
     let stage = Stage::set("claims").await;
     stage.apply(&deployment("web")).await;
@@ -486,6 +490,7 @@ async fn node_options_of_the_users_own_are_not_fought_over() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_pause_before_sigterm_gives_way_to_a_hook_of_the_users_own() {
     let stage = Stage::set("pause").await;
     let lifecycle = async || {
@@ -559,6 +564,7 @@ async fn the_pause_before_sigterm_gives_way_to_a_hook_of_the_users_own() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn all_kinds_of_workloads_run_the_app() {
     let stage = Stage::set("kinds").await;
     stage.apply(&workload("StatefulSet", "db")).await;
@@ -618,6 +624,7 @@ async fn all_kinds_of_workloads_run_the_app() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_workload_that_keeps_losing_the_agent_is_finally_skipped() {
     let stage = Stage::set("removed").await;
     let user = deployment("web");
@@ -667,6 +674,7 @@ async fn names_that_the_manifest_uses_are_reported_and_left_alone() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn the_record_survives_the_loss_of_annotations_and_of_its_config_map() {
     let stage = Stage::set("record").await;
     stage.apply(&deployment("web")).await;

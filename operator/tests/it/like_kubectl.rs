@@ -25,6 +25,7 @@ async fn with_app(name: &'static str) -> Stage {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn in_an_office_our_programs_connect_wherever_kubectl_ioredis_and_curl_do() {
     require!(Network::check());
     let (stage, dir) = (with_app("office").await, tempfile::tempdir().unwrap());

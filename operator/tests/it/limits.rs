@@ -35,6 +35,7 @@ fn many(name: &str, fields: &Value) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn resources_past_a_limit_get_their_status_and_harm_no_other() {
     let mut stage = Stage::set("limits").await;
     let nested = |depth| format!("{}1{}", r#"{"a":"#.repeat(depth), "}".repeat(depth));

@@ -68,6 +68,7 @@ async fn a_paused_resource_is_left_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_malformed_object_stops_nothing_but_itself() {
     // The API server refuses such an object because of the CRD. It can only exist if it was stored earlier or with
     // another version of the CRD.
@@ -96,6 +97,7 @@ async fn a_malformed_object_stops_nothing_but_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn one_of_two_operators_works_and_the_other_takes_over_when_it_is_killed() {
     const RECONCILES: &str = "cabloy_operator_reconciles_total";
     let mut stage = Stage::set("replicas").await;

@@ -177,6 +177,7 @@ async fn a_rollout_that_is_undone_boots_on_the_old_endpoints() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn an_edited_role_changes_its_own_config_map_alone() {
     let stage = Stage::set("edit").await;
     stage.apply(&deployment("web")).await;
@@ -315,6 +316,7 @@ async fn a_config_map_of_the_same_name_is_reported_and_left_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn changed_passwords_roll_pods_once_and_not_those_that_started_after() {
     let stage = Stage::set("passwords").await;
     let redis = Redis::start();
@@ -401,6 +403,7 @@ async fn changed_passwords_roll_pods_once_and_not_those_that_started_after() {
 
 /// Applies each overlay as `kubectl apply --kustomize` does, but in the namespace of the test.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_overlays_of_the_examples_are_taken() {
     let environments = [("local", true), ("unittest", false), ("prod", true)];
     for (overlays, (environment, with_agent)) in ["overlays", "vona-overlays"]

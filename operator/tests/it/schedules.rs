@@ -97,6 +97,7 @@ async fn a_schedule_takes_over_at_once_and_new_pods_disable_the_native_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn failures_become_aggregated_events() {
     let stage = Stage::set("failing").await;
     let redis = Redis::start();

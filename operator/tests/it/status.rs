@@ -71,6 +71,7 @@ async fn describe_names_the_policy_that_refuses_a_workload_and_others_get_their_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn agent_reports_appear_in_the_status_and_the_election_moves_to_other_masters() {
     let stage = Stage::set("agents").await;
     let redis = Redis::start();

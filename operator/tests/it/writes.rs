@@ -31,6 +31,7 @@ async fn add_workload(stage: &Stage, name: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_new_resource_costs_11_writes_and_a_restart_none() {
     // The API server counts the requests of all tests together.
     let cluster = Box::leak(Box::new(Cluster::start(Shape::ControlPlane).unwrap()));

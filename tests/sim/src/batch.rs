@@ -88,11 +88,26 @@ pub fn run_all(
 mod tests {
     use super::*;
 
+    fn assert_invariants_hold(worlds: u64, rules: RuleSets) {
+        let (_, found) = run_all(0..worlds, None, rules, Check::All, |_| true, |_| {});
+        assert!(found.is_none(), "{found:?}");
+    }
+
+    // These run without optimization, so they are short. `make e2e` runs the same worlds, and many more.
     #[test]
-    fn all_invariants_hold_in_a_thousand_worlds() {
-        for rules in [RuleSets::default(), RuleSets::with_engine()] {
-            let (_, found) = run_all(0..500, None, rules, Check::All, |_| true, |_| {});
-            assert!(found.is_none(), "{found:?}");
-        }
+    fn all_invariants_of_the_election_hold_in_each_profile() {
+        assert_invariants_hold(10 * PROFILES, RuleSets::default());
+    }
+
+    #[test]
+    fn all_invariants_of_the_engine_hold_in_each_profile() {
+        assert_invariants_hold(2 * PROFILES, RuleSets::with_engine());
+    }
+
+    #[test]
+    fn all_invariants_hold_with_runners_in_each_profile() {
+        let mut rules = RuleSets::with_engine();
+        rules.spreads = true;
+        assert_invariants_hold(PROFILES, rules);
     }
 }

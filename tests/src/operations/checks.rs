@@ -6,7 +6,7 @@ use cabloy_crds::{agent_status::AgentStatus, resource::CabloyCluster};
 use k8s_openapi::{api::apps::v1::Deployment, jiff::Timestamp};
 use serde_json::Value;
 
-use super::setup::{REPORT_EVERY, SHARDS};
+use super::setup::{REPORT_EVERY, SHARDS, password};
 use super::{Kind, Operation, Step};
 use crate::{
     load::{Failure, Seen},
@@ -75,6 +75,19 @@ pub fn status(shop: &CabloyCluster, agents: &[AgentStatus]) -> Result<(), String
         return Err(format!("a move goes on: {:?}", status.redlock_move));
     }
     Ok(())
+}
+
+/// Checks that the objects of the app, as kubectl prints them, contain no password of [`password`].
+pub fn no_password(objects: &str) -> Result<(), String> {
+    if !objects.contains("redlock") {
+        return Err(format!("kubectl did not print the objects: {objects}"));
+    }
+    let mut lines = objects.lines();
+    // The first digit is enough to find each password.
+    match lines.find(|line| (0..10).any(|digit| line.contains(&password(digit)))) {
+        Some(line) => Err(format!("a password shows: {line}")),
+        None => Ok(()),
+    }
 }
 
 /// Checks that each tick called the app exactly once, from the first tick until second `until` of the Unix epoch.
@@ -431,5 +444,13 @@ mod tests {
         assert!(ticks(&retried, FIRST + 2, &during(Kind::KillLeader)).is_ok());
         let doubled = [calls(None), vec![call(1, "start", 1)]].concat();
         assert!(ticks(&doubled, FIRST + 2, &during(Kind::KillLeader)).is_err());
+    }
+
+    #[test]
+    fn a_password_is_found_and_an_empty_answer_proves_nothing() {
+        assert_eq!(no_password("role: redlock\nkey: password"), Ok(()));
+        let shown = format!("role: redlock\nmessage: {} is refused", password(12));
+        assert!(no_password(&shown).is_err());
+        assert!(no_password("").is_err());
     }
 }

@@ -402,6 +402,7 @@ kubectl patch service redis-main --patch='{{"spec":{{"selector":{{"app":"{new}"}
                 let old = password(self.passwords);
                 self.passwords += 1;
                 let new = password(self.passwords);
+                let changes = self.passwords;
                 let servers = SERVERS.join(" ");
                 // Kubelet updates the files of a pod at once if the pod changes, and otherwise each minute.
                 format!(
@@ -409,7 +410,7 @@ kubectl patch service redis-main --patch='{{"spec":{{"selector":{{"app":"{new}"}
 kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{old}","NEW":">{new}"}}}}'
 for server in {servers}; do kubectl exec deployment/$server -- redis-cli ACL SETUSER shop '>{new}'; done
 kubectl patch secret redis --patch='{{"stringData":{{"password":"{new}"}}}}'
-kubectl annotate pods --selector=app=shop-web --overwrite password={new}
+kubectl annotate pods --selector=app=shop-web --overwrite password-changes={changes}
 kubectl wait $pods --for=delete --timeout=5m
 kubectl rollout status deployment/shop-web --timeout=5m
 kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{new}"}}}}'

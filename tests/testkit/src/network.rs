@@ -235,6 +235,7 @@ mod tests {
     use crate::redis::Redis;
 
     #[test]
+    #[ignore = "e2e"]
     fn links_are_cut_one_by_one_and_heal() {
         crate::require!(Network::check());
         let network = Network::new(2, 2).unwrap();

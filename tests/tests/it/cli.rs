@@ -191,6 +191,7 @@ async fn nightly_a_suspension_that_no_leader_confirms_fails() {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn commands_show_and_control_the_schedules_of_a_cluster() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "cli", &["redis-main"]).await;

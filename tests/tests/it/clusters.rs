@@ -27,7 +27,8 @@ use rustix::process::Signal;
 const SOON: Duration = Duration::from_secs(30);
 
 #[tokio::test]
-async fn controllers_work_on_a_control_plane() {
+#[ignore = "nightly"]
+async fn nightly_controllers_work_on_a_control_plane() {
     let cluster = Cluster::control_plane();
     let namespace = cluster.namespace("controllers").await;
     let create = [
@@ -59,7 +60,8 @@ async fn controllers_work_on_a_control_plane() {
 }
 
 #[tokio::test]
-async fn a_service_account_may_do_what_its_role_says_and_no_more() {
+#[ignore = "nightly"]
+async fn nightly_a_service_account_may_do_what_its_role_says_and_no_more() {
     let cluster = Cluster::control_plane();
     let namespace = cluster.namespace("rbac").await;
     let in_namespace = async |args: &[&str]| {
@@ -100,7 +102,8 @@ async fn a_service_account_may_do_what_its_role_says_and_no_more() {
 }
 
 #[tokio::test]
-async fn the_server_refuses_an_object_that_is_not_valid() {
+#[ignore = "nightly"]
+async fn nightly_the_server_refuses_an_object_that_is_not_valid() {
     let cluster = Cluster::control_plane();
     let pod = r#"{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": {"containers": []}}"#;
     let output = cluster
@@ -115,7 +118,8 @@ async fn the_server_refuses_an_object_that_is_not_valid() {
 }
 
 #[tokio::test]
-async fn a_pod_on_the_node_answers_by_the_name_of_its_service() {
+#[ignore = "nightly"]
+async fn nightly_a_pod_on_the_node_answers_by_the_name_of_its_service() {
     let cluster = require_node!();
     let image = tempfile::NamedTempFile::new().expect("a file");
     Image::new("cabloy.test/web:1")
@@ -214,15 +218,16 @@ spec:
 ";
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_killed_supervisor_leaves_no_process_and_what_else_it_leaves_is_swept() {
+#[ignore = "nightly"]
+async fn nightly_a_killed_supervisor_leaves_no_process_and_what_else_it_leaves_is_swept() {
     let cluster = Cluster::start(Shape::ControlPlane).expect("a control plane");
     killed_supervisor(cluster.info()).await;
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_killed_supervisor_of_a_node_leaves_no_process_and_what_else_it_leaves_is_swept() {
+#[ignore = "nightly"]
+async fn nightly_a_killed_supervisor_of_a_node_leaves_no_process_and_what_else_it_leaves_is_swept()
+{
     // The shared node shows whether this machine can run one. It keeps running next to the separate one.
     let _ = require_node!();
     let cluster = Cluster::start(Shape::Node).expect("a node");
@@ -264,14 +269,14 @@ async fn killed_supervisor(info: &Info) {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_killed_test_takes_its_cluster_along() {
+#[ignore = "nightly"]
+async fn nightly_a_killed_test_takes_its_cluster_along() {
     // The test runs itself as a child process, which starts a control plane and waits until it is killed.
     if std::env::var_os("HOLD_CLUSTER").is_some() {
         println!("{}", serde_json::json!(Cluster::control_plane().info()));
         std::future::pending::<()>().await;
     }
-    let name = "clusters::a_killed_test_takes_its_cluster_along";
+    let name = "clusters::nightly_a_killed_test_takes_its_cluster_along";
     let mut test = Command::new(std::env::current_exe().expect("this test"))
         .env("HOLD_CLUSTER", "1")
         .env_remove(cabloy_tests::cluster::TEST_RUN)
@@ -295,9 +300,10 @@ async fn a_killed_test_takes_its_cluster_along() {
 }
 
 #[test]
-fn a_test_whose_machine_can_have_no_node_says_that_it_did_not_run() {
+#[ignore = "nightly"]
+fn nightly_a_test_whose_machine_can_have_no_node_says_that_it_did_not_run() {
     let report = tempfile::NamedTempFile::new().expect("a file");
-    let name = "clusters::a_pod_on_the_node_answers_by_the_name_of_its_service";
+    let name = "clusters::nightly_a_pod_on_the_node_answers_by_the_name_of_its_service";
     let test = std::env::current_exe().expect("this test");
     // Without root, a machine cannot run a node. As root, drop the right to create namespaces.
     let mut command = if rustix::process::geteuid().is_root() {
@@ -308,7 +314,7 @@ fn a_test_whose_machine_can_have_no_node_says_that_it_did_not_run() {
         Command::new(test)
     };
     let output = command
-        .args(["--exact", name])
+        .args(["--exact", name, "--ignored"])
         .env("CABLOY_NOT_RUN", report.path())
         .output()
         .expect("this test");
@@ -326,7 +332,8 @@ fn a_test_whose_machine_can_have_no_node_says_that_it_did_not_run() {
 }
 
 #[test]
-fn a_folder_with_files_is_not_taken_for_a_cluster() {
+#[ignore = "nightly"]
+fn nightly_a_folder_with_files_is_not_taken_for_a_cluster() {
     let dir = tempfile::tempdir().expect("a folder");
     fs::write(dir.path().join("precious"), "").expect("a file");
     let output = Command::new(env!("CARGO_BIN_EXE_cabloy-test-cluster"))
@@ -390,7 +397,8 @@ fn nothing(found: &[String]) -> Result<(), String> {
 }
 
 #[test]
-fn a_redis_can_be_killed_paused_and_started_again() {
+#[ignore = "nightly"]
+fn nightly_a_redis_can_be_killed_paused_and_started_again() {
     let redis = Redis::start();
     let set = |value: &str| redis.run::<String>(&["SET", "key", value]);
     let get = || redis.run::<Option<String>>(&["GET", "key"]);
@@ -419,7 +427,8 @@ fn a_redis_can_be_killed_paused_and_started_again() {
 }
 
 #[test]
-fn a_redis_of_every_version_restarts_with_old_data() {
+#[ignore = "nightly"]
+fn nightly_a_redis_of_every_version_restarts_with_old_data() {
     fn here() {}
     for version in Version::ALL {
         let program = match version.program() {
@@ -477,7 +486,8 @@ fn until_blocked(redis: &Redis) {
 }
 
 #[test]
-fn the_clock_of_a_redis_can_be_moved() {
+#[ignore = "nightly"]
+fn nightly_the_clock_of_a_redis_can_be_moved() {
     let library = require!(clock::library());
     for version in Version::ALL {
         let program = require!(version.program());
@@ -518,7 +528,8 @@ fn the_clock_of_a_redis_can_be_moved() {
 }
 
 #[test]
-fn a_durable_redis_with_a_password_loses_nothing() {
+#[ignore = "nightly"]
+fn nightly_a_durable_redis_with_a_password_loses_nothing() {
     let redis = Redis::builder().password("p@ss/word").durable().start();
     let _: String = redis.run(&["SET", "key", "value"]);
     redis.kill();
@@ -538,7 +549,8 @@ fn a_durable_redis_with_a_password_loses_nothing() {
 }
 
 #[test]
-fn each_of_several_redis_has_its_own_address_and_data() {
+#[ignore = "nightly"]
+fn nightly_each_of_several_redis_has_its_own_address_and_data() {
     let servers = [Redis::start(), Redis::start(), Redis::start()];
     for server in &servers {
         let added: i64 = server.run(&["INCR", "counter"]);

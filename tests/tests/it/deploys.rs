@@ -1,5 +1,7 @@
 //! Deploys new versions while the resource is paused or invalid, the operator is missing, or a migration fails.
 
+use std::collections::BTreeSet;
+
 use cabloy_crds::agent_status::StartupState;
 use cabloy_testkit::wait::until;
 use cabloy_tests::{
@@ -32,6 +34,7 @@ async fn a_new_version_is_deployed_while_the_resource_is_paused_or_invalid() {
     let schedules = json!({"schedules": ticking()});
     stage.apply(&shop_manifest(&schedules)).await;
     stage.condition("Ready", "True", "", POD).await;
+    more_ticks(&stage, "/tick", 2).await;
     let pause = async |annotation: &str| {
         stage
             .kubectl(&["annotate", "cabloycluster", "shop", annotation])
@@ -41,6 +44,7 @@ async fn a_new_version_is_deployed_while_the_resource_is_paused_or_invalid() {
     stage.condition("Ready", "True", "Paused", OPERATOR).await;
     stage.app(1, "2").await;
     stage.rolled_out("deployment/shop-web").await;
+    more_ticks(&stage, "/tick", 2).await;
 
     pause("cabloy.io/paused-").await;
     let misspelt = json!({"redis": {"roles": {"redlok": {"db": 1}}}});
@@ -49,7 +53,12 @@ async fn a_new_version_is_deployed_while_the_resource_is_paused_or_invalid() {
     stage.app(1, "3").await;
     stage.rolled_out("deployment/shop-web").await;
     more_ticks(&stage, "/tick", 2).await;
-    assert_each_second_once(&stage, "/tick").await;
+    let calls = assert_each_second_once(&stage, "/tick").await;
+    let starts = calls.iter().filter(|call| call.event == "start");
+    let tokens: Vec<_> = starts.map(|call| call.token).collect();
+    assert!(tokens.is_sorted(), "tokens never fall: {tokens:?}");
+    let versions: BTreeSet<_> = calls.iter().map(|call| call.version.as_str()).collect();
+    assert_eq!(versions, ["1", "2", "3"].into(), "each version has led");
 }
 
 #[tokio::test]

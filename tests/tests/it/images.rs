@@ -91,8 +91,8 @@ fn settings(image: &Path) -> Value {
 }
 
 #[test]
-#[ignore = "e2e"]
-fn images_of_the_tests_have_the_settings_of_the_dockerfile() {
+#[ignore = "nightly"]
+fn nightly_images_of_the_tests_have_the_settings_of_the_dockerfile() {
     require!(check_node());
     let folder = tempfile::tempdir().unwrap();
     let tested = images::development(folder.path()).unwrap();
@@ -129,8 +129,8 @@ async fn images_of_the_dockerfile_need_no_rights() {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn redis_stands_in_for_the_public_image() {
+#[ignore = "nightly"]
+async fn nightly_redis_stands_in_for_the_public_image() {
     let cluster = require_node!();
     cluster.import_image(&images::redis().unwrap()).await;
     let namespace = cluster.namespace("images").await;
@@ -184,8 +184,8 @@ async fn redis_stands_in_for_the_public_image() {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn node_stands_in_for_the_public_image() {
+#[ignore = "nightly"]
+async fn nightly_node_stands_in_for_the_public_image() {
     let cluster = require_node!();
     cluster.import_image(&images::node().unwrap()).await;
     let namespace = cluster.namespace("images").await;

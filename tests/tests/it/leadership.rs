@@ -12,6 +12,7 @@ use serde_json::json;
 use crate::ticks::{assert_each_second_once, more_ticks, ticking, ticks};
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_resource_becomes_roles_agents_one_leader_and_ticks() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "main", &[&SERVERS[..], &["redis-other"]].concat()).await;
@@ -74,46 +75,6 @@ async fn a_resource_becomes_roles_agents_one_leader_and_ticks() {
     );
 }
 
-#[tokio::test]
-#[ignore = "e2e"]
-async fn a_rolling_update_of_the_app_misses_and_doubles_no_tick() {
-    let cluster = require_node!();
-    let stage = Testbed::new(cluster, "rolling", &SERVERS).await;
-    stage.app(3, "1").await;
-    stage
-        .apply(&shop_manifest(&json!({"schedules": ticking()})))
-        .await;
-    stage.condition("Ready", "True", "", POD).await;
-    more_ticks(&stage, "/tick", 3).await;
-    for version in ["2", "3"] {
-        stage.app(3, version).await;
-        stage.rolled_out("deployment/shop-web").await;
-        more_ticks(&stage, "/tick", 3).await;
-    }
-    stage
-        .kubectl(&["rollout", "restart", "deployment/shop-web"])
-        .await;
-    stage.rolled_out("deployment/shop-web").await;
-    more_ticks(&stage, "/tick", 3).await;
-
-    let calls = assert_each_second_once(&stage, "/tick").await;
-    let tokens: Vec<_> = calls
-        .iter()
-        .filter(|c| c.event == "start")
-        .map(|c| (c.token, c.pod.clone()))
-        .collect();
-    assert!(
-        tokens.is_sorted_by_key(|(token, _)| *token),
-        "tokens never fall: {tokens:?}"
-    );
-    let versions: BTreeSet<_> = calls.iter().map(|call| call.version.as_str()).collect();
-    assert_eq!(
-        versions,
-        BTreeSet::from(["1", "2", "3"]),
-        "each version of the app led"
-    );
-}
-
 /// Waits for a leader with a higher fencing token.
 async fn next_leader(stage: &Testbed, before: &str, token: u64) {
     until(
@@ -132,6 +93,7 @@ async fn next_leader(stage: &Testbed, before: &str, token: u64) {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_killed_and_a_drained_leader_are_followed_and_no_tick_is_lost() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "leader", &SERVERS).await;

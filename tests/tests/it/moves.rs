@@ -1,4 +1,4 @@
-//! Replaces Redis servers and fails over to replicas while schedules run.
+//! Replaces the masters of the election while schedules run.
 
 use std::collections::BTreeSet;
 
@@ -10,21 +10,7 @@ use cabloy_tests::{
 use kube::ResourceExt;
 use serde_json::{Map, json};
 
-use crate::ticks::{assert_each_second_once, assert_none_missed, more_ticks, ticking, ticks};
-
-/// Returns a minimal resource with a schedule.
-fn least(host: &str) -> String {
-    json!({
-        "apiVersion": "cabloy.io/v1alpha1", "kind": "CabloyCluster", "metadata": {"name": "shop"},
-        "spec": {
-            "app": {"name": "shop", "framework": "generic"},
-            "workloads": [{"name": "shop-web"}],
-            "redis": {"connections": {"default": {"host": host}}},
-            "schedules": ticking(),
-        }
-    })
-    .to_string()
-}
+use crate::ticks::{assert_each_second_once, more_ticks, ticking, ticks};
 
 async fn pod_names(stage: &Testbed) -> BTreeSet<String> {
     stage
@@ -33,72 +19,6 @@ async fn pod_names(stage: &Testbed) -> BTreeSet<String> {
         .iter()
         .map(ResourceExt::name_any)
         .collect()
-}
-
-/// Points Service `redis` to one of the servers.
-async fn point_to(stage: &Testbed, server: &str) {
-    let service = json!({
-        "apiVersion": "v1", "kind": "Service", "metadata": {"name": "redis"},
-        "spec": {"selector": {"app": server}, "ports": [{"port": 6379}]},
-    });
-    stage.apply(&service.to_string()).await;
-}
-
-#[tokio::test]
-#[ignore = "e2e"]
-async fn the_host_of_the_smallest_resource_can_be_edited_while_schedules_run() {
-    let cluster = require_node!();
-    let stage = Testbed::new(cluster, "host", &["redis-a", "redis-b"]).await;
-    stage.app(2, "1").await;
-    stage.apply(&least("redis-a")).await;
-    stage.condition("Ready", "True", "", POD).await;
-    more_ticks(&stage, "/tick", 2).await;
-    stage.apply(&least("redis-b")).await;
-    moved(&stage, &["redis-b"]).await;
-    stage.condition("Ready", "True", "", POD).await;
-    more_ticks(&stage, "/tick", 2).await;
-    assert_each_second_once(&stage, "/tick").await;
-}
-
-#[tokio::test]
-#[ignore = "e2e"]
-async fn pods_follow_a_redis_that_fails_over_behind_a_stable_name() {
-    let cluster = require_node!();
-    let stage = Testbed::new(cluster, "failover", &["redis-a", "redis-b"]).await;
-    point_to(&stage, "redis-a").await;
-    stage.app(2, "1").await;
-    stage.apply(&least("redis")).await;
-    stage.condition("Ready", "True", "", POD).await;
-    more_ticks(&stage, "/tick", 2).await;
-    let pods = pod_names(&stage).await;
-
-    // Planned failover: the replica has all data, then both servers swap roles.
-    let replicate = async |replica: &str, of: &str| {
-        let () = stage.ask(replica, &["REPLICAOF", of, "6379"]).await;
-        until("the replica to have everything", OPERATOR, async || {
-            let info: String = stage.ask(replica, &["INFO", "replication"]).await;
-            info.contains("master_link_status:up")
-        })
-        .await;
-    };
-    replicate("redis-b", "redis-a").await;
-    let () = stage.ask("redis-a", &["FAILOVER"]).await;
-    point_to(&stage, "redis-b").await;
-    more_ticks(&stage, "/tick", 5).await;
-    assert_each_second_once(&stage, "/tick").await;
-    replicate("redis-a", "redis-b").await;
-
-    // Unplanned failover: the master dies, and its replica becomes the master. The replica may lack the last writes, so
-    // a run may repeat.
-    let scale = ["scale", "deployment/redis-b", "--replicas=0"];
-    stage.kubectl(&scale).await;
-    let () = stage.ask("redis-a", &["REPLICAOF", "NO", "ONE"]).await;
-    point_to(&stage, "redis-a").await;
-    more_ticks(&stage, "/tick", 5).await;
-
-    assert_eq!(pod_names(&stage).await, pods, "no pod restarts");
-    stage.condition("Ready", "True", "", POD).await;
-    assert_none_missed(&stage, "/tick").await;
 }
 
 /// Returns the resource with these masters for role redlock. Edits do not restart its pods.

@@ -82,6 +82,7 @@ fn each_job_of_the_workflows_is_a_target_of_make() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn a_clone_on_windows_has_no_crlf() {
     let converted = shell(
         r#"git init --quiet
@@ -95,6 +96,7 @@ fn a_clone_on_windows_has_no_crlf() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn the_demo_shows_the_log_of_the_app_on_macos() {
     let output = shell(&format!(
         r#"{MAC}
@@ -106,6 +108,7 @@ fn the_demo_shows_the_log_of_the_app_on_macos() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn dist_names_a_missing_tool_before_it_builds() {
     let output = shell(&format!(
         "{MAC} fake docker 'echo docker $*'; ! mac packaging/dist.sh images cli chart packages"
@@ -114,6 +117,7 @@ fn dist_names_a_missing_tool_before_it_builds() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn dist_builds_images_for_amd64_on_apple_silicon() {
     let output = shell(&format!(
         "{MAC} fake docker 'echo docker $*'; fake shasum; fake ls; mac ARCH=amd64 packaging/dist.sh images"
@@ -124,6 +128,7 @@ fn dist_builds_images_for_amd64_on_apple_silicon() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn the_notices_of_the_command_cover_only_what_it_links() {
     // The command contains the agent and most crates of the operator.
     let notices = shell(&format!(
@@ -147,6 +152,7 @@ fn the_notices_of_the_command_cover_only_what_it_links() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn a_new_version_reaches_its_copies_but_not_the_history() {
     let output = shell(
         r#"git init --quiet

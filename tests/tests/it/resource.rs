@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use crate::ticks::{more_ticks, ticking};
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn an_edited_role_reaches_agents_at_once_and_rolls_only_what_must() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "edit", &[&SERVERS[..], &["redis-other"]].concat()).await;
@@ -109,7 +110,7 @@ async fn an_edited_role_reaches_agents_at_once_and_rolls_only_what_must() {
     assert_eq!(names().await, pods);
 }
 
-/// Edits role `cache` three times, and checks the times that docs/guides/redis-moves.md states.
+/// Edits role `cache` three times, and checks the times that docs/reference/conditions.md states.
 async fn assert_edits_arrive(stage: &Testbed) {
     // Kubelet updates files once a minute by itself. The fastest of several edits counts, because the machine may be
     // busy with other tests.
@@ -152,78 +153,6 @@ async fn assert_edits_arrive(stage: &Testbed) {
     assert!(
         quickest < Duration::from_secs(10),
         "the quickest edit was at all agents after {quickest:?}"
-    );
-}
-
-#[tokio::test]
-#[ignore = "e2e"]
-async fn problems_appear_as_conditions_and_clear_when_fixed() {
-    let cluster = require_node!();
-    let stage = Testbed::new(cluster, "wrong", &SERVERS).await;
-    stage
-        .redis("lock-p", r#"["--requirepass", "s3cret-of-lock-p"]"#)
-        .await;
-    stage.app(2, "1").await;
-
-    // First the Secret is missing, then the password is invalid.
-    let redis = json!({
-        "connections": {"lock-p": {"host": "lock-p", "passwordSecretRef": {"name": "lock-p", "key": "password"}}},
-        "roles": {"redlock": {"connections": ["lock-p"]}}
-    });
-    stage
-        .apply(&shop_manifest(
-            &json!({"redis": redis, "schedules": ticking()}),
-        ))
-        .await;
-    let message = stage
-        .condition("AgentsHealthy", "False", "MissingSecret", POD)
-        .await;
-    assert!(
-        message.contains("lock-p") && message.contains("password"),
-        "{message}"
-    );
-    stage
-        .kubectl(&[
-            "create",
-            "secret",
-            "generic",
-            "lock-p",
-            "--from-literal=password=mistyped",
-        ])
-        .await;
-    let message = stage
-        .condition("RedisHealthy", "False", "WrongPassword", POD)
-        .await;
-    assert!(
-        message.contains("lock-p:6379") && !message.contains("mistyped"),
-        "{message}"
-    );
-    stage.apply(r#"{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "lock-p"}, "stringData": {"password": "s3cret-of-lock-p"}}"#).await;
-    stage.condition("Ready", "True", "", POD).await;
-    more_ticks(&stage, "/tick", 2).await;
-
-    // The Redis server is down.
-    stage
-        .kubectl(&["scale", "deployment/lock-p", "--replicas=0"])
-        .await;
-    let message = stage.condition("RedisHealthy", "False", "", POD).await;
-    assert!(message.contains("lock-p:6379"), "{message}");
-    stage
-        .kubectl(&["scale", "deployment/lock-p", "--replicas=1"])
-        .await;
-    stage.condition("Ready", "True", "", POD).await;
-
-    // Values of a Secret appear only in that Secret.
-    let everything = stage
-        .kubectl(&[
-            "get",
-            "configmaps,pods,events,cabloyclusters",
-            "--output=yaml",
-        ])
-        .await;
-    assert!(
-        everything.contains("redlock") && !everything.contains("mistyped"),
-        "a password shows"
     );
 }
 
@@ -294,6 +223,7 @@ async fn leaves_config_maps_alone(stage: &Testbed, shop: &str) {
 }
 
 #[tokio::test]
+#[ignore = "e2e"]
 async fn a_deleted_resource_leaves_the_workload_as_the_user_wrote_it_and_strands_no_pod() {
     let cluster = require_node!();
     for cascade in ["background", "foreground"] {

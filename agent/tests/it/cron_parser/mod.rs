@@ -148,8 +148,8 @@ fn schedules_tick_as_under_cron_parser() {
 }
 
 #[test]
-#[ignore = "e2e"]
-fn each_listed_difference_from_cron_parser_occurs_and_is_rare() {
+#[ignore = "nightly"]
+fn nightly_each_listed_difference_from_cron_parser_occurs_and_is_rare() {
     require!(npm::available());
     let (different, rules) = compare(10_000);
     assert!(different < 500, "{different} cases differ");
@@ -340,6 +340,7 @@ const DISPUTED: [(&str, [bool; 3]); 30] = [
 ];
 
 #[test]
+#[ignore = "e2e"]
 fn expressions_are_taken_and_refused_as_listed() {
     require!(npm::available());
     let all = |takes: bool| move |expression: &&'static str| (*expression, [takes; 3]);

@@ -49,6 +49,7 @@ fn contents(server: &Redis) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn copies_of_each_type_and_size_follow_their_originals_to_another_version() {
     let new = Redis::builder().binary(require!(Version::V8.program()));
     let world = World::with("cabloy4", keys(), Redis::start(), new.start());

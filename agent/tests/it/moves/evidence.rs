@@ -40,6 +40,7 @@ fn fail_one(server: &Redis) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_timer_that_the_app_added_at_run_time_moves_and_continues() {
     for (framework, queue) in FRAMEWORKS {
         let world = World::new(framework, jobs());
@@ -65,6 +66,7 @@ async fn a_timer_that_the_app_added_at_run_time_moves_and_continues() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn jobs_move_from_a_queue_without_settings_or_counter() {
     for missing in ["meta", "[im]*"] {
         let world = filled(100, Redis::start()).await;
@@ -120,6 +122,7 @@ async fn a_slow_move_to_another_name_of_the_same_server_deletes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn no_job_moves_to_a_server_that_evicts_or_lacks_memory() {
     let new = Redis::builder()
         .setting("maxmemory-policy", "allkeys-lru")
@@ -178,6 +181,7 @@ async fn a_missing_command_is_named_before_a_job_moves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_script_that_fails_half_way_loses_no_job() {
     let world = filled(100, Redis::start()).await;
     let to = world.user(&world.new, world.new.addr().port(), &[]);
@@ -227,6 +231,7 @@ async fn a_server_that_hides_its_policy_gets_the_jobs_with_a_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn jobs_leave_the_old_server_only_when_the_replica_has_them() {
     let new = Redis::builder()
         .setting("repl-diskless-sync-delay", "0")
@@ -257,6 +262,7 @@ async fn jobs_leave_the_old_server_only_when_the_replica_has_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn unknown_keys_and_lost_jobs_keep_the_move_open() {
     let world = filled(100, Redis::start()).await;
     let lost: String = world.old.run(&["RPOP", &format!("{QUEUE}:wait")]);
@@ -273,6 +279,7 @@ async fn unknown_keys_and_lost_jobs_keep_the_move_open() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_pause_through_an_old_pod_during_the_rollout_follows() {
     let world = filled(100, Redis::start()).await;
     let mut before = App::start("vona", &world.old).await;

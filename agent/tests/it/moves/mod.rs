@@ -230,6 +230,7 @@ async fn a_paused_queue_stays_paused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn no_job_is_lost_or_doubled_if_agents_are_killed() {
     const JOBS: u64 = 3_000;
     for (framework, _) in FRAMEWORKS {
@@ -434,6 +435,7 @@ async fn a_lost_server_is_reported_and_blocks_no_other_move() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_relay_keeps_its_connections_from_being_idle() {
     let data = json!({"messages": {"channel": "broadcast_shop:"}});
     let world = World::new("cabloy4", data);

@@ -47,6 +47,7 @@ table.sort(all)
 return all";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn each_job_of_random_queues_runs_once_after_a_move_with_faults() {
     let mut programs = Vec::new();
     for server in SERVERS {

@@ -117,6 +117,7 @@ async fn two_users_of_a_keyspace_name_each_other_and_its_jobs_move_only_after_a_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_move_waits_until_workers_without_an_agent_have_left() {
     for (framework, _) in FRAMEWORKS {
         let world = World::new(framework, jobs());

@@ -81,6 +81,7 @@ pub(super) fn every_topology() -> Pod {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn every_process_of_an_app_gets_just_the_wanted_configuration() {
     let pod = every_topology();
     for node in NODES {

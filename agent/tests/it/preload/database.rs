@@ -5,6 +5,7 @@ use serde_json::json;
 use super::Pod;
 
 #[test]
+#[ignore = "e2e"]
 fn an_app_that_loses_its_own_database_by_default_says_so() {
     let (egg, vona) = (
         &["../load.js", "worker", "egg-core"][..],

@@ -41,6 +41,7 @@ fn promote_after_retry(redis: &Redis) {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn a_write_that_a_replica_refuses_is_repeated() {
     let redis = Redis::start();
     let pods = ["cabloy4", "vona"].map(Pod::new);
@@ -56,6 +57,7 @@ fn a_write_that_a_replica_refuses_is_repeated() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn locks_work_after_sentinel_has_replaced_the_master() {
     let authority = Authority::new().unwrap();
     let server = || {

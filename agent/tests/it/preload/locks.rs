@@ -77,6 +77,7 @@ fn was_asked(master: &Redis) -> bool {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn one_dead_master_of_three_stops_no_lock() {
     let masters: Vec<_> = (0..3).map(|_| Redis::start()).collect();
     let pod = pod_with(&masters, &json!({}));
@@ -105,7 +106,8 @@ fn one_dead_master_of_three_stops_no_lock() {
 
 /// Shows why the preload sets these options. A user can override them in `redlock.json`.
 #[test]
-fn without_the_options_one_frozen_master_stops_all_locks() {
+#[ignore = "nightly"]
+fn nightly_without_the_options_one_frozen_master_stops_all_locks() {
     let masters: Vec<_> = (0..3).map(|_| Redis::start()).collect();
     let pod = pod_with(&masters, &patient());
     let app = App::egg(&pod, INSTALLED_NODE);

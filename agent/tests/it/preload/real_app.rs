@@ -142,6 +142,7 @@ pub(super) fn assert_files_hide_secrets(folder: &Path) {
 
 /// Not on Node.js 12, because current releases of egg's dependencies do not start there.
 #[test]
+#[ignore = "e2e"]
 pub(super) fn a_real_app_boots_on_it() {
     for node in ["node16", "node24"] {
         let open = Redis::start();

@@ -271,6 +271,7 @@ pub(super) fn assert_refused(pod: &Pod, ended: &Ended, message: &str, what: &str
 }
 
 #[test]
+#[ignore = "e2e"]
 fn an_invalid_start_fails_with_one_line() {
     let start = "start-cluster.js";
     for (what, damage, message) in CABLOY4 {
@@ -381,6 +382,7 @@ fn an_app_made_without_the_known_loader_is_refused() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn other_programs_are_not_disturbed() {
     for damaged in ["cabloy4", "vona", "broken"] {
         let pod = Pod::new(damaged);

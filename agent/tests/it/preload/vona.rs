@@ -19,6 +19,7 @@ fn vona() -> Pod {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn vona_reads_the_declared_variables_and_nobody_inherits_them() {
     for (name, damage) in [
         ("as it is", (|_| ()) as fn(&mut Pod)),
@@ -60,6 +61,7 @@ fn vona_reads_the_declared_variables_and_nobody_inherits_them() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn vona_without_a_password_does_not_keep_the_builds() {
     let pod = Pod::new("vona");
     pod.role("default", &json!({"host": "redis", "port": 6379}));
@@ -70,6 +72,7 @@ fn vona_without_a_password_does_not_keep_the_builds() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn settings_that_the_variables_of_vona_cannot_express_are_rejected() {
     let remedy = "let all roles share one connection of host, port, password and db in the CabloyCluster, for Vona can be told no more, or set spec.app.configMerge";
     let cases: [Case; 7] = [
@@ -179,6 +182,7 @@ server.listen(0, '127.0.0.1', async () => {
 ";
 
 #[test]
+#[ignore = "e2e"]
 fn an_app_of_vona_lets_go_of_its_clients_while_its_pod_drains() {
     let mut pod = Pod::new("vona");
     pod.text("app/bootstrap.mjs", SERVER);

@@ -129,11 +129,13 @@ fn server() -> Redis {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn each_role_is_on_its_own_server() {
     assert_each_role_is_on_its_own_server(merging());
 }
 
 #[test]
+#[ignore = "e2e"]
 fn an_unchanged_image_gets_a_server_for_each_role() {
     let pod = plain();
     pod.boot(|boot| boot["configMerge"] = true.into());
@@ -257,6 +259,7 @@ fn assert_elsewhere_empty(role: &str, redis: &Redis, db: u32) {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn clients_connect_again_if_their_server_becomes_a_replica() {
     let (locks, others) = (Redis::start(), Redis::start());
     let pod = merging();
@@ -281,11 +284,13 @@ fn clients_connect_again_if_their_server_becomes_a_replica() {
 
 /// Tests an app without the lines from the documentation.
 #[test]
+#[ignore = "e2e"]
 fn one_connection_serves_all_roles() {
     assert_serves_all_roles(Redis::builder(), |_| json!({}));
 }
 
 #[test]
+#[ignore = "e2e"]
 fn the_one_connection_can_use_tls() {
     let authority = Authority::new().unwrap();
     assert_serves_all_roles(
@@ -320,6 +325,7 @@ fn assert_serves_all_roles(redis: Builder, more: impl Fn(&Pod) -> Value) {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn an_app_is_refused_if_neither_it_nor_the_adapter_merges() {
     let pod = plain();
     fs::remove_file(pod.path("boot/vona.cjs")).unwrap();
@@ -331,6 +337,7 @@ fn an_app_is_refused_if_neither_it_nor_the_adapter_merges() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn an_app_that_does_not_merge_the_variable_finds_no_redis() {
     let image = Redis::start();
     let mut pod = declaring();
@@ -348,6 +355,7 @@ fn an_app_that_does_not_merge_the_variable_finds_no_redis() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn settings_vona_cannot_express_are_rejected() {
     let cases: [Case; 4] = [
         (
@@ -386,6 +394,7 @@ fn settings_vona_cannot_express_are_rejected() {
 
 /// Checks only the configuration. `vona_guard.rs` shows that an app applies it.
 #[test]
+#[ignore = "e2e"]
 fn schedules_that_are_taken_over_are_disabled() {
     let pod = Pod::new("vona");
     pod.boot(|boot| {
@@ -403,6 +412,7 @@ fn schedules_that_are_taken_over_are_disabled() {
 
 /// Checks the configuration for each topology, but not whether a-redis accepts it.
 #[test]
+#[ignore = "e2e"]
 fn every_topology_has_a_complete_configuration() {
     let mut pod = every_topology();
     pod.env.clear();
@@ -420,6 +430,7 @@ fn every_topology_has_a_complete_configuration() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn a_database_that_only_the_build_names_causes_a_warning() {
     let (pod, redis) = (plain(), Redis::start());
     pod.role("default", &client(&redis));

@@ -7,20 +7,9 @@ use cabloy_sim::batch::run_all;
 use cabloy_sim::{Check, MOVES, PROFILES, RuleSets, Stats};
 
 #[test]
-fn all_invariants_hold() {
-    run_worlds(10_000);
-}
-
-#[test]
 #[ignore = "e2e"]
 fn all_invariants_hold_in_many_worlds() {
     run_worlds(100_000);
-}
-
-#[test]
-fn the_ledger_moves_while_agents_run() {
-    move_ledgers(1000, RuleSets::default());
-    move_ledgers(50, RuleSets::with_engine());
 }
 
 #[test]

@@ -19,6 +19,7 @@ fn first_broken(
 }
 
 #[test]
+#[ignore = "e2e"]
 fn an_agent_leads_in_time_though_the_only_node_hides_it() {
     // Runs around a restart with older data may repeat, and two agents may believe that they lead until the next renewal.
     // But an agent leads again in time, and no token leads twice.
@@ -29,6 +30,7 @@ fn an_agent_leads_in_time_though_the_only_node_hides_it() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn one_of_three_nodes_must_not_hide_it() {
     let broken = first_broken(3, Check::DamageOnly, |invariant| {
         matches!(

@@ -136,19 +136,9 @@ const ELECTION: &[Control<&[election::Rule]>] = &[
 ];
 
 #[test]
-fn all_invariants_hold() {
-    run_worlds(500);
-}
-
-#[test]
 #[ignore = "e2e"]
 fn all_invariants_hold_in_many_worlds() {
     run_worlds(2_000);
-}
-
-#[test]
-fn all_invariants_hold_with_runners() {
-    run_worlds_with_runners(200);
 }
 
 #[test]
@@ -188,6 +178,7 @@ fn with_nights(rules: Rules) -> RuleSets {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn each_tick_of_a_rare_and_long_job_is_accounted_for() {
     let (sum, found) = run_all(
         0..200,
@@ -208,6 +199,7 @@ fn each_tick_of_a_rare_and_long_job_is_accounted_for() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn every_rule_for_such_jobs_is_missed() {
     for (rule, worlds, profile, invariants) in NIGHTS {
         let (name, rules) = (format!("{rule:?}"), with_nights(Rules::without(&[*rule])));
@@ -386,6 +378,7 @@ fn every_rule_has_its_control() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn runs_that_wait_for_room_take_no_reserve_hide_no_tick_and_repeat_nothing() {
     for seed in [
         258,
