@@ -93,6 +93,16 @@ test('promtool accepts the rules', () => {
   run('promtool', 'check', 'rules', '--lint-fatal', write('rules.json', usual));
 });
 
+test('promtool accepts the rules with the labels and links of a team', () => {
+  const prometheusRule = {
+    alertLabels: { team: 'shop' },
+    disabledAlerts: ['CabloyOperatorDown'],
+    runbookUrl: 'https://wiki.example/cabloy',
+  };
+  const rules = render(monitoring({ prometheusRule })).PrometheusRule.spec;
+  run('promtool', 'check', 'rules', '--lint-fatal', write('rules.json', rules));
+});
+
 // CabloyScheduleNeedsAttention
 
 story(

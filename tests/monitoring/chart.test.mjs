@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { test } from 'node:test';
 import { alertsOf, CHART, monitoring, render } from './chart.mjs';
-import { read, run, temporary, write } from './programs.mjs';
+import { read, temporary, write } from './programs.mjs';
 
 const KINDS = ['PodMonitor', 'PrometheusRule', 'ConfigMap'];
 const usual = render(monitoring());
@@ -64,7 +64,6 @@ test('values set labels, places and links', () => {
     assert.deepEqual(Object.keys(labels), ['severity', 'team']);
     assert.equal(annotations.runbook_url, `https://wiki.example/cabloy#${alert.toLowerCase()}`);
   }
-  run('promtool', 'check', 'rules', '--lint-fatal', write('rules.json', objects.PrometheusRule.spec));
 });
 
 test('each alert can be disabled', () => {

@@ -116,6 +116,7 @@ fn every_process_of_an_app_gets_just_the_wanted_configuration() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn an_address_can_be_in_a_secret() {
     let pod = Pod::new("cabloy4");
     let url = pod.secret("shop/REDIS_URL", "rediss://shop:p%40ss@redis.prod:7/2");
@@ -154,6 +155,7 @@ fn an_address_can_be_in_a_secret() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn a_worker_thread_gets_it_too() {
     let pod = every_topology();
     for node in NODES {
@@ -217,6 +219,7 @@ fn without_roles_the_image_is_untouched() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn egg_redis_makes_a_client_of_each_topology() {
     let pod = every_topology();
     let effective = facts(
@@ -241,6 +244,7 @@ fn egg_redis_makes_a_client_of_each_topology() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn a_client_without_a_role_and_a_host_gets_the_default_connection() {
     let mut pod = Pod::new("cabloy4");
     pod.role(

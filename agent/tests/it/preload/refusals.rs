@@ -326,6 +326,7 @@ fn the_starting_command_itself_ends_with_the_code() {
 }
 
 #[test]
+#[ignore = "e2e"]
 fn an_egg_core_that_ignores_the_variable_is_refused() {
     let pod = sound();
     let message = "<modules>/egg-core-4.18: egg-core 4.18.0 ignores EGG_APP_CONFIG; update egg-core to 4.19.0 or later (renew the lock file and rebuild the image)";
