@@ -13,6 +13,7 @@ command -v cargo-mutants >/dev/null || cargo install --locked --debug --root "$t
 # shellcheck source=tests/install-nextest.sh
 . tests/install-nextest.sh
 
+export CARGO_MUTANTS_JOBS="${CARGO_MUTANTS_JOBS:-2}"
 mkdir -p target
 git diff --src-prefix=a/ --dst-prefix=b/ "$since" -- crds engine plan redlock >target/mutants.diff
 # The options of cargo-mutants are in .cargo/mutants.toml. A random order makes an interrupted run a fair sample.
