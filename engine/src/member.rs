@@ -27,3 +27,21 @@ impl Member {
         workloads.contains(&self.workload) || (workloads.is_empty() && self.elect)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pod_serves_schedules_that_name_its_workload_and_if_it_may_lead_those_that_name_none() {
+        let member = |elect| Member {
+            workload: "web".to_owned(),
+            elect,
+            ..Member::default()
+        };
+        assert!(member(false).serves(&["web".to_owned()]));
+        assert!(!member(true).serves(&["worker".to_owned()]));
+        assert!(member(true).serves(&[]));
+        assert!(!member(false).serves(&[]));
+    }
+}

@@ -79,4 +79,12 @@ mod tests {
             );
         }
     }
+
+    #[test]
+    fn a_mark_is_read_only_while_a_run_waits_for_it() {
+        let mut signs = SignsOfLife::default();
+        signs.watch("n", Timestamp::UNIX_EPOCH);
+        assert_eq!(signs.to_read(Timestamp::UNIX_EPOCH + INTERVAL), ["n"]);
+        assert_eq!(signs.to_read(Timestamp::UNIX_EPOCH + LIFETIME), [""; 0]);
+    }
 }

@@ -207,4 +207,18 @@ mod tests {
         assert!(pod("True", "2026-01-01T00:00:09Z").was_ready);
         assert!(pod("False", "2026-01-01T00:01:00Z").was_ready);
     }
+
+    #[test]
+    fn a_deleted_pod_is_overdue_soon_after_its_grace_period_and_lost_minutes_later() {
+        let pod = serde_json::json!({ "metadata": { "name": "web-0", "deletionTimestamp": "1970-01-01T00:00:00Z" } });
+        let pod = serde_json::from_value(pod).unwrap();
+        for (second, expected) in [
+            (5, (false, false)),
+            (11, (true, false)),
+            (301, (true, true)),
+        ] {
+            let pod = AgentPod::of(&pod, Timestamp::from_second(second).unwrap()).unwrap();
+            assert_eq!((pod.is_overdue, pod.is_lost), expected, "after {second} s");
+        }
+    }
 }

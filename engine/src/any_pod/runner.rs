@@ -273,3 +273,6 @@ impl Runner {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,6 +1,8 @@
 //! Tests of a schedule across several leaders.
 
 mod edits;
+mod failed_ticks;
+mod requests;
 
 use cabloy_crds::agent_config::{Backfill, CatchUp, Retry, Trigger};
 use cabloy_crds::enums::{CatchUpPolicy, OnTimeout, Overlap};

@@ -593,3 +593,21 @@ fn the_default_lease_stays_long_while_an_agent_of_alpha_2_may_run() {
     let written = json!({ "agent": { "election": { "ttl": "3s" } } });
     assert_eq!(lease(written, 10_000, Some("0.1.0")), 3_000);
 }
+
+#[test]
+fn the_former_port_of_vona_is_not_tried_if_another_container_declares_it() {
+    let spec = json!({ "app": { "framework": "vona" }, "workloads": [{ "name": "web", "container": "app" }] });
+    for (declared, fallback) in [(9000, Some(7002)), (7002, None)] {
+        let mut found = found();
+        let live = found.workloads.values_mut().flatten().next().unwrap();
+        let containers = live.0["spec"]["template"]["spec"]["containers"].as_array_mut();
+        containers
+            .unwrap()
+            .push(json!({ "name": "proxy", "ports": [{ "containerPort": declared }] }));
+        let file = agent_file(&build(&sound(&spec), &found, &settings()).unwrap());
+        assert_eq!(
+            file.app.fallback_port, fallback,
+            "the proxy declares {declared}"
+        );
+    }
+}

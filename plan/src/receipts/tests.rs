@@ -287,3 +287,15 @@ fn requests_reach_only_the_native_schedules_that_they_name() {
         assert_eq!(world.file().floor.requests[1].state, Abandoned);
     }
 }
+
+#[test]
+fn a_rerun_stays_open_until_a_deploy_replaces_its_revision() {
+    let mut world = World::asked(RERUN, "");
+    world.deploy("first");
+    world.annotations.insert(RERUN.into(), "migrate/a".into());
+    world.reconcile();
+    world.reconcile();
+    assert_eq!(world.state(), Open);
+    world.deploy("second");
+    assert_eq!(world.state(), Abandoned);
+}

@@ -1,3 +1,5 @@
+mod contents;
+
 use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AgentStatus, MissedTicks, ScheduleStatus};

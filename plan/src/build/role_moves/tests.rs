@@ -1,5 +1,6 @@
 //! Tests of edits of Redis, from their test to the end of their moves.
 
+mod progress;
 mod wrong_edits;
 
 use std::{collections::BTreeSet, sync::Arc};

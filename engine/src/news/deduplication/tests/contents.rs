@@ -1,0 +1,98 @@
+//! What a line of a message says, and which command it advises.
+
+use cabloy_crds::agent_status::StartupState;
+use cabloy_redlock::record::{Data, Record};
+
+use super::*;
+use crate::news::subjects::Remedy;
+use crate::runs::ClaimData;
+use crate::signs_of_life::SignsOfLife;
+use crate::startup::Task;
+
+#[test]
+fn a_failure_names_its_attempts_and_the_message_of_the_app() {
+    let mut world = World::new(1);
+    world.finish(
+        0,
+        10,
+        "Failed",
+        &json!({"attempts": 3, "message": "no database"}),
+    );
+    let item = world.items(11).remove(0);
+    assert_eq!((item.attempts, &*item.message), (Some(3), "no database"));
+    assert_eq!(item.command, Some(Remedy::Run(Some(at(10)))));
+}
+
+#[test]
+fn missed_ticks_are_counted_and_the_last_one_can_be_repeated() {
+    let mut world = World::new(1);
+    world.reports[0].missed = 2;
+    world.reports[0].missed_ticks = vec![MissedTicks {
+        last: at(10),
+        ticks: 2,
+        done: 0,
+        failed: 0,
+        cancelled: 0,
+    }];
+    let item = world.items(11).remove(0);
+    assert_eq!(
+        (item.ticks, item.command),
+        (Some(2), Some(Remedy::Run(Some(at(10)))))
+    );
+}
+
+#[test]
+fn a_schedule_that_is_ahead_of_the_clock_advises_a_rewind() {
+    let mut world = World::new(1);
+    world.reports[0].handled_until = Some(at(DAY));
+    assert_eq!(world.items(11)[0].command, Some(Remedy::Rewind));
+}
+
+#[test]
+fn a_migration_whose_agent_is_silent_shows_in_a_message_and_in_the_status() {
+    let claim = ClaimData {
+        at: at(0),
+        deadline: at(600),
+        pod: "web-1".to_owned(),
+        signs: true,
+        ..ClaimData::default()
+    };
+    let mut run = Run::from_record(&Record {
+        id: "u/migrate/r1".to_owned(),
+        attempt: 1,
+        token: 1,
+        seq: 1,
+        nonce: "n".to_owned(),
+        data: Data::new(&claim),
+        results: Vec::new(),
+    });
+    let mut world = World::new(0);
+    let task = Task {
+        startup: world.file.startups[0].clone(),
+        revision: "r1".to_owned(),
+    };
+    let mut signs = SignsOfLife::default();
+    run.watch(&mut signs, at(30));
+    let status = task.status(&run, false, at(30));
+    assert_eq!(
+        (status.state, status.silent),
+        (StartupState::Running, false)
+    );
+    assert!(!status.message.contains("no sign of life"), "{status:?}");
+
+    for _ in 0..3 {
+        signs.read(Some(&["n".to_owned()].into()));
+    }
+    run.watch(&mut signs, at(45));
+    let status = task.status(&run, false, at(45));
+    assert!(
+        status.silent && status.message.contains("pod web-1"),
+        "{status:?}"
+    );
+    world.runs.insert(run.id.clone(), run);
+    let item = world.items(45).remove(0);
+    assert_eq!(
+        (&*item.reason, item.command),
+        ("StartupSilent", Some(Remedy::Free))
+    );
+}
