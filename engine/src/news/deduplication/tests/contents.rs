@@ -1,6 +1,7 @@
 //! What a line of a message says, and which command it advises.
 
 use cabloy_crds::agent_status::StartupState;
+use cabloy_crds::undone::UndoneTicks;
 use cabloy_redlock::record::{Data, Record};
 
 use super::*;
@@ -94,5 +95,29 @@ fn a_migration_whose_agent_is_silent_shows_in_a_message_and_in_the_status() {
     assert_eq!(
         (&*item.reason, item.command),
         ("StartupSilent", Some(Remedy::Free))
+    );
+}
+
+#[test]
+fn a_failure_has_the_description_and_zone_of_its_schedule_and_advises_to_repeat_listed_ticks() {
+    let mut world = World::new(1);
+    world.file.schedules[0].description = Some("Sends the invoices".to_owned());
+    world.file.schedules[0].time_zone = "Asia/Shanghai".to_owned();
+    world.finish(0, 10, "Failed", &json!({"reason": "ServerError"}));
+    world.reports[0].undone.ranges.push(UndoneTicks {
+        first: at(10),
+        last: at(10),
+        ticks: 1,
+        ..UndoneTicks::default()
+    });
+    let item = world.items(11).remove(0);
+    assert_eq!(item.description.as_deref(), Some("Sends the invoices"));
+    assert_eq!(
+        (&*item.zone, &*item.reason),
+        ("Asia/Shanghai", "ServerError")
+    );
+    assert_eq!(
+        (item.undone.count(), item.command),
+        (1, Some(Remedy::Repair))
     );
 }
