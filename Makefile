@@ -27,7 +27,7 @@ test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modu
 # All other tests: real apps, a real Kubernetes node, Prometheus, chaos, soak, negative controls, all simulated worlds, the
 # Dockerfile, the upgrade from the last release, and each kind of operation once. Needs root on Debian, and Go. Nothing is
 # drawn, so that a failure has to do with the change.
-# Operations and tests mostly wait, so they run side by side, and the long simulations take the processor time that is left.
+# Operations and tests run side by side. The long simulations get the processor time that they leave.
 e2e: build
 	@tests/run.sh --help > /dev/null # Installs nextest before two runs need it.
 	@nice -n 19 $(each-of) e2e-simulator build-optimized & simulator=$$!; \
