@@ -27,13 +27,15 @@ test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modu
 # All other tests: real apps, a real Kubernetes node, Prometheus, chaos, soak, negative controls, all simulated worlds, the
 # Dockerfile, the upgrade from the last release, and each kind of operation once. Needs root on Debian, and Go. Nothing is
 # drawn, so that a failure has to do with the change.
-# Operations and tests run side by side. The long simulations get the processor time that they leave.
+# The operations follow the tests: side by side, real apps on the node miss their timeouts. Work without a timeout gets
+# the processor time that both leave.
 e2e: build
 	@tests/run.sh --help > /dev/null # Installs nextest before two runs need it.
-	@nice -n 19 $(each-of) e2e-simulator build-optimized & simulator=$$!; \
-		$(each-of) e2e-operations e2e-monitoring & operations=$$!; \
+	@nice -n 19 $(each-of) e2e-alerts e2e-simulator build-optimized & background=$$!; \
 		status=0; $(each-of) e2e-features || status=1; \
-		wait $$operations || status=1; wait $$simulator || status=1; \
+		$(each-of) e2e-prometheus & prometheus=$$!; \
+		$(each-of) e2e-operations || status=1; \
+		wait $$prometheus || status=1; wait $$background || status=1; \
 		$(each-of) e2e-timing && exit $$status
 e2e-simulator:
 	$(ignored) --profile nightly --cargo-profile optimized --package cabloy-sim
@@ -46,8 +48,10 @@ e2e-features: build build-release
 e2e-timing: build build-optimized
 	$(ignored) --profile e2e -E '$(TIMING_TESTS)'
 PROMETHEUS_TESTS = tests/monitoring/alerts.test.mjs tests/monitoring/prometheus.test.mjs
-e2e-monitoring: build tests/monitoring/node_modules/.package-lock.json
-	node --test --test-reporter=spec $(PROMETHEUS_TESTS)
+e2e-monitoring: e2e-alerts e2e-prometheus
+e2e-alerts e2e-prometheus: e2e-%: tests/monitoring/node_modules/.package-lock.json
+	node --test --test-reporter=spec tests/monitoring/$*.test.mjs
+e2e-prometheus: build
 # A lane is a cluster, and needs two cores. On fewer, it only takes the time that the simulations would use.
 LANES ?= $(shell [ "$$(getconf _NPROCESSORS_ONLN)" -ge 4 ] && echo 2 || echo 1)
 e2e-operations: build
@@ -55,9 +59,9 @@ e2e-operations: build
 
 # All parts below. `make nightly-helm` runs one. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 alpha-3 oldest-kubernetes ipv6 \
-	others election engine any-pod nights chaos moves operations operations-cabloy4 operations-vona
+	old-redis others election engine any-pod nights chaos moves operations operations-cabloy4 operations-vona
 NIGHT := $(or $(SEED),$(shell date +%s))
-.PHONY: test-rust test-node e2e-simulator e2e-tests e2e-features e2e-timing e2e-monitoring e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
+.PHONY: test-rust test-node e2e-simulator e2e-tests e2e-features e2e-timing e2e-monitoring e2e-alerts e2e-prometheus e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly:
 	@echo "nightly: SEED=$(NIGHT)"
 	@SEED=$(NIGHT) $(each-of) $(NIGHTLY:%=nightly-%)
@@ -73,6 +77,12 @@ nightly-upgrades: build
 nightly-others: build
 	$(ignored) --profile nightly \
 		-E 'test(nightly_) - test(/alpha_2|format_1|^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms)::/)'
+# Real apps on the oldest versions that BullMQ supports: results, requests, a rollout and a move.
+ON_OLD_REDIS = test(/work_of_a_(vona|cabloy4)_app|vona_guard::no_schedule_is_lost_in_rolling|waiting_jobs_of_each_state/)
+nightly-old-redis: build
+	for version in 5.0 6.0; do \
+		CABLOY_REDIS=$$version tests/run.sh --run-ignored all --profile e2e -E '$(ON_OLD_REDIS)' || exit; \
+	done
 WITH_LAST_RELEASE = test(/last_release|^upgrades::/) - test(nightly_)
 nightly-alpha-2: export CABLOY_LAST_RELEASE = 0.1.0-alpha.2
 nightly-alpha-2: build build-release
