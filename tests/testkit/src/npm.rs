@@ -71,7 +71,7 @@ pub fn available() -> Result<(), Unavailable> {
 /// Name of the Node.js that this machine has, for [`node`].
 pub const INSTALLED_NODE: &str = "installed";
 
-/// Returns the path of [`INSTALLED_NODE`], or of a version in `tests/node-versions`, such as `node24`.
+/// Returns the path of [`INSTALLED_NODE`], of `node24` in `tests/preload`, or of a version in `tests/node-versions`.
 ///
 /// # Panics
 /// Node.js is missing, or the versions cannot be installed.
@@ -85,11 +85,12 @@ pub fn node(version: &str) -> PathBuf {
             Err(error) => panic!("node: {error}"),
         }
     });
-    if version == INSTALLED_NODE {
-        INSTALLED.clone()
-    } else {
-        modules("node-versions").join(version).join("bin/node")
-    }
+    let fixture = match version {
+        INSTALLED_NODE => return INSTALLED.clone(),
+        "node24" => "preload",
+        _ => "node-versions",
+    };
+    modules(fixture).join(version).join("bin/node")
 }
 
 /// Returns the `node_modules` of a fixture. Installs them first if the cache does not have them, which takes up to half
