@@ -78,12 +78,22 @@ function watch(app, drain) {
 }
 
 /**
- * Gives the connection `default` to the clients that have no role, and take their server from `redis.default`.
+ * @param {any} settings Settings that egg-redis gives to each client.
+ * @returns {boolean} Whether they name another server than the one on a developer's computer, which no pod has.
+ */
+function namesOwnServer({ host, port, path, sentinels, nodes }) {
+  const isLocal = ['127.0.0.1', 'localhost', '::1'].includes(host || 'localhost') && Number(port || 6379) === 6379;
+  return !isLocal || Boolean(path || sentinels || nodes);
+}
+
+/**
+ * Gives the connection `default` to the clients that have neither a role nor a server.
  * @param {{default?: any, clients: Record<string, any>}} redis Configuration of egg-redis.
  * @param {Record<string, any>} roles Clients of the roles.
  * @param {string} defaultRole Role that has the connection `default`.
  */
 function applyDefault(redis, roles, defaultRole) {
+  if (namesOwnServer(redis.default || {})) return;
   for (const [name, client] of Object.entries(redis.clients)) {
     const hasServer = !client || ['host', 'port', 'path', 'sentinels', 'nodes'].some(field => client[field]);
     if (name in roles || hasServer) continue;

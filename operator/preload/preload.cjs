@@ -229,13 +229,15 @@ function completeAddress(client, file, secrets) {
 
 /** Returns the parts of a Redis URL as options of ioredis. */
 function parseUrl(text) {
+  // As in the agent, a % that begins no code stands for itself.
+  const decode = part => decodeURIComponent(part.replace(/%(?![0-9a-f]{2})/gi, '%25'));
   try {
     const url = new URL(text);
     const [, tls] = /^(?:redis|valkey)(s?):$/.exec(url.protocol);
     const parts = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || DEFAULT_PORT), db: Number(url.pathname.slice(1)) };
     // A password without a user is that of the user `default`.
-    if (url.username && url.username !== 'default') parts.username = decodeURIComponent(url.username);
-    if (url.password) parts.password = decodeURIComponent(url.password);
+    if (url.username && url.username !== 'default') parts.username = decode(url.username);
+    if (url.password) parts.password = decode(url.password);
     if (tls) parts.tls = {};
     return parts;
   } catch (_) {

@@ -119,7 +119,7 @@ fn every_process_of_an_app_gets_just_the_wanted_configuration() {
 #[ignore = "e2e"]
 fn an_address_can_be_in_a_secret() {
     let pod = Pod::new("cabloy4");
-    let url = pod.secret("shop/REDIS_URL", "rediss://shop:p%40ss@redis.prod:7/2");
+    let url = pod.secret("shop/REDIS_URL", "rediss://shop:p%40ss100%@redis.prod:7/2");
     pod.role("queue", &json!({"host": url, "db": 0}));
     pod.role(
         "cache",
@@ -139,11 +139,11 @@ fn an_address_can_be_in_a_secret() {
         let values = |values: Value| -> [Value; 5] { serde_json::from_value(values).unwrap() };
         assert_eq!(
             client("queue"),
-            values(json!(["redis.prod", 7, 2, "shop", "p@ss"]))
+            values(json!(["redis.prod", 7, 2, "shop", "p@ss100%"]))
         );
         assert_eq!(
             client("cache"),
-            values(json!(["redis.prod", 8, 3, "own", "p@ss"]))
+            values(json!(["redis.prod", 8, 3, "own", "p@ss100%"]))
         );
         assert_eq!(
             client("redlock"),
