@@ -114,7 +114,10 @@ fn of_libyaml(text: &str, grammar: Grammar) -> Events<'_> {
     let mut in_brackets = Vec::new();
     Box::new(parser.filter_map(move |parsed| {
 let (event, line) = match parsed {
-Ok(event) => (event.data, line(event.start_mark)),
+Ok(event) if grammar == Grammar::Kubectl && escapes_slash(text, &event) => {
+                    return refuse(line(event.start_mark), r"kubectl cannot read \/ in YAML: write / alone".to_owned());
+                }
+                Ok(event) => (event.data, line(event.start_mark)),
 Err(error) => return refuse(error.problem_mark().map_or(1, line), format!("kubectl cannot read this: {}: write values in quotes, and spaces instead of tabs", error.problem())),
 };
 if in_brackets.len() > MAX_DEPTH { return refuse(line, too_deep()); }
@@ -138,6 +141,20 @@ Some(Ok((event, line)))
 }))
 }
 
+/// Returns whether a scalar in double quotes has the escape `\/`, which the older libyaml of kubectl lacks.
+fn escapes_slash(text: &str, event: &libyaml_safer::Event) -> bool {
+    let EventData::Scalar {
+        style: libyaml_safer::ScalarStyle::DoubleQuoted,
+        ..
+    } = event.data
+    else {
+        return false;
+    };
+    let offset = |mark: libyaml_safer::Mark| usize::try_from(mark.index).unwrap_or(usize::MAX);
+    let source = text.get(offset(event.start_mark)..offset(event.end_mark));
+    source.is_some_and(|source| source.replace(r"\\", "").contains(r"\/"))
+}
+
 pub(super) fn too_deep() -> String {
     format!("the file has more than {MAX_DEPTH} levels: write flatter data")
 }
@@ -155,6 +172,9 @@ mod tests {
         for (text, of_kubectl) in [
             ("a: {path: /x?y=1}", false),
             ("a: /x?y=1", true),
+            (r#"a: "a\/b""#, false),
+            ("# 说明\r\n名称: [x, \"\\/\"]", false),
+            (r#"a: ["a\\/b", 'a\/b', a\/b] # "\/""#, true),
             ("a: 1\n\t\nb: 2", false),
             ("a: \"1m\"# often", true),
             ("a:\n  b: {\n\t\"c\": 1\n}", true),
