@@ -274,6 +274,7 @@ impl Lists {
             call.arg(retention.max_rows).arg(retention.oldest_ms(now));
             call.arg(retention.spared).arg(ABANDONED_MS);
             call.arg(if merges { "merge" } else { "append" });
+            call.arg(retention.max_growth);
             for ((name, of_failures), rows) in lists {
                 let newest = rows
                     .iter()

@@ -3,7 +3,7 @@
 use cabloy_crds::agent_config::RunHistory;
 use jiff::Timestamp;
 
-/// Number of rows that stay if memory is short or unknown, and that the default age spares.
+/// Number of rows that stay if memory is short, that are added if it is unknown, and that the default age spares.
 pub(super) const LAST_ROWS: u32 = 10;
 
 const DAY_MS: u64 = 86_400_000;
@@ -42,6 +42,8 @@ impl Memory {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Retention {
     pub max_rows: u32,
+    /// Length up to which new rows make a list longer. In a longer list, each replaces the oldest one.
+    pub max_growth: u32,
     pub max_age_ms: u64,
     /// Number of newest rows that stay at any age.
     pub spared: u32,
@@ -52,9 +54,13 @@ impl Retention {
     pub(super) fn new(limits: RunHistory, memory: Memory) -> Self {
         Self {
             max_rows: match memory {
-                Memory::Ample => limits.runs,
-                Memory::Unknown | Memory::NearlyFull => limits.runs.min(LAST_ROWS),
+                Memory::Ample | Memory::Unknown => limits.runs,
+                Memory::NearlyFull => limits.runs.min(LAST_ROWS),
                 Memory::Full => 0,
+            },
+            max_growth: match memory {
+                Memory::Ample => limits.runs,
+                Memory::Unknown | Memory::NearlyFull | Memory::Full => limits.runs.min(LAST_ROWS),
             },
             max_age_ms: limits.max_age_ms.unwrap_or(DEFAULT_MAX_AGE_MS),
             spared: limits.max_age_ms.map_or(LAST_ROWS, |_| 0),

@@ -1,10 +1,11 @@
 -- Adds rows to lists of the history, and trims them. A row is `<end in ms> <JSON>`. The newest row is the first.
 -- KEYS: the lists. ARGV: 1 the maximum number of rows, 2 the end of the oldest row to keep, 3 the number of rows that
 -- stay at any age, 4 the lifetime of a list with such rows in ms, 5 "merge" if the rows may be there already or may be
--- old. Then for each list the number of its new rows, and the rows, the oldest first.
+-- old, 6 the length up to which a list grows. Then for each list the number of its new rows, and the rows, the oldest
+-- first.
 -- Returns the number of lists that still exist. Without new rows, it also works on a full server.
 local limit, oldest, spared = assert(tonumber(ARGV[1])), assert(tonumber(ARGV[2])), assert(tonumber(ARGV[3]))
-local lifetime, merges = ARGV[4], ARGV[5] == 'merge'
+local lifetime, merges, growth = ARGV[4], ARGV[5] == 'merge', assert(tonumber(ARGV[6]))
 
 local function time_of(row)
     return tonumber(string.match(row, '^%d+')) or 0
@@ -61,19 +62,25 @@ local function add(key, first, last)
         return trim(key, math.min(limit, #rows))
     end
     local length = first <= last and redis.call('LPUSH', key, unpack(ARGV, first, last))
-    if not length or spared == 0 then
+    if not length then
         return trim(key, limit)
     end
+    local before = length - (last - first + 1)
+    local kept = math.min(limit, math.max(growth, before))
+    if spared == 0 then
+        return trim(key, kept)
+    end
     -- With the default age, the leader's hourly trim drops old rows and renews the lifetime.
-    if length > limit then
-        redis.call('LTRIM', key, '0', string.format('%d', limit - 1))
-    elseif length == last - first + 1 then
+    if length > kept then
+        redis.call('LTRIM', key, '0', string.format('%d', kept - 1))
+    end
+    if before == 0 then
         redis.call('PEXPIRE', key, lifetime)
     end
     return true
 end
 
-local at, existing = 6, 0
+local at, existing = 7, 0
 for index = 1, #KEYS do
     local last = at + assert(tonumber(ARGV[at]))
     if add(KEYS[index], at + 1, last) then
