@@ -49,7 +49,7 @@ const E2E_TASKS: &[Task] = &[
         install(&["cabloy-v4", "dashboard", "egg", "node-versions"])
     }),
     ("Redis versions", || {
-        for version in Version::ALL {
+        for version in Version::ALL.into_iter().chain([Version::V5_0]) {
             if let Err(reason) = version.program() {
                 cache::progress(&reason.reason);
             }

@@ -25,7 +25,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::network::{Namespace, Network};
-use crate::redis::{Redis, Version, clock};
+use crate::redis::{Redis, Sentinels, Version, clock};
 use crate::skip::Unavailable;
 use fault::{Faults, Kind, Lane};
 use nemesis::{History, StopSignal};
@@ -96,6 +96,8 @@ pub struct World {
     plan: Plan,
     pods: Vec<Mutex<Pod>>,
     servers: Vec<Redis>,
+    /// Sentinels of the first server, and the server that takes turns with it.
+    standby: Option<(Sentinels, Redis)>,
     network: Option<Network>,
     service: Service,
     history: Arc<History>,
@@ -128,6 +130,14 @@ impl World {
         };
         let servers: Vec<_> = (0..config.servers).map(server).collect();
         let master = |redis: &Redis| json!({"host": redis.addr().ip(), "port": redis.addr().port(), "db": 0});
+        let mut masters: Vec<_> = servers.iter().map(master).collect();
+        let standby = config.kinds.contains(&Kind::PlannedFailover).then(|| {
+            let replica = server(config.servers);
+            replica.replicate(&servers[0]);
+            let sentinels = Sentinels::start(&servers[0]);
+            masters[0] = sentinels.client();
+            (sentinels, replica)
+        });
         let history = Arc::new(History::default());
         let service = Service::start(
             SetChecker::new(config.guarded),
@@ -137,7 +147,7 @@ impl World {
         let plan = Plan {
             agent: config.agent.clone(),
             ttl: config.ttl,
-            masters: servers.iter().map(master).collect(),
+            masters: masters.into(),
             register: service.socket().to_owned(),
             dir: dir.path().to_owned(),
         };
@@ -150,6 +160,7 @@ impl World {
             plan,
             pods,
             servers,
+            standby,
             network,
             service,
             history,
@@ -167,6 +178,15 @@ impl World {
     #[must_use]
     pub fn servers(&self) -> &[Redis] {
         &self.servers
+    }
+
+    /// Returns the servers that vote now, also after a failover.
+    fn masters(&self) -> impl Iterator<Item = &Redis> {
+        let standby = self.standby.iter().map(|(_, server)| server);
+        self.servers
+            .iter()
+            .chain(standby)
+            .filter(|server| self.standby.is_none() || server.is_master())
     }
 
     /// Returns the simulated network, if there is one.
@@ -264,6 +284,13 @@ impl Capabilities {
 /// # Errors
 /// The test environment failed.
 pub fn run(config: &Config) -> anyhow::Result<Report> {
+    let is_beside_failover =
+        |kind: &Kind| kind.lane() == Lane::Pods || *kind == Kind::PlannedFailover;
+    anyhow::ensure!(
+        !config.kinds.contains(&Kind::PlannedFailover)
+            || config.kinds.iter().all(is_beside_failover),
+        "planned-failover works only with faults of pods"
+    );
     let Capabilities {
         kinds,
         unavailable,

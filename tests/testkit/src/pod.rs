@@ -155,6 +155,11 @@ impl Pod {
         self.flag("--duty-interval", format!("{duty}=200"))
     }
 
+    /// Lets an optional task exhaust the memory.
+    pub fn faulty_task(self, task: &str) -> Self {
+        self.flag("--faulty-task", task)
+    }
+
     /// Sets the name of the pod's workload.
     pub fn workload(self, name: &str) -> Self {
         self.flag("--workload", name)

@@ -1,6 +1,7 @@
 //! Runs real Redis servers. Tests can kill, pause and restart them.
 
 pub mod clock;
+mod legacy;
 mod sentinel;
 mod version;
 
@@ -410,6 +411,42 @@ impl Redis {
         if let Err(error) = kept {
             panic!("{}: {error}", self.dir.display());
         }
+    }
+
+    /// Makes it a replica, and waits until it has the data.
+    ///
+    /// # Panics
+    /// One of the servers does not answer.
+    pub fn replicate(&self, master: &Self) {
+        let () = master.run(&["CONFIG", "SET", "repl-diskless-sync-delay", "0"]);
+        let address = master.addr();
+        let () = self.run(&[
+            "REPLICAOF",
+            &address.ip().to_string(),
+            &address.port().to_string(),
+        ]);
+        self.until_replica();
+    }
+
+    /// Waits until it is a replica with the data of its master.
+    ///
+    /// # Panics
+    /// It does not become one.
+    pub fn until_replica(&self) {
+        let synced = wait::try_until_blocking("a replica in sync", COMMAND_TIMEOUT, || {
+            let info = self.try_run::<String>(&["INFO", "replication"]);
+            info.is_ok_and(|info| info.contains("master_link_status:up"))
+        });
+        if let Err(error) = synced {
+            panic!("redis {}: {error}", self.addr);
+        }
+    }
+
+    /// Returns whether it calls itself a master.
+    #[must_use]
+    pub fn is_master(&self) -> bool {
+        let info = self.try_run::<String>(&["INFO", "replication"]);
+        info.is_ok_and(|info| info.contains("role:master"))
     }
 
     /// Deletes all data while the server runs.

@@ -52,6 +52,8 @@ pub enum Kind {
     AllEmpty,
     /// All servers are killed and restart with all their data.
     AllKill,
+    /// Sentinels replace the first server by its replica, while it still takes writes.
+    PlannedFailover,
 }
 
 /// Faults of one lane happen one after another. The lanes run in parallel.
@@ -95,7 +97,11 @@ impl Kind {
     pub fn loses_memory(self) -> bool {
         matches!(
             self,
-            Self::ServerKill | Self::ServerEmpty | Self::ServerOld | Self::ServerFlush
+            Self::ServerKill
+                | Self::ServerEmpty
+                | Self::ServerOld
+                | Self::ServerFlush
+                | Self::PlannedFailover
         )
     }
 
@@ -108,10 +114,12 @@ impl Kind {
     /// Returns all kinds that leave the data of a majority intact, if they happen one after another.
     ///
     /// `ClockHour` is excluded. It makes an hour of ticks run early, so after the correction no tick is due for an
-    /// hour.
+    /// hour. So is `PlannedFailover`: sentinels would react to the other faults of servers, links and clocks too.
     #[must_use]
     pub fn usual() -> Vec<Self> {
-        let usual = |kind: &Self| !kind.is_total() && *kind != Self::ClockHour;
+        let usual = |kind: &Self| {
+            !kind.is_total() && ![Self::ClockHour, Self::PlannedFailover].contains(kind)
+        };
         Self::value_variants()
             .iter()
             .copied()
@@ -191,7 +199,7 @@ impl Display for Fault {
         match kind.lane() {
             Lane::Pods if *leader => write!(f, " of the leader, else of pod {target}"),
             Lane::Pods => write!(f, " of pod {target}"),
-            Lane::Servers if kind.is_total() => Ok(()),
+            Lane::Servers if kind.is_total() || *kind == Kind::PlannedFailover => Ok(()),
             Lane::Servers => write!(f, " of server {target}"),
             Lane::Links => write!(f, " {cut:?} of pod {target}, servers {mask}"),
             Lane::Clocks => write!(f, " of servers {mask} by {shift} ms"),

@@ -196,6 +196,16 @@ fn inject(world: &World, stop: &StopSignal, fault: &Fault) -> anyhow::Result<boo
             server.restart_from_snapshot();
         }
         Kind::ServerFlush => server.flush(),
+        Kind::PlannedFailover => {
+            let (sentinels, standby) = world.standby.as_ref().context("no sentinels")?;
+            let former = if standby.is_master() {
+                standby
+            } else {
+                &world.servers[0]
+            };
+            sentinels.fail_over();
+            former.until_replica();
+        }
         Kind::AllFlush => world.servers.iter().for_each(Redis::flush),
         Kind::AllEmpty | Kind::AllKill => {
             world.servers.iter().for_each(Redis::kill);
@@ -295,11 +305,7 @@ fn part(network: &Network, world: &World, fault: &Fault, pod: usize) -> anyhow::
 /// Waits until all servers are intact. Returns `false` after the timeout.
 fn until_intact(world: &World, stop: &StopSignal) -> bool {
     let until = Instant::now() + MEMORY;
-    while !world
-        .servers
-        .iter()
-        .all(|server| is_intact(server, CLUSTER))
-    {
+    while !world.masters().all(|server| is_intact(server, CLUSTER)) {
         if Instant::now() > until || !stop.rest(Duration::from_millis(50)) {
             return false;
         }

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::{PROBE_TIMEOUT, Redis, SOCKET, escaped, run};
@@ -86,6 +87,16 @@ impl Sentinels {
     #[must_use]
     pub fn addrs(&self) -> Vec<SocketAddr> {
         self.sentinels.iter().map(|it| it.addr).collect()
+    }
+
+    /// Returns their master as `client.json` names it.
+    #[must_use]
+    pub fn client(&self) -> Value {
+        let sentinels = self
+            .addrs()
+            .into_iter()
+            .map(|addr| json!({"host": addr.ip(), "port": addr.port()}));
+        json!({"sentinels": sentinels.collect::<Vec<_>>(), "name": Self::MASTER, "db": 0})
     }
 
     /// Promotes the replica while the master still runs.
