@@ -326,6 +326,19 @@ spec:
                     x-kubernetes-validations:
                     - message: 'must be the name in the app''s package.json: letters, digits, ''.'', ''_'' and ''-'', beginning with a letter or digit'
                       rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                  optionalStartups:
+                    description: |-
+                      Startups in the app's code that may fail, as `module:name`. A failure is reported, but the pod becomes ready and
+                      takes jobs. Default: none.
+                    items:
+                      maxLength: 128
+                      type: string
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: set
+                    x-kubernetes-validations:
+                    - message: must be the names of startups as the status shows them, such as shop-mail:connect
+                      rule: 'self.all(s, s.matches(''^[^: ]+:[^: ]+$''))'
                   port:
                     description: |-
                       Port on which the app listens in its pod. Default: the one that the manifest of its container shows, or else 7002,
@@ -335,6 +348,19 @@ spec:
                     minimum: 1.0
                     nullable: true
                     type: integer
+                  sharedWith:
+                    description: |-
+                      Other resources that run the same app on the same Redis keys on purpose, as `name` or `namespace/name`.
+                      Write it in each of them. Default: none.
+                    items:
+                      maxLength: 128
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: set
+                    x-kubernetes-validations:
+                    - message: must be the names of CabloyClusters, such as shop-workers or prod/shop-workers
+                      rule: self.all(s, s.matches('^([a-z0-9-]+/)?[a-z0-9.-]+$'))
                   tenants:
                     description: |-
                       Tenants (subdomains) to warm up, besides the default tenant and those that schedules name. Default: none.

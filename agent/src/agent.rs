@@ -25,6 +25,7 @@ use crate::history::{HistoryLog, keep_history};
 use crate::keyspaces::Marker;
 use crate::leader::engine::Engine;
 use crate::ledger_copy::offer_copy;
+use crate::lifecycle::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::lifecycle::drain::DrainSocket;
 use crate::lifecycle::drain_file::DrainFile;
 use crate::lifecycle::gate;
@@ -71,6 +72,23 @@ pub struct Options {
     pub memory_master: Option<MemoryMaster>,
     /// Other intervals for duties of the leader, by name. Only tests set them.
     pub duty_intervals: BTreeMap<String, Duration>,
+    /// Optional task that exhausts the memory. Only tests set it.
+    pub faulty_task: Option<OptionalTask>,
+}
+
+impl Options {
+    fn config_paths(&self) -> ConfigPaths {
+        ConfigPaths {
+            dir: self.config_dir.clone(),
+            signing_key: self.signing_key_file.clone(),
+            secrets: self.secrets_dir.clone(),
+            boot: self.boot_dir.clone(),
+        }
+    }
+
+    fn breakers(&self) -> CircuitBreakers {
+        CircuitBreakers::load(self.state_dir.as_deref(), self.faulty_task)
+    }
 }
 
 /// Reason why an agent cannot start.
@@ -150,8 +168,16 @@ impl Agent {
         let (app, app_seen) = watch::channel(None);
         let (worker, worker_seen) = watch::channel(None);
         let history = HistoryLog::new(options.memory_master.as_ref());
-        let identity = options.identity;
-        let shared = AgentState::new(identity, config_seen, signing_seen, health_seen, history);
+        let paths = options.config_paths();
+        let breakers = options.breakers();
+        let shared = AgentState::new(
+            options.identity,
+            config_seen,
+            signing_seen,
+            health_seen,
+            history,
+            breakers,
+        );
         let drain_file = DrainFile::in_folder(options.state_dir.as_deref());
         let drain = Drainer {
             shared: Arc::clone(&shared),
@@ -159,12 +185,6 @@ impl Agent {
             file: drain_file.clone(),
         };
 
-        let paths = ConfigPaths {
-            dir: options.config_dir,
-            signing_key: options.signing_key_file,
-            secrets: options.secrets_dir,
-            boot: options.boot_dir,
-        };
         let environment = shared.identity.environment.clone();
         let files = reload::watch_files(paths, environment, config, signing, end.clone());
         tasks.spawn("files", files);
@@ -176,10 +196,8 @@ impl Agent {
         let gate_file = options.state_dir.as_deref().map(|dir| dir.join(GATE_FILE));
         let gate = gate::watch_gate(shared.clone(), gate_file, end.clone());
         tasks.spawn("gate", gate);
-        tasks.spawn(
-            "endpoints",
-            server::serve_status(status, shared.clone(), end.clone()),
-        );
+        let endpoints = server::serve_status(status, shared.clone(), end.clone());
+        tasks.spawn("endpoints", endpoints);
         // Without a state folder, the agent cannot know whether it has a predecessor.
         let may_have_calls = control.as_ref().is_none_or(|it| it.found_predecessor);
         if let Some(control) = control {
@@ -241,7 +259,13 @@ impl Agent {
 
 async fn export_spans(shared: Arc<AgentState>, end: CancellationToken) {
     let Identity { pod, uid, .. } = &shared.identity;
-    otlp::export_spans(&shared.traces, otlp::Origin { pod, uid }, end).await;
+    otlp::export_spans(
+        &shared.traces,
+        otlp::Origin { pod, uid },
+        &shared.breakers,
+        end,
+    )
+    .await;
 }
 
 /// Starts the work beside the runs.
@@ -297,7 +321,11 @@ impl SideWork<'_> {
         let history =
             async move { Box::pin(keep_history(&own.history, &own.leadership(), stop)).await };
         tasks.spawn("history", history);
-        let tests = test_connections(shared.config.clone(), shared.connection_tests.clone());
+        let tests = test_connections(
+            shared.config.clone(),
+            shared.connection_tests.clone(),
+            shared.breakers.clone(),
+        );
         let tests = end.clone().run_until_cancelled_owned(Box::pin(tests));
         tasks.spawn("connection tests", async { _ = tests.await });
         if let Some(dir) = state_dir {
@@ -322,11 +350,11 @@ impl SideWork<'_> {
     }
 
     fn duty<D: Duty>(&mut self, duty: D) {
-        let interval = self.intervals.remove(D::NAME).unwrap_or(D::INTERVAL);
+        let interval = self.intervals.remove(D::TASK.name()).unwrap_or(D::INTERVAL);
         let (leadership, reports) = (self.shared.leadership(), self.shared.duties.clone());
         let work = leadership.drive(duty, interval, reports);
         let work = self.end.clone().run_until_cancelled_owned(work);
-        self.tasks.spawn(D::NAME, async { _ = work.await });
+        self.tasks.spawn(D::TASK.name(), async { _ = work.await });
     }
 }
 

@@ -2,10 +2,11 @@
 //!
 //! * [`version`] contains the differences between its versions.
 //! * [`schedule`] reads and creates jobs of schedules. No I/O.
-//! * [`counts`] counts jobs, and [`trim`] removes old ones.
+//! * [`counts`] counts jobs, `events` reads their results, and [`trim`] removes old ones.
 //! * [`finder`] finds the queues of an app, with a [`scan`] of all keys.
 
 pub mod counts;
+pub(crate) mod events;
 pub mod finder;
 pub mod scan;
 pub mod schedule;

@@ -163,7 +163,7 @@ impl CallRunner {
                 biased;
                 () = cancel.cancelled() => Some(CallResult::by(Outcome::cancelled(this.now()))),
                 request = cancel_request(&shared, &call, claimed) => {
-                    Some(CallResult::by(Outcome { message: request.message(), ..Outcome::cancelled(this.now()) }))
+                    Some(CallResult::by(Outcome { message: request.message().into(), ..Outcome::cancelled(this.now()) }))
                 }
                 called = dispatch::dispatch(&transports, &call, left) => called,
             };
@@ -184,7 +184,7 @@ impl CallRunner {
             }
             let mut outcome = Outcome { at: this.now(), ..called.outcome };
             if outcome.reason == CONNECTION_BROKE && call.target.role().is_none() && *shared.draining.borrow() {
-                outcome.message = cut_by_shutdown(&shared.identity.pod, elapsed(started, outcome.at));
+                outcome.message = cut_by_shutdown(&shared.identity.pod, elapsed(started, outcome.at)).into();
             }
             if outcome.kind != OutcomeKind::Done && Box::pin(is_interrupted(&shared, &loaded, &call, &outcome, called.app_restarted)).await {
                 (outcome.kind, outcome.reason) = (OutcomeKind::Failed, INTERRUPTED.to_owned());

@@ -1,13 +1,15 @@
 //! Tries the Redis connections of an edit before pods depend on them. It writes nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::{AgentFile, RedisClient};
 use cabloy_crds::agent_status::{ConnectionTest, Problem};
-use cabloy_crds::names::{BROADCAST_ROLE, FORMER_SECRETS_DIR};
+use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::names::FORMER_SECRETS_DIR;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::redis_edit::{Blocks, Unproved};
+use cabloy_crds::redis_edit::{Blocks, RoleConnection, Unproved};
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
 use secrecy::ExposeSecret;
@@ -17,16 +19,15 @@ use tokio::time::timeout;
 use crate::config::files::{LoadedConfig, read_server, without_secrets};
 use crate::config::reload::ConfigState;
 use crate::keyspaces::Users;
+use crate::lifecycle::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::redis::Server;
+use crate::redis::check::{Requirements, check_server};
 use crate::redis::dial::{self, CONNECT_TIMEOUT};
-use crate::redis::error::{NodeError, classify, problem_kind};
+use crate::redis::error::{NodeError, problem_kind};
 use crate::redis::role_connections::connect;
 
 /// Interval between two tests. Those that have passed are repeated too, because an edit may wait long for another one.
 const INTERVAL: Duration = Duration::from_secs(3);
-
-/// Maximum length of a server's sentence.
-const MAX_SENTENCE: usize = 200;
 
 /// Results by the id of the connection.
 type Tests = BTreeMap<String, ConnectionTest>;
@@ -35,6 +36,7 @@ type Tests = BTreeMap<String, ConnectionTest>;
 pub(crate) async fn test_connections(
     mut config: watch::Receiver<ConfigState>,
     results: watch::Sender<Tests>,
+    breakers: Arc<CircuitBreakers>,
 ) {
     loop {
         let loaded = config.borrow_and_update().loaded.clone();
@@ -72,7 +74,13 @@ pub(crate) async fn test_connections(
         } else {
             INTERVAL
         };
+        let running = if tests.is_empty() {
+            None
+        } else {
+            Some(breakers.start(OptionalTask::ConnectionTests).await)
+        };
         let tests: Tests = join_all(tests).await.into_iter().collect();
+        drop(running);
         if let Some(loaded) = loaded.filter(|_| tests != known) {
             for Problem { message, path, .. } in failed_tests(&loaded, &tests) {
                 tracing::warn!(
@@ -133,7 +141,12 @@ async fn test(loaded: &LoadedConfig, entry: &Unproved) -> ConnectionTest {
             .is_some_and(|path| path.starts_with(FORMER_SECRETS_DIR))
     };
     let (partial, error) = match read_server(&client, &entry.connection.role) {
-        Ok(server) => (false, use_once(&server, entry, &loaded.file).await.err()),
+        Ok(server) => (
+            false,
+            use_once(&server, &requirements(loaded, entry), &loaded.file)
+                .await
+                .err(),
+        ),
         Err(problem) if is_unmounted(&problem) => (true, reach(&client).await),
         Err(problem) => (false, Some(problem)),
     };
@@ -152,37 +165,30 @@ async fn reach(client: &RedisClient) -> Option<Problem> {
     is_certain.then(|| problem(&error, None))
 }
 
-/// Logs in, and checks that the server takes writes of the app, and that no other installation has its keys there.
-async fn use_once(server: &Server, entry: &Unproved, file: &AgentFile) -> Result<(), Problem> {
-    let key = format!(
-        "{}cabloy-agent:test",
-        entry.prefix.as_deref().unwrap_or_default()
-    );
-    // The key does not exist, so nothing is written. A replica and a full server still refuse it.
-    let mut write = redis::cmd("SET");
-    write.arg(&key).arg("").arg("XX");
+/// Returns what the server of an edited connection must offer.
+fn requirements(loaded: &LoadedConfig, entry: &Unproved) -> Requirements {
+    let RoleConnection { role, client } = &entry.connection;
+    let mut needs = Requirements::of_role(role, Some(&loaded.file));
+    needs.prefix.clone_from(&entry.prefix);
+    let mut present = loaded.clients.get(role).into_iter().flatten();
+    let is_in_use = present.any(|used| used.server() == client.server());
+    let is_filled = loaded
+        .file
+        .moves
+        .iter()
+        .any(|open| open.role == *role && open.to.server() == client.server());
+    // A new password must work also for a server that has always evicted. `RedisEvicts` warns of that server.
+    if is_in_use && !is_filled {
+        needs.keeps_keys = false;
+    }
+    needs
+}
+
+/// Checks that the role can use the server, and that no other installation has its keys there.
+async fn use_once(server: &Server, needs: &Requirements, file: &AgentFile) -> Result<(), Problem> {
     let tried = async {
-        let mut connection = connect(server).await?;
-        match write
-            .exec_async(&mut connection)
-            .await
-            .map_err(NodeError::from)
-        {
-            // An access control list may allow only keys that the resource does not name, or only channels.
-            Err(error)
-                if error.kind == ErrorKind::NoPermission
-                    && (entry.connection.role == BROADCAST_ROLE
-                        || entry.prefix.is_none() && !error.message.starts_with('+')) => {}
-            written => written?,
-        }
-        // A Redis Cluster refuses several keys in one command.
-        let several = redis::Cmd::exists(&[format!("{key}:1"), format!("{key}:2")]);
-        if let Err(error) = several.exec_async(&mut connection).await
-            && classify(&error).kind != ErrorKind::NoPermission
-        {
-            return Err(error.into());
-        }
-        Ok(match &entry.prefix {
+        let (mut connection, _) = check_server(server, needs).await?;
+        Ok(match &needs.prefix {
             Some(prefix) => Users::read(&mut connection, prefix, file).await?,
             None => Users::default(),
         })
@@ -196,14 +202,17 @@ async fn use_once(server: &Server, entry: &Unproved, file: &AgentFile) -> Result
             },
         ) => return Err(problem(&error, None)),
         Err(error) => {
-            let sentence = timeout(CONNECT_TIMEOUT, own_words(server, &write)).await;
+            let sentence = timeout(CONNECT_TIMEOUT, own_words(server, &needs.write())).await;
             return Err(problem(&error, sentence.ok().flatten()));
         }
     };
     match users.living().next().filter(|_| !users.include_us()) {
         Some(other) => Err(Problem {
             reason: ProblemKind::KeyspaceShared,
-            message: format!("{other} uses the same keys there"),
+            message: format!(
+                "{other} uses the same keys there, which needs app.sharedWith: [{}] if it is on purpose",
+                other.cluster
+            ),
             path: None,
         }),
         None => Ok(()),
@@ -211,7 +220,7 @@ async fn use_once(server: &Server, entry: &Unproved, file: &AgentFile) -> Result
 }
 
 /// Repeats the login and a write with single commands, because the client library hides why a server refuses a login.
-async fn own_words(server: &Server, write: &redis::Cmd) -> Option<String> {
+async fn own_words(server: &Server, write: &redis::Cmd) -> Option<ForeignText> {
     let anonymous = Server {
         db: 0,
         username: None,
@@ -237,14 +246,13 @@ async fn own_words(server: &Server, write: &redis::Cmd) -> Option<String> {
             if let Some(password) = password {
                 sentence = sentence.replace(password, "***");
             }
-            sentence.truncate(sentence.floor_char_boundary(MAX_SENTENCE));
-            return Some(sentence);
+            return Some(sentence.into());
         }
     }
     None
 }
 
-fn problem(error: &NodeError, sentence: Option<String>) -> Problem {
+fn problem(error: &NodeError, sentence: Option<ForeignText>) -> Problem {
     let sentence = sentence.map(|sentence| format!(" (the server says: {sentence})"));
     Problem {
         reason: problem_kind(error.kind),

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_status::ScheduleStatus;
 use cabloy_crds::agent_status::{GuardStatus, Problem, ReceiverStatus};
+use cabloy_crds::native_requests::JobRetry;
 use cabloy_crds::queue_report::QueueCounts;
 use cabloy_crds::redis_load::ServerLoad;
 use jiff::Timestamp;
@@ -19,11 +20,12 @@ use crate::clock::steady_time;
 use crate::config::files::LoadedConfig;
 use crate::config::reload::ConfigState;
 use crate::election::{Elector, Role, Term};
+use crate::lifecycle::circuit_breaker::{CircuitBreakers, OptionalTask};
 
 /// Work that the leader repeats.
 pub(crate) trait Duty: Send + 'static {
-    /// Name in logs, and for `--duty-interval`.
-    const NAME: &str;
+    /// Its circuit breaker. Logs and `--duty-interval` have its name.
+    const TASK: OptionalTask;
     /// Interval between two rounds. A change of the files starts one at once.
     const INTERVAL: Duration;
     /// Whether the duty waits until the pod is ready. A pod with a shut gate leads only for a moment.
@@ -71,6 +73,7 @@ pub(crate) struct Report {
     pub guard: Option<GuardStatus>,
     pub native_schedules: Option<Arc<[ScheduleStatus]>>,
     pub queues: Option<Arc<[QueueCounts]>>,
+    pub finished_retries: Vec<JobRetry>,
     pub redis_servers: Vec<ServerLoad>,
     pub receivers: Vec<ReceiverStatus>,
 }
@@ -99,6 +102,7 @@ impl Reports {
             guard: all.guard.or(one.guard),
             native_schedules: all.native_schedules.or(one.native_schedules),
             queues: all.queues.or(one.queues),
+            finished_retries: [all.finished_retries, one.finished_retries].concat(),
             redis_servers: [all.redis_servers, one.redis_servers].concat(),
             receivers: [all.receivers, one.receivers].concat(),
         })
@@ -111,6 +115,7 @@ pub(crate) struct Leadership {
     pub config: watch::Receiver<ConfigState>,
     pub elector: watch::Receiver<Option<Elector>>,
     pub gate: watch::Receiver<bool>,
+    pub breakers: Arc<CircuitBreakers>,
 }
 
 impl Leadership {
@@ -148,6 +153,7 @@ impl Leadership {
                 let rounds = async {
                     let mut state = D::TermState::default();
                     loop {
+                        let running = self.breakers.start(D::TASK).await;
                         let loaded = self.config.borrow_and_update().loaded.clone()?;
                         let round = Round {
                             loaded: &loaded,
@@ -155,6 +161,7 @@ impl Leadership {
                             term,
                         };
                         let report = duty.round(&mut state, round).await;
+                        drop(running);
                         let pause = match report.next {
                             Next::AfterInterval => interval,
                             Next::Within(pause) => pause.min(interval),
@@ -162,14 +169,14 @@ impl Leadership {
                             Next::AfterEdit => Duration::MAX,
                             Next::InNextTerm => return Some(()),
                         };
-                        reports.0.lock().insert(D::NAME, report);
+                        reports.0.lock().insert(D::TASK.name(), report);
                         let edit = tokio::time::timeout(pause, self.config.changed()).await;
                         edit.unwrap_or(Ok(())).ok()?;
                     }
                 };
-                let rounds = rounds.instrument(tracing::info_span!("duty", duty = D::NAME));
+                let rounds = rounds.instrument(tracing::info_span!("duty", duty = D::TASK.name()));
                 term.lost().run_until_cancelled(rounds).await;
-                reports.0.lock().remove(D::NAME);
+                reports.0.lock().remove(D::TASK.name());
             }
             role.changed().await.ok()?;
         }

@@ -49,6 +49,8 @@ const GIVES_WAY_FOR: Duration = Duration::from_mins(10);
 pub struct HistoryLog {
     state: Mutex<State>,
     has_rows: Notify,
+    /// Held during a write, which has the limits of its start.
+    writing: tokio::sync::Mutex<()>,
     connections: RoleConnections,
     /// Lists in place of those in Redis.
     memory: Option<MemoryLists>,
@@ -68,7 +70,7 @@ struct State {
     silent: BTreeMap<String, Instant>,
     /// Last time at which a master was short of memory.
     short: BTreeMap<String, Instant>,
-    /// Addresses of masters that keep fewer rows, because their memory is unknown.
+    /// Addresses of masters whose lists do not grow, because their memory is unknown.
     unmeasured: BTreeSet<String>,
     /// Names of the native schedules, as this agent has last seen them.
     native: Vec<String>,
@@ -268,7 +270,7 @@ impl HistoryLog {
         let shortened = unmeasured.map(|address| Problem {
             reason: ProblemKind::HistoryNotSaved,
             message: format!(
-                "only the last {LAST_ROWS} runs are saved, because the free memory is unknown: allow +info for the \
+                "no history grows beyond {LAST_ROWS} runs, because the free memory is unknown: allow +info for the \
                  Redis user, or set history.runs to {LAST_ROWS}"
             ),
             path: Some(address.clone()),

@@ -4,12 +4,15 @@ use std::error::Error;
 use std::io;
 use std::time::Duration;
 
-use http::{HeaderValue, Request, Response, Uri, header};
+use http::{HeaderValue, Request, Response, StatusCode, Uri, header};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Bytes;
 use hyper_rustls::HttpsConnector;
-use hyper_util::client::legacy::connect::{HttpConnector, proxy::Tunnel};
+use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::proxy::matcher::Intercept;
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 use tokio_rustls::rustls;
 use tower::{BoxError, ServiceExt as _};
 
@@ -81,6 +84,34 @@ pub(crate) async fn send(
     })
 }
 
+/// Asks a proxy for a connection to a server. The tunnel of `hyper_util` would hide the status of a refusal.
+async fn tunnel(
+    tcp: HttpConnector,
+    proxy: Uri,
+    login: Option<HeaderValue>,
+    server: Uri,
+) -> Result<TokioIo<TcpStream>, BoxError> {
+    let mut stream = tcp.oneshot(proxy).await?.into_inner();
+    let server = place(&server);
+    let login = match &login {
+        Some(login) => format!("Proxy-Authorization: {}\r\n", login.to_str()?),
+        None => String::new(),
+    };
+    let request = format!("CONNECT {server} HTTP/1.1\r\nHost: {server}\r\n{login}\r\n");
+    stream.write_all(request.as_bytes()).await?;
+    // The bytes after the head belong to TLS.
+    let mut head = Vec::new();
+    while !head.ends_with(b"\r\n\r\n") && head.len() < MAX_ANSWER {
+        head.push(stream.read_u8().await?);
+    }
+    let code = head.split(u8::is_ascii_whitespace).nth(1);
+    match StatusCode::from_bytes(code.unwrap_or_default()) {
+        Ok(status) if status.is_success() => Ok(TokioIo::new(stream)),
+        Ok(status) => Err(format!("the proxy answers {status}").into()),
+        Err(_) => Err("the proxy does not speak HTTP".into()),
+    }
+}
+
 async fn exchange(
     mut request: Request<Full<Bytes>>,
     tls: &Tls,
@@ -107,9 +138,9 @@ async fn exchange(
     let login = proxy.and_then(Intercept::basic_auth).cloned();
     let stream = match proxy.map(|proxy| proxy.uri().clone()) {
         Some(proxy) if !is_plain(&uri) => {
-            let tunnel = login
-                .into_iter()
-                .fold(Tunnel::new(proxy, tcp), Tunnel::with_auth);
+            let tunnel = tower::service_fn(move |server| {
+                Box::pin(tunnel(tcp.clone(), proxy.clone(), login.clone(), server))
+            });
             HttpsConnector::from((tunnel, tls.config()))
                 .oneshot(uri)
                 .await?

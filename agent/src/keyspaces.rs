@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::Problem;
+use cabloy_crds::is_default;
 use cabloy_crds::problem::ProblemKind;
 
 use futures::future::join_all;
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::files::read_server;
 use crate::duty::{Duty, Next, Report, Round};
+use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::{Server, dial::Connection, error::classify, role_connections::RoleConnections};
 
 /// Timeout after which an installation without a new mark no longer counts as living, in milliseconds.
@@ -28,11 +30,15 @@ const RETENTION_MS: u64 = 7 * 24 * 3_600_000;
 /// Sign that an installation uses a keyspace. Times are in milliseconds by the clock of Redis.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Mark {
-    cluster: String,
+    /// Namespace and name of its resource.
+    pub cluster: String,
     id: String,
     pod: String,
     since: u64,
     at: u64,
+    /// Whether it leaves native schedules alone.
+    #[serde(default, skip_serializing_if = "is_default")]
+    unguarded: bool,
 }
 
 impl Mark {
@@ -59,6 +65,8 @@ fn key(prefix: &str) -> String {
 #[derive(Debug, Default)]
 pub(crate) struct Users {
     own: Option<Mark>,
+    /// Installations that share the keys on purpose, by `app.sharedWith`.
+    partners: Vec<Mark>,
     others: Vec<Mark>,
     now: u64,
 }
@@ -89,8 +97,12 @@ impl Users {
             .filter_map(|text| serde_json::from_str::<Mark>(text).ok());
         let (mut own, others): (Vec<_>, _) =
             marks.partition(|mark| mark.id == installation.id && mark.cluster == file.cluster);
+        let (partners, others) = others
+            .into_iter()
+            .partition(|mark| installation.shared_with.contains(&mark.cluster));
         Ok(Self {
             own: own.pop(),
+            partners,
             others,
             now: seconds * 1_000 + micros / 1_000,
         })
@@ -129,14 +141,25 @@ impl Users {
         self.own.as_ref().is_none_or(|own| other.since < own.since)
     }
 
-    /// Returns any installation with a recent mark. It is for steps that destroy data, and so it excuses none.
+    /// Returns the partner that guards the native schedules for both, because it was there first.
+    pub(crate) fn guarding_partner(&self) -> Option<&Mark> {
+        let mut guards = self.partners.iter().filter(|partner| !partner.unguarded);
+        guards.find(|partner| {
+            self.is_living(partner) && self.is_senior(partner) && !self.is_predecessor(partner)
+        })
+    }
+
+    /// Returns any other installation with a recent mark. It is for steps that destroy data, and so it excuses only
+    /// partners.
     pub(crate) fn recent(&self) -> Option<&Mark> {
         self.others.iter().find(|other| self.is_living(other))
     }
 
     /// Returns an installation that may own the data. One that was there first may only be down for a while.
     pub(crate) fn other_owner(&self) -> Option<&Mark> {
-        self.recent().or(self
+        // A move would take the jobs away from the workers of a partner that has not moved yet.
+        let partner = self.partners.iter().find(|partner| self.is_living(partner));
+        self.recent().or(partner).or(self
             .others
             .iter()
             .find(|other| self.is_senior(other) && !self.is_predecessor(other)))
@@ -150,7 +173,7 @@ pub(crate) struct Marker {
 }
 
 impl Duty for Marker {
-    const NAME: &str = "keyspaces";
+    const TASK: OptionalTask = OptionalTask::Keyspaces;
     const INTERVAL: Duration = Duration::from_secs(10);
     const NEEDS_READY_POD: bool = false;
     type TermState = ();
@@ -174,7 +197,7 @@ impl Duty for Marker {
         for ((keyspace, server), users) in places.iter().zip(marks) {
             for other in users.iter().flat_map(Users::living) {
                 shared
-                    .entry((server.address(), other.to_string()))
+                    .entry((server.address(), other.to_string(), other.cluster.clone()))
                     .or_default()
                     .insert(keyspace.role.as_str());
             }
@@ -184,9 +207,9 @@ impl Duty for Marker {
                 .iter()
                 .any(|(_, server)| server.secrets().to_string() == login)
         });
-        let problems = shared.into_iter().map(|((server, other), roles)| Problem {
+        let problems = shared.into_iter().map(|((server, other, cluster), roles)| Problem {
             reason: ProblemKind::KeyspaceShared,
-            message: format!("{other} uses the same keys of role {}: give one of the two its own server or database", Vec::from_iter(roles).join(", ")),
+            message: format!("{other} uses the same keys of role {}, so no old job is removed and no native schedule is taken over: give one of the two its own server or database, or write app.sharedWith: [{cluster}] if both are one app", Vec::from_iter(roles).join(", ")),
             path: Some(server),
         });
         Report {
@@ -212,6 +235,7 @@ impl Marker {
             pod: self.pod.clone(),
             since: users.own.as_ref().map_or(at, |own| own.since.min(at)),
             at,
+            unguarded: file.guard.is_none(),
         };
         let mut update = redis::pipe();
         update.hset(&key, own.field(), serde_json::json!(own).to_string());
@@ -219,6 +243,7 @@ impl Marker {
         for gone in users
             .others
             .iter()
+            .chain(&users.partners)
             .filter(|other| other.at.abs_diff(at) > RETENTION_MS)
         {
             update.hdel(&key, gone.field());

@@ -19,6 +19,7 @@
 //! * [`probe`] tests whether a pod can use its Redis servers.
 //! * [`lifecycle`] has the readiness of the pod, the drain and the shutdown.
 //! * [`telemetry`] has metrics and traces. [`trace_context`] passes the IDs of a trace to the app.
+//! * `limits` bounds what the agent reads.
 //! * [`clock`] reads the time.
 //! * [`runner`] calls the app for a leader in another pod.
 //! * [`former`] has the forms of earlier releases.
@@ -39,6 +40,7 @@ mod keyspaces;
 pub mod leader;
 mod ledger_copy;
 pub mod lifecycle;
+mod limits;
 pub mod masters;
 pub mod moves;
 pub mod native_schedules;

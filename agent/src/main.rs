@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Context;
 use cabloy_agent::agent::{Agent, Options};
 use cabloy_agent::former::ControlPort;
+use cabloy_agent::lifecycle::circuit_breaker::OptionalTask;
 use cabloy_agent::probe::{self, Probe};
 use cabloy_agent::state::Identity;
 use cabloy_crds::agent_config::HostPort;
@@ -99,6 +100,9 @@ struct Run {
     /// Interval of a duty of the leader as NAME=MILLISECONDS, for tests
     #[arg(long, hide = true, value_parser = duty_interval)]
     duty_interval: Vec<(String, Duration)>,
+    /// Optional task that exhausts the memory, for tests
+    #[arg(long, hide = true)]
+    faulty_task: Option<OptionalTask>,
     #[command(flatten)]
     control_port: ControlPort,
 }
@@ -155,6 +159,7 @@ impl Run {
             workload,
             name,
             duty_interval,
+            faulty_task,
             control_port,
         } = self;
         let uid = pod_uid
@@ -201,6 +206,7 @@ impl Run {
             control_port,
             memory_master: None,
             duty_intervals: duty_interval.into_iter().collect(),
+            faulty_task,
         }
     }
 }

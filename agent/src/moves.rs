@@ -31,6 +31,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::config::files;
+use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::role_connections::RoleConnections;
 use crate::state::AgentState;
 use audit::Audit;
@@ -126,18 +127,28 @@ impl Mover {
                 _ = draining.wait_for(|draining| *draining) => Err(Error::Unable),
                 ended = Box::pin(self.work()) => ended,
             };
+            // Each attempt makes the old server copy the large job again.
+            let pause = match error {
+                Error::TooLarge(..) => MAX_PAUSE,
+                _ => POLL_INTERVAL,
+            };
             match error {
                 Error::Unable => self.shared.hide_move(&self.wanted),
                 Error::Taken => {}
                 error => self.fail(&error),
             }
             self.release().await;
-            sleep(POLL_INTERVAL).await;
+            sleep(pause).await;
         }
     }
 
     /// Works until there is an error, or until another agent shall continue.
     async fn work(&mut self) -> Result<Infallible, Error> {
+        // Meanwhile another agent can take the lease.
+        self.shared
+            .breakers
+            .until_resumed(OptionalTask::Moves)
+            .await;
         let to = self.connect(&self.wanted.to).await?;
         let held = self.hold(&to, 0).await;
         self.explain(held, &[&to]).await?;
@@ -149,8 +160,12 @@ impl Mover {
                 tracing::info!(role, id, from, to, "moves the data of a role");
                 self.show();
             }
-            let moved = self.transfer(&from, &to).await;
+            let breakers = Arc::clone(&self.shared.breakers);
+            let moved = breakers
+                .run(OptionalTask::Moves, self.transfer(&from, &to))
+                .await;
             self.explain(moved, &[&to, &from]).await?;
+            self.confirm_end(&from, &to).await?;
             self.finish(&to).await?;
             tracing::info!(
                 role,
@@ -163,6 +178,16 @@ impl Mover {
             self.advance();
             self.pause(Duration::ZERO).await?;
         }
+    }
+
+    /// Fails if a failover may have made the last round worthless: it has searched or filled a former master.
+    async fn confirm_end(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
+        from.confirm_master().await?;
+        if to.master.has_sentinels() {
+            let warning = checks::Capacity::read(to).await?.await_replicas(to).await?;
+            self.warn(warning);
+        }
+        Ok(())
     }
 
     /// Moves the data, in as many rounds as it takes.

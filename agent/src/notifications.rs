@@ -32,6 +32,7 @@ use self::delivery::{Delivery, Dispatch};
 use crate::duty::{Duty, Next, Report, Round};
 use crate::election::Term;
 use crate::election::ledger::Ledger;
+use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::telemetry::metrics::SentMessages;
 use cabloy_engine::news::{Problems, StartupRuns};
 
@@ -56,7 +57,7 @@ pub(crate) struct Notifier {
 }
 
 impl Duty for Notifier {
-    const NAME: &str = "notifications";
+    const TASK: OptionalTask = OptionalTask::Notifications;
     const INTERVAL: Duration = Duration::from_secs(5);
     type TermState = (Option<Problems>, Startups);
 

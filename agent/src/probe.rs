@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use cabloy_crds::agent_config::{Endpoint, HostPort};
+use cabloy_crds::agent_config::{AgentFile, Endpoint, HostPort};
+use cabloy_crds::{format, names::AGENT_FILE};
 use cabloy_redlock::ErrorKind;
 
 use crate::config::files::{self, InvalidConfig};
 use crate::redis::Server;
-use crate::redis::error::{NodeError, classify};
-use crate::redis::role_connections::connect;
+use crate::redis::check::{Requirements, check_server};
 use crate::redis::tls::{Certificates, Tls};
 
 /// Redis server, and whether this pod can use it.
@@ -27,41 +27,27 @@ pub struct Probe {
 /// # Errors
 /// The configuration cannot be read.
 pub async fn probe_roles(config_dir: &Path) -> Result<Vec<Probe>, InvalidConfig> {
+    // The roles can be tested also while the agent cannot read its file.
+    let text = std::fs::read_to_string(config_dir.join(AGENT_FILE)).unwrap_or_default();
+    let file = format::read::<AgentFile>(&text).ok();
     let mut probes = Vec::new();
     for (role, clients) in files::role_clients(config_dir)? {
+        let needs = Requirements::of_role(&role, file.as_ref());
         for client in clients {
             let result = match files::read_server(&client, &role) {
-                Ok(server) => test(&server).await.map_err(|error| error.to_string()),
+                Ok(server) => check_server(&server, &needs)
+                    .await
+                    .map_err(|error| error.to_string()),
                 Err(problem) => Err(problem.message),
             };
             probes.push(Probe {
                 role: Some(role.clone()),
                 server: client.server(),
-                result: result.map(|()| "ok"),
+                result: result.map(|_| "ok"),
             });
         }
     }
     Ok(probes)
-}
-
-/// Connects to a server, and checks that it runs scripts with several keys. A Redis Cluster does not.
-async fn test(server: &Server) -> Result<(), NodeError> {
-    let mut connection = connect(server).await?;
-    let mut several = redis::cmd("EVAL");
-    several
-        .arg("return 1")
-        .arg(2)
-        .arg(&["cabloy:1", "cabloy:2"]);
-    match several.exec_async(&mut connection).await {
-        Err(error) => {
-            let error = classify(&error);
-            // The user may lack permissions for these keys, but not for the command.
-            let is_of_keys =
-                error.kind == ErrorKind::NoPermission && !error.message.starts_with('+');
-            if is_of_keys { Ok(()) } else { Err(error) }
-        }
-        Ok(()) => Ok(()),
-    }
 }
 
 /// Tests a server that no role uses yet. It counts as usable if it only lacks a password.
@@ -79,8 +65,15 @@ pub async fn probe_server(address: HostPort, has_tls: bool) -> Probe {
                 sentinel_password: None,
                 tls,
             };
-            match test(&server).await {
-                Ok(()) => Ok("ok, without a password"),
+            let needs = Requirements {
+                runs_scripts: true,
+                ..Requirements::default()
+            };
+            match check_server(&server, &needs).await {
+                Ok((_, info)) if info.evicting_policy().is_some() => {
+                    Ok("ok for caches only, because its maxmemory-policy evicts any key")
+                }
+                Ok(_) => Ok("ok, without a password"),
                 Err(error) if error.kind == ErrorKind::WrongPassword => Ok("ok, needs a password"),
                 Err(error) => Err(error.to_string()),
             }

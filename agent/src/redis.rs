@@ -2,13 +2,19 @@
 //!
 //! * [`dial`] opens each connection, by `tcp` and, if needed, [`tls`].
 //! * [`role_connections`] keeps one connection for each role of the app.
+//! * `sentinel` follows failovers, and `reply_limit` bounds what a server may send.
+//! * `check` tests whether a role can use a server, and `info` reads what a server says about itself.
 //! * [`error`] classifies errors.
 
+pub(crate) mod check;
 pub mod dial;
 pub mod error;
+pub(crate) mod info;
 mod lookup;
+mod reply_limit;
 pub mod role_connections;
 mod self_signed;
+pub(crate) mod sentinel;
 mod tcp;
 pub mod tls;
 

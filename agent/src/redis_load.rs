@@ -20,6 +20,7 @@ use self::advice::{Advisor, App};
 use self::memory::Estimate;
 use self::servers::Reading;
 use crate::duty::{Duty, Next, Report, Reports, Round};
+use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::role_connections::RoleConnections;
 
 /// What the leader remembers of a server.
@@ -53,7 +54,7 @@ impl LoadWatch {
 }
 
 impl Duty for LoadWatch {
-    const NAME: &str = "redis-load";
+    const TASK: OptionalTask = OptionalTask::RedisLoad;
     const INTERVAL: Duration = Duration::from_secs(15);
     /// With connections of its own, a sample delays neither a renewal nor a run.
     type TermState = RoleConnections;

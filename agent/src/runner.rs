@@ -153,7 +153,7 @@ impl Driver {
                 attempt,
                 outcome,
             }) => {
-                tracing::info!(id, reason = outcome.message, "the run does not start here");
+                tracing::info!(id, reason = %outcome.message, "the run does not start here");
                 caller(outcome.at).record_refused(id, attempt, outcome);
             }
             None => {}

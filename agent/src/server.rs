@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 use self::connections::Client;
 pub(crate) use self::connections::serve;
 use self::long_answer::long_answer;
+use crate::lifecycle::circuit_breaker::{OptionalTask, Running};
 use crate::queues::{QueueCache, report};
 use crate::state::AgentState;
 
@@ -118,11 +119,26 @@ async fn status(
     .await
 }
 
+/// Starts the work for a request, unless its task is paused. An autoscaler repeats its request after each crash.
+async fn start(
+    shared: &AgentState,
+    task: OptionalTask,
+) -> Result<Running<'_>, (StatusCode, String)> {
+    match shared.breakers.problem(task) {
+        Some(problem) => Err((StatusCode::SERVICE_UNAVAILABLE, problem.message)),
+        None => Ok(shared.breakers.start(task).await),
+    }
+}
+
 async fn history(
     State(shared): State<Arc<AgentState>>,
     Extension(client): Extension<Client>,
     Path(name): Path<String>,
 ) -> Response {
+    let _running = match start(&shared, OptionalTask::History).await {
+        Ok(running) => running,
+        Err(refusal) => return refusal.into_response(),
+    };
     // The semaphore is never closed.
     let _permit = HISTORY_READS.acquire().await;
     let read = match shared.loaded() {
@@ -163,6 +179,10 @@ async fn queues(
             }
         }
     }
+    let _running = match start(&shared, OptionalTask::Queues).await {
+        Ok(running) => running,
+        Err(refusal) => return refusal.into_response(),
+    };
     let counted = cache.count(&shared.roles, shared.loaded(), shared.time());
     match report(counted.await, &names, by_tenant) {
         Ok(report) => {
@@ -197,6 +217,10 @@ async fn failed_jobs(
             }
         }
     }
+    let _running = match start(&shared, OptionalTask::Queues).await {
+        Ok(running) => running,
+        Err(refusal) => return refusal.into_response(),
+    };
     let listed = match (HISTORY_READS.acquire().await, shared.loaded()) {
         (_permit, Some(loaded)) => crate::queues::failed::list(&shared.roles, &loaded, &jobs).await,
         (_, None) => Err(crate::queues::CountError::NotWatched),

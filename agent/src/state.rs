@@ -32,6 +32,7 @@ use crate::duty::{Leadership, Reports};
 use crate::election::ledger::Ledger;
 use crate::election::{Candidacy, Elector};
 use crate::history::HistoryLog;
+use crate::lifecycle::circuit_breaker::CircuitBreakers;
 use crate::redis::role_connections::RoleConnections;
 use crate::targets::dispatch::{CallLimit, Transports};
 use crate::telemetry::metrics::Metrics;
@@ -103,6 +104,8 @@ pub struct AgentState {
     pub to_runners: Mailbox<Envelope>,
     /// Messages of runners for the engine.
     pub to_engine: Mailbox<Message>,
+    /// Pauses of optional tasks after a crash.
+    pub breakers: Arc<CircuitBreakers>,
     /// History of runs.
     pub history: Arc<HistoryLog>,
     /// Metrics of the agent.
@@ -150,6 +153,7 @@ impl AgentState {
         signing: watch::Receiver<SigningKeys>,
         app: watch::Receiver<AppStatus>,
         history: HistoryLog,
+        breakers: CircuitBreakers,
     ) -> Arc<Self> {
         let metrics = Metrics::default();
         let traces = Traces::new(config.clone(), identity.uid.clone(), metrics.spans.clone());
@@ -175,6 +179,7 @@ impl AgentState {
             duties: Reports::default(),
             to_runners: Mailbox::new(),
             to_engine: Mailbox::new(),
+            breakers: Arc::new(breakers),
             history: Arc::new(history),
             metrics,
             traces,
@@ -405,6 +410,7 @@ impl AgentState {
             config: self.config.clone(),
             elector: self.elector.subscribe(),
             gate: self.gate.subscribe(),
+            breakers: Arc::clone(&self.breakers),
         }
     }
 

@@ -285,16 +285,7 @@ impl Cluster {
 
     /// Reads a history from the leader, or from another agent.
     pub async fn history(&self, app: &App, name: &str) -> Result<History, String> {
-        // The name becomes a part of a path of the API server.
-        let own = TaskId::parse(name).name();
-        let is_native = matches!(TaskId::parse(name), TaskId::Native(_)) && !name.contains("..");
-        let signs = if is_native { "-_./$" } else { "-" };
-        if own.is_empty()
-            || own.contains(|char: char| !char.is_ascii_alphanumeric() && !signs.contains(char))
-        {
-            return Err(format!("{name:?} is no name of a schedule"));
-        }
-        self.ask_any(app, &format!("history/{name}")).await
+        self.ask_any(app, &history_path(name)?).await
     }
 
     /// Reads the counts of the queues from the leader, or from another agent.
@@ -411,6 +402,25 @@ impl Cluster {
     }
 }
 
+/// Returns the endpoint of a history. It becomes a part of a path of the API server, which it must not leave.
+pub fn history_path(name: &str) -> Result<String, String> {
+    let is_valid = match TaskId::parse(name) {
+        // The app chooses these names.
+        TaskId::Native(_) => name.split('/').all(|part| !["", ".", ".."].contains(&part)),
+        task => {
+            let is_plain = |char: char| char.is_ascii_alphanumeric() || char == '-';
+            !task.name().is_empty() && task.name().chars().all(is_plain)
+        }
+    };
+    if !is_valid {
+        return Err(format!("{name:?} is no name of a schedule"));
+    }
+    let encode = |part: &str| form_urlencoded::byte_serialize(part.as_bytes()).collect::<String>();
+    let parts: Vec<_> = name.split('/').map(encode).collect();
+    // Only a query has a plus for a space.
+    Ok(format!("history/{}", parts.join("/").replace('+', "%20")))
+}
+
 /// Waits before the next read of a result. Quick results show at once, and long runs cost the API server little.
 pub async fn pause(asked: std::time::Instant) {
     tokio::time::sleep((asked.elapsed() / 25).clamp(MIN_POLL_INTERVAL, POLL_INTERVAL)).await;
@@ -498,12 +508,16 @@ mod tests {
         for (name, is_read) in [
             ("settle.0of8", true),
             ("startup/migrate", true),
+            ("app/shop.日报 $(x)?#", true),
+            ("app/../status", false),
             ("..", false),
             ("a.b/../status", false),
             ("", false),
         ] {
             assert_eq!(cluster.history(&app, name).await.is_ok(), is_read, "{name}");
         }
+        let path = history_path("app/a.日 +?").unwrap();
+        assert_eq!(path, "history/app/a.%E6%97%A5%20%2B%3F");
     }
 
     #[tokio::test]

@@ -32,6 +32,8 @@ mod web;
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use futures::{StreamExt as _, stream::FuturesUnordered};
+use tokio::signal::unix::{SignalKind, signal};
 
 use crate::failure::Failure;
 
@@ -96,7 +98,18 @@ fn command_name() -> &'static str {
 async fn main() -> ExitCode {
     let arguments = Cli::command().bin_name(command_name()).get_matches();
     let cli = Cli::from_arg_matches(&arguments).unwrap_or_else(|error| error.exit());
-    match dispatch(cli).await {
+    // `cabloy dev` ends its agents in order, and Ctrl-C is the usual end of the dashboard.
+    let signals = match cli.command {
+        Command::Dev(_) => &[][..],
+        Command::Dashboard(_) => &[SignalKind::terminate()],
+        _ => &[SignalKind::terminate(), SignalKind::interrupt()],
+    };
+    let result = tokio::select! {
+        biased;
+        code = exit_code_of_signal(signals) => return code,
+        result = Box::pin(dispatch(cli)) => result,
+    };
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if !matches!(failure, Failure::Shown) {
@@ -104,6 +117,21 @@ async fn main() -> ExitCode {
             }
             failure.code()
         }
+    }
+}
+
+/// Waits for one of the signals, and returns the exit code that a shell gives to it. The default action of a signal
+/// runs no destructor, so it would leave `kubectl proxy` running with the user's login.
+async fn exit_code_of_signal(kinds: &[SignalKind]) -> ExitCode {
+    let mut waits = FuturesUnordered::new();
+    for kind in kinds {
+        if let Ok(mut listener) = signal(*kind) {
+            waits.push(async move { listener.recv().await.map(|()| kind.as_raw_value()) });
+        }
+    }
+    match waits.next().await.flatten() {
+        Some(number) => u8::try_from(128 + number).map_or(ExitCode::FAILURE, ExitCode::from),
+        None => std::future::pending().await,
     }
 }
 

@@ -107,7 +107,7 @@ fn failed_table(failed: &FailedJobs, retry: &str) -> String {
             job.id,
             job.tenant.unwrap_or_default(),
             text::time(job.failure.at, &zone),
-            job.failure.message,
+            job.failure.message.into(),
         ]
     }));
     format!(

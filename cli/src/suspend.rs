@@ -1,5 +1,7 @@
 //! `cabloy suspend` and `cabloy resume`: stop schedules and start them again, without an edit of the manifest.
 
+use std::time::Duration;
+
 use anyhow::anyhow;
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::judge::{Health, Judgement};
@@ -15,6 +17,9 @@ use crate::{
     text,
     user_request::{self, Names, UserRequest},
 };
+
+/// Time without a leader after which none is about to follow.
+const HANDOVER: Duration = Duration::from_secs(3);
 
 /// Options of both commands.
 #[derive(Debug, Args)]
@@ -56,7 +61,8 @@ pub async fn suspend(args: SuspendArgs) -> Result<(), Failure> {
     let names = if args.all {
         "--all".to_owned()
     } else {
-        args.names.join(" ")
+        let names: Vec<_> = args.names.iter().map(|name| text::quoted(name)).collect();
+        names.join(" ")
     };
     text::print(&format!(
         "{} suspended. Open runs continue. Ticks until `{} {names}` never run.\n",
@@ -97,13 +103,14 @@ pub async fn resume(args: SuspendArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Waits until the leader has suspended or resumed the schedules.
+/// Waits until the leader has suspended or resumed the schedules, unless there is none.
 async fn await_leader(
     cluster: &Cluster,
     args: &SuspendArgs,
     suspends: bool,
 ) -> Result<(), Failure> {
     let started = Instant::now();
+    let mut last_leader_at = started;
     while started.elapsed() < MAX_WAIT {
         let resource = cluster.resource().await?;
         // A user who may only read the resource gets the operator's word for it.
@@ -122,6 +129,17 @@ async fn await_leader(
         };
         if has_no_pod {
             text::print("No pod runs, so the request is stored. When one starts: ");
+            return Ok(());
+        }
+        let has_leader = match &app {
+            Some(app) => app.pods.iter().any(|pod| pod.leading),
+            None => status.leader.is_some(),
+        };
+        if has_leader {
+            last_leader_at = Instant::now();
+        } else if last_leader_at.elapsed() >= HANDOVER {
+            // A script suspends the schedules before it deploys the repair of an app that is down.
+            text::print("No agent leads, so the request is stored. When one does: ");
             return Ok(());
         }
         let health = |name: &String| {

@@ -3,6 +3,7 @@
 use std::{fmt::Write as _, io::Write as _, time::Duration};
 
 use cabloy_crds::schedule_view::ScheduleView;
+pub use cabloy_crds::shell::quoted;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     agent_status::{MAX_RESULTS, ReceiverStatus, StartupState, Verdict},
@@ -117,23 +118,6 @@ pub fn parse_time(text: &str, zone: &TimeZone) -> Option<Timestamp> {
         let local = text.parse::<jiff::civil::DateTime>().ok()?;
         Some(local.to_zoned(zone.clone()).ok()?.timestamp())
     })
-}
-
-/// Returns a word for a shell, which reads it as text whatever it contains.
-pub fn quoted(word: &str) -> String {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_./:@".contains(it);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    // A terminal acts on pasted control characters before the shell sees quotes. In fish, a backslash escapes a quote.
-    let escaped = harmless(word)
-        .chars()
-        .map(|it| match it {
-            '\'' | '\\' => format!("'\\{it}'"),
-            _ => it.to_string(),
-        })
-        .collect::<String>();
-    format!("'{escaped}'")
 }
 
 /// Returns the time between two times in one unit, such as `7h`.
@@ -323,14 +307,18 @@ pub fn schedule(
         _ if schedule.is_open() && cabloy_crds::task_id::is_native(name) => {
             "Only the end of its pod stops a native run.".to_owned()
         }
-        _ if schedule.is_open() => format!("cancel: {} {name}", command("cancel")),
+        _ if schedule.is_open() => format!("cancel: {} {}", command("cancel"), quoted(name)),
         _ if app.is_led() => "No run is open.".to_owned(),
         why => format!(
             "Open runs are unknown: {}",
             why.as_deref().unwrap_or("no pod leads")
         ),
     });
-    lines.push(format!("past runs: {} {name}", command("history")));
+    lines.push(format!(
+        "past runs: {} {}",
+        command("history"),
+        quoted(name)
+    ));
     format!("{text}\n{}\n", lines.join("\n"))
 }
 
@@ -518,8 +506,11 @@ fn details(
     let tick = judged.tick.map(|it| format!(" --tick {}", time(it, zone)));
     let failed = (!schedule.undone.is_empty()).then_some(" --failed");
     let again = match failed {
-        Some(flag) => format!("{run} {}{flag}", TaskId::parse(name).whole()),
-        None => format!("{run} {name}{}", tick.unwrap_or_default()),
+        Some(flag) => format!(
+            "{run} {}{flag}",
+            quoted(&TaskId::parse(name).whole().to_string())
+        ),
+        None => format!("{run} {}{}", quoted(name), tick.unwrap_or_default()),
     };
     let mut lines = match judged.problem {
         Some(ProblemKind::TickFailed | ProblemKind::TickUnknown) => {
@@ -545,7 +536,11 @@ fn details(
         }
         Some(ProblemKind::RunSilent) => vec![
             message,
-            format!("if its work has stopped: {} {name}", command("cancel")),
+            format!(
+                "if its work has stopped: {} {}",
+                command("cancel"),
+                quoted(name)
+            ),
         ],
         // One line says it for all schedules.
         Some(ProblemKind::NoPod) => Vec::new(),

@@ -124,6 +124,7 @@ impl Judgement {
     #[must_use]
     pub fn advice(&self, name: &str, place: &str) -> String {
         let message = &self.message;
+        let name = crate::shell::quoted(name);
         match (self.problem, self.tick) {
             (Some(ProblemKind::TicksMissed), Some(tick)) => {
                 format!("{message}; run it with: cabloy run {name} --tick={tick}{place}")

@@ -24,4 +24,7 @@ pub use model::{
 pub use reports::{agent_status, history, queue_report, redis_load};
 #[cfg(feature = "crd")]
 pub use resource::{CabloyCluster, CabloyClusterSpec, CabloyClusterStatus};
-pub use syntax::{cron, digest, duration, is_default, json_text, one_line, request_path, workdays};
+pub use syntax::{
+    cron, digest, duration, foreign_text, is_default, json_text, one_line, request_path, shell,
+    workdays,
+};

@@ -3,9 +3,11 @@
 pub mod cron;
 pub mod digest;
 pub mod duration;
+pub mod foreign_text;
 pub mod json_text;
 pub mod one_line;
 pub mod request_path;
+pub mod shell;
 pub mod workdays;
 
 /// Returns whether a field has its default and can be omitted.

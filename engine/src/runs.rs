@@ -12,6 +12,8 @@ use cabloy_crds::agent_config::Retry;
 use cabloy_crds::agent_status::{AwaitedPod, Verdict};
 use cabloy_crds::enums::OnTimeout;
 use cabloy_crds::finished_run::{CANCELLED, FinishedRun};
+use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::history::MAX_OUTPUT;
 use cabloy_crds::retry::granted_delay_ms;
 use cabloy_crds::{enums::OnInterrupt, is_default};
 use cabloy_redlock::record::{Record, RunResult};
@@ -88,9 +90,9 @@ pub struct Outcome {
     /// Reason of the failure in `CamelCase`. Empty if the attempt is done.
     #[serde(default)]
     pub reason: String,
-    /// Message of the app, shortened.
+    /// Message of the app, or a longer one of the agent.
     #[serde(default)]
-    pub message: String,
+    pub message: ForeignText<500>,
     /// Minimum delay before the next attempt, in milliseconds, if the app asks for one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after_ms: Option<u64>,
@@ -98,8 +100,11 @@ pub struct Outcome {
     pub at: Timestamp,
     /// Start of the app's answer, for the history. The ledger does not store it.
     #[serde(skip)]
-    pub output: Option<Box<str>>,
+    pub output: Option<Output>,
 }
+
+/// Start of an answer of the app.
+pub type Output = ForeignText<MAX_OUTPUT>;
 
 /// Kind of an attempt's result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -149,7 +154,7 @@ impl Outcome {
         Self {
             kind: OutcomeKind::NotStarted,
             reason: "NotStarted".to_owned(),
-            message: "the term ended before a majority of the masters stored the claim".to_owned(),
+            message: "the term ended before a majority of the masters stored the claim".into(),
             retry_after_ms: None,
             at,
             output: None,
@@ -161,7 +166,7 @@ impl Outcome {
     pub fn refused(reason: &str, message: String, pause: Duration, at: Timestamp) -> Self {
         Self {
             reason: reason.to_owned(),
-            message,
+            message: message.into(),
             retry_after_ms: pause.as_millis().try_into().ok(),
             ..Self::not_started(at)
         }
@@ -173,7 +178,7 @@ impl Outcome {
         Self {
             kind: OutcomeKind::Cancelled,
             reason: CANCELLED.to_owned(),
-            message: "a later tick fell due".to_owned(),
+            message: "a later tick fell due".into(),
             retry_after_ms: None,
             at,
             output: None,
@@ -458,7 +463,7 @@ impl Run {
         FinishedRun {
             verdict: Verdict::Cancelled,
             reason,
-            message,
+            message: message.into(),
             attempts,
             ..FinishedRun::done(now)
         }
@@ -733,7 +738,7 @@ fn outcome(result: &RunResult) -> Outcome {
             OutcomeKind::Failed
         },
         reason: UNREADABLE_RESULT.to_owned(),
-        message: error.to_string(),
+        message: error.to_string().into(),
         retry_after_ms: None,
         at: Timestamp::UNIX_EPOCH,
         output: None,

@@ -21,6 +21,7 @@ const ORDERS_TIMEOUT_MS = 15000;
  * @property {boolean} [outdated] Whether the workload has a newer revision.
  * @property {string[]} [suspended] Schedules whose ticks must not run. `app/*` means all.
  * @property {string[]} [tenants] Tenants to start.
+ * @property {string[]} [optionalStartups] Startups that may fail.
  * @property {string} [incarnation] Changes when the Redis of the queues has lost its data.
  */
 

@@ -27,6 +27,12 @@ const MAX_MESSAGE = 300;
  * @property {(job: any) => 'retired' | 'skipped' | undefined} skipOf Returns why the app has not run such a job.
  */
 
+/** @type {(error: any) => string} */
+const stackOf = error => (error && error.stack) || error;
+
+/** @type {(error: any) => string} The cut may split a character, which the buffer replaces. */
+const messageOf = error => Buffer.from(String((error && error.message) || error).slice(0, MAX_MESSAGE)).toString();
+
 class Startups {
   /** @param {Adapter} adapter */
   constructor(adapter) {
@@ -39,6 +45,8 @@ class Startups {
     this.closed = new Set();
     /** @type {Map<string | undefined, {startup: string, message: string}>} By tenant. The whole app has none. */
     this.failures = new Map();
+    /** @type {Map<string, {startup: string, message: string}>} Failures of optional startups, by name and tenant. */
+    this.skipped = new Map();
     /** @type {Map<string, {at: number, delay: number}>} */
     this.retries = new Map();
     /** @type {string | undefined} */
@@ -50,15 +58,24 @@ class Startups {
   }
 
   /**
-   * Runs one startup, and records its error.
+   * Runs one startup, and records its error. After the error of an optional one, the app continues.
    * @param {string} startup
    * @param {string | undefined} tenant
    * @param {() => Promise<unknown>} run
    */
   async ofStartup(startup, tenant, run) {
+    const id = JSON.stringify([startup, tenant]);
     try {
-      return await run();
+      const result = await run();
+      this.skipped.delete(id);
+      return result;
     } catch (error) {
+      while (this.link.awaitsOrders()) await new Promise(resolve => setTimeout(resolve, INTERVAL_MS));
+      if ((this.link.orders.optionalStartups || []).includes(startup)) {
+        log(`optional startup ${startup} failed: ${stackOf(error)}`);
+        this.skipped.set(id, { startup, message: messageOf(error) });
+        return undefined;
+      }
       this.fail(startup, tenant, error);
       throw error;
     }
@@ -87,11 +104,10 @@ class Startups {
    * @param {any} error
    */
   fail(startup, tenant, error) {
-    log(`startup ${startup}${tenant ? ` of tenant ${tenant}` : ''} failed: ${(error && error.stack) || error}`);
+    log(`startup ${startup}${tenant ? ` of tenant ${tenant}` : ''} failed: ${stackOf(error)}`);
     // An app that repeats a startup continues to work if that fails.
     if (tenant === undefined ? this.started.size > 0 : this.started.has(tenant)) return;
-    const message = Buffer.from(String((error && error.message) || error).slice(0, MAX_MESSAGE)).toString();
-    this.failures.set(tenant, { startup, message });
+    this.failures.set(tenant, { startup, message: messageOf(error) });
     if (tenant !== undefined && !this.retries.has(tenant)) this.postpone(tenant);
     this.link.send();
   }
@@ -129,7 +145,10 @@ class Startups {
     return {
       app: this.adapter.name,
       started: missing.has('startups') || (this.adapter.isUp() && this.awaited().length === 0),
-      failures: [...this.failures].map(([tenant, failure]) => ({ ...failure, tenant, blocks: this.blocks(tenant) })),
+      failures: [
+        ...[...this.failures].map(([tenant, failure]) => ({ ...failure, tenant, blocks: this.blocks(tenant) })),
+        ...[...this.skipped.values()].map(failure => ({ ...failure, blocks: false, optional: true })),
+      ],
       closed: [...this.closed],
       missing: [...missing],
       restoredAt: this.restoredAt,

@@ -349,6 +349,7 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
         .values_mut()
         .filter_map(|test| test.error.as_mut());
     errors.for_each(|error| cut(&mut error.message));
+    status.finished_retries.truncate(MAX_ITEMS);
     status.moves.truncate(MAX_ITEMS);
     for progress in &mut status.moves {
         let details = progress.details.iter_mut();

@@ -50,9 +50,7 @@ pub fn settle_requests(
             .suspended
             .clone_from(&requests.native_suspensions);
     }
-    if let Some(queues) = &mut file.queues {
-        queues.retries.clone_from(&requests.retries);
-    }
+    settle_retries(file, requests, found);
     if let Some(notifications) = &mut file.notifications {
         notifications.test = requests.notification_test;
     }
@@ -82,6 +80,28 @@ pub fn settle_requests(
         ..receipt
     }));
     file.floor.requests = receipts;
+}
+
+/// Gives agents the retries of failed jobs that no leader has carried out yet.
+fn settle_retries(file: &mut AgentFile, requests: &CheckedRequests, found: &ObservedState) {
+    let stored = found
+        .agent_file
+        .iter()
+        .flat_map(|before| &before.floor.finished_retries);
+    let reported = found
+        .leader
+        .iter()
+        .flat_map(|leader| &leader.finished_retries);
+    let known: Vec<_> = stored.chain(reported).collect();
+    let (finished, open) = requests
+        .retries
+        .iter()
+        .cloned()
+        .partition(|retry| known.contains(&retry));
+    file.floor.finished_retries = finished;
+    if let Some(queues) = &mut file.queues {
+        queues.retries = open;
+    }
 }
 
 fn set_state(receipt: &mut Receipt, state: Result<RequestState, Abandoned>) {

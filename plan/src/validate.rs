@@ -450,6 +450,7 @@ fn called_app(
             .max_concurrent_calls
             .and_then(|limit| u32::try_from(limit).ok())
             .unwrap_or(agent_config::MAX_CONCURRENT_CALLS),
+        optional_startups: spec.app.optional_startups.clone(),
         conflict_means_running: spec.former.conflict_means_running(),
         headers: headers::resolve(&app.headers, "app.headers", refusals),
     }

@@ -4,6 +4,7 @@
 //! So the reader follows the structure of the JSON text, and keeps only the member that it is reading.
 
 use cabloy_crds::history::MAX_OUTPUT;
+use cabloy_engine::runs::Output;
 use serde_json::Value;
 
 /// Maximum number of bytes that are kept from the start of a body, for messages.
@@ -92,7 +93,7 @@ impl Body {
     }
 
     /// Returns the start of the body as text, for the history. `None` if it is empty.
-    pub(super) fn output(&self) -> Option<Box<str>> {
+    pub(super) fn output(&self) -> Option<Output> {
         let text = String::from_utf8_lossy(&self.start);
         let text = &text[..text.floor_char_boundary(MAX_OUTPUT)];
         (!text.is_empty()).then(|| text.into())

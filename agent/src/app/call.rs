@@ -2,6 +2,7 @@
 
 use crate::trace_context::Context;
 use cabloy_crds::agent_config::Target;
+use cabloy_crds::foreign_text::ForeignText;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
 use jiff::Timestamp;
 use std::time::Duration;
@@ -105,16 +106,14 @@ pub(crate) fn outcome_now(kind: OutcomeKind, reason: &str, message: &str) -> Out
     Outcome {
         kind,
         reason: reason.to_owned(),
-        message: truncate(message),
+        message: shortened(message),
         retry_after_ms: None,
         at: Timestamp::now(),
         output: None,
     }
 }
 
-pub(super) fn truncate(text: &str) -> String {
-    match text.char_indices().nth(MESSAGE_LIMIT) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
+/// Returns the start of a message that may quote the app or Redis.
+pub(super) fn shortened(message: &str) -> ForeignText<500> {
+    ForeignText::new(&ForeignText::<MESSAGE_LIMIT>::new(message))
 }

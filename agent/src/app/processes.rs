@@ -8,30 +8,43 @@ use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use cabloy_crds::{names::APP_SOCKET, one_line::one_line};
+use cabloy_crds::{agent_status::Problem, problem::ProblemKind};
+use cabloy_crds::{foreign_text::ForeignText, names::APP_SOCKET, one_line::one_line};
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::unix::ReadHalf;
 use tokio::net::{UnixListener, UnixStream};
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 const MAX_PROCESSES: usize = 256;
-const MAX_REPORT_BYTES: u64 = 1 << 20;
+const MAX_REPORT_BYTES: usize = 1 << 20;
+
+/// Maximum size of the reports of all processes together.
+const MAX_TOTAL_BYTES: usize = 8 << 20;
+
+const TOO_LONG: &str =
+    "its report has more than 1 MiB, or those of all processes have more than 8 MiB";
+
+/// Time for which the status shows a dropped report. The process sends it again after a moment.
+const DROP_SHOWN_FOR: Duration = Duration::from_mins(1);
 
 /// Delay after an error of the socket.
 const ACCEPT_DELAY: Duration = Duration::from_secs(1);
 
 /// What the agent asks of each process. The preload describes the fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub(crate) struct Orders {
     pub watches: bool,
     pub ready: bool,
     pub outdated: bool,
     pub suspended: BTreeSet<String>,
     pub tenants: BTreeSet<String>,
+    pub optional_startups: Vec<String>,
     pub incarnation: Option<String>,
 }
 
@@ -56,10 +69,23 @@ pub(crate) struct ProcessReport {
 pub(crate) struct StartupFailure {
     /// Absent for a startup of the whole app.
     pub tenant: Option<String>,
-    pub startup: String,
-    pub message: String,
+    pub startup: ForeignText,
+    pub message: ForeignText<300>,
     /// Whether it keeps the pod unready.
     pub blocks: bool,
+    /// Whether the resource lets the app continue without it.
+    #[serde(default)]
+    pub optional: bool,
+}
+
+impl StartupFailure {
+    /// Returns the edit with which pods work without this startup.
+    pub(crate) fn way_out(&self) -> String {
+        format!(
+            "if the app works without it, add {} to app.optionalStartups",
+            self.startup
+        )
+    }
 }
 
 impl fmt::Display for StartupFailure {
@@ -81,6 +107,8 @@ pub struct Processes {
     pub(crate) reports: BTreeMap<u64, ProcessReport>,
     /// Failures of the last process that ended. They count until a process has started.
     last_failures: BTreeSet<StartupFailure>,
+    /// Last time at which a report was too long.
+    dropped_at: Option<Instant>,
 }
 
 impl Processes {
@@ -101,7 +129,28 @@ impl Processes {
         self.failures()
             .into_iter()
             .find(|failure| failure.blocks)
-            .map(ToString::to_string)
+            .map(|failure| format!("{failure}; {}", failure.way_out()))
+    }
+
+    /// Returns a problem if a process has sent a report beyond the limit a short time ago.
+    pub(crate) fn problem(&self) -> Option<Problem> {
+        self.has_dropped_report().then(|| Problem {
+            reason: ProblemKind::NotWatched,
+            message: format!("the startups of a process are not watched: {TOO_LONG}"),
+            path: None,
+        })
+    }
+
+    fn has_dropped_report(&self) -> bool {
+        self.dropped_at
+            .is_some_and(|at| at.elapsed() < DROP_SHOWN_FOR)
+    }
+
+    fn record_dropped_report(&mut self) {
+        if !self.has_dropped_report() {
+            tracing::warn!(reason = TOO_LONG, "a report of the app is dropped");
+        }
+        self.dropped_at = Some(Instant::now());
     }
 
     /// Returns whether the startups let the pod be ready. `None` if no process reports.
@@ -137,11 +186,12 @@ pub(crate) async fn serve(
     processes: &watch::Sender<Processes>,
     orders: &watch::Sender<Option<Orders>>,
 ) {
+    let space = Semaphore::new(MAX_TOTAL_BYTES);
     let mut open = FuturesUnordered::new();
     for id in 0..u64::MAX {
         tokio::select! {
             accepted = listener.accept(), if open.len() < MAX_PROCESSES => match accepted {
-                Ok((stream, _)) => open.push(talk(stream, id, processes, orders.subscribe())),
+                Ok((stream, _)) => open.push(talk(stream, id, &space, processes, orders.subscribe())),
                 Err(_) => tokio::time::sleep(ACCEPT_DELAY).await,
             },
             Some(()) = open.next() => {}
@@ -149,23 +199,69 @@ pub(crate) async fn serve(
     }
 }
 
+/// Reason why a process has no further report.
+#[derive(Debug, thiserror::Error)]
+enum ReportError {
+    #[error("{TOO_LONG}")]
+    TooLong,
+    #[error(transparent)]
+    Closed(#[from] io::Error),
+    #[error(transparent)]
+    Invalid(#[from] serde_json::Error),
+}
+
+/// Reads a line, and takes its bytes from `space`.
+async fn read_report<'a>(
+    reader: &mut BufReader<ReadHalf<'_>>,
+    space: &'a Semaphore,
+) -> Result<(ProcessReport, Option<SemaphorePermit<'a>>), ReportError> {
+    let mut line = Vec::new();
+    let mut taken: Option<SemaphorePermit<'_>> = None;
+    while !line.ends_with(b"\n") {
+        let arrived = reader.fill_buf().await?;
+        let Some(part) = arrived.split_inclusive(|byte| *byte == b'\n').next() else {
+            return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
+        };
+        let length = part.len();
+        let permit = space.try_acquire_many(u32::try_from(length).unwrap_or(u32::MAX));
+        match (permit, &mut taken) {
+            (Ok(_), _) if line.len() + length > MAX_REPORT_BYTES => {
+                return Err(ReportError::TooLong);
+            }
+            (Ok(permit), Some(taken)) => taken.merge(permit),
+            (Ok(permit), None) => taken = Some(permit),
+            (Err(_), _) => return Err(ReportError::TooLong),
+        }
+        line.extend_from_slice(part);
+        reader.consume(length);
+    }
+    Ok((serde_json::from_slice(&line)?, taken))
+}
+
 async fn talk(
     mut stream: UnixStream,
     id: u64,
+    space: &Semaphore,
     processes: &watch::Sender<Processes>,
     mut orders: watch::Receiver<Option<Orders>>,
 ) {
     let (reader, mut writer) = stream.split();
     let read = async {
-        let (mut reader, mut next) = (BufReader::new(reader), Some(ProcessReport::default()));
-        while next.is_some() {
-            processes.send_modify(|all| all.update(id, next));
-            let mut line = String::new();
-            let read = (&mut reader)
-                .take(MAX_REPORT_BYTES)
-                .read_line(&mut line)
-                .await;
-            next = read.ok().and_then(|_| serde_json::from_str(&line).ok());
+        let mut reader = BufReader::new(reader);
+        let mut report = ProcessReport::default();
+        // The last report keeps its space until the next one replaces it.
+        let mut _held = None;
+        loop {
+            processes.send_modify(|all| all.update(id, Some(report)));
+            match read_report(&mut reader, space).await {
+                Ok((next, space)) => (report, _held) = (next, space),
+                Err(ReportError::TooLong) => {
+                    return processes.send_modify(Processes::record_dropped_report);
+                }
+                Err(error) => {
+                    return tracing::debug!(%error, "a process of the app no longer reports");
+                }
+            }
         }
     };
     let write = async {

@@ -15,7 +15,7 @@ use url::{Position, Url};
 use super::Worker;
 use super::body::{Body, Code};
 use super::call::UNAVAILABLE;
-use super::call::{NOT_IN_THIS_VERSION, truncate};
+use super::call::{NOT_IN_THIS_VERSION, shortened};
 use cabloy_engine::runs::{Outcome, OutcomeKind, UNCLEAR_ANSWER, elapsed};
 
 /// Default delay before the next poll after a 409, or after a 202 of an unfinished run.
@@ -144,7 +144,7 @@ pub fn interpret_response(
         Outcome {
             kind,
             reason: reason.to_owned(),
-            message: truncate(&message),
+            message: shortened(&message),
             retry_after_ms,
             at: now,
             output: None,
@@ -152,7 +152,7 @@ pub fn interpret_response(
     };
     let explained = |kind, reason, message: String| {
         ResponseAction::Finished(Outcome {
-            message: truncate(&message),
+            message: shortened(&message),
             ..outcome(kind, reason)
         })
     };
@@ -548,10 +548,10 @@ mod tests {
     #[test]
     fn long_messages_are_cut_between_characters() {
         assert_eq!(
-            truncate(&"ü".repeat(300)).chars().count(),
+            shortened(&"ü".repeat(300)).chars().count(),
             MESSAGE_LIMIT + 1
         );
-        assert_eq!(truncate("short"), "short");
+        assert_eq!(shortened("short"), "short");
     }
 
     #[test]

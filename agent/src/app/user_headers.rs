@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use cabloy_crds::agent_config::{Header, OrFile};
+use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::names::HEADER_SECRETS_DIR;
 use cabloy_crds::request_path;
 use http::header::{self, HeaderMap, HeaderName, HeaderValue};
@@ -89,8 +90,9 @@ pub(super) fn hide_secrets(response: &mut Response, sent: &HeaderMap) {
 }
 
 /// Returns a message without the secret values of `sent`.
-pub(super) fn without_secrets(message: &str, sent: &HeaderMap) -> String {
-    String::from_utf8_lossy(&secret_text::hide(message.as_bytes(), &secrets(sent))).into_owned()
+pub(super) fn without_secrets(message: &str, sent: &HeaderMap) -> ForeignText<500> {
+    let hidden = secret_text::hide(message.as_bytes(), &secrets(sent));
+    ForeignText::new(&String::from_utf8_lossy(&hidden))
 }
 
 /// Returns the secret words of `sent`, also as a URL has them.

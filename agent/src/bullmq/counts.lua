@@ -47,11 +47,75 @@ local function add_limits(queue, root)
     end
 end
 
+local MAX_REASON = 1024
+
+--- Reads the last events of the past hour, the newest first. Only they show a job that is removed as soon as it ends.
+local function read_events(root)
+  local seen, last, spent = {failures = 0}, '+', 0
+  -- Redis copies each event into the script, and one may have many megabytes. So it reads few at a time.
+  for _ = 1, 12 do
+    local events = redis.pcall('XREVRANGE', root .. 'events', last, whole(now - 3600000), 'COUNT', 5)
+    for _, event in ipairs(events) do
+      local fields = {}
+      for index = 1, event[1] == last and 0 or #event[2], 2 do
+        fields[event[2][index]] = event[2][index + 1]
+        spent = spent + #event[2][index + 1]
+      end
+      if fields.event == 'failed' or fields.event == 'completed' then
+        seen.lastEnd = seen.lastEnd or fields.event
+      end
+      if fields.event == 'failed' then
+        seen.failures = seen.failures + 1
+        seen.failedAt = seen.failedAt or tonumber(string.match(event[1], '^%d+'))
+        seen.reason = seen.reason or string.sub(fields.failedReason or '', 1, MAX_REASON)
+      end
+    end
+    if events.err or #events < 5 then
+      seen.isRefused, seen.isComplete = events.err ~= nil, true
+      break
+    elseif spent > 1000000 then
+      break
+    end
+    last = events[#events][1]
+  end
+  return seen
+end
+
+--- Returns whether no job has succeeded since a failure. It serves a user who may read events only forwards.
+local function has_only_failed_since(root, at)
+  local from, count = whole(at), 0
+  for _ = 1, 50 do
+    local event = redis.pcall('XRANGE', root .. 'events', from, '+', 'COUNT', 1)[1]
+    if not event then return count > 0 end
+    if event[2][2] == 'completed' then return false end
+    local time, sequence = string.match(event[1], '^(%d+)-(%d+)$')
+    from, count = time .. '-' .. whole(sequence + 1), count + 1
+  end
+  return false
+end
+
+local function add_failures(queue, root)
+  local seen = read_events(root)
+  queue.isFailing = seen.lastEnd == 'failed'
+  queue.failedAt, queue.failedReason = seen.failedAt, seen.reason
+  if queue.failedLastHour > 0 then
+    local job = read({}, 'ZRANGE', root .. 'failed', -1, -1, 'WITHSCORES')
+    if seen.failures <= queue.failedLastHour then
+      queue.failedAt = tonumber(job[2])
+      queue.failedReason = string.sub(read(false, 'HGET', root .. job[1], 'failedReason') or '', 1, MAX_REASON)
+    end
+    if seen.isRefused then queue.isFailing = has_only_failed_since(root, queue.failedAt) end
+  end
+  if seen.failures > queue.failedLastHour then
+    queue.failedLastHour, queue.moreFailed = seen.failures, not seen.isComplete
+  end
+end
+
 local function count(root)
     local queue, oldest = {waiting = 0, next = ''}, nil
     local function add(jobs, id, since)
         queue.waiting = queue.waiting + jobs
-        queue.next = queue.next .. ' ' .. id
+        queue.next = queue.next .. ' ' .. string.sub(id, 1, 256)
         oldest = since and math.min(since, oldest or since) or oldest
     end
     for _, list in ipairs({'wait', 'paused'}) do
@@ -94,18 +158,8 @@ local function count(root)
     queue.completed = read(0, 'ZCARD', root .. 'completed')
     queue.failed = read(0, 'ZCARD', root .. 'failed')
     queue.failedLastHour = queue.failed > 0 and read(0, 'ZCOUNT', root .. 'failed', whole(now - 3600000), '+inf') or 0
-    if queue.failedLastHour > 0 then
-        local job = read({}, 'ZRANGE', root .. 'failed', -1, -1, 'WITHSCORES')
-        queue.failedAt = tonumber(job[2])
-    -- Only the events show the success of a job that is removed at once.
-    local events = redis.pcall('XRANGE', root .. 'events', whole(queue.failedAt), '+', 'COUNT', 50)
-    queue.isFailing = #events > 0 and #events < 50
-    for _, event in ipairs(events) do
-      if event[2][2] == 'completed' then queue.isFailing = false end
-    end
-        queue.failedReason = string.sub(read(false, 'HGET', root .. job[1], 'failedReason') or '', 1, 800)
-    end
-    return cjson.encode(queue)
+    add_failures(queue, root)
+  return cjson.encode(queue)
 end
 
 local all = {}

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use cabloy_crds::one_line::one_line;
+use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::queue_report::{JobFailure, QueueCounts};
 use jiff::Timestamp;
 use redis::{RedisError, RedisResult};
@@ -12,9 +12,6 @@ use crate::redis::dial::Connection;
 
 /// Maximum number of queues in one call. A long script blocks all other clients.
 const QUEUES_PER_CALL: usize = 50;
-
-/// Maximum length of the error of a job, in characters.
-const MAX_MESSAGE: usize = 200;
 
 static SCRIPT: LazyLock<redis::Script> =
     LazyLock::new(|| redis::Script::new(include_str!("counts.lua")));
@@ -36,11 +33,6 @@ pub struct Counted {
     pub concurrency: Option<u64>,
     failed_at: Option<i64>,
     failed_reason: String,
-}
-
-/// Returns the error of a job as people see it.
-pub(crate) fn job_error(reason: &str) -> String {
-    one_line(reason).chars().take(MAX_MESSAGE).collect()
 }
 
 /// Counts the queues with these names, in their order.
@@ -68,7 +60,7 @@ pub async fn count(
             let at = queue
                 .failed_at
                 .and_then(|it| Timestamp::from_millisecond(it).ok());
-            let message = job_error(&queue.failed_reason);
+            let message = ForeignText::line(&queue.failed_reason);
             queue.counts.last_failure = at.map(|at| JobFailure { at, message });
             all.push(queue);
         }

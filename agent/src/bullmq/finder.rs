@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use redis::{AsyncCommands as _, RedisResult};
 
 use super::scan::{Scan, escape};
+use crate::limits;
 use crate::redis::dial::Connection;
 
 /// Maximum number of steps in one poll. Each reads 1,000 keys, and takes Redis about a millisecond.
@@ -12,6 +13,12 @@ const STEPS: usize = 20;
 
 /// Maximum number of steps in one poll until the first search through all keys is complete.
 const FIRST_STEPS: usize = 200;
+
+/// Memory that the finder needs for a usual name, in bytes.
+const NAME_BYTES: usize = 256;
+
+/// Maximum length of a queue's name, in bytes. A longer one is a part of another key.
+const MAX_NAME: usize = 1_024;
 
 /// A queue has at least one of these keys after its first job.
 const PARTS: [&str; 5] = ["events", "wait", "paused", "delayed", "repeat"];
@@ -100,9 +107,15 @@ impl QueueFinder {
         for key in keys {
             let name = |sign| key.strip_prefix(&self.root)?.strip_suffix(sign);
             if let Some(name) = self.signs.iter().find_map(name)
+                && name.len() <= MAX_NAME
                 && self.limit.is_none_or(|limit| self.found.len() < limit)
                 && (!name.contains(':') || self.is_queue(connection, name).await?)
             {
+                if self.names.len() >= limits::reply_bytes() / NAME_BYTES
+                    && !self.names.contains(name)
+                {
+                    return Err(limits::exceeded("the number of queues is").into());
+                }
                 self.names.insert(name.to_owned());
                 self.found.insert(name.to_owned());
             }

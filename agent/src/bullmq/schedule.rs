@@ -118,6 +118,17 @@ impl ScheduleJob {
 }
 
 impl JobTemplate {
+    /// Returns the size of its texts.
+    pub(crate) fn text_bytes(&self) -> usize {
+        let Self {
+            ids,
+            name,
+            data,
+            options,
+        } = self;
+        ids.len() + name.len() + data.len() + options.0.len()
+    }
+
     /// Returns the first tick after `time`. `known` is any known tick. All times are in milliseconds since the Unix
     /// epoch. Returns `None` if there is no further tick, or if the timetable is invalid.
     #[must_use]

@@ -121,14 +121,18 @@ impl BullMqVersion {
         self == Self::V2 || repeat.contains_key("pattern")
     }
 
-    /// Returns the command that lists the schedules of a queue, with their keys and next ticks.
+    /// Returns the command that lists the first schedules of a queue, with their keys and next ticks.
     #[must_use]
-    pub fn list(self, repeat: &str) -> redis::Cmd {
+    pub fn list(self, repeat: &str, limit: usize) -> redis::Cmd {
+        let last = isize::try_from(limit).unwrap_or(isize::MAX) - 1;
         match self {
-            Self::V2 => redis::Cmd::zrange_withscores(repeat, 0, -1),
+            Self::V2 => redis::Cmd::zrange_withscores(repeat, 0, last),
             Self::V5 => {
                 let mut eval = redis::cmd("EVAL");
-                eval.arg(include_str!("schedulers.lua")).arg(1).arg(repeat);
+                eval.arg(include_str!("schedulers.lua"))
+                    .arg(1)
+                    .arg(repeat)
+                    .arg(last);
                 eval
             }
         }

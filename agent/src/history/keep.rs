@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 use super::HistoryLog;
 use super::{lists, masters, repair};
 use crate::duty::Leadership;
+use crate::lifecycle::circuit_breaker::OptionalTask;
 
 /// Minimum interval between two batches.
 const BATCH_INTERVAL: Duration = Duration::from_millis(250);
@@ -68,6 +69,8 @@ pub(crate) async fn keep_history(
 
 /// Writes the waiting rows. If no master takes them, they wait on. `failed` has the last failure of each master.
 async fn flush(log: &HistoryLog, leadership: &Leadership, failed: &mut BTreeMap<String, Instant>) {
+    let _running = leadership.breakers.start(OptionalTask::History).await;
+    let _writing = log.writing.lock().await;
     let Some(loaded) = leadership.config.borrow().loaded.clone() else {
         return;
     };

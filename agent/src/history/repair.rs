@@ -13,6 +13,7 @@ use super::masters;
 use super::trim::Trims;
 use crate::config::files::LoadedConfig;
 use crate::duty::Leadership;
+use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::Server;
 use crate::redis::error::NodeError;
 
@@ -32,6 +33,10 @@ pub(super) async fn keep_complete(log: &HistoryLog, leadership: &Leadership) {
     let mut sources: BTreeMap<String, (Server, Instant)> = BTreeMap::new();
     let mut trims = Trims::default();
     loop {
+        leadership
+            .breakers
+            .until_resumed(OptionalTask::History)
+            .await;
         let loaded = config.borrow_and_update().loaded.clone();
         if let Some(loaded) = loaded {
             let masters = masters(&loaded);
@@ -43,14 +48,16 @@ pub(super) async fn keep_complete(log: &HistoryLog, leadership: &Leadership) {
             );
             let leads = leadership.token().is_some();
             if leads || is_leaderless(leadership) {
-                trims.trim(log, leadership, &loaded, &masters).await;
+                let trim = trims.trim(log, leadership, &loaded, &masters);
+                leadership.breakers.run(OptionalTask::History, trim).await;
             } else {
                 trims = Trims::default();
             }
             let works = leads && loaded.file.history.runs > 0;
             if works {
                 let sources: Vec<_> = sources.values().map(|(master, _)| master).collect();
-                repair(log, leadership, &loaded, &masters, &sources).await;
+                let repair = repair(log, leadership, &loaded, &masters, &sources);
+                leadership.breakers.run(OptionalTask::History, repair).await;
             }
             let is_used = |address: &str| works && masters.iter().any(|it| it.address() == address);
             log.connections.retain(is_used);

@@ -54,6 +54,8 @@ impl Trims {
             if !may_trim || is_applied(lists.memory) {
                 return None;
             }
+            // A write that began before an edit would bring back rows after the trim.
+            drop(log.writing.lock().await);
             lists.trim(&names, leadership.time()).await.ok()?;
             let trim = Trim {
                 retention: lists.retention(),

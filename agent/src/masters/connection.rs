@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use cabloy_redlock::ErrorKind;
 use futures::TryFutureExt as _;
-use redis::{InfoDict, RedisError, RedisResult};
+use redis::{RedisError, RedisResult};
 
 use super::script::{self, Keys};
 use crate::redis::Server;
-use crate::redis::dial::{self, Connection, check_role};
+use crate::redis::dial::{self, Connection};
 use crate::redis::error::{NodeError, classify};
+use crate::redis::info::Info;
 use cabloy_crds::names::KEY_PREFIX;
 
 /// Properties of a server at the time of connecting.
@@ -72,35 +73,27 @@ fn name_keys(error: &RedisError) -> NodeError {
 
 /// Reads everything but the run ID. The user may be allowed to read only the time.
 async fn inspect_server(connection: &Connection) -> Result<ServerInfo, NodeError> {
-    let info = async |section: &str| -> Option<InfoDict> {
-        let mut command = redis::cmd("INFO");
-        command
-            .arg(section)
-            .query_async(&mut connection.clone())
-            .await
-            .ok()
-    };
     let time = async || {
         redis::cmd("TIME")
             .query_async(&mut connection.clone())
             .await
     };
-    let (memory, replication, time, on_disk) = tokio::join!(
-        info("memory"),
-        info("replication"),
+    let (info, time, on_disk) = tokio::join!(
+        Info::read(connection),
         time(),
-        writes_are_on_disk(connection),
+        writes_are_on_disk(connection)
     );
     let (seconds, micros): (u64, u64) = time?;
-    replication.as_ref().map_or(Ok(()), check_role)?;
-    let eviction_policy: Option<String> = memory.and_then(|it| it.get("maxmemory_policy"));
-    let evicts_all = |policy: &String| policy.starts_with("allkeys");
+    let info = info?;
+    info.check_role()?;
+    info.check_version()?;
+    let keeps_keys = info.policy.is_some() && info.evicting_policy().is_none();
     Ok(ServerInfo {
         run_id: None,
         time: seconds * 1_000_000 + micros,
         // If the server hides its configuration, assume that it can lose acknowledged writes.
-        durable: on_disk.unwrap_or(false) && !eviction_policy.as_ref().is_none_or(evicts_all),
-        eviction_policy,
+        durable: on_disk.unwrap_or(false) && keeps_keys,
+        eviction_policy: info.policy,
     })
 }
 

@@ -13,7 +13,6 @@ use cabloy_redlock::message::{Lane, NodeMessage, Reply};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
-use redis::aio::PubSub;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -26,7 +25,7 @@ use super::script::{self, Keys, SharedRequest};
 use crate::clock::{Clock as _, SystemClock};
 use crate::redis::Server;
 use crate::redis::dial::CONNECT_TIMEOUT;
-use crate::redis::dial::{self, Connection};
+use crate::redis::dial::{self, Connection, Subscription};
 use crate::redis::error::{NodeError, classify, classify_io, needs_reconnect};
 use cabloy_crds::names::KEY_PREFIX;
 
@@ -551,8 +550,7 @@ impl WakeSubscriber {
     }
 
     /// Handles messages until the connection breaks or must be replaced.
-    async fn listen(&mut self, pubsub: PubSub) {
-        let mut messages = pubsub.into_on_message();
+    async fn listen(&mut self, mut messages: Subscription) {
         let (own, mut is_foreign) = (self.master.borrow().db.to_string(), false);
         loop {
             tokio::select! {

@@ -1,10 +1,13 @@
 //! Checks of the servers before a move writes data.
 
+use cabloy_crds::names::QUEUE_ROLE;
 use cabloy_redlock::ErrorKind;
-use redis::{InfoDict, RedisResult, Value};
+use redis::{RedisResult, Value};
 
 use super::server::{Error, OpenServer, command, script};
-use crate::redis::error::classify;
+use crate::redis::check::{Requirements, check_server};
+use crate::redis::error::{NodeError, classify};
+use crate::redis::info::Info;
 
 /// Commands that a move of jobs needs on both servers. The index of a group is the number of their arguments.
 const COMMANDS: [&str; 5] = [
@@ -75,57 +78,53 @@ pub(super) async fn mark(
     }
 }
 
+/// Returns what a server with jobs must offer. `root` is the start of their keys.
+fn requirements(root: &str) -> Requirements {
+    Requirements {
+        prefix: Some(root.to_owned()),
+        ..Requirements::of_role(QUEUE_ROLE, None)
+    }
+}
+
+/// Tests the server that receives jobs, as its edit was tested. That test may have been skipped.
+pub(super) async fn check_receiver(server: &OpenServer, root: &str) -> Result<(), Error> {
+    match Box::pin(check_server(&server.master, &requirements(root))).await {
+        Ok(_) => Ok(()),
+        Err(error) if error.kind == ErrorKind::Protocol => Err(unfit(&server.address(), &error)),
+        Err(error) => Err(server.refusal(error)),
+    }
+}
+
+fn unfit(address: &str, error: &NodeError) -> Error {
+    Error::Waits(format!("{address} cannot take jobs: {}", error.message))
+}
+
 /// What the new server tells about itself.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Capacity {
     address: String,
-    /// `None` if the server hides it.
-    policy: Option<String>,
-    /// Memory that is free below `maxmemory`, in bytes. `None` without a limit.
-    free: Option<u64>,
-    replicas: usize,
+    info: Info,
 }
 
 impl Capacity {
     pub(super) async fn read(server: &OpenServer) -> Result<Self, Error> {
-        let mut pipe = redis::pipe();
-        pipe.cmd("INFO").arg("memory");
-        pipe.cmd("INFO").arg("replication");
-        let answers: Vec<RedisResult<String>> = server.query_all(pipe.ignore_errors()).await?;
-        let mut text = String::new();
-        for answer in answers {
-            match answer {
-                // A server that is busy or loads hides nothing.
-                Err(error) if !classify(&error).is_temporary_refusal() => {}
-                answer => text += &server.check(answer)?,
-            }
-        }
-        Ok(Self::of(server.address(), &text))
-    }
-
-    fn of(address: String, text: &str) -> Self {
-        let info = InfoDict::new(text);
-        let limit = info.get::<u64>("maxmemory").filter(|limit| *limit > 0);
-        let used = info.get("used_memory").unwrap_or_default();
-        Self {
-            address,
-            policy: info.get("maxmemory_policy"),
-            free: limit.map(|limit| limit.saturating_sub(used)),
-            replicas: text.matches("state=online").count(),
-        }
+        Ok(Self {
+            address: server.address(),
+            info: server.check(Info::read(&server.connection).await)?,
+        })
     }
 
     pub(super) fn has_limit(&self) -> bool {
-        self.free.is_some()
+        self.info.free_memory.is_some()
     }
 
     /// Checks that the server keeps jobs of this size in bytes. Returns a warning if it does not tell.
     pub(super) fn check(&self, needed: u64) -> Result<Option<String>, Error> {
-        let address = &self.address;
-        match (&self.policy, self.free) {
-            (Some(policy), _) if policy.starts_with("allkeys") => Err(Error::Waits(format!(
-                "{address} may evict jobs, because its maxmemory-policy is {policy}: set it to noeviction"
-            ))),
+        let Self { address, info } = self;
+        requirements("")
+            .check_policy(info)
+            .map_err(|error| unfit(address, &error))?;
+        match (&info.policy, info.free_memory) {
             (_, Some(free)) if free < needed => Err(Error::Waits(format!(
                 "{address} has {} MB of free memory, and the jobs need about {} MB: raise its maxmemory",
                 free / 1_000_000,
@@ -138,15 +137,21 @@ impl Capacity {
         }
     }
 
-    /// Waits until the replicas have all writes of this connection. Returns a warning if the server does not allow it.
+    /// Waits until no failover can lose the writes of this connection. Returns a warning if the server does not allow
+    /// it.
     pub(super) async fn await_replicas(
         &self,
         server: &OpenServer,
     ) -> Result<Option<String>, Error> {
-        let (address, replicas) = (&self.address, self.replicas);
+        // A replica that was just promoted has left the master's own count. The sentinels still count it.
+        let replicas = server
+            .confirm_master()
+            .await?
+            .max(self.info.replicas.unwrap_or_default());
         if replicas == 0 {
             return Ok(None);
         }
+        let address = &self.address;
         let mut wait = command("WAIT", replicas);
         wait.arg(REPLICA_TIMEOUT_MS);
         match wait.query_async(&mut server.connection.clone()).await {
@@ -211,7 +216,11 @@ mod tests {
     #[test]
     fn a_server_that_may_evict_or_lacks_memory_gets_no_jobs() {
         let check = |info: &str, needed| {
-            let checked = Capacity::of("new".into(), info).check(needed);
+            let checked = Capacity {
+                address: "new".into(),
+                info: Info::parse(info),
+            }
+            .check(needed);
             checked.map_err(|error| error.to_string())
         };
         let limited =

@@ -1,16 +1,16 @@
 //! Moves jobs of `BullMQ`. Completed jobs stay, and so do native schedules, which the app adds to the new server itself.
 //!
 //! A script on the old server takes a batch of jobs out of their queue into a hash. A script on the new server adds
-//! them and remembers each of them. When its replicas have them too, the agent deletes them from the hash. If it ends
-//! before that, the next agent repeats the second step, which adds only jobs that are missing. So each job is always on
-//! exactly one server.
+//! them and remembers each of them. When its sentinels confirm that it is the master, and its replicas have the jobs
+//! too, the agent deletes them from the hash. If it ends before that, the next agent repeats the second step, which
+//! adds only jobs that are missing. So each job is always on exactly one server.
 
 use cabloy_crds::agent_config::RedisClient;
 use cabloy_crds::enums::Framework;
 use tokio::time::Instant;
 
 use super::audit::Judge;
-use super::checks::{Capacity, check_commands, mark};
+use super::checks::{Capacity, check_commands, check_receiver, mark};
 use super::queues::{Fields, Queue, Queues, STATES};
 use super::server::{Error, OpenServer, command, script};
 use super::{Mover, OWN, POLL_INTERVAL, RETENTION, Round, millis};
@@ -70,6 +70,7 @@ impl Mover {
             for server in [&to, &from] {
                 check_commands(server, &self.key("scratch")).await?;
             }
+            check_receiver(&to, &route.queues.root).await?;
             route.mark = Some(mark);
         }
         let queues = self.survey(&from, &mut route.queues).await?;

@@ -26,8 +26,7 @@ impl Mover {
             return Ok(());
         }
         let probe = self.key(&self.shared.process);
-        let mut old = from.check_connection(dial::subscribe(&from.master, &[channel]).await)?;
-        from.check(old.subscribe(&probe).await)?;
+        let old = from.check_connection(dial::subscribe(&from.master, &[channel, &probe]).await)?;
         let receivers: u64 = to.query(redis::cmd("PUBLISH").arg(&probe).arg("")).await?;
         if receivers > 0 {
             // All databases of a server share their channels.
@@ -35,8 +34,7 @@ impl Mover {
         }
         let new = to.check_connection(dial::subscribe(&to.master, &[channel]).await)?;
         let servers = [from, to];
-        let streams = [old, new].into_iter().enumerate().map(|(side, pubsub)| {
-            let messages = pubsub.into_on_message();
+        let streams = [old, new].into_iter().enumerate().map(|(side, messages)| {
             let messages = messages.map(move |it| Ok((side, it.get_payload_bytes().to_vec())));
             messages.chain(stream::iter([Err(side)]))
         });

@@ -1,6 +1,5 @@
 //! Checks that the data on the old server belongs to this installation alone.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cabloy_crds::role_move::Ownership;
@@ -10,6 +9,7 @@ use tokio::time::sleep;
 use super::queues::Queues;
 use super::server::{Error, OpenServer, command};
 use super::{Mover, OWN, Round};
+use crate::bullmq::events;
 use crate::keyspaces::Users;
 
 /// Minimum time for which an agent watches the old server. Agents of all releases send a heartbeat each second.
@@ -114,13 +114,10 @@ impl Mover {
         }
         for name in queues.finder.names() {
             self.renew().await?;
-            let mut range = command("XRANGE", format!("{root}{name}:events"));
-            range.arg(since).arg("+").arg("COUNT").arg(MAX_EVENTS);
-            let events: Vec<(String, BTreeMap<String, String>)> = if_allowed(from, &range).await?;
-            if events
-                .iter()
-                .any(|(_, fields)| fields.get("event").is_some_and(|event| event == "active"))
-            {
+            let stream = format!("{root}{name}:events");
+            let read = events::command(&stream, &since.to_string(), MAX_EVENTS);
+            let page: events::Page = if_allowed(from, &read).await?;
+            if page.events.iter().any(|event| event.kind == "active") {
                 return Ok(Some(format!("one has started a job of queue {name}")));
             }
         }

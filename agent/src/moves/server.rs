@@ -4,10 +4,12 @@ use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, Pipeline, RedisError, RedisResult, ToRedisArgs};
 
 use crate::bullmq::scan::Scan;
+use crate::limits;
 use crate::redis::Server;
-use crate::redis::dial::Connection;
+use crate::redis::dial::{Connection, FAILOVER};
 use crate::redis::error::{NodeError, classify, classify_io};
 use crate::redis::role_connections::RoleConnections;
+use crate::redis::sentinel::MasterStatus;
 
 /// Reason why a move makes no progress.
 #[derive(Debug, thiserror::Error)]
@@ -21,6 +23,10 @@ pub(super) enum Error {
     NoConnection(String, NodeError),
     #[error("{0} refused a command ({1})")]
     Refused(String, String),
+    #[error("{0} may no longer be the master, because {1}")]
+    Unconfirmed(String, &'static str),
+    #[error("a job or key on {0} cannot move, because {1}")]
+    TooLarge(String, String),
     /// A check has failed. The text says what to change.
     #[error("{0}")]
     Waits(String),
@@ -93,19 +99,38 @@ impl OpenServer {
         Error::NoConnection(self.address(), classify_io(&closed))
     }
 
+    /// Fails unless the sentinels confirm that the server is the master. Returns the number of replicas that they could
+    /// promote, which is 0 without sentinels.
+    pub(super) async fn confirm_master(&self) -> Result<usize, Error> {
+        let reason = match self.connection.master_status().await {
+            None => return Ok(0),
+            Some(MasterStatus::Confirmed { replicas }) => return Ok(replicas),
+            Some(MasterStatus::FailingOver | MasterStatus::Replaced) => FAILOVER,
+            Some(MasterStatus::Unknown) => "most of its sentinels do not answer",
+        };
+        Err(Error::Unconfirmed(self.address(), reason))
+    }
+
+    /// Adds the address to the refusal of a command.
+    pub(super) fn refusal(&self, error: NodeError) -> Error {
+        let address = self.address();
+        match error.kind {
+            ErrorKind::Unreachable | ErrorKind::Timeout => Error::NoConnection(address, error),
+            ErrorKind::OutOfMemory => {
+                Error::Refused(address, "it is full: raise its maxmemory".to_owned())
+            }
+            _ => Error::Refused(address, error.to_string()),
+        }
+    }
+
     fn failed(&self, error: &RedisError) -> Error {
         let address = self.address();
-        if error.is_io_error() {
-            return Error::NoConnection(address, classify(error));
+        match (error.code(), error.detail()) {
+            _ if limits::is_exceeded(error) => Error::TooLarge(address, classify(error).message),
+            _ if error.is_io_error() => Error::NoConnection(address, classify(error)),
+            (Some("NOQUEUE"), Some(detail)) => Error::Refused(address, detail.to_owned()),
+            _ => self.refusal(classify(error)),
         }
-        let reason = match (error.code(), error.detail(), classify(error)) {
-            (Some("NOQUEUE"), Some(detail), _) => detail.to_owned(),
-            (.., error) if error.kind == ErrorKind::OutOfMemory => {
-                "it is full: raise its maxmemory".to_owned()
-            }
-            (.., error) => error.to_string(),
-        };
-        Error::Refused(address, reason)
     }
 }
 

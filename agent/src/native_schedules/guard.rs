@@ -4,10 +4,11 @@
 //! them (see [`state`]). It also removes old jobs, because `CabloyJS` keeps all of them.
 //!
 //! * [`state`] decides which schedules are missing. No I/O.
-//! * [`store`] reads and writes Redis.
+//! * [`store`] reads and writes Redis, within a `budget` of memory.
 //! * `watch` reads their results, and `pod_notes` the state of all pods.
 //! * [`heartbeat`] and [`startup_flags`] are the part that runs in each pod.
 
+mod budget;
 pub mod heartbeat;
 pub(super) mod pod_notes;
 mod saved;
@@ -35,6 +36,8 @@ use crate::config::files::LoadedConfig;
 use crate::duty::{Duty, Next, Report, Round};
 use crate::history::HistoryLog;
 use crate::keyspaces::Users;
+use crate::lifecycle::circuit_breaker::OptionalTask;
+use crate::limits;
 use crate::redis::dial::Connection;
 use crate::redis::error::{NodeError, classify, reason};
 use crate::redis::role_connections::RoleConnections;
@@ -50,6 +53,9 @@ const REST_PER_SCHEDULE: Duration = Duration::from_millis(1);
 
 /// Maximum interval between polls. An older report would look like an overdue tick.
 const MAX_REST: Duration = Duration::from_secs(15);
+
+/// Delay after a poll has found more than fits into memory. Each such poll reads up to the limit.
+const TOO_LARGE_PAUSE: Duration = Duration::from_mins(1);
 
 /// Interval between removals of old jobs.
 const TRIM_INTERVAL: Duration = Duration::from_mins(1);
@@ -80,6 +86,8 @@ pub(crate) enum Error {
     NoServer(String),
     #[error("{0} uses the same queues")]
     Shared(String),
+    #[error("{0}")]
+    TooLarge(String),
 }
 
 impl Error {
@@ -89,6 +97,7 @@ impl Error {
             Self::NoQueue { .. } => "NoQueue",
             Self::Shared(_) => ProblemKind::KeyspaceShared.as_str(),
             Self::NoServer(_) => "MissingFile",
+            Self::TooLarge(_) => "TooLarge",
         }
     }
 }
@@ -137,7 +146,7 @@ pub(crate) struct Guard {
 }
 
 impl Duty for Guard {
-    const NAME: &str = "guard";
+    const TASK: OptionalTask = OptionalTask::Guard;
     const INTERVAL: Duration = Duration::from_secs(1);
     const NEEDS_READY_POD: bool = false;
     type TermState = Option<GuardSession>;
@@ -158,7 +167,12 @@ impl Duty for Guard {
                 message: format!("native schedules are not guarded: {error}"),
                 path: None,
             }];
+            let next = match error {
+                Error::TooLarge(_) => Next::NotBefore(TOO_LARGE_PAUSE),
+                _ => Next::AfterInterval,
+            };
             Report {
+                next,
                 problems,
                 ..Report::default()
             }
@@ -180,6 +194,20 @@ impl Guard {
         // Two guards would overwrite each other's state, and end each other's terms.
         if let Some(other) = users.living().find(|other| users.is_senior(other)) {
             return Err(QueueError::Shared(other.to_string()));
+        }
+        if let Some(partner) = users.guarding_partner() {
+            *session = None;
+            return Ok(Report {
+                more_problems: vec![Problem {
+                    reason: ProblemKind::NotWatched,
+                    message: format!(
+                        "CabloyCluster {} guards the native schedules, which both share",
+                        partner.cluster
+                    ),
+                    path: None,
+                }],
+                ..Report::default()
+            });
         }
         let keys = Keys::new(file, round.loaded.file.app.framework);
         let revisions = &revisions(&round.loaded.file, &self.environment);
@@ -332,6 +360,9 @@ pub(crate) async fn with_role<T>(
     let connection = roles.connection(&role, server).await.map_err(failed)?;
     work(connection).await.map_err(|error| match error {
         QueueError::Shared(other) => Error::Shared(other),
+        QueueError::Redis(error) if limits::is_exceeded(&error) => {
+            Error::TooLarge(classify(&error).message)
+        }
         QueueError::Redis(error) => failed(classify(&error)),
         QueueError::NoQueue { key, found } => Error::NoQueue {
             role: role.clone(),

@@ -12,6 +12,7 @@ use tokio::time::timeout;
 
 use super::guard::{pod_notes::PodNote, store::Keys, with_role};
 use crate::app::processes::{self, Orders};
+use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::queues::Tenants;
 use crate::state::AgentState;
 
@@ -58,6 +59,9 @@ async fn follow_files(shared: &AgentState, orders: &watch::Sender<Option<Orders>
             let (ready, outdated) = (shared.is_ready(), shared.is_outdated());
             change(orders, |orders| {
                 (orders.watches, orders.ready, orders.outdated) = (watches, ready, outdated);
+                orders
+                    .optional_startups
+                    .clone_from(&loaded.file.app.optional_startups);
                 orders.suspended = guard
                     .map(|guard| guard.requests.suspended.clone())
                     .unwrap_or_default();
@@ -131,6 +135,7 @@ async fn follow_redis(shared: &AgentState, orders: &watch::Sender<Option<Orders>
                 Ok(())
             },
         );
+        let _running = shared.breakers.start(OptionalTask::PodNotes).await;
         if let Err(error) = exchange.await {
             // The guard of the leader reports it.
             tracing::debug!(%error, "cannot report the app's processes");

@@ -18,6 +18,7 @@ use crate::bullmq::version::BullMqVersion;
 use crate::bullmq::version::name_of;
 use crate::duty::{Duty, Next, Report, Round};
 use crate::keyspaces::Users;
+use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::native_schedules::guard::{QueueError, with_role};
 use crate::redis::dial::Connection;
 use crate::redis::role_connections::RoleConnections;
@@ -29,7 +30,7 @@ pub(crate) struct Remover {
 }
 
 impl Duty for Remover {
-    const NAME: &str = "takeover";
+    const TASK: OptionalTask = OptionalTask::Takeover;
     const INTERVAL: Duration = Duration::from_secs(1);
     type TermState = Option<NativeSchedules>;
 

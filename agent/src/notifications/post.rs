@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use cabloy_crds::agent_config::Receiver;
 use cabloy_crds::digest;
-use cabloy_crds::one_line::one_line;
+use cabloy_crds::foreign_text::ForeignText;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, header};
 use http_body_util::Full;
 use hyper::body::Bytes;
@@ -195,8 +195,21 @@ impl Address {
         }
     }
 
+    /// Returns the password of the proxy, and its login as the header has it. An error page may repeat the request.
+    fn proxy_login(&self) -> Vec<String> {
+        let proxy = self.proxy.as_ref().map(SecretString::expose_secret);
+        let Some((login, _)) = proxy.and_then(|proxy| proxy.rsplit_once('@')) else {
+            return Vec::new();
+        };
+        let login = login.split_once("://").map_or(login, |(_, login)| login);
+        let login = percent_encoding::percent_decode_str(login).decode_utf8_lossy();
+        let (user, password) = login.split_once(':').unwrap_or((&login, ""));
+        let encoded = BASE64_STANDARD.encode(format!("{user}:{password}"));
+        vec![encoded, password.to_owned()]
+    }
+
     /// Returns an answer without the tokens of the address and the headers.
-    fn shown(&self, url: &Url, headers: &HeaderMap, answer: &str) -> String {
+    fn shown(&self, url: &Url, headers: &HeaderMap, answer: &str) -> ForeignText<MAX_SHOWN> {
         let parts = url[Position::BeforePath..].split(['/', '?', '&', '=']);
         let mut secrets: Vec<_> = parts
             .filter(|it| it.contains(|it: char| it.is_ascii_digit() || it.is_uppercase()))
@@ -217,11 +230,10 @@ impl Address {
                 .flatten()
                 .filter(|part| part.len() > 3),
         );
+        let proxy_login = self.proxy_login();
+        secrets.extend(proxy_login.iter().map(String::as_str));
         let hidden = secret_text::hide(answer.as_bytes(), &secrets);
-        one_line(&String::from_utf8_lossy(&hidden))
-            .chars()
-            .take(MAX_SHOWN)
-            .collect()
+        ForeignText::line(&String::from_utf8_lossy(&hidden))
     }
 }
 

@@ -123,9 +123,10 @@ pub(super) fn judge(queues: &[Queue], framework: Framework, now: Timestamp) -> V
             tenant: tenant.map(str::to_owned),
             backlog: if serial { jobs.min(1) } else { jobs },
             serial,
-            more_failed: queue
-                .kept_failures
-                .is_some_and(|kept| counts.failed_last_hour >= kept.into()),
+            more_failed: counts.more_failed
+                || queue
+                    .kept_failures
+                    .is_some_and(|kept| counts.failed_last_hour >= kept.into()),
             stuck: Vec::from_iter(is_stuck.then(|| tenant.unwrap_or("-").to_owned())),
             ..counts.clone()
         }
@@ -154,7 +155,8 @@ pub(super) fn failing<'a>(
             .as_ref()
             .map_or("", |failure| &failure.message);
         let message = format!(
-            "no job has succeeded for 5 minutes; see cabloy queues {name} --failed: {error}"
+            "no job has succeeded for 5 minutes; see cabloy queues {} --failed: {error}",
+            cabloy_crds::shell::quoted(&name)
         );
         problems.insert(
             name.clone(),

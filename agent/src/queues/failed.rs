@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use cabloy_crds::enums::Framework;
+use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::native_requests::{JobRetry, JobSelector};
 use cabloy_crds::queue_report::{FailedJob, FailedJobs, JobFailure};
 use jiff::Timestamp;
@@ -10,7 +11,7 @@ use redis::{AsyncCommands as _, RedisResult, Script};
 
 use super::backlog::{Queue, split};
 use super::{CountError, Store};
-use crate::bullmq::counts::job_error;
+use crate::bullmq::events::MAX_TEXT;
 use crate::config::files::LoadedConfig;
 use crate::redis::role_connections::RoleConnections;
 
@@ -19,6 +20,10 @@ const BATCH: u8 = 100;
 
 /// Maximum number of calls for a queue in one round.
 const MAX_BATCHES: usize = 100;
+
+/// Returns the start of a job's error. The whole error may have many megabytes.
+const READ_REASON: &str =
+    "return string.sub(redis.call('HGET', KEYS[1], 'failedReason') or '', 1, ARGV[1])";
 
 const RETRY: &str = concat!(
     include_str!("../bullmq/paused.lua"),
@@ -80,13 +85,13 @@ async fn read(
         newest.sort();
         newest.truncate(BATCH.into());
     }
+    let read_reason = Script::new(READ_REASON);
     for (Reverse(at), queue, id) in newest {
-        let reason: Vec<u8> = connection
-            .hget(format!("{prefix}:{queue}:{id}"), "failedReason")
-            .await?;
+        let mut call = read_reason.key(format!("{prefix}:{queue}:{id}"));
+        let reason: Vec<u8> = call.arg(MAX_TEXT).invoke_async(connection).await?;
         let failure = JobFailure {
             at: time(at),
-            message: job_error(&String::from_utf8_lossy(&reason)),
+            message: ForeignText::line(&String::from_utf8_lossy(&reason)),
         };
         report.jobs.push(FailedJob {
             id,
@@ -97,37 +102,58 @@ async fn read(
     Ok(report)
 }
 
-/// Carries out the requests in the file. One with a time in the future waits, or it would retry a job again and again.
+/// Carries out the requests in the file, and adds those that are complete to `finished`. The jobs of a finished request
+/// are failed again if Redis returns from an older snapshot, but they have run.
 pub(super) async fn retry(
     store: &mut Store<'_>,
     queues: &[Queue],
     framework: Framework,
     now: Timestamp,
+    finished: &mut Vec<JobRetry>,
 ) -> Result<(), CountError> {
-    let script = Script::new(RETRY);
-    for JobRetry { jobs, until } in &store.queues.retries {
-        for queue in queues {
-            if *until >= now
-                || queue.counted.counts.failed == 0
-                || !selects(jobs, &queue.name, framework)
-            {
-                continue;
-            }
-            let mut call = script.arg(format!("{}:{}:", store.queues.prefix, queue.name));
-            call.arg(until.as_millisecond())
-                .arg(BATCH)
-                .arg(framework != Framework::Cabloy4)
-                .arg(&jobs.id);
-            for _ in 0..MAX_BATCHES {
-                let count: u8 = call
-                    .invoke_async(&mut store.connection)
-                    .await
-                    .map_err(|error| store.error(error))?;
-                if count < BATCH {
-                    break;
-                }
-            }
+    let requests = &store.queues.retries;
+    finished.retain(|request| requests.contains(request));
+    for request in requests {
+        // A request with a time in the future waits, or it would retry a job again and again.
+        if request.until >= now || finished.contains(request) {
+            continue;
+        }
+        let selected = queues
+            .iter()
+            .filter(|queue| selects(&request.jobs, &queue.name, framework));
+        // The search may not have found the queue yet.
+        let mut is_complete = selected.clone().next().is_some();
+        for queue in selected.filter(|queue| queue.counted.counts.failed > 0) {
+            let retried = retry_in(store, &queue.name, request, framework).await;
+            is_complete &= retried.map_err(|error| store.error(error))?;
+        }
+        if is_complete {
+            let confirmed = store.connection.ensure_no_failover().await;
+            confirmed.map_err(|error| store.error(error))?;
+            finished.push(request.clone());
         }
     }
     Ok(())
+}
+
+/// Retries the jobs of one queue. Returns whether none is left for the next round.
+async fn retry_in(
+    store: &mut Store<'_>,
+    queue: &str,
+    request: &JobRetry,
+    framework: Framework,
+) -> RedisResult<bool> {
+    let script = Script::new(RETRY);
+    let mut call = script.arg(format!("{}:{queue}:", store.queues.prefix));
+    call.arg(request.until.as_millisecond())
+        .arg(BATCH)
+        .arg(framework != Framework::Cabloy4)
+        .arg(&request.jobs.id);
+    for _ in 0..MAX_BATCHES {
+        let count: u8 = call.invoke_async(&mut store.connection).await?;
+        if count < BATCH {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
+use cabloy_crds::native_requests::JobRetry;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::QueueReport;
 use jiff::Timestamp;
@@ -17,6 +18,7 @@ use crate::bullmq::trim::trim;
 use crate::config::files::LoadedConfig;
 use crate::duty::{Duty, Next, Report, Round};
 use crate::keyspaces::Users;
+use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::Server;
 use crate::redis::role_connections::RoleConnections;
 
@@ -36,10 +38,12 @@ pub(crate) struct Search {
     place: (Option<String>, String),
     finder: QueueFinder,
     has_failed: bool,
+    /// Requests that are carried out. The operator takes them out of the file.
+    finished_retries: Vec<JobRetry>,
 }
 
 impl Duty for QueueWatch {
-    const NAME: &str = "queues";
+    const TASK: OptionalTask = OptionalTask::Queues;
     const INTERVAL: Duration = Duration::from_secs(10);
     type TermState = Search;
 
@@ -144,9 +148,15 @@ async fn count(
         ("watched", searched.and(noted).err()),
         (
             "retried",
-            super::failed::retry(&mut store, &queues, framework, now)
-                .await
-                .err(),
+            super::failed::retry(
+                &mut store,
+                &queues,
+                framework,
+                now,
+                &mut search.finished_retries,
+            )
+            .await
+            .err(),
         ),
         (
             "removed",
@@ -157,6 +167,7 @@ async fn count(
     }
     Ok(Report {
         queues: Some(report.queues.into()),
+        finished_retries: search.finished_retries.clone(),
         more_problems: problems,
         ..Report::default()
     })

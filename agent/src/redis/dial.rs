@@ -6,11 +6,11 @@ use std::time::Duration;
 use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_redlock::ErrorKind;
 use futures::StreamExt as _;
-use futures::stream::FuturesUnordered;
+use futures::stream::BoxStream;
 use redis::aio::{ConnectionLike, MultiplexedConnection, PubSub};
 use redis::{
-    AsyncConnectionConfig, Cmd, InfoDict, Pipeline, ProtocolVersion, RedisConnectionInfo,
-    RedisFuture, RedisResult, ServerErrorKind, Value,
+    AsyncConnectionConfig, Cmd, Msg, Pipeline, ProtocolVersion, RedisConnectionInfo, RedisFuture,
+    RedisResult, Value,
 };
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -21,6 +21,8 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::Server;
 use super::error::{NodeError, classify_io};
+use super::reply_limit::{Buffered, Limited};
+use super::sentinel::{MasterStatus, Sentinels};
 use super::tcp::tcp;
 use super::tls::{self, Tls};
 
@@ -31,12 +33,18 @@ pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Part of the error of a server at its `maxclients`.
 const TOO_MANY_CLIENTS: &str = "max number of clients";
 
+/// Error of a write to a master that is being replaced.
+pub(crate) const FAILOVER: &str = "the sentinels are replacing the master";
+
 type Stream = Either<TcpStream, TlsStream<TcpStream>>;
 
 /// Connection to a Redis server. It closes when the last clone is dropped.
 #[derive(Clone, Debug)]
 pub struct Connection {
     commands: MultiplexedConnection,
+    buffered: Buffered,
+    /// Sentinels that have named the server, and its address.
+    sentinels: Option<(Arc<Sentinels>, HostPort)>,
     closed: CancellationToken,
     _close: Arc<DropGuard>,
 }
@@ -46,11 +54,40 @@ impl Connection {
     pub(crate) async fn closed(&self) {
         self.closed.cancelled().await;
     }
+
+    pub(super) fn is_open(&self) -> bool {
+        !self.closed.is_cancelled()
+    }
+
+    /// Asks the sentinels whether the server is still the master, and closes the connection if it is replaced. Returns
+    /// `None` if it has no sentinels.
+    pub(crate) async fn master_status(&self) -> Option<MasterStatus> {
+        let (sentinels, address) = self.sentinels.as_ref()?;
+        let status = Box::pin(sentinels.status_of(address)).await;
+        if status == MasterStatus::Replaced {
+            self.closed.cancel();
+        }
+        Some(status)
+    }
+
+    /// Fails if a failover may drop what was just written. An outage of the sentinels stops no work.
+    pub(crate) async fn ensure_no_failover(&self) -> RedisResult<()> {
+        match self.master_status().await {
+            Some(MasterStatus::FailingOver | MasterStatus::Replaced) => {
+                Err(std::io::Error::other(FAILOVER).into())
+            }
+            Some(MasterStatus::Confirmed { .. } | MasterStatus::Unknown) | None => Ok(()),
+        }
+    }
 }
 
 impl ConnectionLike for Connection {
     fn req_packed_command<'a>(&'a mut self, cmd: &'a Cmd) -> RedisFuture<'a, Value> {
-        self.commands.req_packed_command(cmd)
+        Box::pin(async {
+            let reply = self.commands.send_packed_command(cmd).await?;
+            self.buffered.release_reply();
+            Ok(reply)
+        })
     }
 
     fn req_packed_commands<'a>(
@@ -59,7 +96,14 @@ impl ConnectionLike for Connection {
         offset: usize,
         count: usize,
     ) -> RedisFuture<'a, Vec<Value>> {
-        self.commands.req_packed_commands(pipeline, offset, count)
+        Box::pin(async move {
+            let replies = self
+                .commands
+                .send_packed_commands(pipeline, offset, count)
+                .await?;
+            self.buffered.release_reply();
+            Ok(replies)
+        })
     }
 
     fn get_db(&self) -> i64 {
@@ -93,24 +137,52 @@ pub(crate) async fn in_time<T>(
         .map_err(late)?
 }
 
-/// Connects to a server and logs in.
+/// Connects to a server and logs in. The connection closes when sentinels name another master.
 pub(crate) async fn connect(
     server: &Server,
     response_timeout: Option<Duration>,
 ) -> Result<Connection, NodeError> {
-    let address = find(server).await?;
+    let (address, sentinels) = find(server).await?;
     let tls = server.tls.as_ref();
-    open(&address, tls, &login(server), response_timeout).await
+    let mut connection = open(&address, tls, &login(server), response_timeout).await?;
+    if let Some(sentinels) = sentinels {
+        connection.sentinels = Some((Arc::clone(&sentinels), address.clone()));
+        let closed = connection.closed.clone();
+        // It ends with the connection.
+        tokio::spawn(async move {
+            closed
+                .run_until_cancelled(sentinels.until_replaced(&address))
+                .await;
+            closed.cancel();
+        });
+    }
+    Ok(connection)
 }
 
+/// Messages of channels. They end when the connection breaks, or when sentinels name another master.
+pub(crate) type Subscription = BoxStream<'static, Msg>;
+
 /// Connects to a server and subscribes to channels.
-pub(crate) async fn subscribe(server: &Server, channels: &[&str]) -> Result<PubSub, NodeError> {
-    let stream = stream(&find(server).await?, server.tls.as_ref()).await?;
+pub(crate) async fn subscribe(
+    server: &Server,
+    channels: &[&str],
+) -> Result<Subscription, NodeError> {
+    let (address, sentinels) = find(server).await?;
+    let (stream, buffered) = Limited::new(stream(&address, server.tls.as_ref()).await?);
     let mut pubsub = PubSub::new(&login(server), stream).await?;
     for channel in channels {
         pubsub.subscribe(channel).await?;
     }
-    Ok(pubsub)
+    let replaced = async move {
+        match sentinels {
+            Some(sentinels) => Box::pin(sentinels.until_replaced(&address)).await,
+            None => std::future::pending().await,
+        }
+    };
+    let messages = pubsub
+        .into_on_message()
+        .inspect(move |message| buffered.release_message(message));
+    Ok(messages.take_until(replaced).boxed())
 }
 
 fn login(server: &Server) -> RedisConnectionInfo {
@@ -132,66 +204,26 @@ fn credentials(password: Option<&SecretString>) -> RedisConnectionInfo {
     }
 }
 
-/// Returns the present address of a server.
-async fn find(server: &Server) -> Result<HostPort, NodeError> {
+/// Returns the present address of a server, and the sentinels that have named it.
+async fn find(server: &Server) -> Result<(HostPort, Option<Arc<Sentinels>>), NodeError> {
     match &server.endpoint {
-        Endpoint::Server(address) => Ok(address.clone()),
+        Endpoint::Server(address) => Ok((address.clone(), None)),
         Endpoint::Sentinel {
             sentinels, name, ..
         } => {
-            let login = credentials(server.sentinel_password.as_ref());
-            ask_sentinels(sentinels, name, server.tls.as_ref(), &login).await
+            let sentinels = Sentinels::shared(server, sentinels, name);
+            Ok((sentinels.master().await?, Some(sentinels)))
         }
     }
 }
 
-/// Returns the address of the master that the first sentinel names. All are asked at once, so that a dead one delays
-/// nothing.
-async fn ask_sentinels(
-    sentinels: &[HostPort],
-    name: &str,
-    tls: Option<&Tls>,
-    login: &RedisConnectionInfo,
-) -> Result<HostPort, NodeError> {
-    let ask = |sentinel| async move {
-        let answer = ask_sentinel(sentinel, name, tls, login).await;
-        (sentinel, answer)
-    };
-    let mut answers: FuturesUnordered<_> = sentinels.iter().map(ask).collect();
-    let mut failed = None;
-    while let Some((sentinel, answer)) = answers.next().await {
-        match answer {
-            Ok(address) => return Ok(address),
-            Err(error) => {
-                failed = Some(NodeError {
-                    kind: error.kind,
-                    message: format!("sentinel {sentinel}: {}", error.message),
-                });
-            }
-        }
-    }
-    Err(failed.unwrap_or_else(|| NodeError {
-        kind: ErrorKind::Unreachable,
-        message: "no sentinel is named".to_owned(),
-    }))
-}
-
-async fn ask_sentinel(
-    sentinel: &HostPort,
-    name: &str,
-    tls: Option<&Tls>,
-    login: &RedisConnectionInfo,
-) -> Result<HostPort, NodeError> {
-    let mut connection = open(sentinel, tls, login, None).await?;
-    let mut command = redis::cmd("SENTINEL");
-    command.arg("get-master-addr-by-name").arg(name);
-    match command.query_async(&mut connection).await? {
-        Some((host, port)) => Ok(HostPort { host, port }),
-        None => Err(NodeError {
-            kind: ErrorKind::Protocol,
-            message: format!("it knows no master with the name {name}"),
-        }),
-    }
+/// Connects to one of the sentinels of a server.
+pub(super) async fn connect_to_sentinel(
+    address: &HostPort,
+    server: &Server,
+) -> Result<Connection, NodeError> {
+    let login = credentials(server.sentinel_password.as_ref());
+    open(address, server.tls.as_ref(), &login, None).await
 }
 
 async fn open(
@@ -254,6 +286,7 @@ async fn other_refusal(
     let password = login.password()?;
     let (stream, anonymous) = (stream(address, tls).await.ok()?, credentials(None));
     // No other command comes first, because such a server closes the connection after its answer.
+    let (stream, _) = Limited::new(stream);
     let (mut commands, driver) = MultiplexedConnection::new(&anonymous, stream).await.ok()?;
     let mut auth = redis::cmd("AUTH");
     auth.arg(login.username()).arg(password);
@@ -262,16 +295,6 @@ async fn other_refusal(
     let text = refusal.detail()?;
     let is_of_password = text.contains(password) || text.to_lowercase().contains("password");
     (!is_of_password && refusal.code().is_some()).then(|| refusal.into())
-}
-
-/// Returns an error for a replica. If the host is a stable DNS name, the next connection may reach the master.
-pub(crate) fn check_role(replication: &InfoDict) -> RedisResult<()> {
-    let role: Option<String> = replication.get("role");
-    if role.as_deref() == Some("slave") {
-        let kind = redis::ErrorKind::Server(ServerErrorKind::ReadOnly);
-        return Err((kind, "the server is a replica").into());
-    }
-    Ok(())
 }
 
 /// Returns whether a server without TLS refuses new connections because of its limit.
@@ -303,6 +326,7 @@ async fn log_in(
     let config = AsyncConnectionConfig::new()
         .set_connection_timeout(None)
         .set_response_timeout(response_timeout);
+    let (stream, buffered) = Limited::new(stream);
     let (mut commands, driver) =
         MultiplexedConnection::new_with_config(login, stream, config).await?;
     let closed = CancellationToken::new();
@@ -322,6 +346,8 @@ async fn log_in(
     }
     Ok(Connection {
         commands,
+        buffered,
+        sentinels: None,
         closed,
         _close: close,
     })

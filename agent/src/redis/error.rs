@@ -4,6 +4,7 @@ use std::error::Error;
 use std::io;
 use std::sync::Arc;
 
+use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::format::Format;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_redlock::ErrorKind;
@@ -99,6 +100,7 @@ pub(crate) fn classify_io(error: &io::Error) -> NodeError {
     }
     let (kind, message) = match error.kind() {
         io::ErrorKind::TimedOut => (ErrorKind::Timeout, "no answer".to_owned()),
+        io::ErrorKind::FileTooLarge => (ErrorKind::Protocol, error.to_string()),
         io::ErrorKind::BrokenPipe
         | io::ErrorKind::ConnectionReset
         | io::ErrorKind::ConnectionAborted
@@ -197,16 +199,15 @@ fn is_of_cluster(error: &RedisError) -> bool {
 }
 
 /// Returns the server's first sentence, up to a quotation: that may have a command with its arguments.
-fn sentence(code: &str, detail: &str) -> String {
-    const MAX_LENGTH: usize = 160;
-    let unquoted = detail
-        .split(['\'', '"', '`', '['])
-        .next()
-        .unwrap_or_default();
+fn sentence(code: &str, detail: &str) -> ForeignText<160> {
+    let mut chars = detail.char_indices();
+    let quotation = chars.find(|(at, char)| {
+        let is_apostrophe = *char == '\'' && detail[..*at].ends_with(char::is_alphabetic);
+        ['\'', '"', '`', '['].contains(char) && !is_apostrophe
+    });
+    let unquoted = quotation.map_or(detail, |(at, _)| &detail[..at]);
     let first = unquoted.split(". ").next().unwrap_or_default();
-    format!("{code} {}", &first[..first.floor_char_boundary(MAX_LENGTH)])
-        .trim_end()
-        .to_owned()
+    format!("{code} {first}").trim_end().into()
 }
 
 /// Returns the category of an error. The message says what to do, or has the missing permission or the server's words.
@@ -275,9 +276,22 @@ pub(crate) fn classify(error: &RedisError) -> NodeError {
     } else if code.is_empty() {
         error.category().to_owned()
     } else if kind == ErrorKind::Protocol {
-        sentence(code, error.detail().unwrap_or_default())
+        sentence(code, error.detail().unwrap_or_default()).into()
     } else {
         code.to_owned()
     };
     NodeError { kind, message }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sentence_ends_at_a_quotation_and_not_at_an_apostrophe() {
+        assert_eq!(
+            sentence("ERR", "This instance can't run 'AUTH s3cret'. Sorry"),
+            "ERR This instance can't run"
+        );
+    }
 }

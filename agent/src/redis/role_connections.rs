@@ -10,9 +10,9 @@ use redis::RedisResult;
 use tokio::time::timeout;
 
 use crate::redis::Server;
-use crate::redis::dial::check_role;
 use crate::redis::dial::{self, Connection};
 use crate::redis::error::{NodeError, classify};
+use crate::redis::info::Info;
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -81,8 +81,12 @@ async fn is_alive(mut connection: Connection) -> bool {
 /// Checks that the server answers and is a master. A server that does not report its role counts as a master.
 async fn check(connection: &mut Connection) -> RedisResult<()> {
     let mut info = redis::cmd("INFO");
-    match info.arg("replication").query_async(connection).await {
-        Ok(replication) => check_role(&replication),
+    match info
+        .arg("replication")
+        .query_async::<String>(connection)
+        .await
+    {
+        Ok(replication) => Info::parse(&replication).check_role(),
         Err(error) => match classify(&error).kind {
             ErrorKind::NoPermission | ErrorKind::Protocol => Ok(()),
             _ => Err(error),

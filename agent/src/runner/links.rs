@@ -24,6 +24,9 @@ const INSTALLATION: &str = "installation";
 /// Maximum number of messages that wait for one master. Further ones are lost.
 const MAX_WAITING: usize = 10_000;
 
+/// Maximum size of a message, in bytes. No call is larger than the `ConfigMap` that describes it.
+const MAX_MESSAGE: usize = 1 << 20;
+
 /// Maximum number of messages in one pipeline.
 const MAX_BATCH: usize = 500;
 
@@ -175,13 +178,18 @@ impl Link {
                 dial::connect(master, Some(MAX_SILENCE))
             )
         };
-        let (subscription, mut connection) = dial::in_time(master, Box::pin(opened)).await?;
-        let mut messages = subscription.into_on_message();
+        let (mut messages, mut connection) = dial::in_time(master, Box::pin(opened)).await?;
         let receive = async {
             while let Ok(message) = timeout(MAX_SILENCE, messages.next()).await {
                 let message = message
                     .ok_or_else(|| failure(ErrorKind::Unreachable, "the connection was closed"))?;
                 let json = message.get_payload_bytes();
+                if json.len() > MAX_MESSAGE {
+                    return Err(failure(
+                        ErrorKind::Protocol,
+                        "a message has more than 1 MiB",
+                    ));
+                }
                 if message.get_channel_name() != channel
                     || !is_foreign(json, self.installation.as_deref())
                 {

@@ -26,12 +26,14 @@ impl AgentState {
         let help = "Problems that the agent finds beside its schedules, by reason";
         let open = scrape.many("problems", help, ["reason"]);
         let silent = silent_startups(&self.board.lock().startups);
+        let paused = self.breakers.problems();
         let reasons = || {
             duties
                 .problems
                 .iter()
                 .chain(&duties.more_problems)
                 .chain(&silent)
+                .chain(&paused)
                 .map(|problem| problem.reason)
         };
         for reason in reasons() {

@@ -133,6 +133,7 @@ impl AgentState {
             startups: board.startups.clone(),
             awaits,
             counted_queues: duties.queues.map(|queues| queues.len()),
+            finished_retries: duties.finished_retries,
             redis_servers: duties.redis_servers,
             guard: duties.guard,
             connection_tests: self.connection_tests.borrow().clone(),
@@ -145,6 +146,8 @@ impl AgentState {
 
     fn more_problems(&self, config: &ConfigState) -> Vec<Problem> {
         let (mut problems, tests) = (self.history.problems(), self.connection_tests.borrow());
+        problems.extend(self.breakers.problems());
+        problems.extend(self.processes.borrow().problem());
         problems.extend(ignored_databases(config));
         problems.extend(
             config

@@ -231,7 +231,7 @@ impl Job {
     /// the time until the deadline of the attempt.
     ///
     /// # Errors
-    /// Returns an error if the Redis server does not answer, or answers with an error.
+    /// Returns an error if the Redis server does not answer, answers with an error, or is being replaced.
     pub async fn add(
         &self,
         connection: &mut Connection,
@@ -254,7 +254,9 @@ impl Job {
             .arg(now)
             .arg(memory)
             .arg(self.version.number());
-        call.invoke_async(connection).await
+        let added = call.invoke_async(connection).await?;
+        connection.ensure_no_failover().await?;
+        Ok(added)
     }
 }
 

@@ -19,6 +19,7 @@ use prost::Message;
 use tokio_util::sync::CancellationToken;
 
 use crate::http_client::{self, SendError};
+use crate::lifecycle::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::redis::tls::{Certificates, InvalidPart, Tls};
 use crate::telemetry::traces::{Traces, text};
 
@@ -59,7 +60,12 @@ pub struct Origin<'a> {
 }
 
 /// Exports the spans of `traces` until `end`. Then exports the remaining ones within `FLUSH_TIMEOUT`.
-pub async fn export_spans(traces: &Traces, origin: Origin<'_>, end: CancellationToken) {
+pub async fn export_spans(
+    traces: &Traces,
+    origin: Origin<'_>,
+    breakers: &CircuitBreakers,
+    end: CancellationToken,
+) {
     let next_batch = || async {
         traces.wait_for_spans().await;
         tokio::time::sleep(BATCH_DELAY).await;
@@ -67,7 +73,9 @@ pub async fn export_spans(traces: &Traces, origin: Origin<'_>, end: Cancellation
     // First finish the current export, and then send the remaining spans.
     let all = async {
         while end.run_until_cancelled(next_batch()).await.is_some() {
-            export_all(traces, origin).await;
+            breakers
+                .run(OptionalTask::Traces, export_all(traces, origin))
+                .await;
         }
         export_all(traces, origin).await;
     };

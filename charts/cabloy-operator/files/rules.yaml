@@ -97,7 +97,7 @@ groups:
       - record: cabloy:work_problems
         expr: |
           max by (namespace, cabloy_io_cluster, reason) (
-            cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"JobsFailing|KeyspaceShared|NativeStartupFailed|NotGuarded|QueueStuck|RedisBusy|RedisCrowded|RedisEvicts|RedisFull|StartupSilent"}
+            cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"AgentTaskPaused|JobsFailing|KeyspaceShared|NativeStartupFailed|NotGuarded|QueueStuck|RedisBusy|RedisCrowded|RedisEvicts|RedisFull|StartupSilent"}
           )
           or max by (namespace, cabloy_io_cluster, reason) (
             label_replace(

@@ -189,13 +189,19 @@ impl ClusterArgs {
         let kubectl = self.kubectl();
         // One follows the other, because kubectl rewrites the kubeconfig when it renews a login.
         let view = kubectl.output(&["config", "view", "--output=json"]).await?;
-        let client = kubectl.proxy().await?;
-        // With --server, or in a pod, there may be no context.
         let view: serde_json::Value = serde_json::from_str(&view)?;
+        // With --server, or in a pod, there may be no context.
         let name = self.context.as_deref().or(view["current-context"].as_str());
         let mut contexts = view["contexts"].as_array().into_iter().flatten();
         let context = contexts.find(|context| context["name"].as_str() == name);
         let text = |pointer| Some(context?.pointer(pointer)?.as_str()?.to_owned());
+        let user = text("/context/user");
+        let mut users = view["users"].as_array().into_iter().flatten();
+        let login = users.find(|entry| entry["name"].as_str() == user.as_deref());
+        if login.is_some_and(|entry| entry["user"]["exec"].is_object()) {
+            kubectl.log_in().await?;
+        }
+        let client = kubectl.proxy().await?;
         let of_pod = || {
             Config::incluster()
                 .ok()

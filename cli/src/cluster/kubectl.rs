@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::names::AGENT_PORT;
 use hyper_util::client::legacy::Client as HttpClient;
 use hyper_util::rt::{TokioExecutor, TokioIo};
@@ -41,9 +42,17 @@ impl Kubectl {
         ensure!(
             output.status.success(),
             "kubectl says: {}",
-            without_logins(said.lines().last().unwrap_or_default())
+            ForeignText::<1_000>::new(said.lines().last().unwrap_or_default())
         );
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    /// Lets the login plugin of the kubeconfig talk to the user. It may show a code, and then wait for minutes.
+    pub(super) async fn log_in(&self) -> Result<()> {
+        let mut command = self.command(&["get", "--raw=/version"]);
+        let status = command.stdout(Stdio::null()).status().await?;
+        ensure!(status.success(), "kubectl has failed, and says above why");
+        Ok(())
     }
 
     /// Starts a command that listens, and returns its first line. It ends when the child is dropped.
@@ -126,15 +135,5 @@ impl Kubectl {
             Err(kube::Error::Api(status)) if status.code >= 500 => Ok(Err(status.message)),
             answer => Ok(Ok(answer?)),
         }
-    }
-}
-
-/// Removes user and password from the addresses in a text.
-fn without_logins(text: &str) -> String {
-    match (text.split_once("://"), text.rsplit_once('@')) {
-        (Some((start, _)), Some((before, end))) if start.len() < before.len() => {
-            format!("{start}://{end}")
-        }
-        _ => text.to_owned(),
     }
 }

@@ -103,6 +103,7 @@ impl Agents {
             notify_dir: self.shared.notify_dir.clone(),
             state_dir: None,
             duty_intervals: BTreeMap::new(),
+            faulty_task: None,
             listen: (Ipv4Addr::LOCALHOST, 0).into(),
             control_port: ControlPort::default(),
             memory_master: self.shared.memory_master.clone(),

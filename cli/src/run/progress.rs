@@ -152,7 +152,10 @@ impl<'a> Follower<'a> {
             }
         }
         if self.ticks > 1 || finished < all {
-            parts.push(format!("`cabloy history {name}` has all results"));
+            parts.push(format!(
+                "`cabloy history {}` has all results",
+                crate::text::quoted(name)
+            ));
         }
         parts.join("; ")
     }

@@ -297,7 +297,11 @@ pub async fn read_history(address: Option<SocketAddr>, name: &str) -> Result<His
         let mut config = kube::Config::new(format!("http://{address}").parse()?);
         // The client would otherwise need the certificates of this computer.
         config.root_cert = Some(Vec::new());
-        let request = http::Request::get(format!("/history/{name}")).body(Vec::new())?;
+        let request = http::Request::get(format!(
+            "/{}",
+            crate::cluster::history_path(name).map_err(anyhow::Error::msg)?
+        ))
+        .body(Vec::new())?;
         let client = kube::Client::try_from(config)?;
         anyhow::Ok(tokio::time::timeout(HISTORY_TIMEOUT, client.request(request)).await??)
     };

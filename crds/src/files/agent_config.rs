@@ -198,6 +198,9 @@ pub struct App {
     /// Headers of all requests to the app.
     #[serde(default, skip_serializing_if = "is_default")]
     pub headers: Vec<Header>,
+    /// Startups of the app whose failure does not keep a pod unready.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub optional_startups: Vec<String>,
 }
 
 /// Maximum number of calls that run at the same time, if the resource does not set it.
@@ -267,6 +270,9 @@ pub struct PersistedState {
     /// Requests for runs. Agents do not use them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub requests: Vec<Receipt>,
+    /// Requests to retry failed jobs that are carried out, and still in their annotation. Agents do not use them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub finished_retries: Vec<JobRetry>,
     /// Redis settings of the workloads.
     #[serde(default, skip_serializing_if = "is_default")]
     pub redis: RedisState,

@@ -1,16 +1,13 @@
 //! Requests of people for the schedules and queues that the app itself declares.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
+use std::fmt::{self, Write as _};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// Name by which a suspension means all native schedules.
 pub const ALL_NATIVE: &str = "app/*";
-
-/// Characters that separate requests or their parts, with their codes. `%` is first, so that nothing is encoded twice.
-const ESCAPES: [(&str, &str); 4] = [("%", "%25"), ("/", "%2F"), (",", "%2C"), (" ", "%20")];
 
 /// Requests for native schedules.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,12 +50,8 @@ impl JobRetry {
     /// Reads the fields `<queue>/<time>[/<tenant>[/<id>]]`.
     pub(crate) fn parse(fields: &[&str]) -> Option<Self> {
         let field = |index: usize| {
-            let text = (*fields.get(index).filter(|text| !text.is_empty())?).to_owned();
-            Some(
-                ESCAPES
-                    .iter()
-                    .rfold(text, |text, (char, code)| text.replace(code, char)),
-            )
+            let text = fields.get(index).filter(|text| !text.is_empty())?;
+            Some(unescape(text))
         };
         let jobs = JobSelector {
             queue: field(0)?,
@@ -82,18 +75,67 @@ impl fmt::Display for JobRetry {
             tenant.unwrap_or_default(),
             id.unwrap_or_default(),
         ];
-        let fields = fields.map(|text| {
-            ESCAPES
-                .iter()
-                .fold(text, |text, (char, code)| text.replace(char, code))
-        });
+        let fields = fields.map(|text| escape(&text));
         formatter.write_str(fields.join("/").trim_end_matches('/'))
     }
+}
+
+/// Returns whether a character separates requests or their fields, or would be trimmed from the end of a request.
+fn is_reserved(char: char) -> bool {
+    "%/,".contains(char) || char.is_whitespace() || char.is_control()
+}
+
+fn escape(text: &str) -> String {
+    let mut escaped = String::new();
+    for char in text.chars() {
+        if is_reserved(char) {
+            for byte in char.to_string().bytes() {
+                // Writing to a string does not fail.
+                _ = write!(escaped, "%{byte:02X}");
+            }
+        } else {
+            escaped.push(char);
+        }
+    }
+    escaped
+}
+
+/// Reverses [`escape`]. The codes of other characters are text, because a person may have written an id with them.
+fn unescape(text: &str) -> String {
+    let mut plain = String::new();
+    let mut rest = text;
+    while let Some(first) = rest.chars().next() {
+        let (char, length) = escaped_at_start(rest).unwrap_or((first, first.len_utf8()));
+        plain.push(char);
+        rest = &rest[length..];
+    }
+    plain
+}
+
+/// Returns the reserved character whose codes begin `text`, and their length.
+fn escaped_at_start(text: &str) -> Option<(char, usize)> {
+    let codes = (0..char::MAX_LEN_UTF8).map_while(|index| {
+        let digits = text.get(3 * index..3 * index + 3)?.strip_prefix('%')?;
+        u8::from_str_radix(digits, 16).ok()
+    });
+    let bytes: Vec<u8> = codes.collect();
+    let char = bytes.utf8_chunks().next()?.valid().chars().next()?;
+    let codes = escape(&char.to_string());
+    (is_reserved(char) && text.starts_with(&codes)).then_some((char, codes.len()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_id_keeps_white_space_at_its_end_and_codes_of_other_characters() {
+        for id in ["7\t", "7\n", "订单\u{3000}", "%09", "%41", "a/b, 100%"] {
+            let escaped = escape(id);
+            assert_eq!(unescape(escaped.trim()), id, "{escaped}");
+        }
+        assert_eq!(unescape("%41%2f%"), "%41%2f%");
+    }
 
     #[test]
     fn any_id_of_a_job_survives_the_annotation() {

@@ -224,6 +224,8 @@ problems! {
         AppUnhealthy: Transient,
         /// The app has not been warmed up.
         NotWarm: Transient,
+        /// An agent has crashed during an optional task, and leaves that task out for a while.
+        AgentTaskPaused: Warning,
         /// Agents do not answer the operator.
         NoAnswer: Warning,
         /// Calls to the app are not signed, because the key is missing.

@@ -69,6 +69,9 @@ pub struct AgentStatus {
     pub awaits: BTreeSet<AwaitedPod>,
     /// Number of queues that the leader has counted in its last round.
     pub counted_queues: Option<usize>,
+    /// Requests to retry failed jobs that the leader has carried out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub finished_retries: Vec<crate::native_requests::JobRetry>,
     /// Load of the Redis servers of all roles. Only the leader reports it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub redis_servers: Vec<crate::reports::redis_load::ServerLoad>,

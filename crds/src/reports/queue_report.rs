@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::foreign_text::ForeignText;
+
 use crate::syntax::is_default;
 
 /// Response of `/queues`.
@@ -83,8 +85,8 @@ pub enum QueueLimit {
 pub struct JobFailure {
     /// Time of the failure.
     pub at: Timestamp,
-    /// Shortened error of the job.
-    pub message: String,
+    /// Error of the job.
+    pub message: ForeignText,
 }
 
 /// Response of `/queues/failed`. It has no data of any job.

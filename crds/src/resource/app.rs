@@ -75,6 +75,22 @@ pub struct App {
         .message("must be the names of tenants: letters, digits, '.', '_' and '-'; the default one needs no name here"))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub tenants: Vec<String>,
+    /// Startups in the app's code that may fail, as `module:name`. A failure is reported, but the pod becomes ready and
+    /// takes jobs. Default: none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32), inner(length(max = 128)))]
+    #[x_kube(validation = Rule::new("self.all(s, s.matches('^[^: ]+:[^: ]+$'))")
+        .message("must be the names of startups as the status shows them, such as shop-mail:connect"))]
+    #[x_kube(merge_strategy = ListMerge::Set)]
+    pub optional_startups: Vec<String>,
+    /// Other resources that run the same app on the same Redis keys on purpose, as `name` or `namespace/name`.
+    /// Write it in each of them. Default: none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(length(max = 128)))]
+    #[x_kube(validation = Rule::new("self.all(s, s.matches('^([a-z0-9-]+/)?[a-z0-9.-]+$'))")
+        .message("must be the names of CabloyClusters, such as shop-workers or prod/shop-workers"))]
+    #[x_kube(merge_strategy = ListMerge::Set)]
+    pub shared_with: Vec<String>,
     /// How pods shut down. Default: they keep serving for 5s.
     pub drain: Option<Drain>,
 }

@@ -57,6 +57,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::UnknownRevision => "Pod 版本未知",
         ProblemKind::AppUnhealthy => "应用不健康",
         ProblemKind::NotWarm => "应用未预热",
+        ProblemKind::AgentTaskPaused => "Agent 崩溃后暂停了一项可选工作",
         ProblemKind::NoAnswer => "Agent 无响应",
         ProblemKind::MissingSigningKey => "缺少签名密钥",
         ProblemKind::InvalidSigningKey => "签名密钥无效",
@@ -130,6 +131,7 @@ fn result(reason: &str) -> &str {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "one arm for each kind of problem")]
 pub(super) fn advice(kind: ProblemKind) -> &'static str {
     use ProblemKind as Kind;
     match kind {
@@ -163,7 +165,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::UpdateAvailable | Kind::OutdatedLeader => "请用 kubectl rollout restart 更新 agent。",
         Kind::TestingRedis | Kind::AwaitingRedis => "测试通过之前，Pod 继续使用原来的设置。",
         Kind::RedisTestFailed => "Pod 仍在使用原来的设置。请改正或撤销这次修改。",
-        Kind::KeyspaceShared => "请让每套安装使用自己的服务器或数据库。",
+        Kind::KeyspaceShared => {
+            "请让每套安装使用自己的服务器或数据库。如果两者本来就是同一个应用，请填写 app.sharedWith。"
+        }
         Kind::RollingOut
         | Kind::StartupPending
         | Kind::StartupRunning
@@ -177,7 +181,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::DataNotMoved => "请排除故障，或者用提示中的命令确认或放弃迁移。不要删除旧服务器。",
         Kind::StartupFailed => "请修复应用或回滚发布，也可以重新执行该启动任务。",
         Kind::StartupSilent => "确认任务已经停止后，请重新执行它。",
-        Kind::NativeStartupFailed => "请修复该启动项，或者回滚发布。",
+        Kind::NativeStartupFailed => {
+            "请修复该启动项，或者回滚发布。如果应用没有它也能工作，请把它加入 app.optionalStartups。"
+        }
         Kind::Unreachable | Kind::RoleUnreachable | Kind::MastersMissing => {
             "请检查服务器是否在运行，以及主机、端口和网络策略。"
         }
@@ -201,6 +207,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
             "请按提示创建或改正 Secret 中的键。"
         }
         Kind::AppUnhealthy => "请查看应用的日志，并检查 app.port 和 app.healthPath。",
+        Kind::AgentTaskPaused => {
+            "如果 Agent 因内存不足被终止（OOMKilled），请调高 agent.resources.limits.memory。"
+        }
         Kind::NoAnswer => "请在网络策略中放行 7070 端口。如果只涉及个别 Pod，请检查它所在的节点。",
         Kind::SpansNotExported => "请检查链路收集器的地址。",
         Kind::NotDelivered => "请检查接收方的地址、密钥和网络，然后运行 cabloy notify test。",

@@ -58,7 +58,7 @@ pub enum Message {
         /// The result.
         outcome: Outcome,
         /// Start of the app's answer, for the history.
-        output: Option<Box<str>>,
+        output: Option<crate::runs::Output>,
         /// Higher fencing token that the app has seen.
         stale: Option<u64>,
     },

@@ -183,7 +183,7 @@ impl Term {
         let outcome = Outcome {
             kind,
             reason: "R".into(),
-            message: String::new(),
+            message: "".into(),
             retry_after_ms: None,
             at: at(self.now),
             output: None,

@@ -76,7 +76,9 @@ impl Remedy {
     /// Returns the arguments of the command for a schedule or task.
     #[must_use]
     pub fn arguments(self, name: &str) -> String {
-        match (self, TaskId::parse(name)) {
+        let task = TaskId::parse(name);
+        let name = cabloy_crds::shell::quoted(name);
+        match (self, task) {
             (Self::Run(Some(tick)), TaskId::Schedule(_) | TaskId::Shard(..)) => {
                 format!("run {name} --tick {tick}")
             }

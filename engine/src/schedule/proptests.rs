@@ -260,7 +260,7 @@ impl World {
         let outcome = Outcome {
             kind,
             reason: "R".into(),
-            message: String::new(),
+            message: "".into(),
             retry_after_ms: None,
             at: at(self.now),
             output: None,

@@ -83,7 +83,7 @@ impl ActiveSchedule {
     fn delayed(&self) -> Option<DelayedTick> {
         self.ticks().find_map(|(tick, open)| {
             let cause = match open.run.outcome() {
-                Some(outcome) if open.was_turned_away() => outcome.message.clone(),
+                Some(outcome) if open.was_turned_away() => outcome.message.to_string(),
                 _ if open.waits_for_room() => NO_ROOM.to_owned(),
                 _ => return None,
             };

@@ -48,6 +48,7 @@ pub(super) fn agent_file(
             None => hex(&[validated.identity.uid.as_bytes()], 8),
         },
         keyspaces: validated.keyspaces(),
+        shared_with: partners(validated),
     };
     let mut election = with_master_sets(
         &agent.election,
@@ -95,6 +96,7 @@ pub(super) fn agent_file(
         floor: PersistedState {
             token: floor_before.token,
             requests: Vec::new(),
+            finished_retries: Vec::new(),
             redis: validated.redis_edit.state.clone(),
             former_servers: moves.former.clone(),
             startups: finished_startups(validated, &floor_before, found),
@@ -113,6 +115,24 @@ pub(super) fn agent_file(
         file.floor.token = token;
     }
     Ok(file)
+}
+
+/// Returns the resources in `app.sharedWith`, each with its namespace.
+fn partners(validated: &ValidatedCluster) -> Vec<String> {
+    let qualified = |name: &String| {
+        if name.contains('/') {
+            name.clone()
+        } else {
+            format!("{}/{name}", validated.identity.namespace)
+        }
+    };
+    validated
+        .spec
+        .app
+        .shared_with
+        .iter()
+        .map(qualified)
+        .collect()
 }
 
 fn highest_token(found: &ObservedState) -> u64 {

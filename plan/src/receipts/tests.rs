@@ -299,3 +299,28 @@ fn a_rerun_stays_open_until_a_deploy_replaces_its_revision() {
     world.deploy("second");
     assert_eq!(world.state(), Abandoned);
 }
+
+#[test]
+fn agents_get_a_retry_of_jobs_until_a_leader_has_carried_it_out() {
+    let mut world = World::asked(
+        cabloy_crds::object_names::RETRY,
+        "mail/2026-12-17T11:00:00Z",
+    );
+    world.spec["app"] = json!({"framework": "vona"});
+    let open = |world: &mut World| {
+        world.reconcile();
+        world.file().queues.clone().unwrap().retries
+    };
+    let finished_retries = open(&mut world);
+    assert_eq!(finished_retries.len(), 1);
+    world.found.leader = Some(Arc::new(AgentStatus {
+        finished_retries,
+        ..AgentStatus::default()
+    }));
+    assert_eq!(open(&mut world), []);
+    world.report(&[]);
+    assert_eq!(open(&mut world), []);
+    world.annotations.clear();
+    world.reconcile();
+    assert_eq!(world.file().floor.finished_retries, []);
+}

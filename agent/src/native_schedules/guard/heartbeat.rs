@@ -16,6 +16,7 @@ use super::startup_flags::{self, AppPhase};
 use super::store::{self, Keys};
 use crate::bullmq::scan::Scan;
 use crate::config::files::LoadedConfig;
+use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::dial::Connection;
 use crate::redis::error::{NodeError, classify};
 use crate::state::{AgentState, Identity};
@@ -49,7 +50,12 @@ pub async fn send_heartbeats(shared: Arc<AgentState>, stop: CancellationToken) {
             .and_then(|loaded| Some((loaded, loaded.file.guard.as_ref()?)));
         let pause = match guard {
             Some((loaded, guard)) => {
-                if let Err(error) = presence.report(loaded, guard).await {
+                let breakers = Arc::clone(&presence.shared.breakers);
+                if breakers.problem(OptionalTask::Heartbeat).is_none()
+                    && let Err(error) = breakers
+                        .run(OptionalTask::Heartbeat, presence.report(loaded, guard))
+                        .await
+                {
                     tracing::debug!(%error, "cannot send a heartbeat");
                 }
                 HEARTBEAT_INTERVAL

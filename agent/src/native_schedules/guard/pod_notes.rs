@@ -126,15 +126,14 @@ impl PodNotes {
             .into_values()
             .map(|(failure, pod, tenants)| Problem {
                 reason: ProblemKind::NativeStartupFailed,
-                message: if failure.blocks {
-                    format!("{failure}; pod {pod} is not ready: fix the app, or undo the rollout")
+                message: if failure.optional {
+                    format!("{failure}; pod {pod} works without it, because it is in app.optionalStartups")
+                } else if failure.blocks {
+                    format!("{failure}; pod {pod} is not ready: fix the app, or undo the rollout; {}", failure.way_out())
                 } else {
-                    format!(
-                        "{failure}; pod {pod} takes no jobs of tenant {}",
-                        named(&tenants)
-                    )
+                    format!("{failure}; pod {pod} takes no jobs of tenant {}; {}", named(&tenants), failure.way_out())
                 },
-                path: Some(failure.startup.clone()),
+                path: Some(failure.startup.to_string()),
             });
         let restored = self.0.iter().any(|note| note.restored).then(|| Problem {
             reason: ProblemKind::SchedulesRestored,

@@ -5,7 +5,11 @@ use std::hash::{BuildHasher as _, RandomState};
 
 use redis::{AsyncCommands as _, RedisResult, Script};
 
+use crate::limits;
 use crate::redis::dial::Connection;
+
+/// Number of fields in one reply. A field has the state of a whole queue.
+const FIELDS_PER_READ: usize = 20;
 
 /// Hash in Redis. Only digests of its values stay in memory.
 #[derive(Debug, Default)]
@@ -23,17 +27,49 @@ impl SavedHash {
         }
     }
 
+    /// Returns the fields, as far as they fit into memory. The next save deletes the others.
     pub(super) async fn load(
         &mut self,
         connection: &mut Connection,
     ) -> RedisResult<BTreeMap<String, String>> {
-        let mut fields: BTreeMap<String, String> = connection.hgetall(&self.key).await?;
-        fields.remove("token");
-        self.digests = fields
-            .iter()
-            .map(|(field, text)| (field.clone(), self.hasher.hash_one(text)))
-            .collect();
-        Ok(fields)
+        let mut fields = BTreeMap::new();
+        let mut bytes = 0;
+        let mut cursor = 0;
+        self.digests.clear();
+        loop {
+            let page;
+            (cursor, page) = self.read_page(connection, cursor).await?;
+            for (field, text) in page.into_iter().filter(|(field, _)| field != "token") {
+                self.digests
+                    .insert(field.clone(), self.hasher.hash_one(&text));
+                bytes += text.len();
+                if bytes <= limits::guard_bytes() / 2 {
+                    fields.insert(field, text);
+                }
+            }
+            if cursor == 0 {
+                return Ok(fields);
+            }
+        }
+    }
+
+    async fn read_page(
+        &self,
+        connection: &mut Connection,
+        cursor: u64,
+    ) -> RedisResult<(u64, Vec<(String, String)>)> {
+        let mut scan = redis::cmd("HSCAN");
+        scan.arg(&self.key)
+            .arg(cursor)
+            .arg("COUNT")
+            .arg(FIELDS_PER_READ);
+        match scan.query_async(connection).await {
+            // The permissions in the manuals of earlier releases lack this command.
+            Err(error) if error.code() == Some("NOPERM") => {
+                Ok((0, connection.hgetall(&self.key).await?))
+            }
+            page => page,
+        }
     }
 
     /// Makes `fields` the content, in their order. A further write begins after `batch_bytes` of changes. Stops at the

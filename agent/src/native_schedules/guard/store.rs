@@ -10,8 +10,10 @@ use redis::AsyncCommands as _;
 use redis::{FromRedisValue, ParsingError, Pipeline, RedisResult, Script, Value};
 use serde::{Deserialize, Serialize};
 
+use super::budget::Budget;
 use super::saved::SavedHash;
 use super::state::{Added, GuardState, QueueSnapshot, QueueState, RevisionPhase, Snapshot};
+use crate::bullmq::events;
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::schedule::{Job, JobTemplate, ScheduleJob, split_id};
 use crate::bullmq::trim::trim;
@@ -23,6 +25,18 @@ const EVENTS_PER_READ: usize = 1_000;
 
 /// Maximum number of reads per queue in one poll. `BullMQ` keeps ten thousand events.
 const MAX_EVENT_READS: usize = 20;
+
+/// Maximum number of queues whose schedules one reply lists.
+const QUEUES_PER_READ: usize = 100;
+
+/// Maximum number of jobs in one reply.
+const JOBS_PER_READ: usize = 100;
+
+/// Maximum number of ids of delayed jobs in one reply.
+const DELAYED_PER_READ: isize = 10_000;
+
+/// Maximum number of a queue's delayed jobs among which the guard searches for the next job of a schedule.
+const MAX_DELAYED: isize = 1_000_000;
 
 /// Time to remember a pod after its last heartbeat, in milliseconds.
 const POD_RETENTION_MS: i64 = 3_600_000;
@@ -296,48 +310,7 @@ impl Store {
                 last_heartbeats.insert(hash.to_owned(), *at);
             }
         }
-        let names: Vec<_> = self.queues.names().iter().cloned().collect();
-        let mut added = Vec::new();
-        for name in &names {
-            added.push(match since {
-                Some(since) => self.events(connection, name, since).await?,
-                None => Vec::new(),
-            });
-        }
-        if since.is_none() {
-            self.read.clear();
-        }
-        let mut pipe = redis::pipe();
-        for name in &names {
-            pipe.add_command(self.keys.version.list(&self.keys.of(name, "repeat")));
-        }
-        let schedules: Vec<Vec<(String, f64)>> = pipe.query_async(connection).await?;
-        let mut queues = BTreeMap::new();
-        for ((name, added), schedules) in names.into_iter().zip(added).zip(schedules) {
-            let schedules = schedules
-                .into_iter()
-                .filter(|(key, _)| self.keys.version.is_schedule(name_of(key)));
-            let schedules: BTreeMap<_, _> = schedules
-                .map(|(key, tick)| (key, to_millis(tick)))
-                .collect();
-            let unknown: BTreeSet<_> = schedules
-                .iter()
-                .filter(|(key, _)| !state.knows(&name, key))
-                .collect();
-            let found = if unknown.is_empty() {
-                Vec::new()
-            } else {
-                self.next_jobs(connection, &name, &unknown).await?
-            };
-            queues.insert(
-                name,
-                QueueSnapshot {
-                    schedules,
-                    found,
-                    added,
-                },
-            );
-        }
+        let queues = self.observe_queues(connection, state, since).await?;
         Ok(Snapshot {
             now,
             last_heartbeats,
@@ -348,80 +321,136 @@ impl Store {
         })
     }
 
+    async fn observe_queues(
+        &mut self,
+        connection: &mut Connection,
+        state: &GuardState,
+        since: Option<i64>,
+    ) -> RedisResult<BTreeMap<String, QueueSnapshot>> {
+        let mut budget = Budget::new();
+        budget.add_queues(self.queues.names().len())?;
+        budget.add_templates(
+            state
+                .queues
+                .values()
+                .flat_map(|queue| queue.templates.values()),
+        )?;
+        let names: Vec<_> = self.queues.names().iter().cloned().collect();
+        let mut queues: BTreeMap<_, _> = names
+            .iter()
+            .map(|name| (name.clone(), QueueSnapshot::default()))
+            .collect();
+        // Events come first. A schedule that is added after the list would otherwise count as missing.
+        match since {
+            Some(since) => {
+                for (name, queue) in &mut queues {
+                    queue.added = self.events(connection, name, since, budget).await?;
+                    let jobs = queue.added.iter().filter_map(|added| added.found.as_ref());
+                    budget.add_templates(jobs.map(|job| &job.template))?;
+                }
+            }
+            None => self.read.clear(),
+        }
+        for names in names.chunks(QUEUES_PER_READ) {
+            let mut pipe = redis::pipe();
+            for name in names {
+                pipe.add_command(
+                    self.keys
+                        .version
+                        .list(&self.keys.of(name, "repeat"), budget.too_many_schedules()),
+                );
+            }
+            let lists: Vec<Vec<(String, f64)>> = pipe.query_async(connection).await?;
+            for (name, list) in names.iter().zip(lists) {
+                budget.add_schedules(list.len())?;
+                let schedules = list
+                    .into_iter()
+                    .filter(|(key, _)| self.keys.version.is_schedule(name_of(key)));
+                let queue = queues.entry(name.clone()).or_default();
+                queue.schedules = schedules
+                    .map(|(key, tick)| (key, to_millis(tick)))
+                    .collect();
+            }
+        }
+        for (name, queue) in &mut queues {
+            let unknown = queue
+                .schedules
+                .iter()
+                .filter(|(key, _)| !state.knows(name, key));
+            let ticks: BTreeSet<_> = unknown.map(|(_, tick)| *tick).collect();
+            if !ticks.is_empty() {
+                queue.found = self.next_jobs(connection, name, &ticks, budget).await?;
+                budget.add_templates(queue.found.iter().map(|job| &job.template))?;
+            }
+        }
+        Ok(queues)
+    }
+
     /// Returns the jobs of schedules that were added to a queue since the last read.
     async fn events(
         &mut self,
         connection: &mut Connection,
         queue: &str,
         since: i64,
+        budget: Budget,
     ) -> RedisResult<Vec<Added>> {
+        let stream = self.keys.of(queue, "events");
         let mut added = Vec::new();
         for _ in 0..MAX_EVENT_READS {
-            let from = self
+            let after = self
                 .read
-                .get(queue)
-                .map_or_else(|| since.to_string(), |last| format!("({last}"));
-            let mut range = redis::cmd("XRANGE");
-            range
-                .arg(self.keys.of(queue, "events"))
-                .arg(from)
-                .arg("+")
-                .arg("COUNT")
-                .arg(EVENTS_PER_READ);
-            let events: Vec<(String, BTreeMap<String, String>)> =
-                range.query_async(connection).await?;
-            let full = events.len() == EVENTS_PER_READ;
-            for (at, event) in events {
-                let job = event.get("jobId").filter(|id| {
-                    event.get("event").is_some_and(|it| it == "added") && split_id(id).is_some()
-                });
-                if let (Some(id), Some(at)) =
-                    (job, at.split('-').next().and_then(|at| at.parse().ok()))
-                {
+                .entry(queue.to_owned())
+                .or_insert_with(|| since.to_string());
+            let page = events::read(connection, &stream, after, EVENTS_PER_READ).await?;
+            for event in page.events {
+                if event.kind == "added" && split_id(&event.job_id).is_some() {
                     added.push(Added {
-                        at,
-                        id: id.clone(),
+                        at: event.at(),
+                        id: event.job_id,
                         found: None,
                     });
                 }
-                self.read.insert(queue.to_owned(), at);
+                *after = event.position;
             }
-            if !full {
+            if !page.has_more {
                 break;
             }
         }
         let ids: Vec<_> = added.iter().map(|added| added.id.clone()).collect();
         for (added, found) in added
             .iter_mut()
-            .zip(self.jobs(connection, queue, &ids).await?)
+            .zip(self.jobs(connection, queue, &ids, budget).await?)
         {
             added.found = found;
         }
         Ok(first_and_last(added))
     }
 
-    /// Returns the next jobs of schedules that still wait for their tick.
+    /// Returns the jobs of schedules that wait for these ticks. The queue may also have many other delayed jobs.
     async fn next_jobs(
         &self,
         connection: &mut Connection,
         queue: &str,
-        schedules: &BTreeSet<(&String, &i64)>,
+        ticks: &BTreeSet<i64>,
+        budget: Budget,
     ) -> RedisResult<Vec<ScheduleJob>> {
-        let mut delayed: Vec<String> = redis::cmd("ZRANGE")
-            .arg(self.keys.of(queue, "delayed"))
-            .arg(0)
-            .arg(-1)
-            .query_async(connection)
-            .await?;
-        delayed.retain(|id| {
-            split_id(id).is_some_and(|(_, tick)| schedules.iter().any(|(_, next)| **next == tick))
-        });
-        Ok(self
-            .jobs(connection, queue, &delayed)
-            .await?
-            .into_iter()
-            .flatten()
-            .collect())
+        let delayed = self.keys.of(queue, "delayed");
+        let mut ids = Vec::new();
+        for first in (0..MAX_DELAYED).step_by(DELAYED_PER_READ.unsigned_abs()) {
+            let page: Vec<String> = connection
+                .zrange(&delayed, first, first + DELAYED_PER_READ - 1)
+                .await?;
+            let is_last = page.len() < DELAYED_PER_READ.unsigned_abs();
+            ids.extend(
+                page.into_iter()
+                    .filter(|id| split_id(id).is_some_and(|(_, tick)| ticks.contains(&tick))),
+            );
+            if is_last || ids.len() > budget.too_many_schedules() {
+                break;
+            }
+        }
+        let jobs = self.jobs(connection, queue, &ids, budget).await?;
+        Ok(jobs.into_iter().flatten().collect())
     }
 
     async fn jobs(
@@ -429,23 +458,25 @@ impl Store {
         connection: &mut Connection,
         queue: &str,
         ids: &[String],
+        mut budget: Budget,
     ) -> RedisResult<Vec<Option<ScheduleJob>>> {
-        if ids.is_empty() {
-            return Ok(Vec::new());
+        let mut jobs = Vec::with_capacity(ids.len());
+        for ids in ids.chunks(JOBS_PER_READ) {
+            let mut pipe = Pipeline::new();
+            for id in ids {
+                pipe.cmd("HMGET")
+                    .arg(self.keys.of(queue, id))
+                    .arg(&["name", "data", "opts", "rjk"]);
+            }
+            let fields: Vec<[Option<String>; 4]> = pipe.query_async(connection).await?;
+            for ([name, data, options, key], id) in fields.into_iter().zip(ids) {
+                let job =
+                    ScheduleJob::new(self.keys.version, id, name, data, options.as_deref(), key);
+                budget.add_templates(job.iter().map(|job| &job.template))?;
+                jobs.push(job);
+            }
         }
-        let mut pipe = Pipeline::new();
-        for id in ids {
-            pipe.cmd("HMGET")
-                .arg(self.keys.of(queue, id))
-                .arg(&["name", "data", "opts", "rjk"]);
-        }
-        let jobs: Vec<[Option<String>; 4]> = pipe.query_async(connection).await?;
-        let found = jobs.into_iter().zip(ids);
-        Ok(found
-            .map(|([name, data, options, key], id)| {
-                ScheduleJob::new(self.keys.version, id, name, data, options.as_deref(), key)
-            })
-            .collect())
+        Ok(jobs)
     }
 
     /// Adds a missing schedule with its next job.

@@ -87,6 +87,19 @@ async fn a_proxy_gets_its_login_and_no_error_shows_it() {
 }
 
 #[tokio::test]
+async fn the_refusal_of_a_proxy_shows_its_status_and_no_login_that_it_repeats() {
+    let proxy = ("proxy", "http://ops:p%40ss@SERVER");
+    let answer = "403 No\r\n\r\nProxy-Authorization: Basic b3BzOnBAc3M=";
+    for url in ["http://127.0.0.1:1/a", "https://127.0.0.1:1/a"] {
+        let (_, error) = posted(&[("url", url), proxy], answer).await;
+        assert!(
+            error.contains("403") && !error.contains("b3BzOn"),
+            "{error}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn an_error_names_the_key_to_correct() {
     for (key, text, said) in [
         (

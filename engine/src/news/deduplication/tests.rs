@@ -379,3 +379,11 @@ fn a_change_of_the_leader_restarts_no_waiting_time() {
     }
     assert_eq!(told, ["305 Warning RedisFull", "800 Ok RedisFull"]);
 }
+
+#[test]
+fn a_command_quotes_the_name_of_a_native_schedule() {
+    assert_eq!(
+        crate::news::Remedy::Run(None).arguments("app/shop.a $(b)"),
+        "run 'app/shop.a $(b)'"
+    );
+}

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::foreign_text::ForeignText;
 use jiff::Timestamp;
 use redis::{AsyncCommands as _, RedisResult};
 use serde::{Deserialize, Serialize};
 
 use super::outlook::{TenantQueue, time};
 use super::record::{Ending, NativeJob};
-use crate::bullmq::{counts::job_error, schedule::split_id};
+use crate::bullmq::{events, schedule::split_id};
 use crate::native_schedules::guard::store::Keys;
 use crate::redis::dial::Connection;
 
@@ -51,49 +52,33 @@ pub(super) struct Jobs<'a> {
 impl Jobs<'_> {
     /// Adds the jobs that have ended since the last call.
     pub(super) async fn finished(&mut self, finished: &mut Vec<Finish>) -> RedisResult<()> {
+        let stream = self.keys.of(self.queue.name, "events");
         for _ in 0..MAX_READS {
-            let from = self.cursor.after.clone().unwrap_or_else(|| "-".to_owned());
-            let mut range = redis::cmd("XRANGE");
-            range
-                .arg(self.keys.of(self.queue.name, "events"))
-                .arg(&from)
-                .arg("+")
-                .arg("COUNT")
-                .arg(EVENTS_PER_READ);
-            let events: Vec<(String, BTreeMap<String, Vec<u8>>)> =
-                range.query_async(self.connection).await?;
-            for (position, event) in events.iter().filter(|(position, _)| *position != from) {
-                let field = |name: &str| {
-                    String::from_utf8_lossy(event.get(name).map_or(&[], Vec::as_slice))
-                };
-                let at = time(
-                    position
-                        .split('-')
-                        .next()
-                        .and_then(|at| at.parse().ok())
-                        .unwrap_or_default(),
-                );
-                let id = field("jobId");
-                let ending = match (&*field("event"), field("returnvalue").trim_matches('"')) {
+            let after = self.cursor.after.as_deref().unwrap_or("0");
+            let page = events::read(self.connection, &stream, after, EVENTS_PER_READ).await?;
+            for event in page.events {
+                let at = time(event.at());
+                let ending = match (&*event.kind, event.text.trim_matches('"')) {
                     ("active", _) => {
                         let (start, attempts) =
-                            self.cursor.started.entry(id.to_string()).or_default();
-                        (*start, *attempts) = (at, *attempts + 1);
+                            self.cursor.started.entry(event.job_id.clone()).or_default();
+                        *start = at;
+                        *attempts += 1;
                         None
                     }
-                    ("failed", _) => Some(Ending::Failed(job_error(&field("failedReason")))),
+                    ("failed", _) => Some(Ending::Failed(ForeignText::line(&event.text))),
                     ("completed", "cabloy:skipped") => Some(Ending::Skipped),
                     ("completed", "cabloy:suspended" | "cabloy:retired") => Some(Ending::NotWanted),
                     ("completed", _) => Some(Ending::Done),
                     _ => None,
                 };
                 if let Some(ending) = ending {
-                    finished.extend(self.job(&id).await?.map(|job| (job, ending, at)));
-                    self.cursor.started.remove(&*id);
+                    finished.extend(self.job(&event.job_id).await?.map(|job| (job, ending, at)));
+                    self.cursor.started.remove(&event.job_id);
                 }
-                self.cursor.after = Some(position.clone());
+                self.cursor.after = Some(event.position);
             }
-            if events.len() < EVENTS_PER_READ {
+            if !page.has_more {
                 break;
             }
         }

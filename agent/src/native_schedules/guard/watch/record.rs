@@ -8,6 +8,7 @@ use cabloy_crds::agent_status::{
     DelayedTick, FinishedRun, MAX_RESULTS, NativeTimetable, RequestReport, RunStatus,
     ScheduleStatus, Verdict,
 };
+use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::history::Row;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -21,7 +22,7 @@ const QUIET: SignedDuration = SignedDuration::from_mins(1);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Ending {
     Done,
-    Failed(String),
+    Failed(ForeignText),
     /// The pod had other code, so the tick is lost.
     Skipped,
     /// The schedule is suspended, or the newest code no longer has this timetable.
@@ -167,7 +168,7 @@ impl Record {
                 self.failing.remove(&job.tenant);
                 return;
             }
-            Ending::Failed(message) => ("AppFailed".to_owned(), message),
+            Ending::Failed(message) => ("AppFailed".to_owned(), message.into()),
             Ending::Skipped | Ending::NotWanted => (
                 "Skipped".to_owned(),
                 "the pod that took the job has another timetable, or lacks the schedule".to_owned(),

@@ -253,7 +253,7 @@ pub(super) fn outcome(kind: OutcomeKind, at: jiff::Timestamp) -> Outcome {
         _ => Outcome {
             kind,
             reason: "R".to_owned(),
-            message: String::new(),
+            message: "".into(),
             retry_after_ms: None,
             at,
             output: None,

@@ -96,6 +96,7 @@ impl Workload {
             cluster: "prod/shop".to_owned(),
             app: App {
                 conflict_means_running: false,
+                optional_startups: Vec::new(),
                 fallback_port: None,
                 headers: Vec::new(),
                 max_concurrent_calls: MAX_CONCURRENT_CALLS,

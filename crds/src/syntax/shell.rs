@@ -1,0 +1,21 @@
+//! Words of the commands that messages suggest. People paste them into a shell, and the app chooses some of the names.
+
+/// Returns a word for a shell, which reads it as text whatever it contains.
+#[must_use]
+pub fn quoted(word: &str) -> String {
+    let is_plain = |char: char| char.is_ascii_alphanumeric() || "-_./:@".contains(char);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        return word.to_owned();
+    }
+    let mut escaped = String::new();
+    for char in word.chars() {
+        match char {
+            // In fish, a backslash escapes a quote.
+            '\'' | '\\' => escaped.extend(['\'', '\\', char, '\'']),
+            // A terminal acts on pasted control characters before the shell sees quotes.
+            _ if char.is_control() && char != '\n' => {}
+            _ => escaped.push(char),
+        }
+    }
+    format!("'{escaped}'")
+}
