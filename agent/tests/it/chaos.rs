@@ -67,6 +67,22 @@ fn an_agent_leads_again_after_all_masters_lost_their_data() {
     run(&config);
 }
 
+#[test]
+#[ignore = "nightly"]
+fn nightly_nothing_is_lost_in_planned_failovers() {
+    let config = require!(Config::new(AGENT, Version::V7_0));
+    run(&Config {
+        faults_for: Duration::from_secs(30),
+        kinds: vec![
+            Kind::PlannedFailover,
+            Kind::AgentKill,
+            Kind::AgentStop,
+            Kind::PodPause,
+        ],
+        ..config
+    });
+}
+
 fn run(config: &Config) {
     let _turn = TURN.lock();
     let report = chaos::run(config).unwrap();

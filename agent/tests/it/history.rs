@@ -1,5 +1,7 @@
 //! The history of real agents on real Redis.
 
+use std::time::Duration;
+
 use cabloy_crds::history::{History, Row, Verdict};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::redis::Redis;
@@ -7,6 +9,7 @@ use cabloy_testkit::wait;
 use serde_json::{Value, json};
 
 use crate::harness::{Agent, Answer, RARELY_MS, SOON, Stage, TTL_MS, leader, schedule, startup};
+use crate::proxy::Proxy;
 
 const FAILURES: &str = "cabloy:{prod/shop}:history:report:failures";
 const RUNS: &str = "cabloy:{prod/shop}:history:report:runs";
@@ -304,6 +307,39 @@ async fn a_lower_limit_trims_without_a_run_also_the_rows_of_a_removed_schedule()
     .await;
 }
 
+/// The master is distant, so a write is on its way during most edits.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn no_row_of_a_frequent_schedule_stays_after_the_history_is_switched_off() {
+    let stage = Stage::new(1);
+    let redis = &stage.redis[0];
+    let link = Proxy::start(redis.addr(), Duration::from_millis(20)).await;
+    stage.files.role(
+        "redlock",
+        &json!([{"host": "127.0.0.1", "port": link.addr().port(), "db": 0}]),
+    );
+    stage
+        .files
+        .edit(|file| file["schedules"] = json!([schedule("report", 100)]));
+    let agent = stage.agent("a").start();
+    let runs = async || agent.status().await.schedules[0].done;
+    let has_rows = || redis.run::<bool>(&["EXISTS", RUNS]);
+    for _ in 0..8 {
+        stage
+            .files
+            .edit(|file| file["history"] = json!({"runs": 50}));
+        wait::until("a row", SOON, async || has_rows()).await;
+        stage
+            .files
+            .edit(|file| file["history"] = json!({"runs": 0}));
+        let before = runs().await;
+        wait::until("further runs and no row", SOON, async || {
+            runs().await > before + 5 && !has_rows()
+        })
+        .await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
 async fn the_last_ten_rows_stay_at_any_age_until_max_age_is_written_or_the_schedule_goes() {
@@ -337,20 +373,24 @@ async fn the_history_gives_way_as_the_app_fills_redis() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_history_stays_small_if_the_memory_is_unknown_and_gives_way_also_without_a_leader() {
+async fn the_history_keeps_its_length_if_the_memory_is_unknown_and_gives_way_also_without_a_leader()
+{
     let stage = with_rows(false);
     let redis = &stage.redis[0];
     let () = redis.run(&["ACL", "SETUSER", "default", "-@dangerous", "+config|set"]);
+    let stored: u64 = redis.run(&["LLEN", RUNS]);
     stage
         .files
-        .edit(|file| file["schedules"][0]["everyMs"] = json!(100));
+        .edit(|file| file["schedules"] = json!([schedule("report", 100), schedule("new", 100)]));
     let agent = stage.agent("a").start();
     let status = agent
         .until("many runs", |status| {
             status.schedules.iter().any(|report| report.done > 30)
         })
         .await;
-    assert_eq!(redis.run::<u64>(&["LLEN", RUNS]), 10);
+    let lengths =
+        [RUNS, &RUNS.replace("report", "new")].map(|list| redis.run::<u64>(&["LLEN", list]));
+    assert_eq!(lengths, [stored, 10]);
     assert!(
         status.more_problems[0].message.contains("allow +info"),
         "{status:#?}"

@@ -229,7 +229,10 @@ impl World {
             })
             .await;
         assert!(!status.ready && self.runs("job").is_empty());
-        assert!(status.app.message.unwrap().ends_with("is told to fail"));
+        let way_out = format!(
+            "is told to fail; if the app works without it, add {startup} to app.optionalStartups"
+        );
+        assert!(status.app.message.unwrap().ends_with(&way_out));
         assert!(self.pod.log_tail(500).contains(&words));
         fs::remove_file(self.stage.dir().join("broken")).unwrap();
         self.both_tenants_run().await;

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep_until};
 /// Listens until it is dropped.
 pub struct Proxy {
     addr: SocketAddr,
-    target: Arc<Mutex<SocketAddr>>,
+    target: Arc<Mutex<Vec<SocketAddr>>>,
     _tasks: JoinSet<()>,
 }
 
@@ -23,7 +23,7 @@ impl Proxy {
     pub async fn start(target: SocketAddr, latency: Duration) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let addr = listener.local_addr().unwrap();
-        let target = Arc::new(Mutex::new(target));
+        let target = Arc::new(Mutex::new(vec![target]));
         let mut tasks = JoinSet::new();
         tasks.spawn(accept(listener, Arc::clone(&target), latency / 2));
         Self {
@@ -39,15 +39,21 @@ impl Proxy {
 
     /// Sends new connections to `target`. Open connections keep their server.
     pub fn switch_to(&self, target: SocketAddr) {
-        *self.target.lock().unwrap() = target;
+        self.balance(&[target]);
+    }
+
+    /// Sends new connections to the targets in turn.
+    pub fn balance(&self, targets: &[SocketAddr]) {
+        *self.target.lock().unwrap() = targets.to_vec();
     }
 }
 
-async fn accept(listener: TcpListener, target: Arc<Mutex<SocketAddr>>, delay: Duration) {
+async fn accept(listener: TcpListener, target: Arc<Mutex<Vec<SocketAddr>>>, delay: Duration) {
     let mut connections = JoinSet::new();
     loop {
         let (client, _) = listener.accept().await.unwrap();
-        let target = *target.lock().unwrap();
+        target.lock().unwrap().rotate_left(1);
+        let target = *target.lock().unwrap().last().unwrap();
         connections.spawn(async move {
             let Ok(server) = TcpStream::connect(target).await else {
                 return;

@@ -350,3 +350,77 @@ async fn counts_are_exact_up_to_2000_queues_and_say_so_beyond() {
         .await;
     refused(&agent, 503, "only 2000 queues").await;
 }
+
+/// Adds the event with which a job of the queue `shop-report.render` of Vona ends.
+fn end_job(server: &Redis, event: &str, reason: &str) {
+    let events = format!("bull_shop:queue:{}:events", FRAMEWORKS[1].1);
+    let _: String = server.run(&[
+        "XADD",
+        &events,
+        "*",
+        "event",
+        event,
+        "jobId",
+        "1",
+        "failedReason",
+        reason,
+    ]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failures_count_also_if_the_app_removes_failed_jobs() {
+    let server = Redis::start();
+    let (framework, queue) = FRAMEWORKS[1];
+    add_job(&server, queue);
+    end_job(&server, "completed", "");
+    for number in 1..=7 {
+        end_job(&server, "failed", &format!("no ink {number}"));
+    }
+    let stage = watching(framework, &server);
+    let agent = stage.agent("a").hasten("queues").start();
+    let report = counted(&agent, RENDER, |counts| counts.last_failure.is_some()).await;
+    let counts = &report.queues[0];
+    assert_eq!(
+        (counts.failed, counts.failed_last_hour, counts.more_failed),
+        (0, 7, false)
+    );
+    assert_eq!(counts.last_failure.as_ref().unwrap().message, "no ink 7");
+    let is_failing = || {
+        server
+            .run::<String>(&["HGET", HASH, queue])
+            .contains("failingSince")
+    };
+    wait::until("the start of the failures", SOON, async || is_failing()).await;
+    end_job(&server, "completed", "");
+    wait::until("their end", SOON, async || !is_failing()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_finished_retry_is_not_repeated_for_the_jobs_of_an_older_snapshot() {
+    let server = Redis::start();
+    let (framework, queue) = FRAMEWORKS[1];
+    add_job(&server, queue);
+    let failed = format!("bull_shop:queue:{queue}:failed");
+    let fail = || server.run::<()>(&["ZADD", &failed, "1000", "7"]);
+    fail();
+    let stage = watching(framework, &server);
+    let request = json!({"jobs": {"queue": "shop-report.render"}, "until": "2026-01-01T00:00:00Z"});
+    stage
+        .files
+        .edit(|file| file["queues"]["retries"] = json!([request]));
+    let agent = stage.agent("a").hasten("queues").start();
+    agent
+        .until("the retry", |status| status.finished_retries.len() == 1)
+        .await;
+    assert!(!server.run::<bool>(&["EXISTS", &failed]));
+
+    fail();
+    // The leader counts a new queue only after a further whole round.
+    for (other, count) in [("-||a.queue.b", 2), ("-||a.queue.c", 3)] {
+        add_job(&server, other);
+        agent
+            .until("a round", |status| status.counted_queues == Some(count))
+            .await;
+    }
+    assert!(server.run::<bool>(&["EXISTS", &failed]));
+}

@@ -36,26 +36,19 @@ struct Trio {
 }
 
 impl Trio {
-    async fn start(tls: bool) -> Self {
+    fn start(tls: bool) -> Self {
         let authority = tls.then(|| Authority::new().unwrap());
         let redis = || {
             let builder = Redis::builder()
                 .password(PASSWORD)
-                .setting("masterauth", PASSWORD)
-                .setting("repl-diskless-sync-delay", "0");
+                .setting("masterauth", PASSWORD);
             match &authority {
                 Some(authority) => builder.tls(authority, false).start(),
                 None => builder.start(),
             }
         };
         let (old, new) = (redis(), redis());
-        let (host, port) = (old.addr().ip().to_string(), old.addr().port().to_string());
-        let () = new.run(&["REPLICAOF", &host, &port]);
-        wait::until("the replica to be in sync", SOON, async || {
-            new.run::<String>(&["INFO", "replication"])
-                .contains("master_link_status:up")
-        })
-        .await;
+        new.replicate(&old);
         let sentinels = Sentinels::start(&old);
         Self {
             old,
@@ -98,7 +91,7 @@ impl Trio {
 }
 
 async fn follows_the_sentinels(tls: bool, how: Failover) {
-    let trio = Trio::start(tls).await;
+    let trio = Trio::start(tls);
     let (terms, master) = (Terms::default(), trio.master());
     let agents = start::<2>(&vec![master.clone()], &terms);
     let (_, first) = leader(&agents).await;
@@ -156,7 +149,7 @@ async fn agents_find_the_new_master_when_the_old_one_is_frozen() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unknown_name_is_reported() {
-    let trio = Trio::start(false).await;
+    let trio = Trio::start(false);
     let mut master = trio.master();
     if let Endpoint::Sentinel { name, .. } = &mut master.endpoint {
         "other".clone_into(name);

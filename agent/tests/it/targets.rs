@@ -162,7 +162,7 @@ struct Sender {
     _dir: TempDir,
 }
 
-fn queue_of(framework: &str) -> Value {
+pub fn queue_of(framework: &str) -> Value {
     let (role, name) = match framework {
         "cabloy4" => ("queue", "-||shop-report||render"),
         _ => ("default", "-||shop-report.queue.render"),

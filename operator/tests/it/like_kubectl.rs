@@ -1,5 +1,6 @@
 //! Compares our programs with the tools that users already have.
 
+use cabloy_testkit::wait::until;
 use cabloy_testkit::{network::Network, npm, process::program, require};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, BufReader, copy_bidirectional};
@@ -143,4 +144,79 @@ async fn kustomize_renames_secrets_and_workloads_in_the_resource() {
         resource.contains("name: eu-redis-") && resource.contains("name: eu-web"),
         "{resource}"
     );
+}
+
+/// Stand-in for a kubectl whose login plugin waits until a person has seen its code. Its proxy never answers.
+const KUBECTL_WITH_LOGIN: &str = r#"#!/usr/bin/env node
+const fs = require('fs');
+const has = word => process.argv.includes(word);
+if (has('view')) {
+  console.log(JSON.stringify({
+    'current-context': 'a', contexts: [{ name: 'a', context: { user: 'me' } }], users: [{ name: 'me', user: { exec: {} } }],
+  }));
+} else if (has('get') && !fs.existsSync('seen')) {
+  console.error('Enter the code ABC123');
+  setInterval(() => fs.existsSync('seen') && process.exit(), 20);
+} else if (has('proxy')) {
+  const socket = process.argv.find(word => word.startsWith('--unix-socket=')).split('=')[1];
+  require('net').createServer(() => fs.writeFileSync('proxy', socket)).listen(socket, () => console.log('Starting'));
+}
+setTimeout(process.exit, 60000).unref();
+"#;
+
+#[tokio::test]
+async fn a_login_plugin_shows_its_code_and_a_signal_ends_the_proxy() {
+    let dir = tempfile::tempdir().unwrap();
+    let kubectl = dir.path().join("kubectl");
+    std::fs::write(&kubectl, KUBECTL_WITH_LOGIN).unwrap();
+    std::fs::set_permissions(
+        &kubectl,
+        std::os::unix::fs::PermissionsExt::from_mode(0o755),
+    )
+    .unwrap();
+    let mut cabloy = tokio::process::Command::new(program("cabloy").unwrap())
+        .args(["status", "--as=me"])
+        .current_dir(dir.path())
+        .env(
+            "PATH",
+            format!(
+                "{}:{}",
+                dir.path().display(),
+                std::env::var("PATH").unwrap()
+            ),
+        )
+        .stderr(std::process::Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(cabloy.stderr.take().unwrap()).lines();
+    assert_eq!(
+        lines.next_line().await.unwrap().unwrap(),
+        "Enter the code ABC123"
+    );
+    std::fs::write(dir.path().join("seen"), "").unwrap();
+
+    let soon = crate::harness::SOON;
+    let socket = until("a request", soon, async || {
+        std::fs::read_to_string(dir.path().join("proxy"))
+            .ok()
+            .filter(|path| !path.is_empty())
+    })
+    .await;
+    let mut connection = tokio::net::UnixStream::connect(socket).await.unwrap();
+    let kill = format!("kill {}", cabloy.id().unwrap());
+    assert!(
+        std::process::Command::new("sh")
+            .args(["-c", &kill])
+            .status()
+            .unwrap()
+            .success()
+    );
+    assert_eq!(cabloy.wait().await.unwrap().code(), Some(143));
+    let closed = tokio::time::timeout(
+        soon,
+        tokio::io::AsyncReadExt::read(&mut connection, &mut [0]),
+    )
+    .await;
+    assert!(closed.is_ok(), "the proxy still runs");
 }

@@ -1,5 +1,6 @@
 //! Inputs at the edges that the manuals of earlier releases allow.
 
+use super::stories::Story;
 use crate::harness::Answer;
 
 /// Permissions in the manual of 0.1.0-alpha.2.
@@ -28,6 +29,8 @@ pub enum Input {
     FormerPort(&'static str),
     /// Text of the manifest, and what replaces it.
     Manifest(&'static str, &'static str),
+    /// Situation that needs more than one resource and one run.
+    Story(Story),
 }
 
 pub fn all() -> Vec<(&'static str, Input)> {
@@ -36,7 +39,8 @@ pub fn all() -> Vec<(&'static str, Input)> {
     let accepted =
         |location: &str, poll| Answers(Answer::Location(location.to_owned()), Answer::Status(poll));
     let url = |url, written, used| Input::Url { url, written, used };
-    vec![
+    let stories = Story::ALL.map(|(name, story)| (name, Input::Story(story)));
+    let inputs = vec![
         ("Redis 140 ms away", Distance(140, "{}")),
         ("Redis 200 ms away", Distance(200, "{}")),
         (
@@ -59,6 +63,10 @@ pub fn all() -> Vec<(&'static str, Input)> {
         ),
         (
             "a bare % in the password",
+            url("redis://default:100%@HOST", 0, 0),
+        ),
+        (
+            "a bare % in the password of a user",
             AgentUrl("redis://shop:100%@HOST"),
         ),
         ("Retry-After of an hour", RetryAfter(3_600)),
@@ -121,5 +129,6 @@ pub fn all() -> Vec<(&'static str, Input)> {
                 "---\napiVersion: v1\nkind: Service\nmetadata: {name: web}\n---\napiVersion:",
             ),
         ),
-    ]
+    ];
+    stories.into_iter().chain(inputs).collect()
 }

@@ -2,6 +2,7 @@
 //! and runs the files with its own agent and preload.
 
 mod inputs;
+mod stories;
 mod trial;
 
 use cabloy_testkit::release::Release;

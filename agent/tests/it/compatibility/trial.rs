@@ -42,6 +42,7 @@ pub async fn works(input: &Input, version: &Version) -> Result<(), String> {
             url: text, written, ..
         } => (url, db) = (text, written),
         Input::AgentUrl(text) => url = text,
+        Input::Story(story) => return story.works(version).await,
         Input::Acl(rules) => {
             (acl, app["framework"], app["warmUp"]) = (rules, json!("cabloy4"), json!(false));
         }
@@ -134,7 +135,7 @@ fn judge(input: &Input, status: &AgentStatus) -> Option<Result<(), String>> {
 }
 
 /// Writes the files that the operator would mount, and returns their folder.
-async fn plan(version: &Version, dir: &Path, manifest: &str) -> Result<PathBuf, String> {
+pub async fn plan(version: &Version, dir: &Path, manifest: &str) -> Result<PathBuf, String> {
     let (file, config) = (dir.join("shop.yaml"), dir.join("planned"));
     save(&file, manifest);
     let mut command = Command::new(version.programs.join("cabloy"));
@@ -148,8 +149,8 @@ async fn plan(version: &Version, dir: &Path, manifest: &str) -> Result<PathBuf, 
         let object = Value::deserialize(document).unwrap();
         let name = object["metadata"]["name"].as_str().unwrap_or_default();
         let folder = name
-            .strip_prefix("shop-redis-")
-            .map_or(config.clone(), |role| config.join("redis").join(role));
+            .split_once("-redis-")
+            .map_or(config.clone(), |(_, role)| config.join("redis").join(role));
         for (key, text) in object["data"].as_object().into_iter().flatten() {
             save(
                 &folder.join(key),
@@ -183,7 +184,7 @@ async fn database_of_app(version: &Version, dir: &Path, written: u32) -> Result<
     .await
 }
 
-async fn output(command: &mut Command) -> Result<String, String> {
+pub async fn output(command: &mut Command) -> Result<String, String> {
     let output = command.output().await.unwrap();
     let [stdout, stderr] =
         [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
@@ -194,7 +195,7 @@ async fn output(command: &mut Command) -> Result<String, String> {
     }
 }
 
-fn save(path: &Path, text: &str) {
+pub fn save(path: &Path, text: &str) {
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::write(path, text).unwrap();
 }

@@ -2,6 +2,7 @@
 
 mod copies;
 mod evidence;
+mod failover;
 mod property;
 mod wrong_edits;
 

@@ -1,14 +1,15 @@
-//! Moves random queues of the real `BullMQ` while agents die, connections break and servers are full. `moves.mjs` builds
-//! the queues, and checks with real workers that each job runs once. `BullMQ` is also the truth for counts and
-//! trimming. `make moves` runs further seeds.
+//! Moves random queues of the real `BullMQ` while agents die, connections break, servers are full and sentinels fail
+//! over. `moves.mjs` builds the queues, and checks with real workers that each job runs once. `BullMQ` is also the truth
+//! for counts and trimming. `make moves` runs further seeds.
 
 use std::io::{BufRead as _, BufReader, Write as _};
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::thread;
 use std::time::Duration;
 
 use cabloy_testkit::process::{child_command, spawn};
-use cabloy_testkit::redis::{Redis, Version};
+use cabloy_testkit::redis::{Redis, Sentinels, Version};
 use cabloy_testkit::{npm, require, wait};
 use futures::{StreamExt as _, stream};
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
@@ -16,6 +17,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
+use super::failover::demote;
 use super::{FRAMEWORKS, MANY, World, jobs, reported};
 use crate::proxy::Proxy;
 
@@ -24,8 +26,8 @@ const SERVERS: [Version; 3] = [Version::V7_0, Version::V8, Version::Valkey9_1];
 /// Number of seeds by default: each framework on each server, with and without workers during the move.
 const SEEDS: u64 = 12;
 
-/// Further seeds by default, with `BullMQ` 6.
-const OF_BULLMQ_6: [u64; 2] = [13, 15];
+/// Further seeds by default: two with `BullMQ` 6, and one with a failover.
+const MORE_SEEDS: [u64; 3] = [13, 15, 16];
 
 /// Number of faults during a move.
 const FAULTS: usize = 4;
@@ -64,14 +66,18 @@ async fn each_job_of_random_queues_runs_once_after_a_move_with_faults() {
         let program = |index: u64| programs[usize::try_from(index % 3).unwrap()].clone();
         let [old, new] = [program(seed), program(seed + seed / SEEDS)];
         async move {
+            let start = |program: &PathBuf| Redis::builder().binary(program).start();
+            // The workers of the test know no sentinels, so these seeds have none during the move.
+            let has_failover = seed > SEEDS && seed % 16 < 2;
             check(
                 seed,
-                [old, new].map(|it| Redis::builder().binary(it).start()),
+                [start(&old), start(&new)],
+                has_failover.then(|| start(&new)),
             )
             .await;
         }
     };
-    let more = OF_BULLMQ_6
+    let more = MORE_SEEDS
         .into_iter()
         .filter(|_| number("MOVES_SEEDS").is_none());
     stream::iter(seeds.chain(more))
@@ -93,7 +99,17 @@ fn count_and_trim(world: &World) {
     });
 }
 
-async fn check(seed: u64, [old, new]: [Redis; 2]) {
+/// Returns the login of a client, for the master that sentinels name.
+fn through_sentinels(login: &Value, sentinels: &Sentinels) -> Value {
+    let mut client = sentinels.client();
+    for field in ["username", "password"] {
+        client[field] = login[field].clone();
+    }
+    client
+}
+
+#[expect(clippy::too_many_lines, reason = "the steps of one story")]
+async fn check(seed: u64, [old, new]: [Redis; 2], standby: Option<Redis>) {
     let mut random = StdRng::seed_from_u64(seed);
     let (framework, _) = FRAMEWORKS[usize::from(seed % 2 == 1)];
     let has_workers = seed % 4 >= 2;
@@ -130,7 +146,12 @@ async fn check(seed: u64, [old, new]: [Redis; 2]) {
     let from = Proxy::start(world.old.addr(), LATENCY).await;
     let to = Proxy::start(world.new.addr(), LATENCY).await;
     let user = |server, proxy: &Proxy| world.user(server, proxy.addr().port(), &[]);
-    world.edit_between(&user(&world.old, &from), &user(&world.new, &to), false);
+    let mut receiver = user(&world.new, &to);
+    let failover = standby.map(|standby| demote(&world.new, standby));
+    if let Some((sentinels, master)) = &failover {
+        receiver = through_sentinels(&user(master, &to), sentinels);
+    }
+    world.edit_between(&user(&world.old, &from), &receiver, false);
     let start = |number: usize| {
         world
             .stage
@@ -147,6 +168,14 @@ async fn check(seed: u64, [old, new]: [Redis; 2]) {
         let has_worked = async || world.old.commands_processed() >= due || is_done();
         wait::until("the move to continue", MANY, has_worked).await;
         match random.random_range(0..5) {
+            _ if let Some((sentinels, _)) = &failover => {
+                if number == 1 {
+                    sentinels.fail_over();
+                } else {
+                    agent.kill();
+                    agent = start(number);
+                }
+            }
             0 | 1 => {
                 agent.kill();
                 agent = start(number);
@@ -172,6 +201,7 @@ async fn check(seed: u64, [old, new]: [Redis; 2]) {
     let progress = ended
         .await
         .unwrap_or_else(|error| panic!("{settings}: {error}"));
+    wait::until("the failover", MANY, async || world.new.is_master()).await;
     let details = progress.details.unwrap();
     let stay = json!({"completed": details.completed, "native": details.native_schedules});
     assert_eq!(stay, built["stay"], "{settings}");
