@@ -307,34 +307,42 @@ async fn a_lower_limit_trims_without_a_run_also_the_rows_of_a_removed_schedule()
     .await;
 }
 
-/// The master is distant, so a write is on its way during most edits.
+/// The master is distant, so the edit arrives during the first command of a write.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
 async fn no_row_of_a_frequent_schedule_stays_after_the_history_is_switched_off() {
     let stage = Stage::new(1);
     let redis = &stage.redis[0];
-    let link = Proxy::start(redis.addr(), Duration::from_millis(20)).await;
+    let link = Proxy::start(redis.addr(), Duration::from_millis(200)).await;
     stage.files.role(
         "redlock",
         &json!([{"host": "127.0.0.1", "port": link.addr().port(), "db": 0}]),
     );
     stage
         .files
-        .edit(|file| file["schedules"] = json!([schedule("report", 100)]));
+        .edit(|file| file["schedules"] = json!([schedule("report", 1_000)]));
     let agent = stage.agent("a").start();
     let runs = async || agent.status().await.schedules[0].done;
     let has_rows = || redis.run::<bool>(&["EXISTS", RUNS]);
-    for _ in 0..8 {
+    // A write begins with INFO, and ends with a script.
+    let has_sent_info = || {
+        redis
+            .run::<String>(&["CLIENT", "LIST"])
+            .contains("cmd=info")
+    };
+    for _ in 0..3 {
         stage
             .files
             .edit(|file| file["history"] = json!({"runs": 50}));
         wait::until("a row", SOON, async || has_rows()).await;
+        wait::until("the end of its write", SOON, async || !has_sent_info()).await;
+        wait::until("the next write", SOON, async || has_sent_info()).await;
         stage
             .files
             .edit(|file| file["history"] = json!({"runs": 0}));
         let before = runs().await;
         wait::until("further runs and no row", SOON, async || {
-            runs().await > before + 5 && !has_rows()
+            runs().await > before + 2 && !has_rows()
         })
         .await;
     }
