@@ -1,5 +1,5 @@
-//! Restarts a real `CabloyJS` 4 app on a real Kubernetes node while it handles requests and jobs: first without the
-//! operator, then with it.
+//! Restarts a real `CabloyJS` 4 app on a real Kubernetes node while it handles requests and jobs, with the
+//! operator and without it.
 
 use std::time::Duration;
 
@@ -223,11 +223,11 @@ async fn restart(stage: &Testbed) -> (Seen, Jobs) {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_rolling_update_fails_no_request_and_stalls_no_job_where_one_without_us_does() {
+#[ignore = "nightly"]
+async fn nightly_a_rolling_update_without_us_fails_a_request_and_stalls_a_job() {
     let cluster = require_node!();
     require!(cabloy::available());
-    let stage = Testbed::new(cluster, "rolling", &["redis"]).await;
+    let stage = Testbed::new(cluster, "plain", &["redis"]).await;
     start_database(&stage).await;
     stage.apply(&app_manifest()).await;
     rolled_out(&stage).await;
@@ -250,10 +250,16 @@ async fn a_rolling_update_fails_no_request_and_stalls_no_job_where_one_without_u
         (true, true),
         "ten restarts failed no request or stalled no job"
     );
+}
 
-    // The kernel remembers for two minutes that a failed connection went to a pod that is gone. A new connection from the
-    // same address and port would go there too. So the second half needs visitors with another address.
-    stage.kubectl(&["delete", "pod", "load"]).await;
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_rolling_update_fails_no_request_and_stalls_no_job() {
+    let cluster = require_node!();
+    require!(cabloy::available());
+    let stage = Testbed::new(cluster, "rolling", &["redis"]).await;
+    start_database(&stage).await;
+    stage.apply(&app_manifest()).await;
     stage.apply(&shop_manifest(&json!({}))).await;
     await_injection(&stage, "\"sleep\"").await;
     rolled_out(&stage).await;
