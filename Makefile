@@ -77,8 +77,9 @@ nightly-upgrades: build
 nightly-others: build
 	$(ignored) --profile nightly \
 		-E 'test(nightly_) - test(/alpha_2|format_1|^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms)::/)'
-# Real apps on the oldest versions that BullMQ supports: results, requests, a rollout and a move.
-ON_OLD_REDIS = test(/work_of_a_(vona|cabloy4)_app|vona_guard::no_schedule_is_lost_in_rolling|waiting_jobs_of_each_state/)
+# Real apps on the oldest versions that BullMQ supports: results, requests, a rollout and a move. The caches of a
+# whole Vona app need Redis 6.2.
+ON_OLD_REDIS = test(/work_of_a_cabloy4_app|vona_guard::no_schedule_is_lost_in_rolling|waiting_jobs_of_each_state/)
 nightly-old-redis: build
 	for version in 5.0 6.0; do \
 		CABLOY_REDIS=$$version tests/run.sh --run-ignored all --profile e2e -E '$(ON_OLD_REDIS)' || exit; \

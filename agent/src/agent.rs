@@ -16,6 +16,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::app::AppClient;
 use crate::app::signing::SigningKeys;
+use crate::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::config::files::LoadedConfig;
 use crate::config::reload::{self, ConfigPaths, ConfigState};
 use crate::connection_tests::test_connections;
@@ -25,7 +26,6 @@ use crate::history::{HistoryLog, keep_history};
 use crate::keyspaces::Marker;
 use crate::leader::engine::Engine;
 use crate::ledger_copy::offer_copy;
-use crate::lifecycle::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::lifecycle::drain::DrainSocket;
 use crate::lifecycle::drain_file::DrainFile;
 use crate::lifecycle::gate;

@@ -16,10 +16,10 @@ use secrecy::ExposeSecret;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use crate::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::config::files::{LoadedConfig, read_server, without_secrets};
 use crate::config::reload::ConfigState;
 use crate::keyspaces::Users;
-use crate::lifecycle::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::redis::Server;
 use crate::redis::check::{Requirements, check_server};
 use crate::redis::dial::{self, CONNECT_TIMEOUT};

@@ -16,11 +16,11 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tracing::Instrument as _;
 
+use crate::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::clock::steady_time;
 use crate::config::files::LoadedConfig;
 use crate::config::reload::ConfigState;
 use crate::election::{Elector, Role, Term};
-use crate::lifecycle::circuit_breaker::{CircuitBreakers, OptionalTask};
 
 /// Work that the leader repeats.
 pub(crate) trait Duty: Send + 'static {

@@ -16,9 +16,9 @@ use futures::future::join_all;
 use redis::{AsyncCommands as _, RedisResult};
 use serde::{Deserialize, Serialize};
 
+use crate::circuit_breaker::OptionalTask;
 use crate::config::files::read_server;
 use crate::duty::{Duty, Next, Report, Round};
-use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::{Server, dial::Connection, error::classify, role_connections::RoleConnections};
 
 /// Timeout after which an installation without a new mark no longer counts as living, in milliseconds.

@@ -19,7 +19,7 @@
 //! * [`probe`] tests whether a pod can use its Redis servers.
 //! * [`lifecycle`] has the readiness of the pod, the drain and the shutdown.
 //! * [`telemetry`] has metrics and traces. [`trace_context`] passes the IDs of a trace to the app.
-//! * `limits` bounds what the agent reads.
+//! * `limits` bounds what the agent reads, and [`circuit_breaker`] pauses an optional task after a crash.
 //! * [`clock`] reads the time.
 //! * [`runner`] calls the app for a leader in another pod.
 //! * [`former`] has the forms of earlier releases.
@@ -28,6 +28,7 @@ pub mod agent;
 pub mod app;
 pub mod bullmq;
 mod calls;
+pub mod circuit_breaker;
 pub mod clock;
 pub mod config;
 mod connection_tests;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::Context;
 use cabloy_agent::agent::{Agent, Options};
+use cabloy_agent::circuit_breaker::OptionalTask;
 use cabloy_agent::former::ControlPort;
-use cabloy_agent::lifecycle::circuit_breaker::OptionalTask;
 use cabloy_agent::probe::{self, Probe};
 use cabloy_agent::state::Identity;
 use cabloy_crds::agent_config::HostPort;

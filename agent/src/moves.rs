@@ -30,8 +30,8 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::circuit_breaker::OptionalTask;
 use crate::config::files;
-use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::role_connections::RoleConnections;
 use crate::state::AgentState;
 use audit::Audit;

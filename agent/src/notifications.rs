@@ -29,10 +29,10 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use self::delivery::{Delivery, Dispatch};
+use crate::circuit_breaker::OptionalTask;
 use crate::duty::{Duty, Next, Report, Round};
 use crate::election::Term;
 use crate::election::ledger::Ledger;
-use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::telemetry::metrics::SentMessages;
 use cabloy_engine::news::{Problems, StartupRuns};
 

@@ -1,8 +1,8 @@
 //! Connections to any Redis server, whatever its role.
 //!
-//! * [`dial`] opens each connection, by `tcp` and, if needed, [`tls`].
+//! * [`dial`] opens each connection, by `tcp` and, if needed, [`tls`]. It follows the failovers of sentinels.
 //! * [`role_connections`] keeps one connection for each role of the app.
-//! * `sentinel` follows failovers, and `reply_limit` bounds what a server may send.
+//! * `reply_limit` bounds what a server may send.
 //! * `check` tests whether a role can use a server, and `info` reads what a server says about itself.
 //! * [`error`] classifies errors.
 
@@ -14,7 +14,6 @@ mod lookup;
 mod reply_limit;
 pub mod role_connections;
 mod self_signed;
-pub(crate) mod sentinel;
 mod tcp;
 pub mod tls;
 

@@ -19,8 +19,8 @@ use tokio::time::Instant;
 use self::advice::{Advisor, App};
 use self::memory::Estimate;
 use self::servers::Reading;
+use crate::circuit_breaker::OptionalTask;
 use crate::duty::{Duty, Next, Report, Reports, Round};
-use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::role_connections::RoleConnections;
 
 /// What the leader remembers of a server.

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use self::connections::Client;
 pub(crate) use self::connections::serve;
 use self::long_answer::long_answer;
-use crate::lifecycle::circuit_breaker::{OptionalTask, Running};
+use crate::circuit_breaker::{OptionalTask, Running};
 use crate::queues::{QueueCache, report};
 use crate::state::AgentState;
 

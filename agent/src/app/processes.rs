@@ -79,12 +79,15 @@ pub(crate) struct StartupFailure {
 }
 
 impl StartupFailure {
-    /// Returns the edit with which pods work without this startup.
+    /// Returns the edit with which pods work without this startup, as the end of a message. A tenant that fails outside
+    /// its startups is named by a module alone, and has no such edit.
     pub(crate) fn way_out(&self) -> String {
-        format!(
-            "if the app works without it, add {} to app.optionalStartups",
-            self.startup
-        )
+        let startup = &self.startup;
+        if startup.contains(':') {
+            format!("; if the app works without it, add {startup} to app.optionalStartups")
+        } else {
+            String::new()
+        }
     }
 }
 
@@ -129,7 +132,7 @@ impl Processes {
         self.failures()
             .into_iter()
             .find(|failure| failure.blocks)
-            .map(|failure| format!("{failure}; {}", failure.way_out()))
+            .map(|failure| format!("{failure}{}", failure.way_out()))
     }
 
     /// Returns a problem if a process has sent a report beyond the limit a short time ago.

@@ -9,8 +9,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::HistoryLog;
 use super::{lists, masters, repair};
+use crate::circuit_breaker::OptionalTask;
 use crate::duty::Leadership;
-use crate::lifecycle::circuit_breaker::OptionalTask;
 
 /// Minimum interval between two batches.
 const BATCH_INTERVAL: Duration = Duration::from_millis(250);

@@ -11,9 +11,9 @@ use super::HistoryLog;
 use super::lists::{Batch, Lists};
 use super::masters;
 use super::trim::Trims;
+use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
 use crate::duty::Leadership;
-use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::Server;
 use crate::redis::error::NodeError;
 

@@ -229,7 +229,7 @@ mod tests {
             watch::channel(SigningKeys::default()).1,
             watch::channel(AppStatus::default()).1,
             crate::history::HistoryLog::default(),
-            crate::lifecycle::circuit_breaker::CircuitBreakers::default(),
+            crate::circuit_breaker::CircuitBreakers::default(),
         );
         let (gate_file, stop) = (Some(gate_file.to_owned()), CancellationToken::new());
         tokio::spawn(watch_gate(Arc::clone(&shared), gate_file, stop));

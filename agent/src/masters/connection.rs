@@ -10,7 +10,7 @@ use super::script::{self, Keys};
 use crate::redis::Server;
 use crate::redis::dial::{self, Connection};
 use crate::redis::error::{NodeError, classify};
-use crate::redis::info::Info;
+use crate::redis::info::{Info, OLDEST_VERSION};
 use cabloy_crds::names::KEY_PREFIX;
 
 /// Properties of a server at the time of connecting.
@@ -86,7 +86,7 @@ async fn inspect_server(connection: &Connection) -> Result<ServerInfo, NodeError
     let (seconds, micros): (u64, u64) = time?;
     let info = info?;
     info.check_role()?;
-    info.check_version()?;
+    info.check_version(OLDEST_VERSION)?;
     let keeps_keys = info.policy.is_some() && info.evicting_policy().is_none();
     Ok(ServerInfo {
         run_id: None,

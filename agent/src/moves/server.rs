@@ -6,10 +6,9 @@ use redis::{Cmd, FromRedisValue, Pipeline, RedisError, RedisResult, ToRedisArgs}
 use crate::bullmq::scan::Scan;
 use crate::limits;
 use crate::redis::Server;
-use crate::redis::dial::{Connection, FAILOVER};
+use crate::redis::dial::{Connection, FAILOVER, MasterStatus};
 use crate::redis::error::{NodeError, classify, classify_io};
 use crate::redis::role_connections::RoleConnections;
-use crate::redis::sentinel::MasterStatus;
 
 /// Reason why a move makes no progress.
 #[derive(Debug, thiserror::Error)]

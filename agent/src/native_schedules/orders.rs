@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::guard::{pod_notes::PodNote, store::Keys, with_role};
 use crate::app::processes::{self, Orders};
-use crate::lifecycle::circuit_breaker::OptionalTask;
+use crate::circuit_breaker::OptionalTask;
 use crate::queues::Tenants;
 use crate::state::AgentState;
 

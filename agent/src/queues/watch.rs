@@ -15,10 +15,10 @@ use super::backlog::{self, Queue};
 use super::{CountError, MAX_QUEUES, SEARCHED, Store};
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::trim::trim;
+use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
 use crate::duty::{Duty, Next, Report, Round};
 use crate::keyspaces::Users;
-use crate::lifecycle::circuit_breaker::OptionalTask;
 use crate::redis::Server;
 use crate::redis::role_connections::RoleConnections;
 

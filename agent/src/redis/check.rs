@@ -5,14 +5,16 @@
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::enums::Framework;
-use cabloy_crds::names::{BROADCAST_ROLE, CACHE_ROLE, QUEUE_ROLE, REDLOCK_ROLE};
+use cabloy_crds::names::{
+    BROADCAST_ROLE, CACHE_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE,
+};
 use cabloy_redlock::ErrorKind;
 use redis::Cmd;
 
 use super::Server;
 use super::dial::Connection;
 use super::error::NodeError;
-use super::info::Info;
+use super::info::{Info, OLDEST_VERSION, Version};
 use super::role_connections::connect;
 
 /// Number of further connections to a master that has no replicas. They find a Service over unrelated servers.
@@ -25,14 +27,25 @@ const MANY_CONNECTIONS: usize = 29;
 /// Roles whose keys have no other copy: jobs, locks, sessions and subscriptions.
 const LASTING_ROLES: [&str; 4] = [QUEUE_ROLE, REDLOCK_ROLE, "auth", "io"];
 
+/// Roles of Vona that have caches.
+const VONA_CACHES: [&str; 4] = [DEFAULT_CONNECTION, CACHE_ROLE, "model", "summer"];
+
+/// Vona reads its caches with `GETEX`.
+const OLDEST_FOR_VONA_CACHE: Version = (6, 2);
+
 /// What a role needs of its server.
 #[derive(Clone, Debug, Default)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each need is independent of the others"
+)]
 pub(crate) struct Requirements {
     /// Start of its keys. If it is unknown, an access control list may refuse the keys of the test.
     pub prefix: Option<String>,
     /// Whether it has only channels, and no keys.
     pub only_publishes: bool,
     pub runs_scripts: bool,
+    pub has_vona_cache: bool,
     /// Whether the server must not evict its keys.
     pub keeps_keys: bool,
 }
@@ -44,11 +57,13 @@ impl Requirements {
         let has_jobs = role == QUEUE_ROLE || queues.is_some_and(|queues| queues.role == role);
         let framework = file.map(|file| file.app.framework);
         let is_generic = framework == Some(Framework::Generic);
-        let has_sign_ins = role == CACHE_ROLE && framework == Some(Framework::Vona);
+        let is_vona = framework == Some(Framework::Vona);
+        let has_sign_ins = is_vona && role == CACHE_ROLE;
         Self {
             prefix: None,
             only_publishes: role == BROADCAST_ROLE,
             runs_scripts: has_jobs || role == REDLOCK_ROLE || role == "limiter" && !is_generic,
+            has_vona_cache: is_vona && VONA_CACHES.contains(&role),
             keeps_keys: has_jobs || has_sign_ins || LASTING_ROLES.contains(&role),
         }
     }
@@ -86,8 +101,10 @@ pub(crate) async fn check_server(
 ) -> Result<(Connection, Info), NodeError> {
     let mut connection = connect_to_master(server, needs).await?;
     let info = Info::read(&connection).await?;
-    if needs.runs_scripts {
-        info.check_version()?;
+    if needs.has_vona_cache {
+        info.check_version(OLDEST_FOR_VONA_CACHE)?;
+    } else if needs.runs_scripts {
+        info.check_version(OLDEST_VERSION)?;
     }
     check_two_keys(&mut connection, needs).await?;
     needs.check_policy(&info)?;

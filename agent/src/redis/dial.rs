@@ -1,5 +1,7 @@
 //! Opens connections to Redis servers: finds the server, connects by TCP and TLS, and logs in. No other code connects.
 
+mod sentinel;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,10 +21,11 @@ use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+pub(crate) use self::sentinel::MasterStatus;
+use self::sentinel::Sentinels;
 use super::Server;
 use super::error::{NodeError, classify_io};
 use super::reply_limit::{Buffered, Limited};
-use super::sentinel::{MasterStatus, Sentinels};
 use super::tcp::tcp;
 use super::tls::{self, Tls};
 
@@ -55,7 +58,7 @@ impl Connection {
         self.closed.cancelled().await;
     }
 
-    pub(super) fn is_open(&self) -> bool {
+    fn is_open(&self) -> bool {
         !self.closed.is_cancelled()
     }
 
@@ -218,10 +221,7 @@ async fn find(server: &Server) -> Result<(HostPort, Option<Arc<Sentinels>>), Nod
 }
 
 /// Connects to one of the sentinels of a server.
-pub(super) async fn connect_to_sentinel(
-    address: &HostPort,
-    server: &Server,
-) -> Result<Connection, NodeError> {
+async fn connect_to_sentinel(address: &HostPort, server: &Server) -> Result<Connection, NodeError> {
     let login = credentials(server.sentinel_password.as_ref());
     open(address, server.tls.as_ref(), &login, None).await
 }

@@ -6,8 +6,11 @@ use redis::{InfoDict, RedisResult, ServerErrorKind};
 use super::dial::Connection;
 use super::error::{NodeError, classify};
 
-/// Oldest major version that `BullMQ` supports. Older ones have no streams.
-const OLDEST_VERSION: u32 = 5;
+/// Major and minor version of Redis.
+pub(crate) type Version = (u32, u32);
+
+/// Oldest version that `BullMQ` and the election support.
+pub(crate) const OLDEST_VERSION: Version = (5, 0);
 
 /// Length of a run ID. Some managed services make up a shorter one.
 const RUN_ID_LENGTH: usize = 40;
@@ -86,15 +89,16 @@ impl Info {
         Ok(())
     }
 
-    /// Fails for a server that neither `BullMQ` nor the election can use.
-    pub(crate) fn check_version(&self) -> Result<(), NodeError> {
+    /// Fails for a server that is older than `oldest`.
+    pub(crate) fn check_version(&self, oldest: Version) -> Result<(), NodeError> {
         let version = self.version.as_deref().unwrap_or_default();
         let mut numbers = version.split('.').map(str::parse::<u32>);
         match (numbers.next(), numbers.next()) {
-            (Some(Ok(major)), Some(Ok(minor))) if major < OLDEST_VERSION => Err(NodeError {
+            (Some(Ok(major)), Some(Ok(minor))) if (major, minor) < oldest => Err(NodeError {
                 kind: ErrorKind::Protocol,
                 message: format!(
-                    "it is Redis {major}.{minor}, which is too old: use version {OLDEST_VERSION}.0 or later"
+                    "it is Redis {major}.{minor}, which is too old: use version {}.{} or later",
+                    oldest.0, oldest.1
                 ),
             }),
             _ => Ok(()),
@@ -108,7 +112,7 @@ mod tests {
 
     #[test]
     fn a_version_before_5_is_named_and_a_hidden_one_passes() {
-        let check = |text| Info::parse(text).check_version();
+        let check = |text| Info::parse(text).check_version(OLDEST_VERSION);
         let refusal = check("redis_version:4.0.14\r\n").unwrap_err();
         assert!(refusal.message.starts_with("it is Redis 4.0,"), "{refusal}");
         for text in ["redis_version:5.0.0\r\n", "redis_version:10.2.1\r\n", ""] {

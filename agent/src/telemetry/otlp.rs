@@ -18,8 +18,8 @@ use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span};
 use prost::Message;
 use tokio_util::sync::CancellationToken;
 
+use crate::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::http_client::{self, SendError};
-use crate::lifecycle::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::redis::tls::{Certificates, InvalidPart, Tls};
 use crate::telemetry::traces::{Traces, text};
 

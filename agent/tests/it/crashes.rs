@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use cabloy_agent::lifecycle::circuit_breaker::OptionalTask;
+use cabloy_agent::circuit_breaker::OptionalTask;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::redis::Redis;
 use clap::ValueEnum as _;

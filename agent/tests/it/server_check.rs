@@ -3,7 +3,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use cabloy_testkit::redis::Redis;
+use cabloy_testkit::redis::{Redis, Version};
+use cabloy_testkit::require;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -113,4 +114,24 @@ async fn eviction_stops_only_an_edit_that_brings_lasting_data_to_the_server() {
         .files
         .edit(|file| file["app"]["framework"] = json!("vona"));
     assert!(test_edit(&stage, "cache", new.addr()).await.is_some());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn redis_5_can_have_the_queues_of_vona_and_is_named_as_too_old_for_its_caches() {
+    let (stage, old) = (
+        Stage::new(1),
+        Redis::builder()
+            .binary(require!(Version::V5_0.program()))
+            .start(),
+    );
+    stage
+        .files
+        .edit(|file| file["app"]["framework"] = json!("vona"));
+    assert_eq!(test_edit(&stage, "queue", old.addr()).await, None);
+    let error = test_edit(&stage, "model", old.addr()).await.unwrap();
+    assert!(
+        error.ends_with("it is Redis 5.0, which is too old: use version 6.2 or later"),
+        "{error}"
+    );
 }

@@ -147,7 +147,7 @@ async fn kustomize_renames_secrets_and_workloads_in_the_resource() {
 }
 
 /// Stand-in for a kubectl whose login plugin waits until a person has seen its code. Its proxy never answers.
-const KUBECTL_WITH_LOGIN: &str = r#"#!/usr/bin/env node
+const KUBECTL_WITH_LOGIN: &str = r"#!/usr/bin/env node
 const fs = require('fs');
 const has = word => process.argv.includes(word);
 if (has('view')) {
@@ -162,7 +162,7 @@ if (has('view')) {
   require('net').createServer(() => fs.writeFileSync('proxy', socket)).listen(socket, () => console.log('Starting'));
 }
 setTimeout(process.exit, 60000).unref();
-"#;
+";
 
 #[tokio::test]
 async fn a_login_plugin_shows_its_code_and_a_signal_ends_the_proxy() {

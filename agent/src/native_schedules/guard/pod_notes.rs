@@ -129,9 +129,9 @@ impl PodNotes {
                 message: if failure.optional {
                     format!("{failure}; pod {pod} works without it, because it is in app.optionalStartups")
                 } else if failure.blocks {
-                    format!("{failure}; pod {pod} is not ready: fix the app, or undo the rollout; {}", failure.way_out())
+                    format!("{failure}; pod {pod} is not ready: fix the app, or undo the rollout{}", failure.way_out())
                 } else {
-                    format!("{failure}; pod {pod} takes no jobs of tenant {}; {}", named(&tenants), failure.way_out())
+                    format!("{failure}; pod {pod} takes no jobs of tenant {}{}", named(&tenants), failure.way_out())
                 },
                 path: Some(failure.startup.to_string()),
             });

@@ -16,9 +16,9 @@ use parking_lot::Mutex;
 use redis::RedisResult;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::Server;
-use super::dial::{self, CONNECT_TIMEOUT, Connection};
-use super::error::NodeError;
+use super::{CONNECT_TIMEOUT, Connection, connect_to_sentinel};
+use crate::redis::Server;
+use crate::redis::error::NodeError;
 
 /// Interval between two polls while a connection is open.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -253,7 +253,7 @@ impl Sentinels {
         let known = idle.lock().take().filter(Connection::is_open);
         let mut connection = match known {
             Some(connection) => connection,
-            None => dial::connect_to_sentinel(address, &self.server).await?,
+            None => connect_to_sentinel(address, &self.server).await?,
         };
         let mut commands = redis::pipe();
         for command in ["get-master-addr-by-name", "master", "replicas"] {
