@@ -45,7 +45,7 @@ fn judged(report: &ScheduleStatus) -> Judgement {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
-async fn a_nightly_run_that_never_happened_is_missed_until_it_is_run() {
+async fn a_run_at_night_that_never_happened_is_missed_until_it_is_run() {
     let library = require!(clock::library());
     let stage = Stage::with(vec![Redis::builder().movable_clock(library).start()]);
     // The only tick of the last day was an hour ago.

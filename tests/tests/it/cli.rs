@@ -150,7 +150,7 @@ async fn commands_say_what_a_cluster_or_its_user_lacks() {
 
 #[tokio::test]
 #[ignore = "waits 90 s for a leader"]
-async fn nightly_a_suspension_that_no_leader_confirms_fails() {
+async fn nightly_a_suspension_fails_only_if_a_leader_does_not_confirm_it() {
     let cluster = Cluster::control_plane();
     let namespace = cluster.namespace("cli-alone").await;
     let crd = concat!(env!("CARGO_MANIFEST_DIR"), "/../crds/cabloyclusters.yaml");
@@ -186,6 +186,21 @@ async fn nightly_a_suspension_that_no_leader_confirms_fails() {
         kubeconfig: &kubeconfig,
         namespace: &namespace,
     };
+    mei.expect(&["suspend", "tick"], 0, "No agent leads").await;
+
+    let leader = json!({"status": {"leader": {"pod": "shop-web-1", "token": 1, "since": "2026-01-01T00:00:00Z"}}});
+    let patch = [
+        "patch",
+        "cabloycluster/shop",
+        "--subresource=status",
+        "--type=merge",
+        "--patch",
+        &leader.to_string(),
+    ];
+    _ = cluster
+        .kubectl(&[&["--namespace", &*namespace], &patch[..]].concat())
+        .await
+        .success();
     mei.expect(&["suspend", "tick"], 1, "no leader has acted")
         .await;
 }

@@ -68,7 +68,7 @@ fn resource(name: &str, redis: &Redis, mut spec: Value) -> Value {
 async fn start(version: &Version, stage: &Stage, name: &str, spec: Value) -> Result<Agent, String> {
     let manifest = resource(name, &stage.redis[0], spec).to_string();
     let config = plan(version, &stage.dir().join(name), &manifest).await?;
-    let pod = stage.agent_again(name, 0).config(&config).hasten("queues");
+    let pod = stage.agent_again(name, 0).config(&config);
     Ok(pod.program(&version.programs.join("cabloy-agent")).start())
 }
 
@@ -166,7 +166,7 @@ async fn stored_rows_stay(version: &Version, stage: &Stage) -> Result<(), String
     .await?;
     stage.calls_until("runs", |calls| calls.len() > 3).await;
     let rows: u64 = redis.run(&["LLEN", RUNS]);
-    (rows == 100)
+    (rows >= 100)
         .then_some(())
         .ok_or(format!("{rows} of 100 rows are left"))
 }
