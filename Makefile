@@ -18,7 +18,7 @@ unit:
 # The unit tests, the main job from end to end, and each other feature that needs no Kubernetes node, with real Redis and
 # a real API server. Needs neither root nor Go. A test that cannot run fails.
 test: build-test
-	@$(each-of) test-rust test-node
+	@nice -n 5 $(each-of) test-node & node=$$!; $(each-of) test-rust; rust=$$?; wait $$node && exit $$rust
 test-rust:
 	CI=true tests/run.sh
 test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modules/.package-lock.json
