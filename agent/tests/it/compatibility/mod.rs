@@ -9,6 +9,8 @@ use cabloy_testkit::release::Release;
 use cabloy_testkit::{cache, process, require};
 use futures::{StreamExt as _, stream};
 
+use self::inputs::Input;
+use self::stories::Story;
 use self::trial::{Version, works};
 
 /// Inputs for which an earlier release gave a wrong result, with the reason.
@@ -37,7 +39,7 @@ async fn what_worked_with_the_last_release_still_works() {
         programs: command.parent().unwrap().to_owned(),
         source: cache::checkout(),
     };
-    let verdicts = stream::iter(inputs::all()).map(async |(name, input)| {
+    let verdict = async |(name, input): (&str, Input)| {
         let (old, new) = (works(&input, &old).await, works(&input, &new).await);
         println!(
             "{name}: last release {}, this code {}",
@@ -54,8 +56,19 @@ async fn what_worked_with_the_last_release_still_works() {
             (Err(_), Err(why)) if !is_corrected => Some(format!("{name}: neither works: {why}")),
             _ => None,
         }
-    });
-    let verdicts: Vec<_> = verdicts.buffer_unordered(8).collect().await;
+    };
+    // The start of a real app blocks this task, which would use up the timeouts of the other inputs.
+    let has_real_app =
+        |(_, input): &(&str, Input)| matches!(input, Input::Story(Story::FailingStartup));
+    let (alone, together): (Vec<_>, _) = inputs::all().into_iter().partition(has_real_app);
+    let mut verdicts: Vec<_> = stream::iter(together)
+        .map(&verdict)
+        .buffer_unordered(8)
+        .collect()
+        .await;
+    for input in alone {
+        verdicts.push(verdict(input).await);
+    }
     let breaks: Vec<_> = verdicts.into_iter().flatten().collect();
     assert!(breaks.is_empty(), "{}", breaks.join("\n"));
 }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use cabloy_crds::history::{Row, Verdict};
@@ -13,7 +14,6 @@ use cabloy_testkit::wait::try_until;
 use cabloy_testkit::{npm, redis::Redis};
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use tokio::process::Command;
 
 use super::trial::{Version, output, plan, save};
 use crate::harness::{Agent, Answer, SOON, Stage};
@@ -131,14 +131,8 @@ async fn suspend_needs_no_leader(version: &Version, stage: &Stage) -> Result<(),
     save(&file, &kubeconfig.to_string());
     for name in ["suspend", "resume"] {
         let mut command = Command::new(version.programs.join("cabloy"));
-        command
-            .args([name, "--all"])
-            .env_clear()
-            .env("KUBECONFIG", &file)
-            .kill_on_drop(true);
-        tokio::time::timeout(SOON, output(&mut command))
-            .await
-            .map_err(|_| format!("{name} waits"))??;
+        command.args([name, "--all"]).env_clear();
+        output(command.env("KUBECONFIG", &file)).await?;
     }
     Ok(())
 }

@@ -1,7 +1,8 @@
 //! Runs one input with the programs of one version.
 
-use std::fs;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::{AgentStatus, Verdict};
@@ -10,7 +11,6 @@ use cabloy_testkit::wait::try_until;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::net::TcpSocket;
-use tokio::process::Command;
 
 use super::inputs::Input;
 use crate::harness::{Answer, SOON, Stage};
@@ -184,14 +184,22 @@ async fn database_of_app(version: &Version, dir: &Path, written: u32) -> Result<
     .await
 }
 
+/// Runs a command. A process of tokio would handle `SIGCHLD`, which interrupts the blocking reads from Redis.
 pub async fn output(command: &mut Command) -> Result<String, String> {
-    let output = command.output().await.unwrap();
-    let [stdout, stderr] =
-        [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
-    if output.status.success() {
-        Ok(stdout)
-    } else {
-        Err(stdout + &stderr)
+    let dir = tempfile::tempdir().unwrap();
+    let [stdout, stderr] = ["stdout", "stderr"].map(|name| dir.path().join(name));
+    command.stdout(File::create(&stdout).unwrap());
+    command.stderr(File::create(&stderr).unwrap());
+    let mut child = command.spawn().unwrap();
+    let ended = try_until("its end", SOON, async || child.try_wait().unwrap()).await;
+    // This does nothing if the command has ended.
+    child.kill().unwrap();
+    child.wait().unwrap();
+    let [stdout, stderr] = [stdout, stderr].map(|file| fs::read_to_string(file).unwrap());
+    match ended {
+        Ok(status) if status.success() => Ok(stdout),
+        Ok(_) => Err(stdout + &stderr),
+        Err(timeout) => Err(timeout.to_string()),
     }
 }
 
