@@ -157,6 +157,24 @@ async fn no_job_moves_to_a_server_that_evicts_or_lacks_memory() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn a_job_beyond_the_limit_of_a_reply_stays_on_the_old_server() {
+    let world = filled(100, Redis::start()).await;
+    let first: String = world.old.run(&["LINDEX", &format!("{QUEUE}:wait"), "-1"]);
+    let enlarge = "redis.call('HSET', KEYS[1], 'data', string.rep('x', 20000000))";
+    let () = world
+        .old
+        .run(&["EVAL", enlarge, "1", &format!("{QUEUE}:{first}")]);
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    refused(&agent, "raise agent.resources.limits.memory").await;
+    let taken: u64 = world
+        .old
+        .run(&["HLEN", "bull_shop:queue:cabloy-agent:moving"]);
+    assert_eq!((waiting(&world.old) + taken, waiting(&world.new)), (100, 0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_missing_command_is_named_before_a_job_moves() {
     let world = filled(100, Redis::start()).await;
     let user = |server: &Redis, more| world.user(server, server.addr().port(), more);
