@@ -24,7 +24,7 @@ fn cost(bytes: &[u8]) -> usize {
     bytes.len() + line_ends * LINE_COST
 }
 
-/// Memory of what has arrived on a connection, and is not handed over yet.
+/// Estimated bytes that a connection has received and its caller has not read yet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Buffered(Arc<AtomicUsize>);
 

@@ -58,7 +58,7 @@ pub fn guard(stage: &Stage) -> &Redis {
     redis
 }
 
-/// Gives each tenant so many schedules, whose jobs have further data of this size. Their next tick is months away.
+/// Adds `each` schedules per tenant, each with `data_bytes` of job data. Their next tick is months away.
 pub fn add_schedules(redis: &Redis, tenants: usize, each: usize, data_bytes: usize) {
     for first in (0..tenants).step_by(100) {
         let [first, last, each, data] = [first, tenants.min(first + 100) - 1, each, data_bytes]

@@ -90,7 +90,8 @@ struct Poll {
 /// Whether the server of a connection is still the master.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum MasterStatus {
-    /// Most sentinels have answered, and it is. A write is safe once so many replicas have it.
+    /// A majority of the sentinels has answered, and the server is still the master. A write is safe once `replicas`
+    /// replicas have it.
     Confirmed { replicas: usize },
     /// A failover is in progress, so recent writes may get lost.
     FailingOver,
