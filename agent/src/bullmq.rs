@@ -2,15 +2,17 @@
 //! writes the same keys.
 //!
 //! * [`version`] contains the differences between its versions.
-//! * [`schedule`] reads and creates jobs of schedules. No I/O.
+//! * [`schedule`] reads and creates jobs of schedules, from a `job_template`. No I/O.
 //! * [`add_job`] adds a job as the app does.
 //! * [`queue_state`] counts jobs, `events` reads their results, and [`trim`] removes old ones.
-//! * [`finder`] finds the queues of an app, with a [`scan`] of all keys.
+//! * [`finder`] finds the queues of an app: in the `registry` that its pods fill, and with a [`scan`] of all keys.
 
 pub mod add_job;
 pub(crate) mod events;
 pub mod finder;
+mod job_template;
 pub mod queue_state;
+pub(crate) mod registry;
 pub mod scan;
 pub mod schedule;
 pub mod trim;

@@ -52,9 +52,9 @@ pub enum OptionalTask {
     History,
     /// Tests an edit of Redis.
     ConnectionTests,
-    /// Tells the guard that this pod runs.
+    /// Tells the guard that this pod runs, and the state of its app.
     Heartbeat,
-    /// Exchanges the state of the app's processes with the leader.
+    /// Reads the tenants that the leader has found, for the app's processes.
     #[value(name = "pod-notes")]
     PodReports,
     /// Moves data to another Redis server.
@@ -80,8 +80,8 @@ impl OptionalTask {
             Self::Notifications => ("notifications", "send messages"),
             Self::History => ("history", "write or read the history"),
             Self::ConnectionTests => ("connection-tests", "test edits of Redis"),
-            Self::Heartbeat => ("heartbeat", "announce its pod to the guard"),
-            Self::PodReports => ("pod-notes", "report startups or start further tenants"),
+            Self::Heartbeat => ("heartbeat", "announce its pod or report its startups"),
+            Self::PodReports => ("pod-notes", "start further tenants"),
             Self::Moves => ("moves", "move data"),
             Self::Traces => ("traces", "export traces"),
         }

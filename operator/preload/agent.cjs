@@ -19,6 +19,7 @@ const ORDERS_TIMEOUT_MS = 15000;
  * @property {boolean} [watches] Whether the agent watches native work. Otherwise the app is left alone.
  * @property {boolean} [ready] Whether the pod is ready.
  * @property {boolean} [outdated] Whether the workload has a newer revision.
+ * @property {boolean} [leads] Whether the agent of this pod leads. Agents up to 0.2.0 do not say.
  * @property {string[]} [suspended] Schedules whose ticks must not run. `app/*` means all.
  * @property {string[]} [tenants] Tenants to start.
  * @property {string[]} [optionalStartups] Startups that may fail.

@@ -10,6 +10,9 @@ const { attempt, log, messageOf, missing } = require('./hooks.cjs');
 /** Interval between two comparisons. Tests set a shorter one. */
 const INTERVAL_MS = Number(process.env.CABLOY_RECONCILE_MS) || 60000;
 
+/** Interval between two tries for a lease that another process holds. The processes beside the leader try each time. */
+const STANDBY_MS = 5 * INTERVAL_MS;
+
 /** Time for which a gap must last. A worker, a starting pod and the agent's guard each close theirs sooner. */
 const CONFIRM_MS = 3000;
 
@@ -86,6 +89,8 @@ class ScheduleReconciler {
     this.startups = startups;
     this.id = crypto.randomUUID();
     this.dueAt = Date.now() + INTERVAL_MS;
+    /** Key of the lease that another process held at the last try, and the time of the next try. */
+    this.standby = { key: '', until: 0 };
     /** @type {any} Client of role `queue`. */
     this.redis = undefined;
     /** @type {string | undefined} */
@@ -130,7 +135,11 @@ class ScheduleReconciler {
       return false;
     }
     // A server that has restarted may be empty.
-    if (!this.redis) this.redis = attempt('lost schedules', () => adapter.redis().on('ready', () => { this.dueAt = 0; }));
+    const compareSoon = () => {
+      this.dueAt = 0;
+      this.standby.until = 0;
+    };
+    if (!this.redis) this.redis = attempt('lost schedules', () => adapter.redis().on('ready', compareSoon));
     if (!this.redis) return false;
     if (takenOver) return Date.now() >= this.dueAt;
 
@@ -189,7 +198,11 @@ class ScheduleReconciler {
   async holdsLease(declared, tenants) {
     const work = crypto.createHash('sha256').update(JSON.stringify([declared, tenants])).digest('hex').slice(0, 16);
     const key = `${declared[0].of(tenants[0]).queue.opts.prefix}:cabloy-agent:reconciler:${work}`;
-    return await this.redis.eval(LEASE, 1, key, this.id, INTERVAL_MS + CONFIRM_MS) === this.id;
+    const { standby, startups } = this;
+    if (startups.link.orders.leads === false && standby.key === key && Date.now() < standby.until) return false;
+    const holds = await this.redis.eval(LEASE, 1, key, this.id, INTERVAL_MS + CONFIRM_MS) === this.id;
+    this.standby = { key, until: holds ? 0 : Date.now() + STANDBY_MS };
+    return holds;
   }
 
   /**

@@ -4,6 +4,7 @@
 const { AgentLink } = require('./agent.cjs');
 const { attempt, giveUp, log, messageOf, missing, reportMissing } = require('./hooks.cjs');
 const { ScheduleReconciler } = require('./schedules.cjs');
+const { collectQueueNames } = require('./workers.cjs');
 
 /** Interval between two searches for work. */
 const INTERVAL_MS = 500;
@@ -47,6 +48,7 @@ class Startups {
     this.skipped = new Map();
     /** @type {Map<string, {at: number, delay: number}>} */
     this.retries = new Map();
+    this.queueNames = collectQueueNames();
     this.schedules = new ScheduleReconciler(this);
     this.link = new AgentLink(() => this.report());
     this.scheduleRound();
@@ -146,6 +148,7 @@ class Startups {
       ],
       closed: [...this.closed],
       workers: this.adapter.workers,
+      queues: this.queueNames(),
       ...reportMissing(),
       ...this.schedules.report(),
     };

@@ -6,6 +6,9 @@ const os = require('os');
 const { attempt, log, wrap } = require('./hooks.cjs');
 const { isDuplicate } = require('./tick-claims.cjs');
 
+/** Maximum number of queues in a report. If a process has more, the agents scan Redis for them. */
+const MAX_QUEUES = 2000;
+
 /**
  * Adds an event that names this pod, so that people find the log of the job. BullMQ's readers ignore such an event.
  * @param {any} job
@@ -58,4 +61,24 @@ function onWorkerClass(hook) {
   });
 }
 
-module.exports = { hookTicks, onWorkerClass };
+/**
+ * Collects the names of the queues that this process opens from now on, as a worker or to add jobs.
+ * @returns {() => string[]} Returns them, or none if they are too many.
+ */
+function collectQueueNames() {
+  /** @type {Set<string>} */
+  const names = new Set();
+  wrap(EventEmitter, 'init', (proceed, _, emitter) => {
+    const methods = Object.getPrototypeOf(emitter);
+    if (methods && ('getNextJob' in methods || 'addBulk' in methods)) {
+      // The constructor sets the name after this call.
+      queueMicrotask(() => {
+        if (typeof emitter.name === 'string' && names.size <= MAX_QUEUES) names.add(emitter.name);
+      });
+    }
+    return proceed();
+  });
+  return () => (names.size > MAX_QUEUES ? [] : [...names]);
+}
+
+module.exports = { collectQueueNames, hookTicks, onWorkerClass };

@@ -48,10 +48,15 @@ const ACCEPT_DELAY: Duration = Duration::from_secs(1);
 /// What the agent wants each process to do. `operator/preload/agent.cjs` describes the fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the preload reads these fields"
+)]
 pub(crate) struct DesiredState {
     pub watches: bool,
     pub ready: bool,
     pub outdated: bool,
+    pub leads: bool,
     /// Native schedules whose ticks must not run. `operator/preload/workers.cjs` skips them.
     pub suspended: BTreeSet<String>,
     pub tenants: BTreeSet<String>,
@@ -83,6 +88,8 @@ pub(crate) struct ProcessReport {
     /// Names of those schedules.
     pub restored: BTreeSet<ForeignText>,
     pub missing_schedules: Vec<MissingSchedule>,
+    /// Names of the queues that it has opened. Empty if it has too many, or a preload up to 0.2.0.
+    queues: Vec<String>,
 }
 
 /// Schedule that Redis lacks, and that a process cannot add.
@@ -110,6 +117,12 @@ pub struct Processes {
 impl Processes {
     pub(crate) fn have_started(&self) -> bool {
         self.reports.values().any(|report| report.started)
+    }
+
+    /// Returns the queues that any process has opened.
+    pub(crate) fn queues(&self) -> BTreeSet<String> {
+        let names = self.reports.values().flat_map(|report| &report.queues);
+        names.cloned().collect()
     }
 
     /// Returns a problem if a process has sent a report beyond the limit a short time ago.

@@ -194,15 +194,15 @@ impl Job {
         template: &JobTemplate,
         id: String,
     ) -> Self {
-        let mut options = template.options.unpack();
+        let mut options = template.options();
         options.retain(|option, _| !matches!(option.as_str(), "repeat" | "repeatJobKey"));
         let options = serde_json::Value::Object(options).to_string();
         Self {
             id,
             queue,
             version,
-            name: template.name.clone(),
-            data: template.data.clone(),
+            name: template.name(),
+            data: template.data(),
             options,
         }
     }

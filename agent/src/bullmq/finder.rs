@@ -1,21 +1,23 @@
-//! Finds the queues of an app. `BullMQ` has no list of them, so the finder scans all keys, a part in each poll.
+//! Finds the queues of an app. `BullMQ` has no list of them, so the finder reads the [`registry`] that the pods fill.
+//! It also scans all keys, a part in each poll, at the `pace` that the registry allows.
 //!
 //! By itself, the finder is limited only by the agent's memory. The limit of 2,000 counted queues is in
 //! `native/queues/count_limit.rs`.
 
+mod pace;
+
 use std::collections::BTreeSet;
+use std::time::Instant;
 
 use redis::{AsyncCommands as _, RedisResult};
 
+use self::pace::Pace;
+use super::registry::{self, Filter, Registered};
 use super::scan::{Scan, escape};
 use crate::limits;
+use crate::log::OrLog as _;
 use crate::redis::dial::Connection;
-
-/// Maximum number of steps in one poll. Each reads 1,000 keys, and takes Redis about a millisecond.
-const STEPS: usize = 20;
-
-/// Maximum number of steps in one poll until the first search through all keys is complete.
-const FIRST_STEPS: usize = 200;
+use crate::redis::error::classify;
 
 /// Memory that the finder needs for a usual name, in bytes.
 const NAME_BYTES: usize = 256;
@@ -29,17 +31,15 @@ const PARTS: [&str; 5] = ["events", "wait", "paused", "delayed", "repeat"];
 /// Known queues, and the search for further ones.
 #[derive(Debug, Default)]
 pub struct QueueFinder {
-    root: String,
+    filter: Filter,
     pattern: String,
-    /// Ends of the keys that show a queue, after its name.
-    suffixes: &'static [&'static str],
     /// Maximum number of names. With a limit, each complete search drops the queues that are gone.
     limit: Option<usize>,
     names: BTreeSet<String>,
     /// Queues that the current search through all keys has found.
     found: BTreeSet<String>,
     scan: Scan,
-    is_complete: bool,
+    pace: Pace,
 }
 
 impl QueueFinder {
@@ -49,9 +49,12 @@ impl QueueFinder {
         // Each added job raises `id`. `BullMQ` 2 writes `meta` only for a `Queue` object. A Redis pattern has no
         // alternatives, so `[im][de]*` matches both, and `suffixes` sorts out the rest.
         Self {
-            root: format!("{prefix}:"),
+            filter: Filter {
+                root: format!("{prefix}:"),
+                name_end: String::new(),
+                suffixes: &[":id", ":meta"],
+            },
             pattern: escape(prefix) + ":*:[im][de]*",
-            suffixes: &[":id", ":meta"],
             limit,
             ..Self::default()
         }
@@ -62,6 +65,11 @@ impl QueueFinder {
     #[must_use]
     pub fn of_tenants(prefix: &str, queue: &str) -> Self {
         Self {
+            filter: Filter {
+                root: format!("{prefix}:"),
+                name_end: queue.to_owned(),
+                suffixes: &[":meta"],
+            },
             pattern: format!("{prefix}:*{queue}:meta"),
             names: [format!("-{queue}")].into(),
             ..Self::of_all(prefix, None)
@@ -72,8 +80,12 @@ impl QueueFinder {
     #[must_use]
     pub fn with_schedules(prefix: &str, queue: &str) -> Self {
         Self {
+            filter: Filter {
+                root: format!("{prefix}:"),
+                name_end: String::new(),
+                suffixes: &[":repeat"],
+            },
             pattern: format!("{prefix}:*:repeat"),
-            suffixes: &[":repeat"],
             ..Self::of_tenants(prefix, queue)
         }
     }
@@ -89,22 +101,72 @@ impl QueueFinder {
         self.names.extend(names);
     }
 
-    /// Returns whether the first search through all keys is complete.
+    /// Returns whether a search through all keys is complete. It may be that of an earlier leader.
     #[must_use]
     pub fn is_complete(&self) -> bool {
-        self.is_complete
+        self.pace.is_complete
+    }
+
+    /// Returns whether the last poll has shown that no pod registers its queues.
+    pub(crate) fn lacks_registry(&self) -> bool {
+        self.is_complete() && !self.pace.has_registry
+    }
+
+    /// Reads all keys again soon, because queues may appear that no pod registers.
+    pub(crate) fn hurry(&mut self) {
+        self.pace.hurry();
     }
 
     /// Continues the search for one poll.
     pub(crate) async fn search(&mut self, connection: &mut Connection) -> RedisResult<()> {
-        let max_steps = if self.is_complete { STEPS } else { FIRST_STEPS };
-        for _ in 0..max_steps {
+        let registered = registry::read(connection, &self.filter).await?;
+        self.pace.has_registry = registered.is_some();
+        if let Some(registered) = &registered {
+            self.insert_registered(registered)?;
+        }
+
+        let known = self.names.len();
+        for _ in 0..self.pace.due_steps(Instant::now()) {
             let is_last = self.step(connection).await?;
             if is_last {
                 break;
             }
         }
+
+        if let Some(Registered { is_scanned, names }) = registered {
+            let is_settled = self.pace.is_settled();
+            if self.names.len() != known || (is_settled && !is_scanned) {
+                let registered = BTreeSet::from_iter(names);
+                let new = self.names.difference(&registered);
+                // A full server takes no names. Then the next leader scans again.
+                registry::add(connection, &self.filter, new, is_settled)
+                    .await
+                    .map_err(|error| classify(&error))
+                    .or_log("register the queues that a scan has found");
+            }
+        }
         Ok(())
+    }
+
+    fn insert_registered(&mut self, registered: &Registered) -> RedisResult<()> {
+        if registered.is_scanned {
+            self.pace.is_complete = true;
+            // The registry shows which queues are gone much sooner than its slow scan.
+            if self.limit.is_some() {
+                self.names.clear();
+                self.found.clear();
+            }
+        }
+        for name in &registered.names {
+            if !self.has_reached_limit() {
+                self.insert(name)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn has_reached_limit(&self) -> bool {
+        self.limit.is_some_and(|limit| self.found.len() >= limit)
     }
 
     /// Reads the next keys, and returns whether they were the last. After an error, the same step is next.
@@ -115,7 +177,7 @@ impl QueueFinder {
             let Some(name) = self.queue_name(&key) else {
                 continue;
             };
-            if self.limit.is_some_and(|limit| self.found.len() >= limit) {
+            if self.has_reached_limit() {
                 continue;
             }
             if name.contains(':') && !self.is_queue(connection, name).await? {
@@ -126,21 +188,22 @@ impl QueueFinder {
 
         self.scan = scan;
         if is_last {
-            if !self.is_complete {
+            if !self.is_complete() {
                 tracing::debug!(self.pattern, queues = self.found.len(), "found all queues");
             }
-            self.is_complete = true;
             if self.limit.is_some() {
                 self.names = std::mem::take(&mut self.found);
             }
         }
+        self.pace.record_step(is_last, Instant::now());
         Ok(is_last)
     }
 
     /// Returns the name in a key of the form `<prefix>:<name><suffix>`.
     fn queue_name<'a>(&self, key: &'a str) -> Option<&'a str> {
-        let rest = key.strip_prefix(&self.root)?;
+        let rest = key.strip_prefix(&self.filter.root)?;
         let name = self
+            .filter
             .suffixes
             .iter()
             .find_map(|suffix| rest.strip_suffix(suffix))?;
@@ -161,7 +224,7 @@ impl QueueFinder {
     /// deduplication ID `id`. Or the key has a longer prefix: a `BullMQ` that writes its version allows no colon in the
     /// name of a queue.
     async fn is_queue(&self, connection: &mut Connection, name: &str) -> RedisResult<bool> {
-        let key = |part| format!("{}{name}:{part}", self.root);
+        let key = |part| format!("{}{name}:{part}", self.filter.root);
         let parts: usize = connection.exists(&PARTS.map(key)).await?;
         Ok(parts > 0 && !connection.hexists(key("meta"), "version").await?)
     }

@@ -8,47 +8,10 @@
 
 use cabloy_crds::cron;
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+pub use super::job_template::JobTemplate;
 use crate::bullmq::version::{BullMqVersion, text_of};
-
-/// Common part of a schedule's jobs. It is enough to create the next job.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct JobTemplate {
-    /// Prefix of the job IDs. The tick follows it.
-    #[serde(rename = "ids")]
-    pub id_prefix: String,
-    /// Name of the jobs.
-    pub name: String,
-    /// Data for the app, exactly as the job contains it.
-    pub data: String,
-    /// Options that all jobs of the schedule share.
-    pub options: PackedOptions,
-}
-
-/// Options of a job, kept as text. A map takes ten times the memory, and each schedule of each tenant has one.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(from = "Map<String, Value>", into = "Map<String, Value>")]
-pub struct PackedOptions(Box<str>);
-
-impl PackedOptions {
-    pub(crate) fn unpack(&self) -> Map<String, Value> {
-        serde_json::from_str(&self.0).unwrap_or_default()
-    }
-}
-
-impl From<Map<String, Value>> for PackedOptions {
-    fn from(options: Map<String, Value>) -> Self {
-        Self(Value::Object(options).to_string().as_str().into())
-    }
-}
-
-impl From<PackedOptions> for Map<String, Value> {
-    fn from(options: PackedOptions) -> Self {
-        options.unpack()
-    }
-}
 
 /// Existing job of a schedule.
 #[derive(Clone, Debug, PartialEq)]
@@ -109,33 +72,17 @@ impl ScheduleJob {
         Some(Self {
             key,
             count,
-            template: JobTemplate {
-                id_prefix: id_prefix.to_owned(),
-                name,
-                data: data?,
-                options: options.into(),
-            },
+            template: JobTemplate::new(id_prefix, &name, &data?, options),
         })
     }
 }
 
 impl JobTemplate {
-    /// Returns the size of its texts.
-    pub(crate) fn text_bytes(&self) -> usize {
-        let Self {
-            id_prefix,
-            name,
-            data,
-            options,
-        } = self;
-        id_prefix.len() + name.len() + data.len() + options.0.len()
-    }
-
     /// Returns the first tick after `time`. `known` is any known tick. All times are in milliseconds since the Unix
     /// epoch. Returns `None` if there is no further tick, or if the timetable is invalid.
     #[must_use]
     pub fn next_after(&self, time: i64, known: Option<i64>) -> Option<i64> {
-        let options = self.options.unpack();
+        let options = self.options();
         let repeat = options.get("repeat")?.as_object()?;
         let text = |name: &str| repeat.get(name).and_then(Value::as_str);
         let from = Timestamp::from_millisecond(time).ok()?;
@@ -158,7 +105,7 @@ impl JobTemplate {
 
     /// Returns whether the schedule ends after a number of runs.
     pub(crate) fn has_limit(&self) -> bool {
-        let options = self.options.unpack();
+        let options = self.options();
         options
             .get("repeat")
             .is_some_and(|repeat| repeat.get("limit").is_some())
@@ -166,7 +113,7 @@ impl JobTemplate {
 
     /// Returns whether the schedule still runs at `tick`.
     fn runs_at(&self, tick: i64) -> bool {
-        let options = self.options.unpack();
+        let options = self.options();
         let Some(repeat) = options.get("repeat") else {
             return true;
         };
@@ -188,12 +135,12 @@ impl JobTemplate {
         if version != BullMqVersion::V5 {
             return Vec::new();
         }
-        let mut options = self.options.unpack();
+        let mut options = self.options();
         let Some(repeat) = options.get("repeat").and_then(Value::as_object) else {
             return Vec::new();
         };
 
-        let mut fields = vec![("name", self.name.clone()), ("ic", job.count.to_string())];
+        let mut fields = vec![("name", self.name()), ("ic", job.count.to_string())];
         for field in ["tz", "limit", "pattern", "startDate", "endDate", "every"] {
             fields.extend(repeat.get(field).map(|value| (field, text_of(value))));
         }
@@ -208,8 +155,9 @@ impl JobTemplate {
         if !options.is_empty() {
             fields.push(("opts", Value::Object(options).to_string()));
         }
-        if self.data != "{}" {
-            fields.push(("data", self.data.clone()));
+        let data = self.data();
+        if data != "{}" {
+            fields.push(("data", data));
         }
         fields
     }
@@ -222,7 +170,7 @@ impl JobTemplate {
         }
         let id = format!("{}{tick}", self.id_prefix);
         let delay = tick.saturating_sub(now).max(0);
-        let mut options = self.options.unpack();
+        let mut options = self.options();
         let repeat = options.get_mut("repeat").and_then(Value::as_object_mut)?;
         let count = repeat
             .get("count")

@@ -6,8 +6,10 @@
 //! * `lost_schedules` decides from the [`state`] which schedules are missing. `restore_and_trim` restores them.
 //! * [`store`] reads and writes Redis, within a `memory_budget`.
 //! * `results` reads the results of the schedules, and `pod_reports` the state of the app in all pods.
+//! * `event_wait` delays the next poll until something happens.
 //! * [`heartbeat`] and [`startup_flags`] are the part that runs in each pod.
 
+mod event_wait;
 pub mod heartbeat;
 mod lost_schedules;
 mod memory_budget;
@@ -33,7 +35,7 @@ use redis::RedisResult;
 
 use self::restore_and_trim::GuardSession;
 use self::results::{PollContext, ResultWatch, Results};
-use self::state::{Revisions, Snapshot};
+use self::state::{Missing, Revisions};
 use self::store::Keys;
 use super::role_client::RoleClient;
 use super::schedule_error::{QueueError, ScheduleError};
@@ -110,6 +112,12 @@ impl Duty for Guard {
             }
         }
     }
+
+    async fn wait_for_work(session: &mut Self::TermState) {
+        if let Some(session) = session {
+            Box::pin(session.events.wait()).await;
+        }
+    }
 }
 
 impl Guard {
@@ -131,19 +139,20 @@ impl Guard {
         round: Round<'_>,
     ) -> Result<Report<GuardFindings>, ScheduleError> {
         let mut client = RoleClient::open(&self.connections, round.loaded, &config.role).await?;
-        let polled = self.poll(&mut client.connection, config, slot, round).await;
+        let polled = self.poll(&mut client, config, slot, round).await;
         polled.map_err(|error| error.with_server(&client))
     }
 
     /// Reads the queues, restores missing schedules, removes old data, and reads the results.
     async fn poll(
         &self,
-        connection: &mut Connection,
+        client: &mut RoleClient<'_>,
         config: &GuardConfig,
         slot: &mut Option<GuardSession>,
         round: Round<'_>,
     ) -> Result<Report<GuardFindings>, QueueError> {
         let file = &round.loaded.file;
+        let connection = &mut client.connection;
 
         // Two guards would overwrite each other's state, and end each other's terms.
         let owners = Owners::read(connection, &format!("{}:", config.prefix), file).await?;
@@ -164,9 +173,13 @@ impl Guard {
             None => GuardSession::load(connection, keys, round.term.token()).await?,
         };
         let session = slot.insert(session);
+        session.events.cancel();
 
-        let snapshot = &session.read_snapshot(connection, revisions).await?;
-        let restored = self.restore_missing(connection, session, snapshot, revisions, round);
+        let mut snapshot = session.read_snapshot(connection, revisions).await?;
+        let missing = session.state.observe(&snapshot, revisions);
+        snapshot.drop_jobs();
+        let snapshot = &snapshot;
+        let restored = self.restore_missing(connection, session, &missing, snapshot.now, round);
         if let Lease::Lost = restored.await? {
             return Ok(Next::InNextTerm.into());
         }
@@ -198,6 +211,11 @@ impl Guard {
         };
         let results = watch_results(&mut session.results, connection, &context, round);
         let results = Box::pin(results).await?;
+        if !status.rolling {
+            session
+                .events
+                .plan(client.server, &session.keys, snapshot, &results.schedules);
+        }
 
         Ok(Report {
             next: next_poll(&status),
@@ -210,22 +228,22 @@ impl Guard {
         })
     }
 
-    /// Updates the state from the snapshot, restores the missing schedules, and saves the state.
+    /// Restores the missing schedules, and saves the state.
     async fn restore_missing(
         &self,
         connection: &mut Connection,
         session: &mut GuardSession,
-        snapshot: &Snapshot,
-        revisions: &Revisions,
+        missing: &[Missing],
+        now: i64,
         round: Round<'_>,
     ) -> Result<Lease, QueueError> {
-        for missing in &session.state.observe(snapshot, revisions) {
+        for missing in missing {
             // The lease may have ended while the agent waited for Redis.
             if !round.term.may_claim() {
                 tracing::debug!("stops restoring schedules: the lease has ended");
                 return Ok(Lease::Lost);
             }
-            let restore = session.restore(connection, missing, snapshot.now, &self.restored);
+            let restore = session.restore(connection, missing, now, &self.restored);
             if let Some(higher_token) = restore.await? {
                 tracing::debug!(
                     higher_token,

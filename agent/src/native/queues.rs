@@ -16,6 +16,7 @@ mod watch;
 
 use self::count_limit::MAX_COUNTED_QUEUES;
 pub(crate) use self::endpoint::{QueueCache, report};
+pub(super) use self::store::list_key;
 pub(super) use self::tenants::TenantReader;
 pub(crate) use self::watch::{QueueFindings, QueueWatch};
 use super::role_client::RoleError;

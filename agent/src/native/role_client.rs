@@ -50,10 +50,20 @@ impl<'a> RoleClient<'a> {
         loaded: &'a LoadedConfig,
         role: &'a str,
     ) -> Result<Self, RoleError> {
-        let Some(server) = loaded.servers.get(role) else {
-            return Err(RoleError::NoServer(role.to_owned()));
-        };
-        Self::open_at(connections, role, server).await
+        Self::open_at(connections, role, server_of(loaded, role)?).await
+    }
+
+    /// Continues with a connection that was opened for the same files, without a check.
+    pub(crate) fn with_connection(
+        loaded: &'a LoadedConfig,
+        role: &'a str,
+        connection: Connection,
+    ) -> Result<Self, RoleError> {
+        Ok(Self {
+            role,
+            server: server_of(loaded, role)?,
+            connection,
+        })
     }
 
     /// Connects to the server that has the data of a role or client now.
@@ -76,4 +86,9 @@ impl<'a> RoleClient<'a> {
     pub(crate) fn error(&self, error: &RedisError) -> RoleError {
         RoleError::redis(self.role, self.server, classify(error))
     }
+}
+
+fn server_of<'a>(loaded: &'a LoadedConfig, role: &str) -> Result<&'a Server, RoleError> {
+    let server = loaded.servers.get(role);
+    server.ok_or_else(|| RoleError::NoServer(role.to_owned()))
 }

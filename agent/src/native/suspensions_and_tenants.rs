@@ -2,43 +2,42 @@
 //! start. It runs in each pod.
 //!
 //! BullMQ hands native ticks straight to the app's workers, so the agent cannot stop one. It only sends a
-//! [`DesiredState`], and **`operator/preload/workers.cjs` skips the suspended ticks**. In the other direction, this
-//! module writes a [`PodReport`] to Redis, from which the leader learns that the pod has acknowledged a suspension.
+//! [`DesiredState`], and **`operator/preload/workers.cjs` skips the suspended ticks**. The pod's heartbeat then tells
+//! the leader that the pod has acknowledged the suspension.
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Guard as GuardConfig, Target};
+use cabloy_crds::agent_config::{AgentFile, Target};
 use cabloy_crds::enums::Framework;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::guard::pod_reports::PodReport;
-use super::guard::store::Keys;
 use super::queues::TenantReader;
-use super::role_client::{RoleClient, RoleError};
 use crate::app::processes::{self, DesiredState};
 use crate::circuit_breaker::OptionalTask;
-use crate::config::files::LoadedConfig;
-use crate::log::OrLog as _;
 use crate::pod::Pod;
 
-/// Interval between two reads of Redis.
+/// Interval between two checks whether this agent leads, and whether the tenants may have changed.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// Publishes the desired state to all processes. It is `None` until the files are loaded.
 type DesiredStateSender = watch::Sender<Option<DesiredState>>;
 
-/// Serves the app's processes forever.
-pub(crate) async fn serve_processes(pod: Arc<Pod>, state_dir: PathBuf) {
+/// Serves the app's processes forever. `listed_queues` is the length of the leader's list of queues.
+pub(crate) async fn serve_processes(
+    pod: Arc<Pod>,
+    state_dir: PathBuf,
+    listed_queues: watch::Receiver<usize>,
+) {
     let desired = watch::Sender::new(None);
     match processes::listen(&state_dir) {
         Ok(listener) => {
             tokio::join!(
                 processes::serve(listener, &pod.processes, &desired),
                 follow_files(&pod, &desired),
-                follow_redis(&pod, &desired)
+                follow_redis(&pod, &desired, &listed_queues)
             );
         }
         Err(error) => tracing::warn!(%error, "the app's processes cannot report their startups"),
@@ -60,6 +59,7 @@ fn update(desired: &DesiredStateSender, edit: impl FnOnce(&mut DesiredState)) {
             watches = after.watches,
             ready = after.ready,
             outdated = after.outdated,
+            leads = after.leads,
             suspended = ?after.suspended,
             tenants = after.tenants.len(),
             taken_over = ?after.taken_over,
@@ -113,12 +113,14 @@ fn apply_file(pod: &Pod, file: &AgentFile, desired: &DesiredStateSender) {
     });
 }
 
-/// Writes the pod's report, and sets the tenants in the desired state, which come from Redis.
-async fn follow_redis(pod: &Pod, desired: &DesiredStateSender) {
+/// Sets the parts of the desired state that come from Redis.
+async fn follow_redis(
+    pod: &Pod,
+    desired: &DesiredStateSender,
+    listed_queues: &watch::Receiver<usize>,
+) {
     let mut changes = desired.subscribe();
     let mut tenants = TenantReader::default();
-    // Whether Redis has a report of this pod, which an empty report must delete.
-    let mut has_stored_report = false;
     loop {
         let watches = matches!(&*changes.borrow(), Some(current) if current.watches);
         let pause = if watches { INTERVAL } else { Duration::MAX };
@@ -128,51 +130,22 @@ async fn follow_redis(pod: &Pod, desired: &DesiredStateSender) {
         let Some((loaded, current)) = pod.loaded().zip(changes.borrow_and_update().clone()) else {
             continue;
         };
-        let Some(guard) = &loaded.file.guard else {
+        if loaded.file.guard.is_none() {
             continue;
-        };
-        let is_app_healthy = pod.app.borrow().healthy;
-        let mut report = PodReport::new(
-            &pod.identity.pod,
-            &pod.processes.borrow(),
-            current.suspended,
-            is_app_healthy,
-        );
-        if !*pod.draining.borrow() {
-            report.add_problems(&pod.processes.borrow(), Instant::now());
         }
-        let has_processes = !pod.processes.borrow().reports.is_empty();
+        let leads = pod.leadership().token().is_some();
+        update(desired, |desired| desired.leads = leads);
 
+        let has_processes = !pod.processes.borrow().reports.is_empty();
         let _running = pod.breakers.start(OptionalTask::PodReports).await;
-        if has_stored_report || !report.is_empty() {
-            let written = write_report(pod, &loaded, guard, &report).await;
-            if written.or_log("report the app's processes").is_some() {
-                has_stored_report = !report.is_empty();
+        if has_processes && current.ready && starts_tenants(&loaded.file) {
+            let entry_count = *listed_queues.borrow();
+            let read = tenants.read_if_changed(&pod.connections, &loaded, entry_count);
+            if let Some(names) = read.await {
+                update(desired, |desired| desired.tenants = names);
             }
         }
-
-        if has_processes
-            && current.ready
-            && starts_tenants(&loaded.file)
-            && let Some(names) = tenants.read_if_changed(&pod.connections, &loaded).await
-        {
-            update(desired, |desired| desired.tenants = names);
-        }
     }
-}
-
-async fn write_report(
-    pod: &Pod,
-    loaded: &LoadedConfig,
-    guard: &GuardConfig,
-    report: &PodReport,
-) -> Result<(), RoleError> {
-    let mut client = RoleClient::open(&pod.connections, loaded, &guard.role).await?;
-    let keys = Keys::new(guard, loaded.file.app.framework);
-    let written = report
-        .write(&mut client.connection, &keys, &pod.identity.uid)
-        .await;
-    written.map_err(|error| client.error(&error))
 }
 
 /// Returns whether the resource lets the agent start tenants.

@@ -36,6 +36,11 @@ pub(crate) trait Duty: Send + 'static {
         state: &mut Self::TermState,
         round: Round<'_>,
     ) -> impl Future<Output = Report<Self::Findings>> + Send;
+
+    /// Delays the next round beyond its pause, while there is nothing to do. A change of the files drops it.
+    fn wait_for_work(_state: &mut Self::TermState) -> impl Future<Output = ()> + Send {
+        async {}
+    }
 }
 
 /// What each round gets.
@@ -156,9 +161,14 @@ impl LeadershipView {
             );
             last_report.set(report);
 
-            // An edit ends the pause early. The channel closes only when the agent ends.
-            if let Ok(Err(_closed)) = tokio::time::timeout(pause, self.config.changed()).await {
-                return None;
+            let idle = async {
+                tokio::time::sleep(pause).await;
+                D::wait_for_work(&mut state).await;
+            };
+            tokio::select! {
+                () = idle => {}
+                // The channel closes only when the agent ends.
+                changed = self.config.changed() => changed.ok()?,
             }
         }
     }

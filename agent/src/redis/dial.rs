@@ -65,7 +65,7 @@ impl Connection {
         self.closed.cancelled().await;
     }
 
-    fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         !self.closed.is_cancelled()
     }
 

@@ -22,6 +22,9 @@ const ACTIVE_MS: u64 = 45_000;
 /// Maximum age of an entry, in milliseconds.
 const RETENTION_MS: u64 = 7 * 24 * 3_600_000;
 
+/// Interval in which a renewal also extends the life of the hash, in milliseconds.
+const EXTEND_EVERY_MS: u64 = 3_600_000;
+
 /// Entry of an installation that uses a keyspace. Times are in milliseconds by the clock of Redis.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Owner {
@@ -58,6 +61,23 @@ fn key(prefix: &str) -> String {
     format!("{prefix}cabloy-agent:users")
 }
 
+/// Returns the time of the server in milliseconds, or `None` if its user may not read it.
+pub(crate) async fn server_time(connection: &mut Connection) -> RedisResult<Option<u64>> {
+    let time = unless_refused(redis::cmd("TIME").query_async(connection).await)?;
+    Ok(time.map(|(seconds, micros): (u64, u64)| seconds * 1_000 + micros / 1_000))
+}
+
+fn unless_refused<T>(reply: RedisResult<T>) -> RedisResult<Option<T>> {
+    match reply {
+        Err(error) if matches!(error.code(), Some("NOPERM" | "ERR")) => {
+            let error = classify(&error);
+            tracing::debug!(%error, "assumes that a keyspace has no owners");
+            Ok(None)
+        }
+        reply => reply.map(Some),
+    }
+}
+
 /// Installations that have an entry in a keyspace.
 #[derive(Debug, Default)]
 pub(crate) struct Owners {
@@ -76,25 +96,31 @@ impl Owners {
         prefix: &str,
         file: &AgentFile,
     ) -> RedisResult<Self> {
+        if file.installation.is_none() {
+            return Ok(Self::default());
+        }
+        match server_time(connection).await? {
+            Some(now) => Self::read_at(connection, prefix, file, now).await,
+            None => Ok(Self::default()),
+        }
+    }
+
+    /// `now` is the [`server_time`].
+    async fn read_at(
+        connection: &mut Connection,
+        prefix: &str,
+        file: &AgentFile,
+        now: u64,
+    ) -> RedisResult<Self> {
         let Some(installation) = &file.installation else {
             return Ok(Self::default());
         };
-        let mut second = connection.clone();
-        let time = redis::cmd("TIME");
-        let read = tokio::try_join!(
-            time.query_async(&mut second),
-            connection.hgetall(key(prefix))
-        );
-        let ((seconds, micros), fields): ((u64, u64), BTreeMap<String, String>) = match read {
-            Err(error) if matches!(error.code(), Some("NOPERM" | "ERR")) => {
-                let error = classify(&error);
-                tracing::debug!(prefix, %error, "assumes that a keyspace has no owners");
-                return Ok(Self::default());
-            }
-            read => read?,
+        let fields = unless_refused(connection.hgetall(key(prefix)).await)?;
+        let Some::<BTreeMap<String, String>>(fields) = fields else {
+            return Ok(Self::default());
         };
         let mut owners = Self {
-            now: seconds * 1_000 + micros / 1_000,
+            now,
             ..Self::default()
         };
         for json in fields.values() {
@@ -171,14 +197,16 @@ impl Owners {
         self.any_active().or(partner).or(older)
     }
 
-    /// Renews the entry of this installation, and returns all owners. `None` if Redis does not answer.
+    /// Renews the entry of this installation, and returns all owners. `None` if Redis does not answer. `now` is the
+    /// [`server_time`].
     pub(crate) async fn renew(
         connection: &mut Connection,
         prefix: &str,
         file: &AgentFile,
         pod: &str,
+        now: u64,
     ) -> Option<Self> {
-        let mut owners = Self::read(connection, prefix, file)
+        let mut owners = Self::read_at(connection, prefix, file, now)
             .await
             .map_err(|error| classify(&error))
             .or_log("read the owners of a keyspace")?;
@@ -198,7 +226,10 @@ impl Owners {
         };
         let mut update = redis::pipe();
         update.hset(&key, own.field(), serde_json::json!(own).to_string());
-        update.cmd("PEXPIRE").arg(&key).arg(RETENTION_MS);
+        let last_period = owners.own.as_ref().map(|own| own.at / EXTEND_EVERY_MS);
+        if last_period != Some(at / EXTEND_EVERY_MS) {
+            update.cmd("PEXPIRE").arg(&key).arg(RETENTION_MS);
+        }
         for expired in owners
             .others
             .iter()

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::agent_config::{AgentFile, Keyspace};
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::problem::ProblemKind;
 
@@ -18,7 +18,8 @@ use crate::log::OrLog as _;
 use crate::pod::Pod;
 use crate::pod::duty::{Duty, Next, Report, Round};
 use crate::redis::Server;
-use crate::redis::keyspace_owners::Owners;
+use crate::redis::error::classify;
+use crate::redis::keyspace_owners::{Owners, server_time};
 use crate::redis::role_connections::RoleConnections;
 
 /// Duty that renews the entries of this installation, and warns of other owners.
@@ -38,37 +39,37 @@ impl Duty for OwnerWatch {
         let Some(installation) = &loaded.file.installation else {
             return Next::AfterEdit.into();
         };
-        let mut keyspaces = Vec::new();
+        // Most roles share a server, which then needs only one check of its connection and one reading of its clock.
+        let mut logins = BTreeMap::<_, (Server, Vec<&Keyspace>)>::new();
         for keyspace in &installation.keyspaces {
             for client in loaded.clients.get(&keyspace.role).into_iter().flatten() {
                 let server = read_server(client, "").map_err(|problem| problem.message);
                 if let Some(server) = server.or_log("read the credentials for a keyspace") {
-                    keyspaces.push((keyspace, server));
+                    let login = logins.entry(server.credentials_digest().to_string());
+                    login.or_insert((server, Vec::new())).1.push(keyspace);
                 }
             }
         }
 
         let mut renewals = Vec::new();
-        for (keyspace, server) in &keyspaces {
-            renewals.push(self.renew_entry(server, &keyspace.prefix, &loaded.file));
+        for (login, (server, keyspaces)) in &logins {
+            renewals.push(self.renew_entries(login, server, keyspaces, &loaded.file));
         }
         let renewals = join_all(renewals).await;
 
         // One problem for each server and other owner names all roles that they share.
         let mut shared = BTreeMap::<_, BTreeSet<_>>::new();
-        for ((keyspace, server), owners) in keyspaces.iter().zip(renewals) {
-            for other in owners.iter().flat_map(Owners::active) {
-                shared
-                    .entry((server.address(), other.to_string(), other.cluster.clone()))
-                    .or_default()
-                    .insert(keyspace.role.as_str());
+        for ((server, keyspaces), renewed) in logins.values().zip(renewals) {
+            for (keyspace, owners) in keyspaces.iter().zip(renewed.into_iter().flatten()) {
+                for other in owners.iter().flat_map(Owners::active) {
+                    shared
+                        .entry((server.address(), other.to_string(), other.cluster.clone()))
+                        .or_default()
+                        .insert(keyspace.role.as_str());
+                }
             }
         }
-        self.connections.retain(|login| {
-            keyspaces
-                .iter()
-                .any(|(_, server)| server.credentials_digest().to_string() == login)
-        });
+        self.connections.retain(|login| logins.contains_key(login));
         let problems = shared
             .into_iter()
             .map(|((server, other, cluster), roles)| Problem {
@@ -96,13 +97,28 @@ impl OwnerWatch {
         }
     }
 
-    /// Renews the entry of this installation, and returns all owners. Other duties warn of a server that fails.
-    async fn renew_entry(&self, server: &Server, prefix: &str, file: &AgentFile) -> Option<Owners> {
+    /// Renews the entries of this installation on one server, and returns the owners of each keyspace. Other duties warn
+    /// of a server that fails.
+    async fn renew_entries(
+        &self,
+        login: &str,
+        server: &Server,
+        keyspaces: &[&Keyspace],
+        file: &AgentFile,
+    ) -> Option<Vec<Option<Owners>>> {
         let mut connection = self
             .connections
-            .connection(&server.credentials_digest().to_string(), server)
+            .connection(login, server)
             .await
             .or_log("connect to the server of a keyspace")?;
-        Owners::renew(&mut connection, prefix, file, &self.pod).await
+        let now = server_time(&mut connection)
+            .await
+            .map_err(|error| classify(&error))
+            .or_log("read the clock of a keyspace")??;
+        let mut all = Vec::new();
+        for keyspace in keyspaces {
+            all.push(Owners::renew(&mut connection, &keyspace.prefix, file, &self.pod, now).await);
+        }
+        Some(all)
     }
 }

@@ -22,6 +22,7 @@ mod guard;
 mod harness;
 mod headers;
 mod history;
+mod idle;
 mod interop;
 mod last_release;
 mod leadership;

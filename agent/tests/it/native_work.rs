@@ -173,6 +173,7 @@ impl World {
 
     async fn keeps_each_promise(mut self, startup: &str, queue: &str, rare_schedule: &str) {
         self.a_failed_startup_keeps_the_pod_unready(startup).await;
+        self.the_queues_of_both_tenants_are_registered().await;
         self.a_failure_names_its_tenant().await;
         self.only_requests_run_a_suspended_schedule(queue).await;
         self.schedules_return_to_an_empty_redis().await;
@@ -263,6 +264,17 @@ impl World {
                     .all(|problem| problem.reason != ProblemKind::NotWatched),
             "{status:?}"
         );
+    }
+
+    /// A scan adds names too, but only to a registry that the preload's report has created.
+    async fn the_queues_of_both_tenants_are_registered(&self) {
+        until("the registry", BOOT, async || {
+            let keys: Vec<String> = self.redis.run(&["KEYS", "*:cabloy-agent:registry"]);
+            let names: Vec<String> = self.redis.run(&["HKEYS", keys.first()?]);
+            let has_queue = |tenant: &&str| names.iter().any(|name| name.starts_with(tenant));
+            ["-||", "north||"].iter().all(has_queue).then_some(())
+        })
+        .await;
     }
 
     async fn a_failure_names_its_tenant(&self) {

@@ -1,13 +1,16 @@
--- Records that a pod runs, and whether its app is in its startups. Uses the clock of Redis. Returns the number of other
--- pods whose apps are in their startups.
---   KEYS  the pods, first heartbeat of each revision, the pods whose apps are starting
---   ARGV  the pod's revision, the pod, 1 if its app is starting, time in ms to remember pods, and starting pods
-local pods, since, starting = unpack(KEYS)
-local hash, pod, starts, remembered, fresh = unpack(ARGV)
+-- Records that a pod runs, with the state of its app. Uses the clock of Redis. Returns the number of other pods whose
+-- apps are in their startups, and the lengths of the registry and of the leader's list of queues.
+--   KEYS  the pods, first heartbeat of each revision, the pods whose apps are starting, the reports of the pods, the
+--         registry of queues, the leader's list of queues, the stream that wakes the guard
+--   ARGV  the pod's revision, the pod, 1 if its app is starting, time in ms to remember pods, and starting pods, time in
+--         ms to date the heartbeat ahead, the pod's report or nothing, time in ms to keep the registry or 0, and the
+--         queues to register
+local pods, since, starting, reports, registry, queues, stream = unpack(KEYS)
+local hash, pod, starts, remembered, fresh, ahead, report, registry_ttl = unpack(ARGV, 1, 8)
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 redis.call('ZREMRANGEBYSCORE', pods, '-inf', '(' .. now - remembered)
-redis.call('ZADD', pods, now, hash .. ' ' .. pod)
+local changes = redis.call('ZADD', pods, now + ahead, hash .. ' ' .. pod)
 redis.call('HSETNX', since, hash, now)
 redis.call('ZREM', starting, pod)
 redis.call('ZREMRANGEBYSCORE', starting, '-inf', '(' .. now - fresh)
@@ -15,4 +18,25 @@ local others = redis.call('ZCARD', starting)
 if starts == '1' then
   redis.call('ZADD', starting, now, pod)
 end
-return others
+
+if report ~= (redis.call('HGET', reports, pod) or '') then
+  changes = changes + 1
+  if report == '' then
+    redis.call('HDEL', reports, pod)
+  else
+    redis.call('HSET', reports, pod, report)
+  end
+end
+for index = 9, #ARGV do
+  changes = changes + redis.call('HSET', registry, ARGV[index], '')
+end
+
+-- The permissions in the manuals of earlier releases lack some of the following commands.
+if registry_ttl ~= '0' then
+  redis.pcall('PEXPIRE', registry, registry_ttl)
+end
+if changes > 0 then
+  redis.pcall('XADD', stream, 'MAXLEN', 1, '*', 'pod', pod)
+  redis.pcall('PEXPIRE', stream, remembered)
+end
+return {others, tonumber(redis.pcall('HLEN', registry)) or 0, tonumber(redis.pcall('HLEN', queues)) or 0}

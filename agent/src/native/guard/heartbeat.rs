@@ -1,19 +1,24 @@
 //! Part of the guard that runs in each pod. The leader must know which revisions have running pods, so each pod writes
-//! a heartbeat with its revision to the Redis of the queues. When the app starts, it also removes old
+//! a heartbeat with its revision to the Redis of the queues (`announcer`). When the app starts, it also removes old
 //! [`startup_flags`].
 //!
 //! The flags that exist when the first pod of a revision starts come from the previous code. They would keep the new
 //! code from running its startups, including the one that adds its schedules.
+
+mod announcer;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::{Guard as GuardConfig, StartupFlags};
 use cabloy_engine::startup::{RuntimeEnvironment, is_outdated};
-use redis::{AsyncCommands as _, RedisResult, Script};
+use redis::{AsyncCommands as _, RedisResult};
+use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
+use self::announcer::{Announcement, Announcer};
+use super::pod_reports::PodReport;
 use super::startup_flags::{self, AppPhase};
 use super::store::Keys;
 use crate::bullmq::scan::Scan;
@@ -23,14 +28,8 @@ use crate::log::OrLog as _;
 use crate::native::role_client::{RoleClient, RoleError};
 use crate::pod::{Identity, Pod};
 
-/// Interval between heartbeats of a pod.
+/// Interval in which a pod checks whether a heartbeat is due.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Time to remember a pod after its last heartbeat, in milliseconds.
-const POD_RETENTION_MS: i64 = 3_600_000;
-
-/// Time after the last heartbeat for which an app can count as starting, in milliseconds.
-const STARTING_TIMEOUT_MS: i64 = 4_000;
 
 /// Maximum number of `SCAN` commands per heartbeat to search for flags of another revision. The number is high, because
 /// the app starts soon.
@@ -40,12 +39,18 @@ const MAX_SCANS_OF_FIRST_POD: usize = 1_000;
 /// capacity of Redis.
 const MAX_SCANS: usize = 100;
 
-/// Sends heartbeats until `stop`.
-pub(crate) async fn send_heartbeats(pod: Arc<Pod>, stop: CancellationToken) {
+/// Sends heartbeats until `stop`. Their replies have the length of the leader's list of queues, for `listed_queues`.
+pub(crate) async fn send_heartbeats(
+    pod: Arc<Pod>,
+    listed_queues: watch::Sender<usize>,
+    stop: CancellationToken,
+) {
     let mut config = pod.config.clone();
     let mut app = pod.app.clone();
     let mut sender = HeartbeatSender {
         pod: &pod,
+        announcer: Announcer::default(),
+        listed_queues,
         is_first_pod: None,
         scan: Scan::default(),
     };
@@ -79,14 +84,47 @@ pub(crate) async fn send_heartbeats(pod: Arc<Pod>, stop: CancellationToken) {
         && let Some(guard) = &loaded.file.guard
     {
         // An agent ends after its app. So report that the app is not starting, and others need not wait for it.
-        let is_starting = false;
-        let sent = sender.write_heartbeat(&loaded, guard, is_starting).await;
+        let last = Announcement {
+            is_starting: false,
+            is_steady: false,
+            ..announcement(&pod, guard)
+        };
+        let sent = sender.announcer.announce(&pod, &loaded, guard, last).await;
         sent.or_log("send the last heartbeat");
+    }
+}
+
+/// Returns what the leader must know of this pod now.
+fn announcement(pod: &Pod, guard: &GuardConfig) -> Announcement {
+    let phase = AppPhase::of(&pod.app.borrow());
+    let is_healthy = phase == AppPhase::Healthy;
+    let is_draining = *pod.draining.borrow();
+    let is_steady = is_healthy && !is_draining && !pod.is_outdated();
+
+    let processes = pod.processes.borrow();
+    let suspended = guard.requests.suspended.clone();
+    let mut report = PodReport::new(&pod.identity.pod, &processes, suspended, is_healthy);
+    if !is_draining {
+        report.add_problems(&processes, std::time::Instant::now());
+    }
+    // Only a pod whose processes get the desired state can acknowledge it.
+    let has_report = processes.are_watched && !report.is_empty();
+    Announcement {
+        is_starting: phase.may_be_starting(),
+        is_steady,
+        report: if has_report {
+            serde_json::json!(report).to_string()
+        } else {
+            String::new()
+        },
+        queues: processes.queues(),
     }
 }
 
 struct HeartbeatSender<'a> {
     pod: &'a Pod,
+    announcer: Announcer,
+    listed_queues: watch::Sender<usize>,
     /// Whether this is the first pod of its revision, and has yet to remove the old flags. `None` until known.
     is_first_pod: Option<bool>,
     /// Search for startup flags.
@@ -94,12 +132,20 @@ struct HeartbeatSender<'a> {
 }
 
 impl HeartbeatSender<'_> {
-    /// Writes a heartbeat, and removes the startup flags if they are stale. After an error, the next call tries again.
-    async fn send(&mut self, loaded: &LoadedConfig, guard: &GuardConfig) -> Result<(), RoleError> {
+    /// Writes a heartbeat if one is due, and removes the startup flags if they are stale. After an error, the next call
+    /// tries again.
+    async fn send(
+        &mut self,
+        loaded: &Arc<LoadedConfig>,
+        guard: &GuardConfig,
+    ) -> Result<(), RoleError> {
         let phase = AppPhase::of(&self.pod.app.borrow());
-        let other_starting_pods = self
-            .write_heartbeat(loaded, guard, phase.may_be_starting())
+        let announcement = announcement(self.pod, guard);
+        let reply = self
+            .announcer
+            .announce(self.pod, loaded, guard, announcement)
             .await?;
+        self.listed_queues.send_replace(reply.listed_queues);
 
         let is_first_pod = match self.is_first_pod {
             Some(is_first_pod) => is_first_pod,
@@ -108,7 +154,7 @@ impl HeartbeatSender<'_> {
         self.is_first_pod = Some(is_first_pod);
 
         let framework = loaded.file.app.framework;
-        if !startup_flags::are_stale(framework, phase, is_first_pod, other_starting_pods) {
+        if !startup_flags::are_stale(framework, phase, is_first_pod, reply.other_starting_pods) {
             return Ok(());
         }
         let max_scans = if is_first_pod {
@@ -123,32 +169,6 @@ impl HeartbeatSender<'_> {
             self.is_first_pod = Some(false);
         }
         Ok(())
-    }
-
-    /// Records that this pod runs, and whether its app is in its startups. Returns the number of other pods whose apps
-    /// are in their startups.
-    async fn write_heartbeat(
-        &self,
-        loaded: &LoadedConfig,
-        guard: &GuardConfig,
-        is_starting: bool,
-    ) -> Result<u64, RoleError> {
-        let mut client = RoleClient::open(&self.pod.connections, loaded, &guard.role).await?;
-        let keys = Keys::new(guard, loaded.file.app.framework);
-        let identity = &self.pod.identity;
-
-        let script = Script::new(include_str!("announce.lua"));
-        let mut call = script.prepare_invoke();
-        call.key(keys.agent_key("pods"))
-            .key(keys.agent_key("since"))
-            .key(keys.agent_key("starting"));
-        call.arg(identity.environment.hash())
-            .arg(&identity.uid)
-            .arg(u8::from(is_starting))
-            .arg(POD_RETENTION_MS)
-            .arg(STARTING_TIMEOUT_MS);
-        let written = call.invoke_async(&mut client.connection).await;
-        written.map_err(|error| client.error(&error))
     }
 
     /// Continues the search for flags, and removes them. Returns whether the search has reached the last key.

@@ -257,7 +257,7 @@ impl QueueState {
         let mut keys = self
             .templates
             .iter()
-            .filter(|(_, template)| template.id_prefix == id_prefix)
+            .filter(|(_, template)| *template.id_prefix == *id_prefix)
             .map(|(key, _)| key);
         match (keys.next(), keys.next()) {
             (Some(key), None) => Some(key),

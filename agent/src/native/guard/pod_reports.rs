@@ -1,7 +1,7 @@
 //! Reports in Redis by which the leader learns the state of the app in other pods.
 //!
 //! Only the agent in a pod talks to that pod's processes. But the leader must know whether all pods have acknowledged a
-//! suspension, and whose startups have failed. A pod with nothing to report writes nothing.
+//! suspension, and whose startups have failed. The heartbeat of a pod stores its report, if it has one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -129,25 +129,6 @@ impl PodReport {
             && self.failures.is_empty()
             && !self.restored
             && self.problems.is_empty()
-    }
-
-    /// Stores the report under the pod's UID, or deletes the stored one if this is empty.
-    pub(crate) async fn write(
-        &self,
-        connection: &mut Connection,
-        keys: &Keys,
-        uid: &str,
-    ) -> RedisResult<()> {
-        if self.is_empty() {
-            return connection.hdel(keys.agent_key("notes"), uid).await;
-        }
-        connection
-            .hset(
-                keys.agent_key("notes"),
-                uid,
-                serde_json::json!(self).to_string(),
-            )
-            .await
     }
 }
 

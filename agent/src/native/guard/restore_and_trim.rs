@@ -12,6 +12,7 @@ use prometheus_client::metrics::counter::Counter;
 use redis::RedisResult;
 use tokio::time::Instant;
 
+use super::event_wait::EventWait;
 use super::results::ResultWatch;
 use super::state::{GuardState, Missing, Revisions, Snapshot};
 use super::store::{Keys, Restore, RestoreLog, Store};
@@ -33,6 +34,7 @@ pub(crate) struct GuardSession {
     pub(super) state: GuardState,
     /// `None` until it is loaded, and after an error.
     pub(super) results: Option<ResultWatch>,
+    pub(super) events: EventWait,
     store: Store,
     log: RestoreLog,
     trim_at: Instant,
@@ -57,6 +59,7 @@ impl GuardSession {
             keys,
             state,
             results: None,
+            events: EventWait::default(),
             store,
             log,
             trim_at: Instant::now(),

@@ -28,6 +28,7 @@ use serde_json::json;
 use self::jobs::{Cursor, FinishedJob, JobReader};
 use self::next_ticks::{TenantQueue, time};
 use self::schedule_state::{Observed, ScheduleRecord, Suspension};
+pub(super) use self::wake_worker::WAKE_AFTER_MS;
 use self::wake_worker::wake_idle_worker;
 use super::pod_reports::PodReports;
 use super::saved_hash::SavedHash;
@@ -106,16 +107,16 @@ impl ResultWatch {
             saved: SavedHash::new(keys.agent_key("results")),
             ..Self::default()
         };
-        for (field, text) in watch.saved.load(connection).await? {
+        let parse = |field: String, text: &str| {
             if is_native(&field) {
-                if let Some(record) = stored_json::parse(&text).or_log("read a schedule's results")
-                {
+                if let Some(record) = stored_json::parse(text).or_log("read a schedule's results") {
                     watch.records.insert(field, record);
                 }
-            } else if let Some(cursor) = stored_json::parse(&text).or_log("read a queue's cursor") {
+            } else if let Some(cursor) = stored_json::parse(text).or_log("read a queue's cursor") {
                 watch.cursors.insert(field, cursor);
             }
-        }
+        };
+        watch.saved.load(connection, parse).await?;
         Ok(watch)
     }
 

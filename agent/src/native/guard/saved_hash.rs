@@ -30,12 +30,14 @@ impl SavedHash {
         }
     }
 
-    /// Returns the fields, as far as they fit into memory. The next save deletes the others.
+    /// Passes each field with its value to `parse`, as far as they fit into memory. The next save deletes the others.
+    ///
+    /// The values are larger than what is parsed from them, so only a page of them is in memory at a time.
     pub(super) async fn load(
         &mut self,
         connection: &mut Connection,
-    ) -> RedisResult<BTreeMap<String, String>> {
-        let mut fields = BTreeMap::new();
+        mut parse: impl FnMut(String, &str),
+    ) -> RedisResult<()> {
         let mut bytes = 0;
         let mut cursor = 0;
         self.digests.clear();
@@ -47,11 +49,11 @@ impl SavedHash {
                     .insert(field.clone(), self.hasher.hash_one(&text));
                 bytes += text.len();
                 if bytes <= limits::guard_bytes() / 2 {
-                    fields.insert(field, text);
+                    parse(field, &text);
                 }
             }
             if cursor == 0 {
-                return Ok(fields);
+                return Ok(());
             }
         }
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::bullmq::schedule::{JobTemplate, ScheduleJob};
 
-/// Time after the last heartbeat for which a pod counts as running, in milliseconds. A pod sends one each second.
+/// Time after the date of its last heartbeat for which a pod counts as running, in milliseconds.
 pub const POD_TIMEOUT_MS: i64 = 10_000;
 
 /// Progress of a revision's rollout, as the guard has observed it.
@@ -63,7 +63,7 @@ pub struct Revisions {
 pub struct Snapshot {
     /// Time of the observation, in milliseconds since the Unix epoch by the clock of Redis.
     pub now: i64,
-    /// Last heartbeat of each revision.
+    /// Date of the last heartbeat of each revision. It is in the future if a pod pauses until then.
     pub last_heartbeats: BTreeMap<String, i64>,
     /// First heartbeat of each revision.
     pub first_heartbeats: BTreeMap<String, i64>,
@@ -76,6 +76,14 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
+    /// Frees the jobs, once the state has what it needs of them.
+    pub fn drop_jobs(&mut self) {
+        for queue in self.queues.values_mut() {
+            queue.found = Vec::new();
+            queue.added = Vec::new();
+        }
+    }
+
     /// Returns whether pods of a revision ran at the time `at`. This time must not be before their first start.
     #[must_use]
     pub fn is_alive(&self, hash: &str, at: i64) -> bool {

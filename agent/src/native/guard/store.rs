@@ -14,12 +14,12 @@ use serde::{Deserialize, Serialize};
 
 use super::memory_budget::Budget;
 use super::saved_hash::SavedHash;
-use super::state::{Added, GuardState, QueueSnapshot, QueueState, RevisionPhase, Snapshot};
-use crate::bullmq::events;
+use super::state::{Added, GuardState, QueueSnapshot, Snapshot};
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::schedule::{Job, JobTemplate, ScheduleJob, split_id};
 use crate::bullmq::trim::trim;
 use crate::bullmq::version::{BullMqVersion, name_of};
+use crate::bullmq::{events, registry};
 use crate::log::OrLog as _;
 use crate::native::stored_json;
 use crate::redis::dial::Connection;
@@ -93,6 +93,10 @@ impl Keys {
 
     pub(crate) fn agent_key(&self, name: &str) -> String {
         format!("{}:cabloy-agent:{name}", self.prefix)
+    }
+
+    pub(super) fn registry_key(&self) -> String {
+        registry::key(&format!("{}:", self.prefix))
     }
 
     pub(crate) fn queue_key(&self, queue: &str, name: &str) -> String {
@@ -190,22 +194,20 @@ impl Store {
         &mut self,
         connection: &mut Connection,
     ) -> RedisResult<(GuardState, RestoreLog)> {
-        let fields = self.saved.load(connection).await?;
-        let field = |name: &str| fields.get(name).map(String::as_str);
-        let revisions: BTreeMap<String, RevisionPhase> = field(REVISIONS_FIELD)
-            .and_then(from_json)
-            .unwrap_or_default();
-        let log = field(RESTORE_LOG_FIELD)
-            .and_then(from_json)
-            .unwrap_or_default();
-        let queues = fields.into_iter().filter_map(|(field, text)| {
-            let name = field.strip_prefix(QUEUE_FIELD_PREFIX)?;
-            Some((name.to_owned(), from_json::<QueueState>(&text)?))
-        });
-        let state = GuardState {
-            revisions,
-            queues: queues.collect(),
+        let mut state = GuardState::default();
+        let mut log = RestoreLog::default();
+        let parse = |field: String, text: &str| {
+            if field == REVISIONS_FIELD {
+                state.revisions = from_json(text).unwrap_or_default();
+            } else if field == RESTORE_LOG_FIELD {
+                log = from_json(text).unwrap_or_default();
+            } else if let Some(name) = field.strip_prefix(QUEUE_FIELD_PREFIX)
+                && let Some(queue) = from_json(text)
+            {
+                state.queues.insert(name.to_owned(), queue);
+            }
         };
+        self.saved.load(connection, parse).await?;
         self.queues.extend(state.queues.keys().cloned());
         Ok((state, log))
     }
@@ -244,6 +246,10 @@ impl Store {
         state: &GuardState,
         since: Option<i64>,
     ) -> RedisResult<Snapshot> {
+        // A new pod may add a queue, whose schedules an old one deletes at their next tick.
+        if since.is_some() && self.queues.lacks_registry() {
+            self.queues.hurry();
+        }
         self.queues.search(connection).await?;
 
         // Heartbeats and ticks are compared with the clock of Redis.
@@ -483,8 +489,8 @@ impl Store {
             .arg(member)
             .arg(job.tick)
             .arg(&job.id)
-            .arg(&template.name)
-            .arg(&template.data);
+            .arg(template.name())
+            .arg(template.data());
         call.arg(&job.options).arg(now).arg(job.delay);
         for (field, value) in template.fields(version, job) {
             call.arg(field).arg(value);

@@ -1,7 +1,7 @@
 //! Reads the hash in which the leader lists the app's queues, and counts their jobs.
 //!
-//! A search for queues reads all keys of the server, so only the leader does it. The hash gives its result to the other
-//! agents. Each field is the name of a queue, and its value has the queue's [`Conditions`].
+//! A search for queues may read all keys of the server, so only the leader does it. The hash gives its result to the
+//! other agents. Each field is the name of a queue, and its value has the queue's [`Conditions`].
 
 use std::collections::BTreeMap;
 
@@ -20,6 +20,11 @@ use crate::redis::role_connections::RoleConnections;
 
 /// Field of the hash that exists once a search has seen all keys. No name of a queue begins with a colon.
 pub(super) const SEARCHED: &str = ":searched";
+
+/// Returns the key of the hash. A move of the role leaves it behind, like all keys of agents.
+pub(crate) fn list_key(prefix: &str) -> String {
+    format!("{prefix}:cabloy-agent:queues")
+}
 
 /// Queues of the app on their server.
 pub(super) struct QueueStore<'a> {
@@ -57,20 +62,12 @@ impl<'a> QueueStore<'a> {
         }
     }
 
-    /// Returns the key of the hash. A move of the role leaves it behind, like all keys of agents.
     pub(super) fn key(&self) -> String {
-        format!("{}:cabloy-agent:queues", self.config.prefix)
+        list_key(&self.config.prefix)
     }
 
     pub(super) fn error(&self, error: &RedisError) -> CountError {
         CountError::Role(self.client.error(error))
-    }
-
-    /// Returns the number of fields in the hash.
-    pub(super) async fn entry_count(&mut self) -> Result<usize, CountError> {
-        let key = self.key();
-        let count = self.client.connection.hlen(key).await;
-        count.map_err(|error| self.error(&error))
     }
 
     /// Returns the fields of the hash with their values.

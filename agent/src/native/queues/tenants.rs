@@ -1,7 +1,7 @@
 //! Finds the tenants that have a queue, so that the preload can start them.
 //!
-//! The name of each queue begins with its tenant. Each pod polls the leader's list of queues, which may be long. So it
-//! reads the names only when their number has changed.
+//! The name of each queue begins with its tenant. The leader's list of queues may be long, so a pod reads it only when
+//! the reply to a heartbeat shows another length.
 
 use std::collections::BTreeSet;
 
@@ -19,33 +19,33 @@ pub(crate) struct TenantReader {
 }
 
 impl TenantReader {
-    /// Returns the tenants if they may have changed. Returns `None` after an error, and the next call tries again.
+    /// Returns the tenants if the list has another length than at the last read. Returns `None` after an error, and the
+    /// next call tries again.
     pub(crate) async fn read_if_changed(
         &mut self,
         connections: &RoleConnections,
         loaded: &LoadedConfig,
+        entry_count: usize,
     ) -> Option<BTreeSet<String>> {
-        match self.try_read(connections, loaded).await {
-            // The resource may turn the queues off.
-            Err(CountError::NotWatched) => None,
-            read => read.or_log("read the tenants from the list of queues")?,
-        }
-    }
-
-    async fn try_read(
-        &mut self,
-        connections: &RoleConnections,
-        loaded: &LoadedConfig,
-    ) -> Result<Option<BTreeSet<String>>, CountError> {
-        let mut store = QueueStore::open(connections, loaded).await?;
-        let entry_count = store.entry_count().await?;
         if entry_count == self.entry_count {
-            return Ok(None);
+            return None;
         }
-
-        let entries = store.entries().await?;
+        let tenants = match read(connections, loaded).await {
+            // The resource may turn the queues off.
+            Err(CountError::NotWatched) => return None,
+            tenants => tenants.or_log("read the tenants from the list of queues")?,
+        };
         self.entry_count = entry_count;
-        let tenants = entries.keys().filter_map(|queue| tenant_of(queue));
-        Ok(Some(tenants.map(str::to_owned).collect()))
+        Some(tenants)
     }
+}
+
+async fn read(
+    connections: &RoleConnections,
+    loaded: &LoadedConfig,
+) -> Result<BTreeSet<String>, CountError> {
+    let mut store = QueueStore::open(connections, loaded).await?;
+    let entries = store.entries().await?;
+    let tenants = entries.keys().filter_map(|queue| tenant_of(queue));
+    Ok(tenants.map(str::to_owned).collect())
 }

@@ -111,7 +111,7 @@ async fn poll(
     let mut store = QueueStore::open(connections, loaded).await?;
 
     // A full server takes no new names, but the known queues can still be counted.
-    let searched = continue_search(state, &mut store).await;
+    let searched = continue_search(state, &mut store, loaded).await;
     let (mut queues, is_truncated) = match store.count().await {
         Ok(counted) => counted,
         Err(error) => {
@@ -158,6 +158,7 @@ async fn poll(
 async fn continue_search(
     state: &mut WatchState,
     store: &mut QueueStore<'_>,
+    loaded: &LoadedConfig,
 ) -> Result<(), CountError> {
     let prefix = &store.config.prefix;
     let keyspace = Some((store.client.server.address(), prefix.clone()));
@@ -171,6 +172,10 @@ async fn continue_search(
         state.keyspace = keyspace;
     }
     let finder = &mut state.finder;
+    // A move brings the queues of tenants that no process has started.
+    if !loaded.file.moves.is_empty() {
+        finder.hurry();
+    }
     let searched = finder.search(&mut store.client.connection).await;
     searched.map_err(|error| store.error(&error))?;
 

@@ -27,6 +27,9 @@ const MAX_ROWS_PER_READ: u32 = 1_000;
 /// Interval between two checks of the masters.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
+/// The same interval for a single master, which has no other to copy from. Only its memory is checked.
+const SINGLE_CHECK_INTERVAL: Duration = Duration::from_secs(15);
+
 /// Time for which masters remain a source after they have left the file. The operator removes them as soon as the
 /// ledger has moved, and any agent may lead then.
 const FORMER_MASTERS_KEPT: Duration = Duration::from_mins(10);
@@ -78,9 +81,15 @@ pub(super) async fn keep_complete(log: &HistoryLog, leadership: &LeadershipView)
                 .errors
                 .retain(|address, _| is_used(address) || (has_rows && !repairs));
         }
+        // A full master may be the reason why no agent leads.
+        let pause = if sources.len() == 1 && leadership.token().is_some() {
+            SINGLE_CHECK_INTERVAL
+        } else {
+            CHECK_INTERVAL
+        };
         tokio::select! {
             Ok(()) = config.changed() => {}
-            () = sleep(CHECK_INTERVAL) => {}
+            () = sleep(pause) => {}
         }
     }
 }

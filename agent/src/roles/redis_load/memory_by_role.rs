@@ -16,10 +16,10 @@ use crate::redis::error::NodeError;
 /// Interval between two estimates, while the used memory stays about the same.
 const INTERVAL: Duration = Duration::from_mins(5);
 
-/// Number of keys in one pipeline.
+/// Number of keys in one batch.
 const BATCH: u64 = 100;
 
-/// Maximum number of pipelines for one database. With 2,000 keys, a share is exact to about 5 points.
+/// Maximum number of batches for one database. With 2,000 keys, a share is exact to about 5 points.
 const MAX_BATCHES: u64 = 20;
 
 /// Maximum number of fields that Redis measures in one key. With its default of 5, it may miss the data of all jobs.
@@ -68,8 +68,9 @@ async fn sample(
     for (db, mut connection) in std::mem::take(&mut reading.databases) {
         let keys = reading.keys(db);
         let batches = keys.div_ceil(BATCH / 10).min(MAX_BATCHES);
+        let mut method = Method::Script;
         for _ in 0..batches {
-            for (key, bytes) in random_keys(&mut connection).await? {
+            for (key, bytes) in method.random_keys(&mut connection).await? {
                 let prefixes = reading.roles.iter().flat_map(|role| {
                     let prefixes = settings.prefixes.get(role).into_iter().flatten();
                     prefixes.map(move |prefix| (role.as_str(), prefix))
@@ -96,8 +97,39 @@ fn scaled(bytes: u64, keys: u64, sampled: u64, used: u64) -> u64 {
     (bytes.saturating_mul(keys) / sampled).min(bytes.max(used / 20))
 }
 
-/// Returns random keys with their sizes. It leaves out keys that have just expired, or that the user may not read.
-async fn random_keys(connection: &mut Connection) -> RedisResult<Vec<(Vec<u8>, u64)>> {
+/// Way to read a batch.
+#[derive(Clone, Copy)]
+enum Method {
+    /// One command, because some providers bill each.
+    Script,
+    /// Two commands for each key. A script fails if the user may not run one, or may not read one of its keys.
+    Pipeline,
+}
+
+impl Method {
+    /// Returns random keys with their sizes.
+    async fn random_keys(
+        &mut self,
+        connection: &mut Connection,
+    ) -> RedisResult<Vec<(Vec<u8>, u64)>> {
+        if let Self::Script = self {
+            let mut script = redis::cmd("EVAL");
+            script.arg(include_str!("sample.lua")).arg(0);
+            match script.arg(BATCH).arg(FIELDS).query_async(connection).await {
+                Ok(sample) => return Ok(sample),
+                Err(error) => {
+                    let error = NodeError::from(error);
+                    tracing::debug!(%error, "samples the memory without a script");
+                    *self = Self::Pipeline;
+                }
+            }
+        }
+        pipelined_keys(connection).await
+    }
+}
+
+/// Leaves out keys that have just expired, or that the user may not read.
+async fn pipelined_keys(connection: &mut Connection) -> RedisResult<Vec<(Vec<u8>, u64)>> {
     let mut random = redis::pipe();
     for _ in 0..BATCH {
         random.cmd("RANDOMKEY");

@@ -26,16 +26,12 @@ fn found(key: &str, count: u64, vona: bool) -> ScheduleJob {
         .as_object()
         .unwrap()
         .clone();
-    let template = JobTemplate {
-        id_prefix: if vona {
-            format!("repeat:{}:", name_of(key))
-        } else {
-            format!("repeat:{}:", key.replace(':', "_"))
-        },
-        name: name_of(key).into(),
-        data: "{}".into(),
-        options: options.into(),
+    let id_prefix = if vona {
+        format!("repeat:{}:", name_of(key))
+    } else {
+        format!("repeat:{}:", key.replace(':', "_"))
     };
+    let template = JobTemplate::new(&id_prefix, name_of(key), "{}", options);
     ScheduleJob {
         key: key.into(),
         template,

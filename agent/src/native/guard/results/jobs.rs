@@ -164,8 +164,8 @@ impl JobReader<'_> {
             return Ok(None);
         };
         let mut templates = self.queue.state.templates.values();
-        let name = if let Some(template) = templates.find(|known| known.id_prefix == id_prefix) {
-            Some(template.name.clone())
+        let name = if let Some(template) = templates.find(|known| *known.id_prefix == *id_prefix) {
+            Some(template.name())
         } else {
             let key = self.keys.queue_key(self.queue.name, id);
             self.connection.hget(key, "name").await?

@@ -1,0 +1,226 @@
+//! Writes the heartbeat of a pod, and does so less and less often while the pod stays the same.
+//!
+//! A heartbeat is dated as late as the next one is due, so that any leader counts the pod as running meanwhile. A pod
+//! that changes, starts or is about to end writes each second. One script carries all that the leader needs of a pod.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, Instant};
+
+use cabloy_crds::agent_config::Guard as GuardConfig;
+use redis::Script;
+
+use super::HEARTBEAT_INTERVAL;
+use crate::bullmq::registry;
+use crate::config::files::LoadedConfig;
+use crate::native::guard::store::Keys;
+use crate::native::queues::list_key;
+use crate::native::role_client::{RoleClient, RoleError};
+use crate::pod::Pod;
+use crate::redis::dial::Connection;
+
+/// Longest interval between two heartbeats. A pod that is killed counts as running for that much longer.
+const MAX_INTERVAL: Duration = Duration::from_mins(1);
+
+/// Time to remember a pod after its last heartbeat, in milliseconds.
+const POD_RETENTION_MS: i64 = 3_600_000;
+
+/// Time after the last heartbeat for which an app can count as starting, in milliseconds.
+const STARTING_TIMEOUT_MS: i64 = 4_000;
+
+static SCRIPT: LazyLock<Script> = LazyLock::new(|| Script::new(include_str!("../announce.lua")));
+
+/// What a heartbeat says of its pod.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Announcement {
+    /// Whether the app may be running its startups.
+    pub is_starting: bool,
+    /// Whether the pod is expected to stay as it is.
+    pub is_steady: bool,
+    /// Report for the leader as JSON. Empty if there is nothing to report.
+    pub report: String,
+    /// Queues that the app's processes have opened.
+    pub queues: BTreeSet<String>,
+}
+
+/// Reply to a heartbeat.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Reply {
+    /// Number of other pods whose apps are in their startups.
+    pub other_starting_pods: u64,
+    /// Length of the leader's list of queues.
+    pub listed_queues: usize,
+    registered_queues: usize,
+}
+
+/// Writer of the heartbeats.
+#[derive(Debug, Default)]
+pub(super) struct Announcer {
+    /// `None` at first, and after an error.
+    last: Option<Sent>,
+}
+
+/// Heartbeat that Redis has.
+#[derive(Debug)]
+struct Sent {
+    announcement: Announcement,
+    reply: Reply,
+    loaded: Arc<LoadedConfig>,
+    connection: Connection,
+    at: Instant,
+    /// Time until the next heartbeat.
+    interval: Duration,
+    /// Whether the registry may lack queues of this pod.
+    must_register: bool,
+}
+
+impl Announcer {
+    /// Writes a heartbeat, unless the last one still holds. Returns the last reply.
+    pub(super) async fn announce(
+        &mut self,
+        pod: &Pod,
+        loaded: &Arc<LoadedConfig>,
+        guard: &GuardConfig,
+        announcement: Announcement,
+    ) -> Result<Reply, RoleError> {
+        // A server that has closed the connection may have lost its data.
+        let last = self
+            .last
+            .take()
+            .filter(|last| Arc::ptr_eq(&last.loaded, loaded) && last.connection.is_open());
+        let unchanged = last
+            .as_ref()
+            .filter(|last| last.announcement == announcement && !last.must_register);
+        if let Some(Sent {
+            at,
+            interval,
+            reply,
+            ..
+        }) = unchanged
+            && announcement.is_steady
+            && at.elapsed() < *interval
+        {
+            let reply = *reply;
+            self.last = last;
+            return Ok(reply);
+        }
+        let interval = next_interval(unchanged.map(|last| last.interval), &announcement);
+        let registers = last.as_ref().is_none_or(|last| {
+            last.must_register || last.announcement.queues != announcement.queues
+        });
+        let registered_before = last.as_ref().map_or(0, |last| last.reply.registered_queues);
+
+        // A check of the connection would double the commands of a steady pod. The write itself fails on a replica.
+        let mut client = match last {
+            Some(last) if announcement.is_steady => {
+                RoleClient::with_connection(loaded, &guard.role, last.connection)?
+            }
+            _ => RoleClient::open(&pod.connections, loaded, &guard.role).await?,
+        };
+        let at = Instant::now();
+        let heartbeat = Heartbeat {
+            announcement: &announcement,
+            interval,
+            registers,
+        };
+        let reply = heartbeat.write(&mut client, pod, loaded, guard).await?;
+
+        self.last = Some(Sent {
+            announcement,
+            reply,
+            loaded: Arc::clone(loaded),
+            connection: client.connection,
+            at,
+            interval,
+            // The registry shrinks only if Redis loses it.
+            must_register: reply.registered_queues < registered_before,
+        });
+        Ok(reply)
+    }
+}
+
+/// `unchanged` is the interval after the last heartbeat, if that one said the same.
+fn next_interval(unchanged: Option<Duration>, announcement: &Announcement) -> Duration {
+    match unchanged {
+        Some(interval) if announcement.is_steady => (2 * interval).min(MAX_INTERVAL),
+        _ => HEARTBEAT_INTERVAL,
+    }
+}
+
+struct Heartbeat<'a> {
+    announcement: &'a Announcement,
+    interval: Duration,
+    /// Whether it carries the names of the queues.
+    registers: bool,
+}
+
+impl Heartbeat<'_> {
+    async fn write(
+        &self,
+        client: &mut RoleClient<'_>,
+        pod: &Pod,
+        loaded: &LoadedConfig,
+        guard: &GuardConfig,
+    ) -> Result<Reply, RoleError> {
+        let Announcement {
+            is_starting,
+            report,
+            queues,
+            ..
+        } = self.announcement;
+        let keys = Keys::new(guard, loaded.file.app.framework);
+        let counted = loaded.file.queues.as_ref();
+        let list = list_key(counted.map_or(&guard.prefix, |counted| &counted.prefix));
+        let ahead = self.interval.saturating_sub(HEARTBEAT_INTERVAL);
+        let registry_ttl = if queues.is_empty() {
+            0
+        } else {
+            registry::RETENTION_MS
+        };
+
+        let mut call = SCRIPT.prepare_invoke();
+        call.key(&["pods", "since", "starting", "notes"].map(|name| keys.agent_key(name)))
+            .key(keys.registry_key())
+            .key(list)
+            .key(keys.agent_key("changes"));
+        call.arg(pod.identity.environment.hash())
+            .arg(&pod.identity.uid)
+            .arg(u8::from(*is_starting))
+            .arg(POD_RETENTION_MS)
+            .arg(STARTING_TIMEOUT_MS)
+            .arg(ahead.as_millis().to_string())
+            .arg(report)
+            .arg(registry_ttl);
+        if self.registers {
+            call.arg(queues);
+        }
+        let written = call.invoke_async(&mut client.connection).await;
+        let (other_starting_pods, registered_queues, listed_queues) =
+            written.map_err(|error| client.error(&error))?;
+        Ok(Reply {
+            other_starting_pods,
+            listed_queues,
+            registered_queues,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_steady_pod_writes_less_and_less_often() {
+        for (is_steady, seconds) in [(true, [1, 2, 4, 8, 16, 32, 60, 60]), (false, [1; 8])] {
+            let announcement = Announcement {
+                is_steady,
+                ..Announcement::default()
+            };
+            let mut last = None;
+            for seconds in seconds {
+                last = Some(next_interval(last, &announcement));
+                assert_eq!(last, Some(Duration::from_secs(seconds)));
+            }
+        }
+    }
+}
