@@ -103,12 +103,11 @@ impl EventWait {
             .connection
             .take()
             .filter(|(known, _)| known.same_address(&server) && known.same_credentials(&server));
-        let mut connection = match open {
-            Some((_, connection)) => connection,
-            None => {
-                let connected = Box::pin(dial::connect(&server, None));
-                dial::with_connect_timeout(&server, connected).await?
-            }
+        let mut connection = if let Some((_, connection)) = open {
+            connection
+        } else {
+            let connected = Box::pin(dial::connect(&server, None));
+            dial::with_connect_timeout(&server, connected).await?
         };
 
         let mut read = redis::cmd("XREAD");
