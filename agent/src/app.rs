@@ -312,6 +312,7 @@ impl AppClient {
         signing: &watch::Receiver<SigningKeys>,
         connections: &Arc<ConnectionPool>,
     ) -> Result<Response, CallError> {
+        let id = call.id();
         let build = || {
             let body = target
                 .body
@@ -320,9 +321,9 @@ impl AppClient {
                 .unwrap_or_default();
             let signature = signing
                 .borrow()
-                .headers(&call.id(), Timestamp::now(), body.as_bytes());
+                .headers(&id, Timestamp::now(), body.as_bytes());
             let mut request = Self::request(target.method, &target.path).body(Full::from(body))?;
-            add_call_headers(request.headers_mut(), call, target)?;
+            add_call_headers(request.headers_mut(), call, &id, target)?;
             add_headers(request.headers_mut(), signature)?;
             request.headers_mut().extend(configured.clone());
             Ok(request)
@@ -352,10 +353,10 @@ impl AppClient {
         Request::builder()
             .method(method.as_str())
             .uri(request_path::encode(path))
-            .header(header::ACCEPT, "application/json")
+            .header(header::ACCEPT, HeaderValue::from_static("application/json"))
             .header(
                 header::USER_AGENT,
-                concat!("cabloy-agent/", env!("CARGO_PKG_VERSION")),
+                HeaderValue::from_static(concat!("cabloy-agent/", env!("CARGO_PKG_VERSION"))),
             )
     }
 
@@ -469,7 +470,7 @@ mod tests {
 
     fn header_map(call: &Call, target: &HttpTarget) -> Result<HeaderMap, http::Error> {
         let mut map = HeaderMap::new();
-        add_call_headers(&mut map, call, target).map(|()| map)
+        add_call_headers(&mut map, call, &call.id(), target).map(|()| map)
     }
 
     #[test]

@@ -8,6 +8,7 @@ use std::fmt::{Arguments, Write as _};
 use super::call::Call;
 use cabloy_crds::agent_config::HttpTarget;
 use http::header::{HeaderMap, HeaderName, HeaderValue};
+use hyper::body::Bytes;
 
 /// Header of a query: the app returns the result of the run if it knows it, and starts nothing.
 const ONLY_IF_KNOWN: &str = "only-if-known";
@@ -17,10 +18,12 @@ const REMEMBER_FOR: u32 = 4 * 86_400;
 /// Number of headers that most calls do not exceed.
 const USUAL_HEADERS: usize = 20;
 
-/// Adds the headers of a call: `CloudEvents` 1.0 in binary mode, and those that make a repeated call safe.
+/// Adds the headers of a call: `CloudEvents` 1.0 in binary mode, and those that make a repeated call safe. `id` is
+/// [`Call::id`].
 pub(super) fn add_call_headers(
     map: &mut HeaderMap,
     call: &Call,
+    id: &str,
     target: &HttpTarget,
 ) -> Result<(), http::Error> {
     let Call {
@@ -36,39 +39,44 @@ pub(super) fn add_call_headers(
         ..
     } = call;
     map.reserve(USUAL_HEADERS - map.len().min(USUAL_HEADERS));
-    let id = call.id();
-    // All values are formatted in one buffer, to save allocations.
-    let mut text = String::with_capacity(256);
+    // All values share one buffer, to save allocations.
+    let mut text = String::with_capacity(512);
+    let mut ranges = Vec::with_capacity(USUAL_HEADERS);
     let mut add = |name, value: Arguments<'_>| {
-        text.clear();
+        let start = text.len();
         // Writing to a string does not fail.
         _ = text.write_fmt(value);
-        map.insert(HeaderName::from_static(name), HeaderValue::from_str(&text)?);
-        Ok::<_, http::Error>(())
+        ranges.push((name, start..text.len()));
     };
-    add("ce-specversion", format_args!("1.0"))?;
-    add("ce-id", format_args!("{id}#{attempt}"))?;
-    add("ce-source", format_args!("/cabloy/{cluster}"))?;
-    add("ce-type", format_args!("io.cabloy.{kind}"))?;
-    add("ce-subject", format_args!("{name}"))?;
-    add("ce-time", format_args!("{time}"))?;
-    add("idempotency-key", format_args!("\"{id}\""))?;
-    add("fencing-scope", format_args!("{id}"))?;
-    add("attempt", format_args!("{attempt}"))?;
-    add("deadline", format_args!("{deadline}"))?;
-    add("traceparent", format_args!("{}", context.traceparent()))?;
+    add("ce-specversion", format_args!("1.0"));
+    add("ce-id", format_args!("{id}#{attempt}"));
+    add("ce-source", format_args!("/cabloy/{cluster}"));
+    add("ce-type", format_args!("io.cabloy.{kind}"));
+    add("ce-subject", format_args!("{name}"));
+    add("ce-time", format_args!("{time}"));
+    add("idempotency-key", format_args!("\"{id}\""));
+    add("fencing-scope", format_args!("{id}"));
+    add("attempt", format_args!("{attempt}"));
+    add("deadline", format_args!("{deadline}"));
+    add("traceparent", format_args!("{}", context.traceparent()));
     if let Some(token) = token {
-        add("fencing-token", format_args!("{token}"))?;
+        add("fencing-token", format_args!("{token}"));
     }
     if target.body.is_some() {
-        add("content-type", format_args!("application/json"))?;
+        add("content-type", format_args!("application/json"));
     }
     if call.is_rare {
-        add("remember-for", format_args!("{REMEMBER_FOR}"))?;
+        add("remember-for", format_args!("{REMEMBER_FOR}"));
     }
     if *is_query {
         // Boolean of RFC 8941.
-        add(ONLY_IF_KNOWN, format_args!("?1"))?;
+        add(ONLY_IF_KNOWN, format_args!("?1"));
+    }
+
+    let text = Bytes::from(text);
+    for (name, range) in ranges {
+        let value = HeaderValue::from_maybe_shared(text.slice(range))?;
+        map.insert(HeaderName::from_static(name), value);
     }
     Ok(())
 }
