@@ -656,6 +656,17 @@ async fn startups_of_vona_are_of_the_app_or_of_instances(app: &App) {
 
 /// Checks that the app responds with an error if Redis is down. Vona itself would wait for Redis.
 async fn without_redis_nothing_runs(app: &App) {
+    // Before any route, Vona reads the tenant's row. A worker that lacks it in its memory would wait for Redis there.
+    let mut answers = BTreeMap::<u64, u32>::new();
+    wait::until("two answers of each worker", SOON, async || {
+        let json = [("content-type", "application/json")];
+        let answer = app.pod.post(full_app::HEALTH, &json, "{}").await.ok()?;
+        *answers
+            .entry(answer.body["data"]["pid"].as_u64()?)
+            .or_default() += 1;
+        (answers.values().filter(|count| **count >= 2).count() == 2).then_some(())
+    })
+    .await;
     app.redis.kill();
     let body = json!({"module": "fx-probe", "name": "schedule.report", "instances": "Default"});
     let id = "prod/shop/report@away";
