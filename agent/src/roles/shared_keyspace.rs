@@ -30,7 +30,8 @@ pub(crate) struct OwnerWatch {
 
 impl Duty for OwnerWatch {
     const TASK: OptionalTask = OptionalTask::Keyspaces;
-    const INTERVAL: Duration = Duration::from_secs(10);
+    /// An owner stays active if one of its renewals fails.
+    const INTERVAL: Duration = Duration::from_secs(20);
     const NEEDS_READY_POD: bool = false;
     type Findings = ();
     type TermState = ();

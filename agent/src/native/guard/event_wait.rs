@@ -9,13 +9,15 @@ use cabloy_crds::agent_status::ScheduleStatus;
 use cabloy_redlock::ErrorKind;
 use tokio::time::{Instant, timeout};
 
-use super::MAX_POLL_INTERVAL;
 use super::results::WAKE_AFTER_MS;
 use super::state::Snapshot;
 use super::store::Keys;
 use crate::redis::Server;
 use crate::redis::dial::{self, Connection};
 use crate::redis::error::NodeError;
+
+/// Longest wait. Some changes have no entry, such as the report of a pod of an earlier release.
+const MAX_WAIT: Duration = Duration::from_secs(30);
 
 /// Time for which the reply may be later than the end of the wait.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -131,10 +133,10 @@ fn quiet_time(schedules: &[ScheduleStatus], now: i64) -> Duration {
     // A tick that no worker takes has no event.
     let next_ticks = schedules.iter().filter_map(|schedule| schedule.next);
     let Some(next_tick) = next_ticks.min() else {
-        return MAX_POLL_INTERVAL;
+        return MAX_WAIT;
     };
     let until_overdue = next_tick.as_millisecond() + WAKE_AFTER_MS - now;
-    Duration::from_millis(until_overdue.try_into().unwrap_or(0)).min(MAX_POLL_INTERVAL)
+    Duration::from_millis(until_overdue.try_into().unwrap_or(0)).min(MAX_WAIT)
 }
 
 #[cfg(test)]
@@ -146,8 +148,8 @@ mod tests {
     #[test]
     fn the_wait_ends_when_the_earliest_tick_is_overdue() {
         for (ticks, seconds) in [
-            (vec![], 15),
-            (vec![None, Some(900)], 15),
+            (vec![], 30),
+            (vec![None, Some(900)], 30),
             (vec![Some(900), Some(105), None], 7),
             (vec![Some(99)], 1),
             (vec![Some(50), Some(900)], 0),

@@ -64,7 +64,7 @@ pub(super) async fn keep_complete(log: &HistoryLog, leadership: &LeadershipView)
             }
 
             let repairs = leads && loaded.file.history.runs > 0;
-            if repairs {
+            if repairs && sources.len() > 1 {
                 let sources: Vec<_> = sources.values().map(|(master, _)| master).collect();
                 let repair = repair(log, leadership, &loaded, &masters, &sources);
                 leadership.breakers.run(OptionalTask::History, repair).await;
