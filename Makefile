@@ -28,13 +28,14 @@ test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modu
 # Dockerfile, the upgrade from the last release, and each kind of operation once. Needs root on Debian, and Go. Nothing is
 # drawn, so that a failure has to do with the change.
 # The operations follow the tests: side by side, real apps on the node miss their timeouts. Work without a timeout gets
-# the processor time that both leave.
+# the processor time that both leave. WITHOUT='e2e-simulator e2e-operations' leaves out the two longest parts.
+WITHOUT ?=
 e2e: build
 	@tests/run.sh --help > /dev/null # Installs nextest before two runs need it.
-	@nice -n 19 $(each-of) e2e-alerts e2e-simulator build-optimized & background=$$!; \
+	@nice -n 19 $(each-of) $(filter-out $(WITHOUT),e2e-alerts e2e-simulator build-optimized) & background=$$!; \
 		status=0; $(each-of) e2e-features || status=1; \
 		$(each-of) e2e-prometheus & prometheus=$$!; \
-		$(each-of) e2e-operations || status=1; \
+		$(each-of) $(filter-out $(WITHOUT),e2e-operations) || status=1; \
 		wait $$prometheus || status=1; wait $$background || status=1; \
 		$(each-of) e2e-timing && exit $$status
 e2e-simulator:
@@ -60,7 +61,7 @@ e2e-operations: build
 # All parts below. `make nightly-helm` runs one. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 alpha-3 oldest-kubernetes ipv6 \
 	old-redis others election engine any-pod nights releases cut-nodes chaos moves operations operations-cabloy4 \
-	operations-vona operations-nodes newest-cabloy4 newest-vona
+	operations-vona operations-nodes newest-cabloy4 newest-vona each-world each-operation
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-rust test-node e2e-simulator e2e-tests e2e-features e2e-timing e2e-monitoring e2e-alerts e2e-prometheus e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly:
@@ -68,6 +69,8 @@ nightly:
 	@SEED=$(NIGHT) $(each-of) $(NIGHTLY:%=nightly-%)
 nightly-parts:
 	@echo $(NIGHTLY)
+nightly-each-world: e2e-simulator
+nightly-each-operation: e2e-operations
 nightly-dist: dist
 nightly-dist nightly-helm nightly-argo-cd nightly-argo-rollouts nightly-vona nightly-scale-out nightly-files: nightly-%: build
 	$(ignored) --profile nightly $(subst -,_,$*)::nightly_
@@ -222,6 +225,7 @@ measured-native = cabloy-agent
 MEASURED = $(if $(WHAT),$(measured-$(WHAT)),cabloy-agent cabloy-bench-elector cabloy-operator)
 measured-node = cabloy-agent cabloy-bench-elector
 measured-ticks = cabloy-agent cabloy-bench-elector
+measured-idle = cabloy-agent
 measured-everyday = cabloy-agent
 measured-move = cabloy-agent
 measured-switchover = cabloy-agent
