@@ -6,8 +6,10 @@ mod chart;
 mod election;
 mod everyday;
 mod fleet;
+mod idle_app;
 mod load;
 mod machine;
+mod monitor;
 mod moves;
 mod native;
 mod operator;
@@ -50,11 +52,17 @@ struct Args {
     programs: PathBuf,
 }
 
-/// A part of the benchmark.
+/// A part of the benchmark. Those that users care about most come first, also in the results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// What users feel, on a real node
+    /// An edit of Redis under load, beside a rolling restart and the same edit without a switchover
+    Switchover,
+    /// Deploys, crashes and memory, on a real node
     Node,
+    /// Commands and CPU time in the Redis of an idle Vona app
+    Idle,
+    /// Delay and cost of runs beside `CronJobs`, and the cost of an ordinary app
+    Everyday,
     /// Runs of schedules, beside job schedulers of BullMQ
     Ticks,
     /// Times without a leader, beside Redlock libraries and Leases of Kubernetes
@@ -65,14 +73,10 @@ enum Part {
     Fleet,
     /// A move of 200,000 jobs to another server, beside a script with BullMQ
     Move,
-    /// An edit of Redis under load, beside a rolling restart and the same edit without a switchover
-    Switchover,
     /// Runs on eight pods, and the cost of watching queues and load
     Spread,
     /// The cost of the native schedules of 200 tenants
     Native,
-    /// Delay and cost of runs beside `CronJobs`, and the cost of an ordinary app
-    Everyday,
 }
 
 /// Settings that all parts share.
@@ -110,6 +114,7 @@ async fn main() -> anyhow::Result<()> {
     for part in &parts {
         let new = match part {
             Part::Node => vec![pods::run(&settings).await?],
+            Part::Idle => vec![idle_app::run(&settings).await?],
             Part::Ticks => vec![ticks::run(&settings).await?],
             Part::Election => vec![election::run(&settings)?],
             Part::Operator => vec![operator::run(&settings).await?],
@@ -130,7 +135,7 @@ async fn main() -> anyhow::Result<()> {
     }
     // Figures of one part would stand beside older ones of another machine.
     if parts == Part::value_variants()
-        && let [_, ticks, election, ..] = &sections[..]
+        && let [_, _, _, _, ticks, election, ..] = &sections[..]
     {
         let groups = [
             chart::Group {

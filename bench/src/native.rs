@@ -22,9 +22,6 @@ const SCHEDULES: u16 = 50;
 /// Interval between two ticks of a schedule.
 const PERIOD: Duration = Duration::from_mins(1);
 
-/// Default memory limit of the agent, in megabytes.
-const MEMORY_LIMIT: f64 = 67.1;
-
 const APP: &str = "Redis with the app alone: % of a core";
 const MORE: &str = "Redis with a leader, beyond that: % of a core";
 const MEMORY: &str = "peak memory of the leader: MB";
@@ -94,9 +91,9 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         "the guard reads each timetable".to_owned(),
     );
     section.below(
-        "the leader stays within its memory limit",
+        "the leader needs less than 24 MB",
         section.maximum(MEMORY, OURS),
-        MEMORY_LIMIT,
+        24.0,
         "the guard keeps a job of each schedule".to_owned(),
     );
     Ok(section)

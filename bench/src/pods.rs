@@ -1,4 +1,4 @@
-//! Measures what users feel: on a real node, with the operator and default settings.
+//! Measures deploys, crashes and memory: on a real node, with the operator and default settings.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -49,10 +49,12 @@ const MEMORY_FEW: &str = "memory with 10 schedules, MB";
 const MEMORY_MANY: &str = "memory with 500 cron schedules, MB";
 const LATE: &str = "500 ticks at once: late p50, ms";
 const WITHOUT_AGENT: &str = "without the agent";
+const EMPTY_SIDECAR: &str = "with an empty sidecar";
 const BARE: &str = "bare client";
 
 const METHOD: &str = "The app runs on a real node, with the operator, three masters and \
-                      default settings. A kill ends all processes of the leader's pod at once, \
+                      default settings. The empty sidecar only sleeps, and its readiness probe \
+                      asks the app each second. A kill ends all processes of the leader's pod at once, \
                       and the slowest of all rounds counts. Under stress, the masters are 50 \
                       ms away in each direction, and two busy loops with 40 times the agent's \
                       CPU request run on the node. All schedules run each second. The bare \
@@ -76,19 +78,26 @@ pub async fn optimised_stage(settings: &Settings) -> anyhow::Result<Testbed> {
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let stage = optimised_stage(settings).await?;
     let cluster = stage.cluster;
-    let mut section = Section::new("What users feel").with_method(METHOD);
+    let mut section = Section::new("Deploys, crashes and memory").with_method(METHOD);
     stage.app(1, "1").await;
     stage.apply(&app_manifest("plain", 1, "1")).await;
+    start_app_with_empty_sidecar(&stage, "sidecar").await;
     stage.apply(&shop(1)?.to_string()).await;
     stage.condition("Ready", "True", "", POD).await;
     for _ in 0..settings.rounds {
-        let mut sums = [0.0; 2];
+        let mut sums = [
+            ("shop-web", OURS, 0.0),
+            ("sidecar", EMPTY_SIDECAR, 0.0),
+            ("plain", WITHOUT_AGENT, 0.0),
+        ];
         for _ in 0..NEW_PODS {
-            sums[0] += time_to_ready(&stage, "shop-web").await?;
-            sums[1] += time_to_ready(&stage, "plain").await?;
+            for (app, _, sum) in &mut sums {
+                *sum += time_to_ready(&stage, app).await?;
+            }
         }
-        section.record(READY, OURS, sums[0] / f64::from(NEW_PODS));
-        section.record(READY, WITHOUT_AGENT, sums[1] / f64::from(NEW_PODS));
+        for (_, name, sum) in sums {
+            section.record(READY, name, sum / f64::from(NEW_PODS));
+        }
     }
     stage.app(3, "1").await;
     for _ in 0..settings.rounds {
@@ -108,9 +117,13 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         changes_under_stress(cluster, settings.stress).await?,
     );
 
-    let more = |what, other| section.median(what, OURS) - section.median(what, other);
-    let added = more(READY, WITHOUT_AGENT);
-    let later = more(LATE, BARE);
+    add_goals(&mut section);
+    Ok(section)
+}
+
+fn add_goals(section: &mut Section) {
+    let added = section.median(READY, OURS) - section.median(READY, EMPTY_SIDECAR);
+    let later = section.ratio(LATE, BARE);
     let [crash, changes] = [CRASH, CHANGES].map(|what| section.maximum(what, OURS));
     let [few, many, hand_over] =
         [MEMORY_FEW, MEMORY_MANY, HAND_OVER_P99].map(|what| section.median(what, OURS));
@@ -122,27 +135,42 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
             1.0,
         ),
         (
-            "the agent adds less than 1 s until a pod is ready",
+            "a pod is ready within 0.2 s of one with an empty sidecar",
             added,
-            1.0,
+            0.2,
         ),
         (
             "hand-over with 500 schedules: p99 below 25 ms",
             hand_over,
             25.0,
         ),
-        ("below 10 MB with 10 schedules", few, 10.0),
+        ("below 8.7 MB with 10 schedules", few, 8.7),
         ("below 16 MB with 500 cron schedules", many, 16.0),
-        // The app counts whole milliseconds.
         (
-            "500 ticks at once: p50 at most 5 ms later than the bare client",
+            "500 ticks at once: p50 at most 1.25 × that of the bare client",
             later,
-            5.5,
+            1.25,
         ),
     ] {
         section.below(goal, measured, bound, PROFILE.to_owned());
     }
-    Ok(section)
+}
+
+/// Starts an app that pays kubelet's price for any sidecar with a readiness probe.
+async fn start_app_with_empty_sidecar(stage: &Testbed, name: &str) {
+    stage.apply(&app_manifest(name, 1, "1")).await;
+    let sidecar = json!({
+        "name": "empty",
+        "image": "shop:1",
+        "restartPolicy": "Always",
+        "command": ["sh", "-c", "trap exit TERM; while sleep 1; do :; done"],
+        "readinessProbe": {"httpGet": {"path": "/healthz", "port": PORT}, "periodSeconds": 1},
+    });
+    let patch = json!({"spec": {"template": {"spec": {"initContainers": [sidecar]}}}});
+    let deployment = format!("deployment/{name}");
+    stage
+        .kubectl(&["patch", &deployment, "--patch", &patch.to_string()])
+        .await;
 }
 
 /// Returns the resource with `count` schedules that run each second.

@@ -11,26 +11,30 @@ pub const PROFILE: &str = "see the profile in bench/RESULTS.md";
 /// Last section of the results. `make bench` does not measure it.
 const PROFILE_SECTION: &str = "## Where the time goes
 
-This profile is recorded separately, with `perf record --all-cpus`, while 10,000 ticks a second are offered. All
-programs run on loopback, with history. The agent is that of `agent/release.sh`, with `-C strip=none`.
+These profiles are recorded separately, with `perf record --all-cpus`. All programs run on loopback, with history. The
+agent is that of `agent/release.sh`, with `-C strip=none`.
 
-| | share of the CPU time, % |
-|---|--:|
-| app in Node.js | 21 |
-| three masters, with their scripts | 36 |
-| agent: allocating, copying and comparing | 15 |
-| agent: kernel | 7 |
-| agent: engine, ledger and maps | 6 |
-| agent: hyper and tokio | 5 |
-| agent: JSON and times | 3 |
-| agent: the rest | 7 |
+| share of the CPU time, % | 10,000 ticks a second | 500 ticks at once |
+|---|--:|--:|
+| app in Node.js | 20 | 28 |
+| three masters, with their scripts | 37 | 37 |
+| agent: allocating, copying and comparing | 15 | 11 |
+| agent: kernel | 7 | 8 |
+| agent: engine, ledger and maps | 7 | 5 |
+| agent: hyper and tokio | 5 | 4 |
+| agent: JSON and times | 2 | 2 |
+| agent: the rest | 6 | 6 |
 
 On two cores, the CPU time of agent, masters and app together is the limit. No function of the agent has more than 5 %.
 Each tick needs three writes on each master: its claim, the state of its schedule, and the deletion of its record. Each
 write reads the stored record first, because of rule 3 of the [protocol](../docs/internals/protocol.md). The history
 adds a fourth write. A new leader reads all records from each master, and writes them back.
 
-The agent neither delays saves during a burst nor claims a tick early. With either, a crash would lose more runs.
+The agent neither delays saves during a burst nor claims a tick early. With either, a crash would lose more runs. So a
+burst waits for its claims, which the bare client does not make. Deleting records in larger batches saves no CPU time.
+
+An agent with 10 schedules has 2.4 MB of its own. The rest of its memory is the code of its program, which all agents
+on a node share. Most of the delay of a new pod is what kubelet needs for any sidecar with a readiness probe.
 ";
 
 /// Figures of one part.
@@ -248,7 +252,7 @@ pub fn results(rounds: u32, machine: &str, sections: &[Section]) -> String {
     format!(
         "# Results
 
-`make bench` measures these figures in about an hour. `make bench WHAT=ticks` repeats one part.
+`make bench` measures these figures in about 90 minutes. `make bench WHAT=ticks` repeats one part.
 
 ![Ticks per second, and the time without a leader](chart.svg)
 

@@ -108,7 +108,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
     let goal = "watching queues and load costs Redis less than 1 % of a core";
-    let reason = "the search for queues reads 20,000 keys every 10 s".to_owned();
+    let reason = "the search for queues reads 1,000 keys a second".to_owned();
     section.below(goal, section.median(TOTAL, OURS), 1.0, reason);
     Ok(section)
 }
@@ -133,7 +133,7 @@ pub async fn await_status(port: u16, enough: impl Fn(&AgentStatus) -> bool) -> a
 }
 
 /// Returns the CPU time of a server in seconds. Redis reports it more exactly than the kernel's `stat`.
-fn cpu(server: &Redis) -> anyhow::Result<f64> {
+pub fn cpu(server: &Redis) -> anyhow::Result<f64> {
     let info: redis::InfoDict = server.run(&["INFO", "cpu"]);
     let seconds = |field| info.get::<f64>(field).context("INFO has no CPU time");
     Ok(seconds("used_cpu_sys")? + seconds("used_cpu_user")?)

@@ -21,6 +21,7 @@ use cabloy_plan::{
     ClusterRef, LiveWorkload, ObservedState, PollResult, Requests, Settings, WorkloadPlan,
     WorkloadRef,
 };
+use cabloy_testkit::pod::Files;
 use cabloy_testkit::process;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::try_until;
@@ -180,6 +181,12 @@ impl Shop {
         let logs: Vec<_> = self.pods.iter().map(LocalPod::logs).collect();
         let wrong: Vec<_> = self.wrong().into_iter().take(5).collect();
         format!("{:?}\n{wrong:?}\n{}", self.state().open, logs.join("\n"))
+    }
+
+    /// Returns the files that an agent gets.
+    pub fn agent_files(&self) -> Files {
+        let maps = self.observed.config_maps.values();
+        Files::of_config_maps(&maps.map(|map| json!(map)).collect::<Vec<_>>())
     }
 
     /// Returns the injected fields that a new pod gets.
