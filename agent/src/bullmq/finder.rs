@@ -133,19 +133,24 @@ impl QueueFinder {
             }
         }
 
-        if let Some(Registered { is_scanned, names }) = registered {
-            let is_settled = self.pace.is_settled();
-            if self.names.len() != known || (is_settled && !is_scanned) {
-                let registered = BTreeSet::from_iter(names);
-                let new = self.names.difference(&registered);
-                // A full server takes no names. Then the next leader scans again.
-                registry::add(connection, &self.filter, new, is_settled)
-                    .await
-                    .map_err(|error| classify(&error))
-                    .or_log("register the queues that a scan has found");
+        if let Some(registered) = registered {
+            let has_found_queues = self.names.len() != known;
+            let lacks_mark = self.pace.is_up_to_date() && !registered.is_scanned;
+            if has_found_queues || lacks_mark {
+                self.register_found(connection, registered).await;
             }
         }
         Ok(())
+    }
+
+    /// Adds the queues that the registry lacks. A full server takes no names, and then the next leader scans again.
+    async fn register_found(&self, connection: &mut Connection, registered: Registered) {
+        let registered = BTreeSet::from_iter(registered.names);
+        let new = self.names.difference(&registered);
+        registry::add(connection, &self.filter, new, self.pace.is_up_to_date())
+            .await
+            .map_err(|error| classify(&error))
+            .or_log("register the queues that a scan has found");
     }
 
     fn insert_registered(&mut self, registered: &Registered) -> RedisResult<()> {

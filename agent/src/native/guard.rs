@@ -237,13 +237,13 @@ impl Guard {
         now: i64,
         round: Round<'_>,
     ) -> Result<Lease, QueueError> {
-        for missing in missing {
+        for schedule in missing {
             // The lease may have ended while the agent waited for Redis.
             if !round.term.may_claim() {
                 tracing::debug!("stops restoring schedules: the lease has ended");
                 return Ok(Lease::Lost);
             }
-            let restore = session.restore(connection, missing, now, &self.restored);
+            let restore = session.restore(connection, schedule, now, &self.restored);
             if let Some(higher_token) = restore.await? {
                 tracing::debug!(
                     higher_token,

@@ -113,7 +113,7 @@ fn apply_file(pod: &Pod, file: &AgentFile, desired: &DesiredStateSender) {
     });
 }
 
-/// Sets the parts of the desired state that come from Redis.
+/// Sets in the desired state whether this agent leads, and the tenants, which come from Redis.
 async fn follow_redis(
     pod: &Pod,
     desired: &DesiredStateSender,

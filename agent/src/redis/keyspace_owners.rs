@@ -115,8 +115,8 @@ impl Owners {
         let Some(installation) = &file.installation else {
             return Ok(Self::default());
         };
-        let fields = unless_refused(connection.hgetall(key(prefix)).await)?;
-        let Some::<BTreeMap<String, String>>(fields) = fields else {
+        let reply: RedisResult<BTreeMap<String, String>> = connection.hgetall(key(prefix)).await;
+        let Some(fields) = unless_refused(reply)? else {
             return Ok(Self::default());
         };
         let mut owners = Self {

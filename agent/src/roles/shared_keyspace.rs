@@ -30,7 +30,7 @@ pub(crate) struct OwnerWatch {
 
 impl Duty for OwnerWatch {
     const TASK: OptionalTask = OptionalTask::Keyspaces;
-    /// An owner stays active if one of its renewals fails.
+    /// An entry counts as active for 45 s, so one renewal may fail.
     const INTERVAL: Duration = Duration::from_secs(20);
     const NEEDS_READY_POD: bool = false;
     type Findings = ();

@@ -35,8 +35,8 @@ impl Pace {
         self.hurried_passes = 2;
     }
 
-    /// Returns whether no queue is suspected among the keys that the scan has yet to read.
-    pub(super) fn is_settled(&self) -> bool {
+    /// Returns whether the first pass and all hurried ones are complete.
+    pub(super) fn is_up_to_date(&self) -> bool {
         self.is_complete && self.hurried_passes == 0
     }
 
@@ -99,9 +99,9 @@ mod tests {
         let mut pace = completed(true, now);
         pace.hurry();
         for is_last in [false, true, false, true] {
-            assert_eq!((pace.due_steps(now), pace.is_settled()), (20, false));
+            assert_eq!((pace.due_steps(now), pace.is_up_to_date()), (20, false));
             pace.record_step(is_last, now);
         }
-        assert_eq!((pace.due_steps(now), pace.is_settled()), (0, true));
+        assert_eq!((pace.due_steps(now), pace.is_up_to_date()), (0, true));
     }
 }

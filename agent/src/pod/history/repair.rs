@@ -81,7 +81,7 @@ pub(super) async fn keep_complete(log: &HistoryLog, leadership: &LeadershipView)
                 .errors
                 .retain(|address, _| is_used(address) || (has_rows && !repairs));
         }
-        // A full master may be the reason why no agent leads.
+        // Without a leader, the check stays frequent, because a full master may be the cause.
         let pause = if sources.len() == 1 && leadership.token().is_some() {
             SINGLE_CHECK_INTERVAL
         } else {

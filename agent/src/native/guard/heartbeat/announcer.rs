@@ -74,6 +74,17 @@ struct Sent {
     must_register: bool,
 }
 
+impl Sent {
+    /// Returns whether a further heartbeat would tell Redis nothing new.
+    fn says(&self, announcement: &Announcement) -> bool {
+        self.announcement == *announcement && !self.must_register
+    }
+
+    fn is_due(&self) -> bool {
+        !self.announcement.is_steady || self.at.elapsed() >= self.interval
+    }
+}
+
 impl Announcer {
     /// Writes a heartbeat, unless the last one still holds. Returns the last reply.
     pub(super) async fn announce(
@@ -84,26 +95,17 @@ impl Announcer {
         announcement: Announcement,
     ) -> Result<Reply, RoleError> {
         // A server that has closed the connection may have lost its data.
-        let last = self
-            .last
-            .take()
-            .filter(|last| Arc::ptr_eq(&last.loaded, loaded) && last.connection.is_open());
-        let unchanged = last
-            .as_ref()
-            .filter(|last| last.announcement == announcement && !last.must_register);
-        if let Some(Sent {
-            at,
-            interval,
-            reply,
-            ..
-        }) = unchanged
-            && announcement.is_steady
-            && at.elapsed() < *interval
+        self.last
+            .take_if(|last| !Arc::ptr_eq(&last.loaded, loaded) || !last.connection.is_open());
+        if let Some(last) = &self.last
+            && last.says(&announcement)
+            && !last.is_due()
         {
-            let reply = *reply;
-            self.last = last;
-            return Ok(reply);
+            return Ok(last.reply);
         }
+
+        let last = self.last.take();
+        let unchanged = last.as_ref().filter(|last| last.says(&announcement));
         let interval = next_interval(unchanged.map(|last| last.interval), &announcement);
         let registers = last.as_ref().is_none_or(|last| {
             last.must_register || last.announcement.queues != announcement.queues
