@@ -49,6 +49,12 @@ pub(crate) fn reply_bytes() -> usize {
     *MEMORY / 4
 }
 
+/// Returns the size up to which a stream of events is read with its whole texts. The 10,000 ordinary events that
+/// `BullMQ` keeps have about 1 MB.
+pub(crate) fn stream_bytes() -> usize {
+    *MEMORY / 32
+}
+
 /// Returns the memory that the guard may use for native schedules.
 pub(crate) fn guard_bytes() -> usize {
     *MEMORY / 8 * 5

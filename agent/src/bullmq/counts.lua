@@ -1,6 +1,6 @@
 -- Counts the jobs of queues of BullMQ 2 to 6. It only reads, so it also works on a full server. One queue is read at
 -- one moment, so a job that changes its state is counted once.
--- ARGV: the start of the keys of each queue. Returns one JSON object for each.
+-- ARGV: for each queue, the start of its keys, and 1 if its events are read. Returns one JSON object for each.
 local clock = redis.call('TIME')
 local now = clock[1] * 1000 + math.floor(clock[2] / 1000)
 
@@ -94,8 +94,8 @@ local function has_only_failed_since(root, at)
   return false
 end
 
-local function add_failures(queue, root)
-  local seen = read_events(root)
+local function add_failures(queue, root, reads_events)
+  local seen = reads_events and read_events(root) or {failures = 0}
   queue.isFailing = seen.lastEnd == 'failed'
   queue.failedAt, queue.failedReason = seen.failedAt, seen.reason
   if queue.failedLastHour > 0 then
@@ -111,7 +111,7 @@ local function add_failures(queue, root)
   end
 end
 
-local function count(root)
+local function count(root, reads_events)
     local queue, oldest = {waiting = 0, next = ''}, nil
     local function add(jobs, id, since)
         queue.waiting = queue.waiting + jobs
@@ -158,12 +158,12 @@ local function count(root)
     queue.completed = read(0, 'ZCARD', root .. 'completed')
     queue.failed = read(0, 'ZCARD', root .. 'failed')
     queue.failedLastHour = queue.failed > 0 and read(0, 'ZCOUNT', root .. 'failed', whole(now - 3600000), '+inf') or 0
-    add_failures(queue, root)
+    add_failures(queue, root, reads_events)
   return cjson.encode(queue)
 end
 
 local all = {}
-for index, root in ipairs(ARGV) do
-    all[index] = count(root)
+for index = 1, #ARGV, 2 do
+    all[#all + 1] = count(ARGV[index], ARGV[index + 1] == '1')
 end
 return all

@@ -1,17 +1,23 @@
 //! Reads the stream in which `BullMQ` records what happens to the jobs of a queue.
 //!
 //! The events contain whole errors and results, which may not fit into the agent's memory. So a script truncates them
-//! inside Redis.
+//! inside Redis. But it costs Redis over ten times as much as a plain `XRANGE`, which therefore reads a small stream.
 
+use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, ParsingError, RedisResult, Value};
 
+use crate::limits;
 use crate::redis::dial::Connection;
+use crate::redis::error::classify;
 
 /// Maximum number of bytes that leave Redis of an error, a result or the id of a job.
 pub(crate) const MAX_TEXT: usize = 1_024;
 
+/// Entry of a stream: its position, and its fields with their values.
+type Entry = (String, Vec<(Vec<u8>, Vec<u8>)>);
+
 /// Event of a job.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Event {
     /// ID of the entry in its stream: `<milliseconds>-<sequence>`.
     pub position: String,
@@ -23,6 +29,25 @@ pub(crate) struct Event {
 }
 
 impl Event {
+    /// Takes the same fields as `events.lua`.
+    fn from_entry((position, fields): Entry) -> Self {
+        let mut event = Self {
+            position,
+            ..Self::default()
+        };
+        for (name, mut value) in fields {
+            let field = match name.as_slice() {
+                b"event" => &mut event.kind,
+                b"jobId" => &mut event.job_id,
+                b"failedReason" | b"returnvalue" | b"pod" => &mut event.text,
+                _ => continue,
+            };
+            value.truncate(MAX_TEXT);
+            *field = String::from_utf8_lossy(&value).into_owned();
+        }
+        event
+    }
+
     /// Returns its time, in milliseconds since the Unix epoch.
     pub(crate) fn at(&self) -> i64 {
         let time = self.position.split('-').next();
@@ -66,14 +91,42 @@ pub(crate) fn command(stream: &str, after: &str, count: usize) -> Cmd {
     command
 }
 
-/// Sends [`command`].
+/// Reads the same page as [`command`].
 pub(crate) async fn read(
     connection: &mut Connection,
     stream: &str,
     after: &str,
     count: usize,
 ) -> RedisResult<Page> {
-    command(stream, after, count).query_async(connection).await
+    if !is_small(connection, stream).await? {
+        return command(stream, after, count).query_async(connection).await;
+    }
+    // If a huge event arrives between the two commands, the limit for replies ends this one read.
+    let mut range = redis::cmd("XRANGE");
+    range.arg(stream).arg(next_position(after)).arg("+");
+    range.arg("COUNT").arg(count);
+    let entries: Vec<Entry> = range.query_async(connection).await?;
+    Ok(Page {
+        has_more: entries.len() == count,
+        events: entries.into_iter().map(Event::from_entry).collect(),
+    })
+}
+
+/// Returns whether the whole stream is known to fit into the agent's memory.
+async fn is_small(connection: &mut Connection, stream: &str) -> RedisResult<bool> {
+    let mut usage = redis::cmd("MEMORY");
+    usage.arg("USAGE").arg(stream).arg("SAMPLES").arg(0);
+    match usage.query_async::<Option<usize>>(connection).await {
+        Ok(bytes) => Ok(bytes.unwrap_or(0) <= limits::stream_bytes()),
+        Err(error) => {
+            let refusal = classify(&error);
+            if !matches!(refusal.kind, ErrorKind::NoPermission | ErrorKind::Protocol) {
+                return Err(error);
+            }
+            tracing::trace!(%refusal, "reads events with the script: their size is unknown");
+            Ok(false)
+        }
+    }
 }
 
 /// Returns the first position after an event, because Redis before 6.2 has no exclusive ranges. A time stays as it is.

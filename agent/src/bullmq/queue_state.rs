@@ -38,7 +38,8 @@ pub struct Counted {
     failed_reason: String,
 }
 
-/// Counts the queues with these names, in their order.
+/// Counts the queues with these names, in their order. The failures of removed jobs count only in the queues for which
+/// `reads_events` holds. Reading events is most of the cost.
 ///
 /// # Errors
 /// Returns an error if the Redis server does not answer, or answers with an error.
@@ -46,14 +47,15 @@ pub async fn count(
     connection: &mut Connection,
     prefix: &str,
     names: &[&str],
+    reads_events: impl Fn(&str) -> bool,
 ) -> RedisResult<Vec<Counted>> {
     let mut all = Vec::with_capacity(names.len());
     for names in names.chunks(QUEUES_PER_CALL) {
-        let roots: Vec<_> = names
+        let queues: Vec<_> = names
             .iter()
-            .map(|name| format!("{prefix}:{name}:"))
+            .map(|name| (format!("{prefix}:{name}:"), reads_events(name)))
             .collect();
-        let texts: Vec<Vec<u8>> = SCRIPT.arg(roots).invoke_async(connection).await?;
+        let texts: Vec<Vec<u8>> = SCRIPT.arg(queues).invoke_async(connection).await?;
         for text in texts {
             all.push(parse(&text)?);
         }

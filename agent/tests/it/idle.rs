@@ -10,7 +10,7 @@ use cabloy_testkit::wait::until;
 use serde_json::json;
 
 use crate::harness::{Agent, SOON, Stage};
-use crate::native_data::{self, add_schedules, fail_tick, failures, problem};
+use crate::native_data::{self, QUEUE, add_schedules, fail_tick, failures, problem};
 
 const REGISTRY: &str = "bull_shop:queue:cabloy-agent:registry";
 const FILL: &str = "for n = 1, 100000 do redis.call('SET', 'cache_shop:' .. n, '') end";
@@ -137,4 +137,29 @@ async fn a_steady_pod_dates_its_heartbeat_ahead_until_it_ends() {
     agent.terminate();
     agent.exit().await;
     assert!(ms_ahead() <= 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_leader_reads_the_events_of_schedules_once_and_needs_no_script_for_them() {
+    let stage = Stage::new(1);
+    let redis = native_data::guard(&stage);
+    add_schedules(redis, 1, 1, 0);
+    // More events than one read returns.
+    let ticks = 300;
+    for tick in 1..=ticks {
+        fail_tick(redis, tick, "no paper", 1);
+    }
+    // As with `removeOnFail`.
+    let () = redis.run(&["DEL", &format!("{QUEUE}failed")]);
+    let agent = stage.agent("a").hasten("queues").start();
+    until_found(redis, &agent, 1).await;
+    agent
+        .until("the failures", |status| failures(status) == ticks as u64)
+        .await;
+    // The script sends one command for each event.
+    assert!(calls(redis, "xrange") < ticks as u64);
+    assert_eq!(calls(redis, "xrevrange"), 0);
+
+    let (_, queues) = agent.get("/queues").await;
+    assert!(queues.contains("no paper"), "{queues}");
 }

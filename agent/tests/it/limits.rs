@@ -96,6 +96,12 @@ async fn a_password_in_an_error_reaches_no_status_history_or_log() {
     shows_failures_without_passwords(Stage::new(1)).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_server_that_hides_the_size_of_events_shows_each_failure_once() {
+    let redis = Redis::builder().without(&["MEMORY"]);
+    shows_failures_without_passwords(Stage::with(vec![redis.start()])).await;
+}
+
 async fn shows_failures_without_passwords(stage: Stage) {
     let error = "no stock at mysql://shop:s3cret@db/shop";
     let shown = "no stock at mysql://***@db/shop";

@@ -14,7 +14,7 @@ use jiff::Timestamp;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::store::QueueStore;
+use super::store::{EventsOf, QueueStore};
 use super::{CountError, backlog};
 use crate::config::files::LoadedConfig;
 use crate::redis::role_connections::RoleConnections;
@@ -103,7 +103,7 @@ async fn count_all(
     now: Timestamp,
 ) -> Result<AllCounts, CountError> {
     let mut store = QueueStore::open(connections, loaded).await?;
-    let (queues, is_truncated) = store.count().await?;
+    let (queues, is_truncated) = store.count(EventsOf::AllQueues).await?;
 
     let is_moving = loaded.file.moves.iter().any(|role_move| {
         matches!(&role_move.data, MovedData::Jobs { prefix } if *prefix == store.config.prefix)

@@ -26,6 +26,14 @@ pub(crate) fn list_key(prefix: &str) -> String {
     format!("{prefix}:cabloy-agent:queues")
 }
 
+/// Queues in whose events a count searches for the failures of removed jobs.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum EventsOf {
+    AllQueues,
+    /// All but those of native schedules, whose events the guard reads.
+    JobQueues,
+}
+
 /// Queues of the app on their server.
 pub(super) struct QueueStore<'a> {
     pub config: &'a Queues,
@@ -86,7 +94,10 @@ impl<'a> QueueStore<'a> {
     }
 
     /// Counts the jobs of the queues in the hash. Also returns whether the limit leaves out some queues.
-    pub(super) async fn count(&mut self) -> Result<(Vec<Queue>, bool), CountError> {
+    pub(super) async fn count(
+        &mut self,
+        events: EventsOf,
+    ) -> Result<(Vec<Queue>, bool), CountError> {
         let mut entries = self.entries().await?;
         entries.remove(SEARCHED).ok_or(CountError::NotSearched)?;
         let is_truncated = entries.len() > MAX_COUNTED_QUEUES;
@@ -96,8 +107,13 @@ impl<'a> QueueStore<'a> {
             .take(MAX_COUNTED_QUEUES)
             .map(String::as_str)
             .collect();
+        let reads_events = |queue: &str| match events {
+            EventsOf::AllQueues => true,
+            EventsOf::JobQueues => !self.is_schedule_queue(queue),
+        };
+        let mut connection = self.client.connection.clone();
         let counted =
-            queue_state::count(&mut self.client.connection, &self.config.prefix, &names).await;
+            queue_state::count(&mut connection, &self.config.prefix, &names, reads_events).await;
         let counted = counted.map_err(|error| self.error(&error))?;
 
         let mut queues = Vec::with_capacity(counted.len());

@@ -20,7 +20,7 @@ use super::backlog::{self, Queue};
 use super::count_limit::MAX_FOUND_QUEUES;
 use super::job_retention::remove_old_jobs;
 use super::serial_locks::locked_queues;
-use super::store::{QueueStore, SEARCHED};
+use super::store::{EventsOf, QueueStore, SEARCHED};
 use super::{CountError, list_and_retry};
 use crate::bullmq::finder::QueueFinder;
 use crate::circuit_breaker::OptionalTask;
@@ -112,7 +112,7 @@ async fn poll(
 
     // A full server takes no new names, but the known queues can still be counted.
     let searched = continue_search(state, &mut store, loaded).await;
-    let (mut queues, is_truncated) = match store.count().await {
+    let (mut queues, is_truncated) = match store.count(EventsOf::JobQueues).await {
         Ok(counted) => counted,
         Err(error) => {
             // A failed search comes first, because it may be why the hash has no names.
