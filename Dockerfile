@@ -19,7 +19,7 @@ RUN --mount=type=cache,id=cabloy-cargo-registry,target=/usr/local/cargo/registry
  && cd /build \
  && find . -path ./target -prune -o -type f -exec sh -c 'for f; do [ -e "/src/$f" ] || rm "$f"; done' sh {} + \
  && agent/release.sh \
- && cargo build --release --locked -p cabloy-operator \
+ && agent/release.sh cabloy-operator \
  && cp target/release/cabloy-agent target/release/cabloy-operator / \
  && for part in agent operator; do \
         mkdir -p /rootfs/$part/etc && echo 'hosts: files dns' > /rootfs/$part/etc/nsswitch.conf \

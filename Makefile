@@ -237,8 +237,8 @@ measured-fleet = cabloy-agent cabloy-operator
 bench: setup
 	cargo build --workspace --locked --profile optimized --bins
 	go -C tests/kube build -o $(CURDIR)/target/bench-assets/ ./etcd
-	$(if $(filter cabloy-agent,$(MEASURED)),agent/release.sh)
-	@set -e; for package in $(filter-out cabloy-agent,$(MEASURED)); do cargo build --release --locked -p $$package; done
+	@set -e; for program in $(filter-out cabloy-bench-elector,$(MEASURED)); do agent/release.sh $$program; done
+	$(if $(filter cabloy-bench-elector,$(MEASURED)),cargo build --release --locked -p cabloy-bench-elector)
 	@RUST_BACKTRACE=0 KUBEBUILDER_ASSETS=$${KUBEBUILDER_ASSETS:-target/bench-assets} target/optimized/cabloy-bench $(WHAT) $(BENCH)
 
 # The whole product on a real cluster: that of KUBECONFIG or CABLOY_NODE, one of kind, or else a node on this machine.
