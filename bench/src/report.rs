@@ -255,7 +255,7 @@ pub fn results(rounds: u32, machine: &str, sections: &[Section]) -> String {
     format!(
         "# Results
 
-`make bench` measures these figures in about 90 minutes. `make bench WHAT=ticks` repeats one part.
+`make bench` measures these figures in about 70 minutes. `make bench WHAT=ticks` repeats one part.
 
 ![Ticks per second, and the time without a leader](chart.svg)
 
