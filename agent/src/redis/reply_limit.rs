@@ -20,7 +20,7 @@ const LINE_COST: usize = 24;
 const MESSAGE_COST: usize = 10 * LINE_COST;
 
 fn cost(bytes: &[u8]) -> usize {
-    let line_ends = bytes.split(|byte| *byte == b'\n').count() - 1;
+    let line_ends = memchr::memchr_iter(b'\n', bytes).count();
     bytes.len() + line_ends * LINE_COST
 }
 
