@@ -131,7 +131,8 @@ fn add_queues(scrape: &mut Scrape, queues: &[QueueCounts]) {
     let oldest = scrape.add_family("queue_oldest_seconds", help, ["queue"]);
     let help = "Jobs that more workers could start or are working on";
     let backlog = scrape.add_family("queue_backlog", help, ["queue"]);
-    let help = "Kept jobs that failed in the last hour";
+    let help =
+        "Jobs that failed in the last hour. Of guarded native schedules, only kept jobs count";
     let failed = scrape.add_family("queue_failed_last_hour", help, ["queue"]);
     for queue in queues {
         jobs([&queue.name, "waiting"], queue.waiting);
