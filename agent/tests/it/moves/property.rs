@@ -163,7 +163,8 @@ async fn check(seed: u64, [old, new]: [Redis; 2], standby: Option<Redis>) {
     };
     let mut agent = start(0);
     let state = "bull_shop:queue:cabloy-agent:move:7:state";
-    let is_done = || world.new.run::<bool>(&["HEXISTS", state, "done"]);
+    // The sentinels end all connections of the server that they promote, also that of this question.
+    let is_done = || matches!(world.new.try_run(&["HEXISTS", state, "done"]), Ok(true));
     for number in 1..=FAULTS {
         let due = world.old.commands_processed() + random.random_range(0..600);
         let has_worked = async || world.old.commands_processed() >= due || is_done();
