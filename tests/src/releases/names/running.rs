@@ -26,11 +26,12 @@ const ROUTES: &[&str] = &[
     "/status",
 ];
 
-/// Names that show that the runs and startup tasks have their results.
+/// Names that show that the runs and startup tasks have their results, and that the receiver lacks its address.
 const RESULTS: &[&str] = &[
     "answer /history .rows.backfill",
     "answer /history .rows.revision",
     "answer /history .rows.trigger",
+    "answer /status .receivers.error",
     "answer /status .schedules.runs",
     "answer /status .startups.state = Failed",
     "metric cabloy_agent_problems",
