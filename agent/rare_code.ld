@@ -1,4 +1,4 @@
-/* Gathers the code that most agents never run.
+/* Keeps together the code that an agent runs rarely, or only with some features. The operator is linked with it too.
  *
  * Linux maps the 64 kB around each instruction that runs. So unused code costs memory if it lies between used code.
  * A pattern matches the mangled names of functions. A wrong or outdated one only costs memory, which

@@ -1,7 +1,7 @@
 //! Reads the stream in which `BullMQ` records what happens to the jobs of a queue.
 //!
 //! The events contain whole errors and results, which may not fit into the agent's memory. So a script truncates them
-//! inside Redis. But it costs Redis over ten times as much as a plain `XRANGE`, which therefore reads a small stream.
+//! inside Redis. The script costs Redis over ten times as much as a plain `XRANGE`, so it reads only large streams.
 
 use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, ParsingError, RedisResult, Value};
@@ -10,7 +10,7 @@ use crate::limits;
 use crate::redis::dial::Connection;
 use crate::redis::error::classify;
 
-/// Maximum number of bytes that leave Redis of an error, a result or the id of a job.
+/// Maximum number of bytes that the agent keeps of an error, a result or the id of a job.
 pub(crate) const MAX_TEXT: usize = 1_024;
 
 /// Entry of a stream: its position, and its fields with their values.
@@ -101,7 +101,8 @@ pub(crate) async fn read(
     if !is_small(connection, stream).await? {
         return command(stream, after, count).query_async(connection).await;
     }
-    // If a huge event arrives between the two commands, the limit for replies ends this one read.
+    // A huge event may arrive between the two commands. Then the limit for replies fails this read, and the next one
+    // uses the script.
     let mut range = redis::cmd("XRANGE");
     range.arg(stream).arg(next_position(after)).arg("+");
     range.arg("COUNT").arg(count);

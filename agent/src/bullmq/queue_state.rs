@@ -38,8 +38,10 @@ pub struct Counted {
     failed_reason: String,
 }
 
-/// Counts the queues with these names, in their order. The failures of removed jobs count only in the queues for which
-/// `reads_events` holds. Reading events is most of the cost.
+/// Counts the queues with these names, in their order.
+///
+/// Only the events of a queue show the failures of removed jobs, but reading them is most of the cost. So
+/// `reads_events` decides it for each queue.
 ///
 /// # Errors
 /// Returns an error if the Redis server does not answer, or answers with an error.
