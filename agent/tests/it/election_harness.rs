@@ -1,5 +1,4 @@
 //! Electors on real Redis servers, each with its own threads.
-#![allow(dead_code, reason = "each test program uses a part")]
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
