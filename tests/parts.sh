@@ -1,6 +1,9 @@
 #!/bin/sh
 # Runs make targets one after another, also after a failure, and ends with a table of their results.
 set -u
+# shellcheck source=tests/repeated-tests.sh
+. "$(dirname "$0")/repeated-tests.sh"
+trap list_repeated_tests EXIT
 table=
 status=0
 trap 'exit 130' INT TERM

@@ -20,4 +20,6 @@ step=$(($(boot_time) - before))
 # Both clocks are read in whole seconds.
 [ "${step#-}" -gt 2 ] || exit $status
 echo "The clock of this machine jumped by $step s during the failed test, so it runs once more: $*" >&2
+# nextest hides the output of a test that passes, so the run lists this line at its end.
+[ -z "${CABLOY_REPEATED:-}" ] || echo "RAN AGAIN: ${NEXTEST_TEST_NAME:-$*}: the clock jumped by $step s" >>"$CABLOY_REPEATED"
 exec "$@"

@@ -5,6 +5,8 @@ cd "$(dirname "$0")/.."
 
 # shellcheck source=tests/install-nextest.sh
 . tests/install-nextest.sh
+# shellcheck source=tests/repeated-tests.sh
+. tests/repeated-tests.sh
 
 # Tests start their shared clusters in this folder. Those end when the pipe closes, also if this script is killed.
 # The path is short, because it has sockets.
@@ -16,6 +18,7 @@ finish() {
         [ ! -d "$cluster" ] || target/debug/cabloy-test-cluster down --dir "${cluster%/}"
     done
     rm -rf "$run"
+    list_repeated_tests
 }
 trap finish EXIT
 trap 'exit 130' INT TERM
@@ -24,12 +27,16 @@ case " $* " in
     *" --package "*) ;;
     *) set -- --workspace "$@" ;;
 esac
-CABLOY_TEST_RUN=$run CABLOY_NOT_RUN=$run/not-run cargo nextest run --locked "$@" 9>&-
+status=0
+CABLOY_TEST_RUN=$run CABLOY_NOT_RUN=$run/not-run cargo nextest run --locked "$@" 9>&- || status=$?
 
 if [ -s "$run/not-run" ]; then
     echo "$(sort -u "$run/not-run" | wc -l) tests did not run:"
     sort -u "$run/not-run"
-    [ "${CI:-}" != true ]
+    if [ "${CI:-}" = true ] && [ "$status" = 0 ]; then
+        status=1
+    fi
 else
     echo "0 tests did not run"
 fi
+exit "$status"
