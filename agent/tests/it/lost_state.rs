@@ -8,9 +8,10 @@ use crate::harness::{Agent, Stage, leader, schedule};
 
 /// Starts two agents that both know the leader. Returns the leader first, and its token.
 async fn start(stage: &Stage) -> ([Agent; 2], u64) {
-    stage
-        .files
-        .edit(|file| file["schedules"] = json!([schedule("a", 200)]));
+    stage.files.edit(|file| {
+        file["schedules"] = json!([schedule("a", 200)]);
+        file["election"]["ttlMs"] = json!(4_000);
+    });
     let first = stage.agent("first").start();
     stage.calls_until("a tick", |calls| !calls.is_empty()).await;
     let second = stage.agent("second").start();

@@ -1,13 +1,11 @@
 //! Tests of apps whose workloads have different routes.
 
-use std::collections::BTreeSet;
-
-use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, StartupState, Verdict};
+use cabloy_crds::agent_status::{AgentStatus, StartupState, Verdict};
 use cabloy_testkit::release::Release;
 use cabloy_testkit::{require, wait};
 use serde_json::json;
 
-use crate::harness::{Agent, Answer, Pod, RARELY_MS, SOON, Stage, leader, schedule, startup};
+use crate::harness::{Answer, Call, Pod, RARELY_MS, SOON, Stage, leader, schedule, startup};
 use crate::startup_releases::task_is;
 
 /// Returns a stage with the workloads web and worker. Their migrations have these revisions.
@@ -27,6 +25,11 @@ fn two_workloads(of_web: &str, of_worker: &str) -> Stage {
 
 fn pod(stage: &Stage, workload: &str) -> Pod {
     stage.agent(workload).revision(workload).workload(workload)
+}
+
+fn count(calls: &[Call], agent: &str, path: &str) -> usize {
+    let is_wanted = |call: &&Call| call.agent == agent && call.path == path;
+    calls.iter().filter(is_wanted).count()
 }
 
 fn leads(status: &AgentStatus) -> bool {
@@ -91,48 +94,30 @@ async fn a_worker_skips_a_task_of_each_pod_that_only_web_has_ever_done() {
     task_is(&web, StartupState::Failed, "404").await;
 }
 
-/// Starts a worker that leads, and then web.
-async fn worker_leads(stage: &Stage, web: Pod) -> [Agent; 2] {
-    let worker = pod(stage, "worker").start();
-    worker.until("it leads", leads).await;
-    let web = web.start();
-    web.until_ready().await;
-    [worker, web]
-}
-
-/// Waits until the leader's schedules are as wanted. On a machine that stalls, the lease may go to web.
-async fn schedules(
-    agents: &[Agent],
-    are_wanted: impl Fn(&ScheduleStatus) -> bool,
-) -> Vec<ScheduleStatus> {
-    wait::until("the results", SOON, async || {
-        let schedules = leader(agents).await.status().await.schedules;
-        (!schedules.is_empty() && schedules.iter().all(&are_wanted)).then_some(schedules)
-    })
-    .await
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn each_schedule_runs_in_the_workload_that_has_its_route() {
     let stage = two_workloads("r1", "r1");
     stage.answer_of("worker", "/pages", Answer::Status(404));
     stage.answer_of("web", "/jobs", Answer::Status(404));
-    let agents = worker_leads(&stage, pod(&stage, "web")).await;
+    let worker = pod(&stage, "worker").start();
+    worker.until("it leads", leads).await;
+    let web = pod(&stage, "web").start();
+    web.until_ready().await;
     stage.files.edit(|file| {
         file["schedules"] = json!([schedule("pages", 300), schedule("jobs", 300)]);
     });
 
-    let schedules = schedules(&agents, |schedule| schedule.done >= 5).await;
-    assert!(schedules.iter().all(|schedule| schedule.failed == 0));
-    let mut results = schedules.iter().flat_map(|schedule| &schedule.results);
-    assert!(
-        results.any(|result| result.pod.is_some()),
-        "a runner is named"
+    let are_both_running =
+        |calls: &[Call]| count(calls, "web", "/pages") >= 5 && count(calls, "worker", "/jobs") >= 5;
+    let calls = stage.calls_until("ticks of both", are_both_running).await;
+    assert_eq!(
+        count(&calls, "worker", "/pages"),
+        1,
+        "the answer is remembered"
     );
-    let calls = stage.calls_of("/pages");
-    let refused: Vec<_> = calls.iter().filter(|call| call.agent == "worker").collect();
-    let terms: BTreeSet<_> = refused.iter().map(|call| call.token).collect();
-    assert_eq!(refused.len(), terms.len(), "a leader remembers the answer");
+    let status = worker.until("it still leads", leads).await;
+    assert!(status.schedules.iter().all(|schedule| schedule.failed == 0));
+    assert_eq!(status.schedules[1].results[0].pod.as_deref(), Some("web"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -142,13 +127,17 @@ async fn a_run_that_no_workload_has_fails_with_their_names() {
     stage
         .files
         .edit(|file| file["schedules"] = json!([schedule("typo", RARELY_MS)]));
-    let agents = worker_leads(&stage, pod(&stage, "web")).await;
+    let worker = pod(&stage, "worker").start();
+    worker.until("it leads", leads).await;
+    let web = pod(&stage, "web").start();
+    web.until_ready().await;
     stage
         .files
         .edit(|file| file["schedules"][0]["triggers"] = json!([{"id": "x"}]));
 
-    let schedules = schedules(&agents, |schedule| schedule.failed > 0).await;
-    let result = &schedules[0].results[0];
+    let has_result = |status: &AgentStatus| status.schedules.iter().any(|one| one.failed > 0);
+    let status = worker.until("the result", has_result).await;
+    let result = &status.schedules[0].results[0];
     assert_eq!(
         (result.verdict, &*result.reason),
         (Verdict::Failed, "NotInThisVersion")
@@ -160,18 +149,26 @@ async fn a_run_that_no_workload_has_fails_with_their_names() {
     assert_eq!(stage.calls().len(), 2);
 }
 
+/// An agent up to 0.2.0 can only make these runs as the leader, so the worker must give it the lease.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
-async fn a_worker_without_routes_leaves_the_lease_to_web_of_the_last_release() {
+async fn a_worker_without_routes_leaves_the_runs_to_web_of_the_last_release() {
     let old = require!(Release::last()).agent();
     let stage = two_workloads("r1", "r1");
     stage.answer_of("worker", "/pages", Answer::Status(404));
-    let [_worker, web] = worker_leads(&stage, pod(&stage, "web").program(&old)).await;
+    let worker = pod(&stage, "worker").start();
+    worker.until("it leads", leads).await;
+    let web = pod(&stage, "web").program(&old).start();
+    web.until_ready().await;
     stage
         .files
         .edit(|file| file["schedules"] = json!([schedule("pages", 300)]));
 
-    let is_working = |status: &AgentStatus| status.schedules.iter().any(|one| one.done >= 3);
-    let status = web.until("it runs the schedule", is_working).await;
-    assert_eq!(status.schedules[0].failed, 0);
+    let agents = [worker, web];
+    let schedule = wait::until("three runs", SOON, async || {
+        let schedules = leader(&agents).await.status().await.schedules;
+        schedules.into_iter().find(|schedule| schedule.done >= 3)
+    })
+    .await;
+    assert_eq!(schedule.failed, 0);
 }

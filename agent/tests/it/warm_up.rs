@@ -43,6 +43,10 @@ async fn every_worker_takes_jobs_of_every_tenant_before_the_pod_is_ready() {
         }
     })
     .await;
+    // No visitor has come, so only the warm-up can have started the tenants.
+    let events = pod.events();
+    let started = events.iter().filter(|event| event.kind == "startup.inst");
+    assert!(started.count() >= 3, "{events:?}");
     let consumers = || cabloy::consumers(&redis.run::<String>(&["CLIENT", "LIST"]));
     // `BullMQ` names its connections a moment after they are open.
     let warm = wait::until("two workers for each queue", BOOT, async || {

@@ -81,28 +81,22 @@ async fn consumers(stage: &Testbed, server: &str) -> BTreeMap<String, usize> {
     )
 }
 
-/// Waits until each worker process consumes all queues of all tenants, although no visitor has come.
-///
-/// A process creates its workers during the warm-up. They connect in the background, so Redis may see them only after
-/// the pod has become ready.
+/// Asserts that each worker process consumes all queues of all tenants as soon as the pods are ready.
 pub(super) async fn assert_warm(stage: &Testbed, replicas: usize, server: &str) {
-    until("each process to consume all queues", POD, async || {
-        let consumers = consumers(stage, server).await;
-        let is_warm = |instance: &&str| {
-            let queues: Vec<_> = consumers
-                .iter()
-                .filter(|(queue, _)| queue.starts_with(&format!("{instance}||")))
-                .collect();
-            let all = replicas * WORKERS;
-            queues.len() > 5 && queues.iter().all(|(_, count)| **count == all)
-        };
-        if ["-"].iter().chain(&TENANTS).all(is_warm) {
-            Ok(())
-        } else {
-            Err(format!("{consumers:?}"))
-        }
-    })
-    .await;
+    let consumers = consumers(stage, server).await;
+    for instance in ["-"].iter().chain(&TENANTS) {
+        let queues: Vec<_> = consumers
+            .iter()
+            .filter(|(queue, _)| queue.starts_with(&format!("{instance}||")))
+            .collect();
+        assert!(
+            queues.len() > 5
+                && queues
+                    .iter()
+                    .all(|(_, count)| **count == replicas * WORKERS),
+            "{consumers:?}"
+        );
+    }
 }
 
 /// Sends a request to the app in a pod.
