@@ -2,10 +2,11 @@
 //! election starts again. No fencing token is used twice.
 
 use crate::election_harness::{
-    Agent, LONG, SOON, Terms, commands_run, leader, listen, masters, servers, start, start_with,
+    Agent, LOCK, LONG, SOON, Terms, commands_run, leader, listen, masters, servers, start,
+    start_with,
 };
 use cabloy_agent::election::ledger::{Put, RunResult};
-use cabloy_agent::election::{Candidacy, Obstacle, Role};
+use cabloy_agent::election::{Candidacy, Obstacle, Role, Timing};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;
 use serde_json::json;
@@ -82,12 +83,9 @@ async fn masters_may_lose_their_data_one_after_another() {
     let servers = servers::<3>();
     servers[1].save();
     let terms = Terms::default();
-    // The successor does not campaign yet. If it lost a campaign, one master could keep its higher promise, and would
-    // refuse the leader's lock for the whole term.
-    let first = Agent::start_with(LONG, "shop-0", masters(&servers), &terms);
-    let successor = Agent::idle(LONG, "shop-1", masters(&servers), &terms);
-    let (_, term) = leader([&first]).await;
-    let ledger = first.elector.ledger();
+    let agents = start_with::<2>(LONG, &masters(&servers), &terms);
+    let (first, term) = leader(&agents).await;
+    let ledger = agents[first].elector.ledger();
     assert_eq!(
         ledger.put(&term, vec![claim("one"), claim("two")]).await,
         [Ok(()), Ok(())]
@@ -105,7 +103,7 @@ async fn masters_may_lose_their_data_one_after_another() {
     for (server, lose) in servers.iter().zip(lose) {
         // The leader takes the lock of a master a moment after its seed. A loss before that leaves it no majority.
         let is_held = |master: &Redis| {
-            let owner: Option<String> = master.run(&["GET", "cabloy:{prod/shop}:lock"]);
+            let owner: Option<String> = master.run(&["GET", LOCK]);
             owner.is_some_and(|owner| owner.ends_with(&format!(":{}", term.token())))
         };
         wait::until("the leader to hold all locks", SOON, async || {
@@ -119,9 +117,9 @@ async fn masters_may_lose_their_data_one_after_another() {
     assert_eq!(terms.lock().unwrap().len(), 1);
 
     // Now each master has only restored state.
-    successor.elector.set_candidacy(Candidacy::Candidate);
-    first.elector.resign().await;
-    let (_, term) = leader([&successor]).await;
+    agents[first].elector.resign().await;
+    let (next, term) = leader(&agents[1 - first..2 - first]).await;
+    assert_eq!(next, 0);
     let records = term.records();
     assert_eq!(
         records.iter().map(|record| &*record.id).collect::<Vec<_>>(),
@@ -129,10 +127,46 @@ async fn masters_may_lose_their_data_one_after_another() {
     );
     assert_eq!(records[1].results, [done]);
     assert!(
-        [first, successor]
+        agents
             .iter()
             .all(|agent| agent.status().state_lost.is_none())
     );
+}
+
+/// A candidate that has lost can leave a higher promise on one master. The leader then has only the other two.
+#[tokio::test]
+async fn a_leader_with_two_of_three_masters_may_lose_one_of_them() {
+    // The lease outlasts each timeout of this test, so its expiry cannot be what restores the majority.
+    let timing = Timing { ttl: SOON * 10 };
+    let lose: [fn(&Redis); 3] = [Redis::kill, Redis::restart_empty, |redis| {
+        let () = redis.run(&["FLUSHALL"]);
+    }];
+    for lose in lose {
+        let servers = servers::<3>();
+        let terms = Terms::default();
+        let agent = Agent::start_with(timing, "shop-0", masters(&servers), &terms);
+        let (_, first) = leader([&agent]).await;
+        wait::until("the lock on the third master", SOON, async || {
+            servers[2].run::<Option<String>>(&["GET", LOCK])
+        })
+        .await;
+        let promise = (first.token() + 1).to_string();
+        let outbid = "redis.call('HSET', KEYS[1], 'promised', ARGV[1]) redis.call('DEL', KEYS[2])";
+        let () = servers[2].run(&["EVAL", outbid, "2", STATE, LOCK, &promise]);
+        lose(&servers[0]);
+
+        let ledger = agent.elector.ledger();
+        wait::until("a claim that two masters store", SOON, async || {
+            let term = agent.term()?;
+            let put = tokio::time::timeout(SOON, ledger.put(&term, vec![claim("one")]));
+            (put.await.ok()? == [Ok(())]).then_some(())
+        })
+        .await;
+        assert_eq!(ids(&agent, &["one"]).await, ["one"]);
+        assert!(servers[2].run::<bool>(&["HEXISTS", RECORDS, "one"]));
+        assert_eq!(terms.lock().unwrap().len(), 2);
+        assert_eq!(agent.status().state_lost, None);
+    }
 }
 
 /// An old snapshot contains an old promise. It must not lead to a token that was already used.

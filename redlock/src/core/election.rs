@@ -23,6 +23,9 @@ use crate::{Candidacy, Owner, Timing};
 const BACKOFF: Duration = Duration::from_millis(5);
 /// Maximum random delay after a failed campaign.
 const BACKOFF_LIMIT: Duration = Duration::from_secs(1);
+/// Number of failed campaigns after which a candidate leads although a node has a higher promise. A rival that is
+/// nearer to that node could outbid it for ever.
+const MAX_REPEATED_CAMPAIGNS: u32 = 4;
 /// Delay after the first release of a leader's lock. The other nodes release it within this time.
 const RELEASE_SETTLE: Duration = Duration::from_millis(2);
 /// Random delay after a release, for each waiting agent. It spreads the campaigns of many agents.
@@ -425,6 +428,14 @@ impl Core {
                     self.update_lease();
                 }
             }
+            // PROTOCOL 2: the leader has locked a node that refuses its token. No rival can raise that promise again,
+            // so the next campaign wins this node too. The locks stay until then.
+            Phase::Leading(term) if term.token < token => {
+                self.nodes[id].grant_pending = false;
+                if reply.is_some_and(|reply| reply.accepted) {
+                    self.end_term();
+                }
+            }
             // The campaign has ended. If the node granted, the release that follows on the same connection frees it.
             _ => {}
         }
@@ -671,6 +682,13 @@ impl Core {
             return;
         };
         let token = campaign.token;
+        // PROTOCOL 2: such a node would refuse every write of the term. The candidate keeps its locks meanwhile.
+        let is_outbid = (0..self.nodes.len()).any(|id| self.is_outbid_on(id, token));
+        if is_outbid && self.failed_campaigns < MAX_REPEATED_CAMPAIGNS {
+            self.failed_campaigns += 1;
+            return self.start_campaign();
+        }
+
         let owner = campaign.owner;
         self.failed_campaigns = 0;
         self.last_update = LastUpdate::Nothing;
@@ -779,7 +797,7 @@ impl Core {
             Some(reply) => {
                 self.nodes[id].lease = None;
                 // PROTOCOL 1: renewing needs a promise equal to the token, so this node must grant it first.
-                if reply.intact && reply.promised < token {
+                if reply.intact && reply.promised != token {
                     self.request_grant_in_term(id);
                 }
                 self.update_lease();
@@ -801,14 +819,28 @@ impl Core {
         }
     }
 
-    /// Requests a grant from a node that has not promised this term's token yet.
+    /// Requests a grant from a node whose promise is not this term's token. A node with a higher promise can only
+    /// grant a new token.
     pub(super) fn request_grant_in_term(&mut self, id: NodeId) {
-        let Some(token) = self.term_token() else {
+        let Some(term_token) = self.term_token() else {
             return;
         };
-        if !mem::replace(&mut self.nodes[id].grant_pending, true) {
-            self.request_grant(id, token);
+        if mem::replace(&mut self.nodes[id].grant_pending, true) {
+            return;
         }
+
+        let token = if self.is_outbid_on(id, term_token) {
+            self.propose().0
+        } else {
+            term_token
+        };
+        self.request_grant(id, token);
+    }
+
+    /// Returns whether a node has promised more than `token`, and could grant a still higher one.
+    fn is_outbid_on(&self, id: NodeId, token: u64) -> bool {
+        let node = &self.nodes[id];
+        node.connected && node.promised > token && self.highest_token + 1 < TOKEN_LIMIT
     }
 
     /// Updates the end of the term: it lasts as long as a majority holds the lock.

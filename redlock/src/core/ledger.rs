@@ -476,13 +476,13 @@ impl Core {
     ) {
         let Some(reply) = reply else { return };
         match (self.operations.get_mut(&op), part) {
-            // PROTOCOL 3: the node has not promised this term's token. If its promise is lower, it can still grant the
-            // token. If a majority has a higher one, the term ends.
+            // PROTOCOL 3: the node has not promised this term's token. It can still grant this token or a new
+            // one. If a majority has a higher one, the term ends.
             (Some(Operation::Put(_) | Operation::Delete(_)), _) if !reply.accepted => {
                 if reply.intact
                     && self
                         .term_token()
-                        .is_some_and(|token| reply.promised < token)
+                        .is_some_and(|token| reply.promised != token)
                 {
                     self.request_grant_in_term(id);
                 }

@@ -471,6 +471,101 @@ fn the_leader_seeds_an_empty_node_at_once() {
     assert!(cluster.core.term_token().is_some());
 }
 
+/// Lets another agent win only this node with `token`. Returns its lock, which it has not released yet.
+fn outbid(node: &mut ModelNode, now: Instant, token: u64) -> Owner {
+    node.expire();
+    let grant = Request::Grant {
+        token,
+        agent: other(),
+        ttl: TTL,
+        former: None,
+    };
+    assert!(node.apply(now, &grant).0.accepted);
+    Owner::Agent {
+        agent: other(),
+        token,
+    }
+}
+
+fn release(node: &mut ModelNode, now: Instant, owner: Owner) {
+    let publish = false;
+    assert!(
+        node.apply(now, &Request::Release { owner, publish })
+            .0
+            .accepted
+    );
+}
+
+impl TestCluster {
+    /// Returns the tokens of all terms so far.
+    fn terms(&self) -> Vec<u64> {
+        let tokens = self.updates.iter().filter_map(|update| match update {
+            ElectionUpdate::Leading { token, .. } => Some(*token),
+            _ => None,
+        });
+        tokens.collect()
+    }
+}
+
+#[test]
+fn a_candidate_that_meets_a_higher_promise_starts_its_term_above_it() {
+    let now = Instant::from_nanos(1_000_000_000);
+    let mut nodes = ["0", "1", "2"].map(|run| seeded(run, now));
+    let rival = outbid(&mut nodes[2], now, 5);
+    release(&mut nodes[2], now, rival);
+    let mut cluster = TestCluster::new(nodes.into(), 0, false);
+    assert_eq!(cluster.terms(), [6]);
+
+    cluster.restart(0, NodeState::default());
+    cluster.claim();
+    cluster.wait(TTL * 2);
+    assert_eq!(cluster.terms(), [6]);
+}
+
+#[test]
+fn a_leader_regains_a_node_with_a_higher_promise_as_soon_as_its_lock_is_free() {
+    let mut cluster = TestCluster::leading(false);
+    let first = cluster.core.term_token().unwrap();
+    let rival = outbid(&mut cluster.nodes[2], cluster.now, first + 1);
+    cluster.wait(TTL / 2);
+    assert_eq!(cluster.terms(), [first], "a new term would gain nothing");
+
+    release(&mut cluster.nodes[2], cluster.now, rival);
+    cluster.wait(TTL / 3);
+    let terms = cluster.terms();
+    assert_eq!(terms.len(), 2);
+    assert!(cluster.knows_the_run());
+
+    cluster.restart(0, NodeState::default());
+    cluster.wait(TTL * 2);
+    assert_eq!(cluster.terms(), terms);
+    assert!(cluster.nodes[0].state().record("run").is_some());
+}
+
+#[test]
+fn a_leader_with_two_of_three_nodes_replaces_a_lost_one_before_its_lease_ends() {
+    let mut cluster = TestCluster::leading(false);
+    let first = cluster.core.term_token().unwrap();
+    let rival = outbid(&mut cluster.nodes[2], cluster.now, first + 1);
+    release(&mut cluster.nodes[2], cluster.now, rival);
+    cluster.restart(0, NodeState::default());
+    cluster.wait(TTL / 3);
+    assert!(cluster.core.term_token() > Some(first));
+    assert!(cluster.knows_the_run());
+    assert_eq!(cluster.loss(), None);
+}
+
+#[test]
+fn a_promise_that_no_token_can_exceed_ends_no_term() {
+    let mut cluster = TestCluster::leading(false);
+    let terms = cluster.terms();
+    let last_token = election::TOKEN_LIMIT - 1;
+    let rival = outbid(&mut cluster.nodes[2], cluster.now, last_token);
+    release(&mut cluster.nodes[2], cluster.now, rival);
+    cluster.wait(TTL * 2);
+    assert_eq!(cluster.core.term_token(), terms.last().copied());
+}
+
 #[test]
 fn a_total_loss_is_reported_and_the_next_token_is_higher_than_all_before() {
     let mut cluster = TestCluster::leading(false);
