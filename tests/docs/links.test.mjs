@@ -48,15 +48,32 @@ test('each page that a message or a comment names exists', () => {
   assert.deepEqual(missing, []);
 });
 
-/** Paths that alerts, messages and examples of releases name. They stay, at least as pointers. */
-const RELEASED = [
-  'docs/guides/troubleshooting.md',
-  'docs/guides/upgrade.md',
-  'docs/preload.md',
-];
+/** Former pages that messages and examples of releases name. They point to the present page, and no index lists them. */
+const POINTERS = ['docs/guides/upgrade.md', 'docs/preload.md'];
 
-test('the README links to each page of the manual', () => {
-  const linked = captures(prose('README.md'), /\]\(([^)#]+)/g);
-  const unlinked = files('docs/*.md', ':!docs/*.zh-CN.md').filter(it => ![...linked, ...RELEASED].includes(it));
-  assert.deepEqual(unlinked, []);
+test('each path that a release has printed still exists', () => {
+  const released = ['docs/guides/troubleshooting.md', ...POINTERS];
+  const missing = released.filter(page => !PAGES.includes(page));
+  assert.deepEqual(missing, []);
 });
+
+const MANUAL = files('docs/*.md', ':!docs/*.zh-CN.md', ':!docs/README.md').filter(page => !POINTERS.includes(page));
+
+/**
+ * Returns the Chinese version of a page, or the page itself if it has none.
+ * @param {string} page
+ */
+function inChinese(page) {
+  const translation = page.replace(/\.md$/, '.zh-CN.md');
+  return PAGES.includes(translation) ? translation : page;
+}
+
+const INDEXES = { 'docs/README.md': MANUAL, 'docs/README.zh-CN.md': MANUAL.map(inChinese) };
+
+for (const [index, pages] of Object.entries(INDEXES)) {
+  test(`${index} lists each page of the manual`, () => {
+    const listed = captures(prose(index), /^- \[[^\]]+\]\(([^)#]+)/gm).map(link => join('docs', link));
+    const missing = pages.filter(page => !listed.includes(page));
+    assert.deepEqual(missing, []);
+  });
+}
