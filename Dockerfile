@@ -73,7 +73,7 @@ ENTRYPOINT ["/cabloy-operator"]
 CMD ["run"]
 
 
-# The command `cabloy`, for docker-compose: see docs/start/docker-compose.md.
+# The command `cabloy`, for docker-compose: see docs/start/laptop.md.
 FROM scratch AS cli
 ARG VERSION=unknown
 LABEL org.opencontainers.image.title="cabloy-cli" \
