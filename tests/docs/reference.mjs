@@ -1,7 +1,7 @@
-// The pages of the reference that have a generated part.
+// The pages of the manual that have a generated part.
 import assert from 'node:assert/strict';
 import { read } from './manual.mjs';
-import { commands } from './reference/commands.mjs';
+import { agentCommands, commands } from './reference/commands.mjs';
 import { conditions } from './reference/conditions.mjs';
 import { fields } from './reference/fields.mjs';
 
@@ -9,6 +9,7 @@ const GENERATED = /(<!-- Start of the output .*-->)[^]*(<!-- End of the output)/
 
 /** @type {Record<string, () => string>} */
 export const PAGES = {
+  'docs/internals/agent.md': agentCommands,
   'docs/reference/commands.md': commands,
   'docs/reference/conditions.md': conditions,
   'docs/reference/fields.md': fields,

@@ -5,6 +5,9 @@ import { code, table } from './table.mjs';
 
 const HEAD = ['Argument', 'Meaning'];
 
+/** Subcommands of the agent that people run. The operator writes the others into the pods. */
+const AGENT_TOOLS = ['probe'];
+
 /** Options that most commands of `cabloy` share. */
 const SHARED = /--(namespace|context|app|kubeconfig) /;
 
@@ -41,11 +44,18 @@ function row([name, meaning]) {
 }
 
 /**
- * Returns the paragraphs about each subcommand.
+ * Returns the names of a program's subcommands.
  * @param {string} program
  */
-function sections(program) {
-  return help([program]).entries.flatMap(([name]) => {
+const subcommands = program => help([program]).entries.map(([name]) => name);
+
+/**
+ * Returns the paragraphs about these subcommands.
+ * @param {string} program
+ * @param {string[]} names
+ */
+function sections(program, names) {
+  return names.flatMap(name => {
     const { about, usage, entries } = help([program, name]);
     const shares = entries.filter(([it]) => SHARED.test(it)).length === 4;
     const own = entries.filter(([it]) => !(shares && SHARED.test(it)));
@@ -54,9 +64,16 @@ function sections(program) {
   });
 }
 
-/** Returns the commands of `cabloy` and of the agent. Users configure the operator through its chart. */
+/** Returns the commands that people run. Users configure the operator through its chart. */
 export function commands() {
   const shared = help(['cabloy', 'status']).entries.filter(([name]) => SHARED.test(name));
   const common = ['## Options of all commands that use a cluster', table(HEAD, shared.map(row))];
-  return [...common, ...sections('cabloy'), ...sections('cabloy-agent')].join('\n\n');
+  const own = sections('cabloy', subcommands('cabloy'));
+  return [...common, ...own, ...sections('cabloy-agent', AGENT_TOOLS)].join('\n\n');
+}
+
+/** Returns the commands of the agent that only the operator uses. */
+export function agentCommands() {
+  const names = subcommands('cabloy-agent').filter(name => !AGENT_TOOLS.includes(name));
+  return sections('cabloy-agent', names).join('\n\n');
 }
