@@ -1,4 +1,4 @@
-//! Limits of size and depth. `docs/reference/guarantees.md` lists them.
+//! Limits of size and depth. `docs/reference/limits.md` lists them.
 //!
 //! The limits refuse only a resource that release 0.1.0-alpha.2 could not run either. `validate/size.rs` warns earlier.
 
