@@ -1,10 +1,12 @@
 //! The frozen samples and public names of each release, in `tests/releases/<commit>`. `tests/releases/README.md` describes the files.
 
 pub mod hashes;
+mod kubelet;
 pub mod names;
 mod operator;
 mod pod;
 mod record;
+mod scenario;
 
 use std::fs;
 use std::path::PathBuf;

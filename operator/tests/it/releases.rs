@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
+use cabloy_crds::switchover::{Commit, SwitchoverState};
 use cabloy_crds::{CabloyCluster, agent_status::AgentStatus, format};
 use cabloy_plan::{ClusterRef, validate};
 use cabloy_testkit::cache::checkout;
+use cabloy_testkit::pod::Agent;
 use cabloy_testkit::process::{program, succeed};
 use cabloy_testkit::wait::until;
 use cabloy_testkit::{http, release};
@@ -211,6 +213,14 @@ fn examples_and_reports_of_each_release_are_understood() {
     }
 }
 
+/// Returns the hash of the revision that new pods get.
+fn current_revision(config_maps: &Value) -> String {
+    let revisions = agent_file(config_maps)["revisions"].take();
+    let mut revisions = revisions.as_object().unwrap().iter();
+    let current = revisions.find(|(_, revision)| revision["outdated"] != true);
+    current.unwrap().0.clone()
+}
+
 /// Runs this agent on the files and on the ledger of a release. Its history continues, and nothing repeats.
 async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
     let before = sample.json("status.json", namespace).unwrap();
@@ -218,13 +228,10 @@ async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
     pod.store_ledger(sample.json("ledger.json", namespace).unwrap())
         .unwrap();
     pod.mount(config_maps).unwrap();
-    let revisions = agent_file(config_maps)["revisions"].take();
-    let mut revisions = revisions.as_object().unwrap().iter();
-    let (hash, _) = revisions
-        .find(|(_, revision)| revision["outdated"] != true)
-        .unwrap();
     let program = program("cabloy-agent").unwrap();
-    let agent = pod.agent(&program, "new", hash).start();
+    let agent = pod
+        .agent(&program, "new", &current_revision(config_maps))
+        .start();
     let done = |status: &Value| {
         named(&status["schedules"], "tick")["done"]
             .as_u64()
@@ -278,6 +285,105 @@ async fn an_agent_opens_the_files_and_the_ledger_of_each_release() {
             }
         }
         ledger_opens(&sample, "home", &maps).await;
+    }
+}
+
+/// Returns the samples that have a switchover, a second round of a migration and a dismissal.
+fn samples_since_0_3() -> impl Iterator<Item = Sample> {
+    let versions = release::all().skip_while(|version| *version != "0.3.0");
+    versions.map(Sample::of)
+}
+
+/// Starts this agent on the files and the ledger of a release.
+fn start_agent(pod: &SamplePod, sample: &Sample, config_maps: &Value) -> Agent {
+    pod.store_ledger(sample.json("ledger.json", "home").unwrap())
+        .unwrap();
+    pod.mount(config_maps).unwrap();
+    let program = program("cabloy-agent").unwrap();
+    pod.agent(&program, "new", &current_revision(config_maps))
+        .start()
+}
+
+#[tokio::test]
+async fn a_dismissal_and_the_second_round_of_a_migration_stay_as_released() {
+    for sample in samples_since_0_3() {
+        let before = sample.json("status.json", "home").unwrap();
+        let maps = sample.json("objects.json", "home").unwrap()["configMaps"].to_string();
+        // Without the operator's memory and its request, only the ledger knows them.
+        let maps = maps
+            .replace(r#"\"floor\""#, r#"\"forgotten\""#)
+            .replace(r#"\"dismiss\""#, r#"\"withdrawn\""#);
+        let pod = SamplePod::new().unwrap();
+        let agent = start_agent(&pod, &sample, &serde_json::from_str(&maps).unwrap());
+        let is_working =
+            |status: &AgentStatus| !status.schedules.is_empty() && pod.calls("/tick") > 0;
+        let now = json!(agent.until("it runs schedules", is_working).await);
+
+        let [before_fails, now_fails] =
+            [&before, &now].map(|status| named(&status["schedules"], "fails"));
+        assert!(before_fails["dismissed"].is_string());
+        for field in ["dismissed", "undone"] {
+            assert_eq!(now_fails[field], before_fails[field], "{field}");
+        }
+        assert_eq!(pod.calls("/migrate"), 0);
+        let round = |ledger: &Value| {
+            let ledger = ledger.to_string().replace('\\', "");
+            let (_, rest) = ledger.split_once(r#""round":{"#).expect("a second round");
+            rest.split_once('}').unwrap().0.to_owned()
+        };
+        let released = sample.json("ledger.json", "home").unwrap();
+        assert_eq!(round(&pod.ledger()), round(&released));
+    }
+}
+
+/// Starts this agent in a switchover that the operator of a release has permitted. Returns the commit that it reports.
+async fn commit_with(pod: &SamplePod, sample: &Sample, config_maps: &Value) -> Commit {
+    let agent = start_agent(pod, sample, config_maps);
+    let commit = |status: &AgentStatus| status.switchovers.first()?.commit.clone();
+    let status = agent.until("the commit", |status| commit(status).is_some());
+    commit(&status.await).unwrap()
+}
+
+/// Returns the number of the database that role `cache` moves to.
+fn new_database(config_maps: &Value) -> String {
+    agent_file(config_maps)["switchovers"]["open"][0]["to"]["client"]["db"].to_string()
+}
+
+#[tokio::test]
+async fn an_agent_completes_the_switchover_that_a_release_has_started() {
+    for sample in samples_since_0_3() {
+        let recorded = sample.json("switchover.json", "home").unwrap();
+        let maps = &recorded["configMaps"];
+        // The operator reads its own memory from this file.
+        let state = agent_file(maps)["switchovers"].take();
+        let read = json!(SwitchoverState::deserialize(&state).unwrap());
+        assert_eq!(lost("switchovers", &state, &read), [""; 0]);
+
+        let pod = SamplePod::new().unwrap();
+        pod.store_cache_keys(&recorded["permitted"]);
+        let signed_in = || pod.cache_keys()[new_database(maps)]["cache_shop:signed-in"].take();
+        assert_eq!(signed_in(), Value::Null);
+        let commit = commit_with(&pod, &sample, maps).await;
+        assert!(commit.pause_ms.is_some(), "{commit:?}");
+        assert_eq!(signed_in(), "ann");
+    }
+}
+
+#[tokio::test]
+async fn an_agent_reports_the_commit_of_a_release_and_copies_nothing_again() {
+    for sample in samples_since_0_3() {
+        let recorded = sample.json("switchover.json", "home").unwrap();
+        let maps = &recorded["configMaps"];
+        let mut keys = recorded["committed"].clone();
+        keys[new_database(maps)]["cache_shop:signed-in"] = json!("bob");
+        let pod = SamplePod::new().unwrap();
+        pod.store_cache_keys(&keys);
+
+        let commit = commit_with(&pod, &sample, maps).await;
+        let objects = sample.json("objects.json", "home").unwrap();
+        let finished = &agent_file(&objects["configMaps"])["switchovers"]["finished"][0];
+        assert_eq!(json!(commit), finished["commit"]);
+        assert_eq!(lost("keys", &keys, &pod.cache_keys()), [""; 0]);
     }
 }
 

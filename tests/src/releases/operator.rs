@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait::try_until;
@@ -46,6 +46,14 @@ impl<'a> LocalOperator<'a> {
             process,
             _log: log,
         })
+    }
+
+    /// Runs kubectl in the operator's namespace.
+    pub(super) async fn kubectl(&self, args: &[&str]) -> Result<()> {
+        let args = [args, &["--namespace", self.namespace]].concat();
+        let output = self.cluster.kubectl(&args).await;
+        ensure!(output.status.success(), "{args:?}: {}", output.stderr);
+        Ok(())
     }
 
     /// Returns the answer of `kubectl get`, or `Null`.

@@ -11,10 +11,16 @@ use cabloy_testkit::redis::Redis;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::items;
+use super::{items, text};
+
+/// Number of databases in a Redis server with the default settings.
+const DATABASES: u8 = 16;
+
+/// Fields of a hash in Redis.
+type Fields = BTreeMap<String, String>;
 
 /// Hashes in Redis, by their keys.
-type Hashes = BTreeMap<String, BTreeMap<String, String>>;
+type Hashes = BTreeMap<String, Fields>;
 
 /// What the agent of a sample works with.
 #[derive(Debug)]
@@ -131,6 +137,46 @@ impl SamplePod {
         let (_, keys): (String, Vec<String>) = self.redis.run(&scan);
         let read = |key: &String| self.redis.run::<Vec<String>>(&["LRANGE", key, "0", "-1"]);
         keys.iter().map(|key| (key, read(key))).collect()
+    }
+
+    /// Returns the strings and hashes with the prefix of role `cache`, by database and key. A switchover of that role
+    /// has its register and its markers there.
+    #[must_use]
+    pub fn cache_keys(&self) -> Value {
+        let mut databases = json!({});
+        for db in (0..DATABASES).map(|db| db.to_string()) {
+            let keys: Vec<String> = self.run_in(&db, &["KEYS", "cache_shop:*"]);
+            for key in keys {
+                let value = match &*self.run_in::<String>(&db, &["TYPE", &key]) {
+                    "string" => json!(self.run_in::<Option<String>>(&db, &["GET", &key])),
+                    "hash" => json!(self.run_in::<Fields>(&db, &["HGETALL", &key])),
+                    _ => continue,
+                };
+                databases[&db][&key] = value;
+            }
+        }
+        databases
+    }
+
+    /// Stores a result of [`Self::cache_keys`].
+    pub fn store_cache_keys(&self, databases: &Value) {
+        for (db, keys) in databases.as_object().into_iter().flatten() {
+            for (key, value) in keys.as_object().into_iter().flatten() {
+                if let Some(fields) = value.as_object() {
+                    for (field, value) in fields {
+                        let () = self.run_in(db, &["HSET", key, field, text(value)]);
+                    }
+                } else {
+                    let () = self.run_in(db, &["SET", key, text(value)]);
+                }
+            }
+        }
+    }
+
+    fn run_in<T: redis::FromRedisValue>(&self, db: &str, command: &[&str]) -> T {
+        let script = "redis.call('SELECT', ARGV[1]) return redis.call(unpack(ARGV, 2))";
+        self.redis
+            .run(&[&["EVAL", script, "0", db], command].concat())
     }
 
     /// Stores a ledger as if this server had been running since it was written.

@@ -4,14 +4,11 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use cabloy_testkit::port::PodAddress;
 use cabloy_testkit::release::{self, Entry, Release};
-use cabloy_testkit::wait::try_until;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-use super::operator::LocalOperator;
-use super::{NAMESPACE, Sample, SamplePod, TIMEOUT, hashes, names};
+use super::{NAMESPACE, Sample, hashes, names, scenario};
 use crate::cluster::{Cluster, Shape};
 
 /// Records the samples and names of a release, and adds it to the index. It starts with the inputs of the last release,
@@ -33,7 +30,7 @@ pub async fn record(name: &str) -> Result<()> {
     let release = Release::of(name)?;
     let last = Sample::of(release::all().last().context("the index is empty")?);
     fs::create_dir_all(&sample.folder)?;
-    for input in ["input.yaml", hashes::INPUT] {
+    for input in [scenario::INPUT, scenario::EDIT, hashes::INPUT] {
         if !sample.path(input).exists() {
             fs::copy(last.path(input), sample.path(input))?;
         }
@@ -47,7 +44,7 @@ pub async fn record(name: &str) -> Result<()> {
     let _ = cluster.shell(&setup).await.success();
     cluster.await_crd().await;
     let write = |file: &str, json: &Value| fs::write(sample.path(file), format!("{json}\n"));
-    for (file, json) in run_programs(&release, &sample, &cluster).await? {
+    for (file, json) in scenario::run(&release, &sample, &cluster).await? {
         write(file, &json)?;
     }
     write(
@@ -103,103 +100,6 @@ fn add_line(file: &Path, line: &str) -> Result<()> {
         fs::write(file, format!("{text}{line}\n"))?;
     }
     Ok(())
-}
-
-/// Runs operator and agent until each schedule and task has a result. Returns what they have stored, by file.
-async fn run_programs(
-    release: &Release,
-    sample: &Sample,
-    cluster: &Cluster,
-) -> Result<[(&'static str, Value); 4]> {
-    let input = fs::read_to_string(sample.path("input.yaml"))?;
-    let operator = LocalOperator::start(cluster, &release.programs(), NAMESPACE, &input).await?;
-    let (name, hash) = operator.await_pod().await?;
-
-    let pod = SamplePod::new()?;
-    let address = PodAddress::reserve()?;
-    pod.mount(&operator.of_shop("configmaps").await)?;
-    let settings = pod.agent(&release.agent(), &name, &hash);
-    let mut agent = settings.listen(address.agent).try_start()?;
-    let running = json!({"status": address.running_status()});
-    let patch = [
-        "patch",
-        "pod",
-        &name,
-        "--namespace",
-        NAMESPACE,
-        "--subresource=status",
-        "--type=merge",
-        "--patch",
-    ];
-    let _ = cluster
-        .kubectl(&[&patch[..], &[&running.to_string()]].concat())
-        .await
-        .success();
-    let resource = try_until(
-        "a result of each schedule in the status",
-        TIMEOUT,
-        async || {
-            let resource = operator.get(&["cabloycluster", "shop"]).await;
-            let schedules = resource["status"]["schedules"]
-                .as_array()
-                .into_iter()
-                .flatten();
-            // All but `sync` run.
-            let has_results = schedules
-                .filter(|schedule| schedule["lastResult"].is_string())
-                .count()
-                == 4;
-            let status = resource["status"].to_string();
-            has_results
-                .then_some(resource)
-                .ok_or_else(|| status + &agent.process.log_tail(10))
-        },
-    )
-    .await?;
-    let status = agent.status_json().await;
-    // Right after a result, no run is open.
-    let ticks = pod.calls("/tick");
-    try_until("a further tick", TIMEOUT, async || {
-        pod.calls("/tick") > ticks
-    })
-    .await?;
-    agent.terminate();
-    agent.exit().await;
-
-    let mut workload = operator.get(&["deployment", "shop-web"]).await;
-    let mut maps = operator.of_shop("configmaps").await;
-    for map in maps.as_array_mut().into_iter().flatten() {
-        remove(map, &["uid", "managedFields"]);
-    }
-    remove(&mut workload, &["uid"]);
-    workload["status"].take();
-    let mut resource = resource;
-    remove(&mut resource, &["managedFields"]);
-    let objects = json!({"resource": resource, "workload": workload, "configMaps": maps});
-    Ok([
-        ("objects.json", objects),
-        ("ledger.json", pod.ledger()),
-        ("history.json", pod.history()),
-        ("status.json", status),
-    ])
-}
-
-/// Removes fields of the metadata, all that the API server sets, and the scripts of the preload, which are long.
-fn remove(object: &mut Value, fields: &[&str]) {
-    for field in fields
-        .iter()
-        .chain(&["resourceVersion", "creationTimestamp"])
-    {
-        object["metadata"]
-            .as_object_mut()
-            .map(|metadata| metadata.remove(*field));
-    }
-    let files = object.get_mut("data").and_then(Value::as_object_mut);
-    for (name, text) in files.into_iter().flatten() {
-        if Path::new(name).extension() == Some("cjs".as_ref()) {
-            *text = json!("");
-        }
-    }
 }
 
 /// Returns the resources in the YAML files of a folder.
