@@ -498,6 +498,12 @@ async fn objects_open(cluster: &'static Cluster, version: &str, namespace: Names
     };
     // The hashes of revisions depend on the version of Kubernetes.
     before["revisions"] = json!({});
+    // Other revisions give the file a new version. Agents take a lower one for outdated.
+    if let Some(released) = before.pointer_mut("/floor/configVersion") {
+        let current = &now["floor"]["configVersion"];
+        assert!(current.as_u64() >= released.as_u64(), "{version}");
+        *released = current.clone();
+    }
     assert_eq!(lost("agent.json", &before, &now), [""; 0], "{version}");
     assert_eq!(now["format"], 2);
     for revision in now["revisions"].as_object().unwrap().values() {
