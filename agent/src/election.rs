@@ -708,6 +708,12 @@ impl Driver {
                 self.snapshot.lock().term = Some(term.clone());
                 self.role.send_replace(Role::Leader(term));
             }
+            ElectionUpdate::Outbid { node } => {
+                info!(
+                    master_index = node,
+                    "a master has promised a higher token, so the leader starts a new term"
+                );
+            }
             ElectionUpdate::StateLost {
                 min_token,
                 is_restored: true,

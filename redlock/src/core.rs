@@ -267,6 +267,11 @@ pub enum ElectionUpdate {
         /// All records that the election has read.
         records: Records,
     },
+    /// The term is about to end, because a node has promised a higher token. The agent campaigns again at once.
+    Outbid {
+        /// That node.
+        node: NodeId,
+    },
     /// The end of the term has changed. It can be later or earlier than before.
     LeaseExtended {
         /// End of the time in which the leader may make claims.

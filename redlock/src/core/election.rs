@@ -428,17 +428,28 @@ impl Core {
                     self.update_lease();
                 }
             }
-            // PROTOCOL 2: the leader has locked a node that refuses its token. No rival can raise that promise again,
-            // so the next campaign wins this node too. The locks stay until then.
+            // The leader has asked a node with a higher promise for a new token.
             Phase::Leading(term) if term.token < token => {
                 self.nodes[id].grant_pending = false;
                 if reply.is_some_and(|reply| reply.accepted) {
-                    self.end_term();
+                    self.campaign_again(id);
                 }
             }
             // The campaign has ended. If the node granted, the release that follows on the same connection frees it.
             _ => {}
         }
+    }
+
+    /// Replaces the term after the leader has locked a node that refused its token (PROTOCOL 2). It keeps all locks, so
+    /// no rival can raise a promise before the campaign arrives.
+    fn campaign_again(&mut self, node: NodeId) {
+        self.end_term();
+        self.last_update = LastUpdate::Follows(None);
+        self.actions.extend([
+            Action::Notify(ElectionUpdate::Outbid { node }),
+            Action::Notify(ElectionUpdate::Following { leader: None }),
+        ]);
+        self.start_campaign();
     }
 
     /// Returns the time until which this agent's lock counts on a node that has just replied, or `None` if the clocks
@@ -825,22 +836,28 @@ impl Core {
         let Some(term_token) = self.term_token() else {
             return;
         };
-        if mem::replace(&mut self.nodes[id].grant_pending, true) {
+        let node = &self.nodes[id];
+        if node.grant_pending {
             return;
         }
 
-        let token = if self.is_outbid_on(id, term_token) {
-            self.propose().0
-        } else {
+        let token = if !self.is_outbid_on(id, term_token) {
             term_token
+        } else if node.foreign_lock.is_some() {
+            // The node would refuse, and each refusal would use up a token.
+            return;
+        } else {
+            self.propose().0
         };
+        self.nodes[id].grant_pending = true;
         self.request_grant(id, token);
     }
 
-    /// Returns whether a node has promised more than `token`, and could grant a still higher one.
+    /// Returns whether a node has promised more than `token`, and could grant a still higher one. A leader needs two
+    /// further tokens for that: one for the node's lock, and one for its campaign.
     fn is_outbid_on(&self, id: NodeId, token: u64) -> bool {
         let node = &self.nodes[id];
-        node.connected && node.promised > token && self.highest_token + 1 < TOKEN_LIMIT
+        node.connected && node.promised > token && self.highest_token + 2 < TOKEN_LIMIT
     }
 
     /// Updates the end of the term: it lasts as long as a majority holds the lock.

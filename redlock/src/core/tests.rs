@@ -529,11 +529,17 @@ fn a_leader_regains_a_node_with_a_higher_promise_as_soon_as_its_lock_is_free() {
     let rival = outbid(&mut cluster.nodes[2], cluster.now, first + 1);
     cluster.wait(TTL / 2);
     assert_eq!(cluster.terms(), [first], "a new term would gain nothing");
+    assert_eq!(cluster.core.highest_token(), first + 1);
 
     release(&mut cluster.nodes[2], cluster.now, rival);
     cluster.wait(TTL / 3);
     let terms = cluster.terms();
     assert_eq!(terms.len(), 2);
+    assert!(
+        cluster
+            .updates
+            .contains(&ElectionUpdate::Outbid { node: 2 })
+    );
     assert!(cluster.knows_the_run());
 
     cluster.restart(0, NodeState::default());
@@ -556,14 +562,15 @@ fn a_leader_with_two_of_three_nodes_replaces_a_lost_one_before_its_lease_ends() 
 }
 
 #[test]
-fn a_promise_that_no_token_can_exceed_ends_no_term() {
-    let mut cluster = TestCluster::leading(false);
-    let terms = cluster.terms();
-    let last_token = election::TOKEN_LIMIT - 1;
-    let rival = outbid(&mut cluster.nodes[2], cluster.now, last_token);
-    release(&mut cluster.nodes[2], cluster.now, rival);
-    cluster.wait(TTL * 2);
-    assert_eq!(cluster.core.term_token(), terms.last().copied());
+fn a_promise_near_the_last_token_ends_no_term() {
+    for promise in [election::TOKEN_LIMIT - 2, election::TOKEN_LIMIT - 1] {
+        let mut cluster = TestCluster::leading(false);
+        let token = cluster.core.term_token();
+        let rival = outbid(&mut cluster.nodes[2], cluster.now, promise);
+        release(&mut cluster.nodes[2], cluster.now, rival);
+        cluster.wait(TTL * 2);
+        assert_eq!(cluster.core.term_token(), token);
+    }
 }
 
 #[test]

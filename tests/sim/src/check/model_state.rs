@@ -684,15 +684,19 @@ impl ModelState {
     /// Passes an event to a core, and executes its actions.
     fn step(&mut self, index: usize, event: Event) {
         let actions = self.agents[index].edit(|agent| agent.core.step(agent.now, event));
-        let leads = self.agents[index].core.term_token().is_some();
-        let begins = |action: &Action| {
-            matches!(
-                action,
-                Action::Send {
-                    request: Request::Grant { .. } | Request::PrepareSeed { .. },
-                    ..
-                }
-            ) && !leads
+        let term_token = self.agents[index].core.term_token();
+        let leads = term_token.is_some();
+        let begins = |action: &Action| match action {
+            // A leader that proposes a new token starts an election too.
+            Action::Send {
+                request: Request::Grant { token, .. },
+                ..
+            } => Some(*token) != term_token,
+            Action::Send {
+                request: Request::PrepareSeed { .. },
+                ..
+            } => !leads,
+            _ => false,
         };
         let reads = |action: &Action| {
             matches!(

@@ -563,6 +563,7 @@ impl Simulation {
                 self.one_leads(id, token)
             }
             // While the leader moves the ledger, it keeps its lock but no longer leads.
+            ElectionUpdate::Outbid { .. } => Ok(()),
             ElectionUpdate::LeaseExtended { .. } if pod.token.is_none() => Ok(()),
             ElectionUpdate::LeaseExtended { claim_until } => {
                 pod.claim_until = Some(claim_until);
