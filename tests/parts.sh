@@ -3,8 +3,8 @@
 set -u
 # shellcheck source=tests/repeated-tests.sh
 . "$(dirname "$0")/repeated-tests.sh"
-trap list_repeated_tests EXIT
 table=
+trap 'echo "$table"; list_repeated_tests' EXIT
 status=0
 trap 'exit 130' INT TERM
 for target; do
@@ -13,5 +13,4 @@ for target; do
     "${MAKE:-make}" --no-print-directory "$target" || { result=FAILED; status=1; }
     table=$(printf '%s\n%-24s %s %5d s' "$table" "$target" "$result" $(($(date +%s) - start)))
 done
-echo "$table"
 exit $status

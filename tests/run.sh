@@ -13,6 +13,7 @@ cd "$(dirname "$0")/.."
 run=$(mktemp -d /tmp/cabloy-XXXXXX)
 mkfifo "$run/alive"
 exec 9<>"$run/alive"
+# shellcheck disable=SC2317 # The trap calls it.
 finish() {
     for cluster in "$run"/*/; do
         [ ! -d "$cluster" ] || target/debug/cabloy-test-cluster down --dir "${cluster%/}"
