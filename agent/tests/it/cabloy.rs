@@ -7,8 +7,8 @@ use cabloy_testkit::wait::until;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn a_real_backend_serves_its_routes_with_two_workers_and_ends_as_a_whole() {
+#[ignore = "nightly"]
+async fn nightly_a_real_backend_serves_its_routes_with_two_workers_and_ends_as_a_whole() {
     require!(cabloy::available());
     let project = Project::new();
     let redis = Redis::start();

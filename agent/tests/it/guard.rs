@@ -334,8 +334,8 @@ async fn replacements(rounds: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn no_schedule_is_lost_in_quick_replacements() {
+#[ignore = "nightly"]
+async fn nightly_no_schedule_is_lost_in_quick_replacements() {
     require!(cabloy::available());
     replacements(rounds()).await;
 }

@@ -112,8 +112,8 @@ async fn the_work_of_a_vona_app_is_seen_healed_and_controlled() {
 
 /// `BullMQ` 2 starts its whole wait again on each new connection, so here it would never see that a tick is due.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn a_worker_of_cabloy4_that_keeps_losing_its_connection_is_woken() {
+#[ignore = "nightly"]
+async fn nightly_a_worker_of_cabloy4_that_keeps_losing_its_connection_is_woken() {
     let redis = Redis::start();
     let project = cabloy::Project::new();
     let database = cabloy::database().await;

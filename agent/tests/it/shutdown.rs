@@ -245,8 +245,8 @@ async fn drain_and_restart(
 
 /// Tests an app with `agent.enabled: false`. Its first sign of the shutdown is SIGTERM.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn an_app_without_an_agent_finishes_its_work_after_sigterm_and_starts_none() {
+#[ignore = "nightly"]
+async fn nightly_an_app_without_an_agent_finishes_its_work_after_sigterm_and_starts_none() {
     require!(cabloy::available());
     let project = Project::new();
     let redis = Redis::start();

@@ -243,8 +243,8 @@ async fn compare(seeds: std::ops::Range<u64>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn laptop_and_cluster_agree_on_generated_files() {
+#[ignore = "nightly"]
+async fn nightly_laptop_and_cluster_agree_on_generated_files() {
     compare(0..80).await;
 }
 

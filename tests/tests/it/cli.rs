@@ -237,8 +237,8 @@ async fn nightly_a_suspension_fails_only_if_a_leader_does_not_confirm_it() {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn commands_show_and_control_the_schedules_of_a_cluster() {
+#[ignore = "nightly"]
+async fn nightly_commands_show_and_control_the_schedules_of_a_cluster() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "cli", &["redis-main"]).await;
     stage.app(1, "1").await;

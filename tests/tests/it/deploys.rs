@@ -26,8 +26,8 @@ pub(crate) async fn migrations(stage: &Testbed) -> Vec<(String, String)> {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_new_version_is_deployed_while_the_resource_is_paused_or_invalid() {
+#[ignore = "nightly"]
+async fn nightly_a_new_version_is_deployed_while_the_resource_is_paused_or_invalid() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "paused", &SERVERS).await;
     stage.app(1, "1").await;
@@ -62,8 +62,8 @@ async fn a_new_version_is_deployed_while_the_resource_is_paused_or_invalid() {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_deploy_a_rollback_and_a_scale_up_need_no_operator() {
+#[ignore = "nightly"]
+async fn nightly_a_deploy_a_rollback_and_a_scale_up_need_no_operator() {
     let cluster = require_node!();
     let mut stage = Testbed::new(cluster, "alone", &SERVERS).await;
     stage.app(2, "1").await;
@@ -100,8 +100,8 @@ async fn a_deploy_a_rollback_and_a_scale_up_need_no_operator() {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn schedules_run_on_old_pods_while_a_migration_hangs_fails_or_is_slow() {
+#[ignore = "nightly"]
+async fn nightly_schedules_run_on_old_pods_while_a_migration_hangs_fails_or_is_slow() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "migrate", &SERVERS).await;
     stage.app(2, "1").await;

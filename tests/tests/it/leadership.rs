@@ -12,8 +12,8 @@ use serde_json::json;
 use crate::ticks::{assert_each_second_once, more_ticks, ticking, ticks};
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_resource_becomes_roles_agents_one_leader_and_ticks() {
+#[ignore = "nightly"]
+async fn nightly_a_resource_becomes_roles_agents_one_leader_and_ticks() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "main", &[&SERVERS[..], &["redis-other"]].concat()).await;
     stage.app(3, "1").await;
@@ -93,8 +93,8 @@ async fn next_leader(stage: &Testbed, before: &str, token: u64) {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_killed_and_a_drained_leader_are_followed_and_no_tick_is_lost() {
+#[ignore = "nightly"]
+async fn nightly_a_killed_and_a_drained_leader_are_followed_and_no_tick_is_lost() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "leader", &SERVERS).await;
     stage.app(3, "1").await;
@@ -120,8 +120,8 @@ async fn a_killed_and_a_drained_leader_are_followed_and_no_tick_is_lost() {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_run_that_went_with_its_pod_is_not_waited_for() {
+#[ignore = "nightly"]
+async fn nightly_a_run_that_went_with_its_pod_is_not_waited_for() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "gone", &SERVERS).await;
     stage.app(2, "1").await;

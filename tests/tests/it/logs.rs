@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use crate::cli::{Dashboard, User};
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn the_log_of_a_run_is_found_until_its_pod_is_gone() {
+#[ignore = "nightly"]
+async fn nightly_the_log_of_a_run_is_found_until_its_pod_is_gone() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "logs", &["redis-main"]).await;
     stage.app(1, "1").await;

@@ -58,8 +58,8 @@ async fn moved(stage: &Testbed, names: &[&str]) {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn the_masters_of_the_election_can_be_replaced_in_every_way() {
+#[ignore = "nightly"]
+async fn nightly_the_masters_of_the_election_can_be_replaced_in_every_way() {
     let cluster = require_node!();
     let redis = ["redis-main", "a", "b", "c", "d", "e", "f", "g"];
     let stage = Testbed::new(cluster, "moves", &redis).await;

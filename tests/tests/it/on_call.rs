@@ -152,8 +152,8 @@ async fn change_token(stage: &Testbed, mei: &User<'_>) {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_run_that_fails_at_night_is_reported_found_and_repeated() {
+#[ignore = "nightly"]
+async fn nightly_a_run_that_fails_at_night_is_reported_found_and_repeated() {
     let cluster = require_node!();
     let mut stage = Testbed::new(cluster, "on-call", &SERVERS).await;
     start(&stage).await;

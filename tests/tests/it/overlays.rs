@@ -127,8 +127,8 @@ fn start_nginx(overlay: &Overlay, volumes: &Path, app: u16, ports: [u16; 2]) -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn the_cabloy4_overlay_serves_the_app_and_its_cms_at_the_hosts_of_its_ingress() {
+#[ignore = "nightly"]
+async fn nightly_the_cabloy4_overlay_serves_the_app_and_its_cms_at_the_hosts_of_its_ingress() {
     require!(cabloy::available());
     let overlay = Overlay::render("examples/overlays/prod");
     let redis = Redis::start();
@@ -163,8 +163,8 @@ async fn the_cabloy4_overlay_serves_the_app_and_its_cms_at_the_hosts_of_its_ingr
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn the_vona_overlay_serves_the_app_at_the_host_of_its_ingress() {
+#[ignore = "nightly"]
+async fn nightly_the_vona_overlay_serves_the_app_at_the_host_of_its_ingress() {
     require!(full_app::available());
     let overlay = Overlay::render("examples/vona-overlays/prod");
     let redis = Redis::start();

@@ -16,8 +16,8 @@ use serde_json::{Value, json};
 use crate::ticks::{more_ticks, ticking};
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn an_edited_role_reaches_agents_at_once_and_rolls_only_what_must() {
+#[ignore = "nightly"]
+async fn nightly_an_edited_role_reaches_agents_at_once_and_rolls_only_what_must() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "edit", &[&SERVERS[..], &["redis-other"]].concat()).await;
     stage.app(2, "1").await;
@@ -159,8 +159,8 @@ async fn assert_edits_arrive(stage: &Testbed) {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_workload_that_is_not_there_or_taken_is_a_condition_and_heals() {
+#[ignore = "nightly"]
+async fn nightly_a_workload_that_is_not_there_or_taken_is_a_condition_and_heals() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "workloads", &SERVERS).await;
     stage.app(1, "1").await;
@@ -225,8 +225,8 @@ async fn leaves_config_maps_alone(stage: &Testbed, shop: &str) {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_deleted_resource_leaves_the_workload_as_the_user_wrote_it_and_strands_no_pod() {
+#[ignore = "nightly"]
+async fn nightly_a_deleted_resource_leaves_the_workload_as_the_user_wrote_it_and_strands_no_pod() {
     let cluster = require_node!();
     for cascade in ["background", "foreground"] {
         let stage = Testbed::new(cluster, cascade, &SERVERS).await;
@@ -305,8 +305,8 @@ async fn a_deleted_resource_leaves_the_workload_as_the_user_wrote_it_and_strands
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_job_with_the_agent_completes() {
+#[ignore = "nightly"]
+async fn nightly_a_job_with_the_agent_completes() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "job", &SERVERS).await;
     stage.app(1, "1").await;

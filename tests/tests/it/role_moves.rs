@@ -85,8 +85,8 @@ async fn await_move(stage: &Testbed) {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn all_roles_move_to_redis_with_tls_and_back_without_a_loss() {
+#[ignore = "nightly"]
+async fn nightly_all_roles_move_to_redis_with_tls_and_back_without_a_loss() {
     let cluster = require_node!();
     require!(cabloy::available());
     let stage = Testbed::new(cluster, "tls", &["redis"]).await;

@@ -252,8 +252,8 @@ async fn nightly_a_rolling_update_without_us_fails_a_request_and_stalls_a_job() 
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_rolling_update_fails_no_request_and_stalls_no_job() {
+#[ignore = "nightly"]
+async fn nightly_a_rolling_update_fails_no_request_and_stalls_no_job() {
     let cluster = require_node!();
     require!(cabloy::available());
     let stage = Testbed::new(cluster, "rolling", &["redis"]).await;

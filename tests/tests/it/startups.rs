@@ -7,8 +7,8 @@ use cabloy_tests::testbed::{OPERATOR, POD, SERVERS, Testbed, shop_manifest};
 use serde_json::json;
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_startup_task_runs_once_a_revision_and_only_on_its_own_code() {
+#[ignore = "nightly"]
+async fn nightly_a_startup_task_runs_once_a_revision_and_only_on_its_own_code() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "startup", &SERVERS).await;
     stage.app(3, "1").await;
@@ -80,8 +80,8 @@ async fn a_startup_task_runs_once_a_revision_and_only_on_its_own_code() {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_startup_task_that_dies_halfway_is_handed_over_and_pods_wait_for_it() {
+#[ignore = "nightly"]
+async fn nightly_a_startup_task_that_dies_halfway_is_handed_over_and_pods_wait_for_it() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "halfway", &SERVERS).await;
     stage.app(3, "1").await;

@@ -38,8 +38,8 @@ fn ran(folder: &Path) -> (Vec<i64>, Vec<i64>) {
 }
 
 #[tokio::test]
-#[ignore = "e2e"]
-async fn a_schedule_takes_the_place_of_a_native_one_with_one_tick_at_risk() {
+#[ignore = "nightly"]
+async fn nightly_a_schedule_takes_the_place_of_a_native_one_with_one_tick_at_risk() {
     let cluster = require_node!();
     require!(cabloy::available());
     let stage = Testbed::new(cluster, "takeover", &["redis"]).await;

@@ -239,8 +239,8 @@ async fn a_paused_queue_stays_paused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn no_job_is_lost_or_doubled_if_agents_are_killed() {
+#[ignore = "nightly"]
+async fn nightly_no_job_is_lost_or_doubled_if_agents_are_killed() {
     const JOBS: u64 = 3_000;
     for (framework, _) in FRAMEWORKS {
         let world = World::new(framework, jobs());

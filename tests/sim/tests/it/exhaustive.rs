@@ -14,8 +14,8 @@ const LIMIT: Duration = Duration::from_mins(20);
 /// Environment variables extend the search: `CHECK_LARGER=1` (or higher) raises the bounds, and `CHECK_SECONDS=3600`
 /// sets the time limit of each scenario.
 #[test]
-#[ignore = "e2e"]
-fn invariants_hold_in_every_state() {
+#[ignore = "nightly"]
+fn nightly_invariants_hold_in_every_state() {
     let parameter = |name| {
         std::env::var(name)
             .ok()
@@ -50,8 +50,8 @@ fn invariants_hold_in_every_state() {
 }
 
 #[test]
-#[ignore = "e2e"]
-fn a_rule_that_is_taken_away_is_missed() {
+#[ignore = "nightly"]
+fn nightly_a_rule_that_is_taken_away_is_missed() {
     let mut unseen = Vec::new();
     for control in CONTROLS {
         let scenario = SCENARIOS

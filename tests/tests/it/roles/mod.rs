@@ -8,6 +8,7 @@ use cabloy_crds::finished_run::ReportedVerdict;
 use cabloy_testkit::cabloy::{self, APP};
 use cabloy_testkit::require;
 use cabloy_testkit::wait::until;
+use cabloy_tests::cluster::Cluster;
 use cabloy_tests::require_node;
 use cabloy_tests::testbed::{POD, Testbed};
 use serde_json::{Value, json};
@@ -36,15 +37,8 @@ const [host, path, as] = process.argv.slice(1);
 require("http").request({ host, port: 7002, path, method: "POST", headers: { host: as } }, it => console.log(it.statusCode)).end();
 "#;
 
-#[tokio::test]
-#[ignore = "e2e"]
-#[expect(
-    clippy::too_many_lines,
-    reason = "the app takes minutes to start, so all steps share one"
-)]
-async fn a_real_app_has_each_role_where_the_resource_says_and_works_without_a_visitor() {
-    let cluster = require_node!();
-    require!(cabloy::available());
+/// Starts the app with this number of pods, which receive no requests. Returns when each is ready and warm.
+async fn start_app(cluster: &'static Cluster, replicas: usize) -> (Testbed, Places) {
     let stage = Testbed::new(cluster, "cabloy4", &[]).await;
     stage.apply(&servers_manifest()).await;
     start_database(&stage).await;
@@ -55,18 +49,34 @@ async fn a_real_app_has_each_role_where_the_resource_says_and_works_without_a_vi
     stage.apply(&cluster_manifest()).await;
     await_injection(&stage, "cabloy-boot").await;
 
-    // Two pods that receive no requests.
-    let mut places: Places = ROLES
+    let places: Places = ROLES
         .iter()
         .map(|(role, db, _)| (*role, (*role, *db, *role)))
         .collect();
     stage
-        .kubectl(&["scale", "deployment/shop-web", "--replicas=2"])
+        .kubectl(&[
+            "scale",
+            "deployment/shop-web",
+            &format!("--replicas={replicas}"),
+        ])
         .await;
     await_rollout(&stage).await;
     stage.condition("Ready", "True", "", ROLLOUT).await;
-    assert_warm(&stage, 2, "queue").await;
-    assert_places(&stage, 2, &places).await;
+    assert_warm(&stage, replicas, "queue").await;
+    assert_places(&stage, replicas, &places).await;
+    (stage, places)
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+#[expect(
+    clippy::too_many_lines,
+    reason = "the app takes minutes to start, so all steps share one"
+)]
+async fn a_real_app_has_each_role_where_the_resource_says_and_works_without_a_visitor() {
+    let cluster = require_node!();
+    require!(cabloy::available());
+    let (stage, places) = start_app(cluster, 2).await;
     let tasks = stage.shop().await.status.unwrap().startups;
     let done = |name: &str| {
         tasks
@@ -191,28 +201,6 @@ async fn a_real_app_has_each_role_where_the_resource_says_and_works_without_a_vi
     })
     .await;
 
-    // An edit of one role moves only that role.
-    stage
-        .kubectl(&["scale", "deployment/shop-web", "--replicas=1"])
-        .await;
-    for (db, role) in (8..).zip(["queue", "broadcast", "cache", "limiter", "io", "auth"]) {
-        stage
-            .edit(&json!({"redis": {"roles": {role: {"connection": SPARE, "db": db}}}}))
-            .await;
-        places.insert(role, (SPARE, db, SPARE));
-        assert_places(&stage, 1, &places).await;
-    }
-    // Role redlock moves too, and then returns with another user.
-    for (connection, server) in [(SPARE, SPARE), (REDLOCK_TOO, "redlock")] {
-        stage
-            .edit(&json!({"redis": {"roles": {"redlock": {"connection": connection}}}}))
-            .await;
-        places.insert("redlock", (server, 0, connection));
-        assert_places(&stage, 1, &places).await;
-    }
-    stage.condition("Ready", "True", "", ROLLOUT).await;
-    assert_warm(&stage, 1, SPARE).await;
-
     // Probes, warm-up and beans do not change the stored tenants. A request with a new host name does.
     let known = remembered(&stage).await;
     assert_eq!(known.lines().count(), 1 + TENANTS.len(), "{known}");
@@ -236,4 +224,29 @@ async fn a_real_app_has_each_role_where_the_resource_says_and_works_without_a_vi
         remembered(&stage).await.contains("10.1.2.3:7002")
     })
     .await;
+}
+
+#[tokio::test]
+#[ignore = "nightly"]
+async fn nightly_an_edit_of_one_role_moves_only_that_role() {
+    let cluster = require_node!();
+    require!(cabloy::available());
+    let (stage, mut places) = start_app(cluster, 1).await;
+    for (db, role) in (8..).zip(["queue", "broadcast", "cache", "limiter", "io", "auth"]) {
+        stage
+            .edit(&json!({"redis": {"roles": {role: {"connection": SPARE, "db": db}}}}))
+            .await;
+        places.insert(role, (SPARE, db, SPARE));
+        assert_places(&stage, 1, &places).await;
+    }
+    // Role redlock moves too, and then returns with another user.
+    for (connection, server) in [(SPARE, SPARE), (REDLOCK_TOO, "redlock")] {
+        stage
+            .edit(&json!({"redis": {"roles": {"redlock": {"connection": connection}}}}))
+            .await;
+        places.insert("redlock", (server, 0, connection));
+        assert_places(&stage, 1, &places).await;
+    }
+    stage.condition("Ready", "True", "", ROLLOUT).await;
+    assert_warm(&stage, 1, SPARE).await;
 }
