@@ -436,6 +436,30 @@ async fn restored_objects(cluster: &Cluster, sample: &Sample, namespace: &str) -
     serde_json::from_str(&objects.to_string().replace(&recorded_uid, &uid)).unwrap()
 }
 
+/// Asserts that the agent's file has all that a release wrote, and that no revision needs another migration.
+fn assert_file_is_kept(version: &str, mut before: Value, now: &Value) {
+    let [migration] = &before["floor"]["startups"]["migrate"]
+        .as_array()
+        .unwrap()
+        .clone()[..]
+    else {
+        panic!("{version} has not finished one migration");
+    };
+    // The hashes of revisions depend on the version of Kubernetes.
+    before["revisions"] = json!({});
+    // Other revisions give the file a new version. Agents take a lower one for outdated.
+    if let Some(released) = before.pointer_mut("/floor/configVersion") {
+        let current = &now["floor"]["configVersion"];
+        assert!(current.as_u64() >= released.as_u64(), "{version}");
+        *released = current.clone();
+    }
+    assert_eq!(lost("agent.json", &before, now), [""; 0], "{version}");
+    assert_eq!(now["format"], 2);
+    for revision in now["revisions"].as_object().unwrap().values() {
+        assert_eq!(&revision["startups"]["migrate"], migration, "{version}");
+    }
+}
+
 /// Starts this operator on the stored objects of a release. They keep their meaning.
 async fn objects_open(cluster: &'static Cluster, version: &str, namespace: Namespace) {
     let sample = Sample::of(version);
@@ -487,28 +511,7 @@ async fn objects_open(cluster: &'static Cluster, version: &str, namespace: Names
             "{version}"
         );
     }
-    let mut before = agent_file(&old["configMaps"]);
-    let now = agent_file(&maps);
-    let [migration] = &before["floor"]["startups"]["migrate"]
-        .as_array()
-        .unwrap()
-        .clone()[..]
-    else {
-        panic!("{version} has not finished one migration");
-    };
-    // The hashes of revisions depend on the version of Kubernetes.
-    before["revisions"] = json!({});
-    // Other revisions give the file a new version. Agents take a lower one for outdated.
-    if let Some(released) = before.pointer_mut("/floor/configVersion") {
-        let current = &now["floor"]["configVersion"];
-        assert!(current.as_u64() >= released.as_u64(), "{version}");
-        *released = current.clone();
-    }
-    assert_eq!(lost("agent.json", &before, &now), [""; 0], "{version}");
-    assert_eq!(now["format"], 2);
-    for revision in now["revisions"].as_object().unwrap().values() {
-        assert_eq!(&revision["startups"]["migrate"], migration, "{version}");
-    }
+    assert_file_is_kept(version, agent_file(&old["configMaps"]), &agent_file(&maps));
     let resource = stage.get("cabloycluster", "shop").await;
     assert_eq!(resource["spec"], old["resource"]["spec"], "{version}");
     assert!(resource["metadata"]["finalizers"].is_null());
