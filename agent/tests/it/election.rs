@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::election_harness::{
     Agent, LOCK, LONG, SOON, TIMING, TTL, Terms, commands_run, despite_stalls, follows, leader,
-    listen, masters, now, servers, stalled_in, start, start_with, watch_stalls,
+    leader_on_all, listen, masters, now, servers, stalled_in, start, start_with, watch_stalls,
 };
 use cabloy_agent::election::ledger::{FinishError, Put, PutError, RunResult};
 use cabloy_agent::election::{Candidacy, ErrorKind, MasterSets, NodeStatus, Owner, Role};
@@ -37,7 +37,7 @@ async fn three_agents_have_one_leader() {
         let servers = servers::<3>();
         let terms = Terms::default();
         let agents = start::<3>(&masters(&servers), &terms);
-        let (first, term) = leader(&agents).await;
+        let (first, term) = leader_on_all(&agents, &servers, &terms).await;
         let stalls = watch_stalls(&servers);
         let name = &agents[first].name;
         for agent in agents.iter().filter(|agent| agent.name != *name) {
@@ -150,7 +150,7 @@ async fn one_dead_node_of_three_does_not_matter() {
         let servers = servers::<3>();
         let terms = Terms::default();
         let agents = start::<2>(&masters(&servers), &terms);
-        let (first, term) = leader(&agents).await;
+        let (first, term) = leader_on_all(&agents, &servers, &terms).await;
         let stalls = watch_stalls(&servers);
         servers[0].kill();
         wait::until("the node to be missed", SOON, async || {
@@ -208,7 +208,7 @@ async fn without_a_majority_nobody_leads() {
     let servers = servers::<3>();
     let terms = Terms::default();
     let agents = start::<2>(&masters(&servers), &terms);
-    let (first, term) = leader(&agents).await;
+    let (first, term) = leader_on_all(&agents, &servers, &terms).await;
     // Pause the servers instead of killing them. Their connections stay open, but they do not answer.
     let stalls = watch_stalls(&servers);
     let paused = now();
@@ -576,7 +576,7 @@ async fn a_follower_costs_nearly_nothing() {
         let servers = servers::<3>();
         let terms = Terms::default();
         let agents = start::<5>(&masters(&servers), &terms);
-        let (first, term) = leader(&agents).await;
+        let (first, term) = leader_on_all(&agents, &servers, &terms).await;
         let name = agents[first].name.clone();
         for agent in agents.iter().filter(|agent| agent.name != name) {
             follows(agent, &name).await;

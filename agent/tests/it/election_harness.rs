@@ -240,6 +240,26 @@ pub async fn leader<'a>(agents: impl IntoIterator<Item = &'a Agent>) -> (usize, 
         .0
 }
 
+/// Waits until a leader holds the lock on all servers, and removes earlier terms from `terms`. If rivals start together,
+/// a leader may need a second term to get there.
+pub async fn leader_on_all(agents: &[Agent], servers: &[Redis], terms: &Terms) -> (usize, Term) {
+    let (index, term) = wait::until("a leader with all locks", SOON, async || {
+        let (index, term) = leader(agents).await;
+        let holds_all = servers.iter().all(|server| holds_lock(&term, server));
+        holds_all.then_some((index, term))
+    })
+    .await;
+    let mut terms = terms.lock().unwrap();
+    terms.retain(|other| other.token() >= term.token());
+    (index, term)
+}
+
+/// Returns whether the lock on this server is that of the term.
+pub fn holds_lock(term: &Term, server: &Redis) -> bool {
+    let owner: Option<String> = server.run(&["GET", LOCK]);
+    owner.is_some_and(|owner| owner.ends_with(&format!(":{}", term.token())))
+}
+
 pub async fn follows(agent: &Agent, leader: &str) {
     let mut role = agent.elector.watch();
     let is = |role: &Role| match role {

@@ -2,8 +2,8 @@
 //! election starts again. No fencing token is used twice.
 
 use crate::election_harness::{
-    Agent, LOCK, LONG, SOON, Terms, commands_run, leader, listen, masters, servers, start,
-    start_with,
+    Agent, LOCK, LONG, SOON, Terms, commands_run, holds_lock, leader, leader_on_all, listen,
+    masters, servers, start, start_with,
 };
 use cabloy_agent::election::ledger::{Put, RunResult};
 use cabloy_agent::election::{Candidacy, Obstacle, Role, Timing};
@@ -84,7 +84,7 @@ async fn masters_may_lose_their_data_one_after_another() {
     servers[1].save();
     let terms = Terms::default();
     let agents = start_with::<2>(LONG, &masters(&servers), &terms);
-    let (first, term) = leader(&agents).await;
+    let (first, term) = leader_on_all(&agents, &servers, &terms).await;
     let ledger = agents[first].elector.ledger();
     assert_eq!(
         ledger.put(&term, vec![claim("one"), claim("two")]).await,
@@ -102,12 +102,8 @@ async fn masters_may_lose_their_data_one_after_another() {
     }];
     for (server, lose) in servers.iter().zip(lose) {
         // The leader takes the lock of a master a moment after its seed. A loss before that leaves it no majority.
-        let is_held = |master: &Redis| {
-            let owner: Option<String> = master.run(&["GET", LOCK]);
-            owner.is_some_and(|owner| owner.ends_with(&format!(":{}", term.token())))
-        };
         wait::until("the leader to hold all locks", SOON, async || {
-            servers.iter().all(is_held)
+            servers.iter().all(|master| holds_lock(&term, master))
         })
         .await;
         lose(server);
@@ -211,7 +207,7 @@ async fn a_total_loss_is_reported_and_tokens_keep_rising() {
     let servers = servers::<3>();
     let terms = Terms::default();
     let agents = start::<3>(&masters(&servers), &terms);
-    let (first, term) = leader(&agents).await;
+    let (first, term) = leader_on_all(&agents, &servers, &terms).await;
     assert_eq!(
         agents[first]
             .elector
@@ -261,7 +257,7 @@ async fn durable_masters_keep_everything() {
             .collect();
         let terms = Terms::default();
         let agents = start::<2>(&masters(&servers), &terms);
-        let (first, term) = leader(&agents).await;
+        let (first, term) = leader_on_all(&agents, &servers, &terms).await;
         assert_eq!(
             agents[first]
                 .elector
