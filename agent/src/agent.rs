@@ -229,7 +229,7 @@ impl Agent {
         );
         tasks.spawn(
             "switchovers",
-            roles::moves::switchover::carry_out_switchovers(pod.clone(), roles.switchovers.clone()),
+            roles::switchover::carry_out_switchovers(pod.clone(), roles.switchovers.clone()),
         );
         tasks.spawn_duty(
             roles::shared_keyspace::OwnerWatch::new(&pod),

@@ -1,5 +1,5 @@
 -- Records the report of a process that borrows another server. Returns "committed", the ID of the current hold, or an
--- empty text. agent/src/roles/moves/switchover/register.lua has the steps of the agents.
+-- empty text. agent/src/roles/switchover/register.lua has the steps of the agents.
 --   KEYS  the register, the changed keys
 --   ARGV  the member, the step (report, leave or bypass), the hold that the member confirms, and for each client its
 --         name, the number of its changed keys, and these keys

@@ -4,17 +4,16 @@
 //! progress. Agents of older revisions take no part, because they may lack the passwords of the new server. Jobs and
 //! keys stay correct if two agents work at the same time. So an agent may also end at any point.
 //!
-//! * [`switchover`] changes the server of all processes at one instant. The modules below move jobs, and other data
-//!   where there can be no switchover.
+//! Jobs always move in this way. Keys and messages do so only where there can be no switchover.
+//!
 //! * [`jobs`] moves jobs of `BullMQ`, which [`queues`] finds. [`keys`] copies keys, and [`big_keys`] those that need
 //!   several commands. [`messages`] relays messages between the servers.
-//! * [`ownership`] and [`checks`] examine the servers before a move, and [`audit`] the old one after it.
-//! * [`lease`] shares the progress with other agents. [`server`] sends commands to one of the servers.
+//! * [`ownership`] examines the servers before a move, and [`audit`] the old one after it.
+//! * [`lease`] shares the progress with other agents.
 //! * [`replicas`] waits until replicas confirm the writes. [`wait_reason`] logs why a move waits.
 
 mod audit;
 mod big_keys;
-mod checks;
 mod jobs;
 mod keys;
 mod lease;
@@ -23,8 +22,6 @@ mod ownership;
 mod progress;
 mod queues;
 mod replicas;
-mod server;
-pub(crate) mod switchover;
 mod wait_reason;
 
 use std::convert::Infallible;
@@ -37,26 +34,21 @@ use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::Instrument as _;
 
+use super::transfer::server::{self, Error, OpenServer};
+use super::transfer::wait_reason::WaitReason;
+use super::transfer::{AGENT_INFIX, checks};
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files;
 use crate::pod::Pod;
 use crate::redis::role_connections::RoleConnections;
 use audit::Audit;
 pub(crate) use progress::ProgressBoard;
-use server::{Error, OpenServer};
-use wait_reason::WaitReason;
-
-/// Part of the names of all keys that agents write beside those of the app.
-const AGENT_INFIX: &str = "cabloy-agent:";
 
 /// Maximum pause between two rounds of a move.
 const MAX_PAUSE: Duration = Duration::from_secs(15);
 
 /// Interval between polls and between renewals of the lease.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Time to remember moved jobs and the state of a move.
-const RETENTION: Duration = Duration::from_hours(7 * 24);
 
 /// Carries out the moves in the configuration forever.
 pub(crate) async fn carry_out_moves(pod: Arc<Pod>, board: ProgressBoard) {
@@ -400,8 +392,4 @@ impl Mover {
         };
         format!("{prefix}{AGENT_INFIX}move:{}:{name}", self.spec.id)
     }
-}
-
-fn millis(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::server::{Error, OpenServer, command};
-use super::{AGENT_INFIX, Mover};
+use super::Mover;
 use crate::bullmq::scan::Scan;
 use crate::bullmq::version::BullMqVersion;
+use crate::roles::transfer::AGENT_INFIX;
+use crate::roles::transfer::server::{Error, OpenServer, command};
 
 /// Number of keys that are read at the same time.
 const KEYS_AT_ONCE: usize = 200;

@@ -12,13 +12,14 @@ use cabloy_crds::enums::Framework;
 use tokio::time::Instant;
 
 use super::audit::Subject;
-use super::checks::{Capacity, check_commands, check_receiver, write_marker};
 use super::ownership::OwnershipCheck;
 use super::queues::{Fields, Queue, Queues, STATES};
-use super::server::{Error, OpenServer, command, script};
-use super::{AGENT_INFIX, Mover, POLL_INTERVAL, Round, millis};
+use super::{Mover, POLL_INTERVAL, Round};
 use crate::bullmq::scan::escape;
 use crate::config::files;
+use crate::roles::transfer::checks::{Capacity, check_commands, check_receiver, write_marker};
+use crate::roles::transfer::server::{Error, OpenServer, command, script};
+use crate::roles::transfer::{AGENT_INFIX, millis};
 
 /// Both servers, and the queues on the old one.
 pub(super) struct Route {

@@ -4,18 +4,15 @@
 //! follows when no pod uses the old server any more.
 
 use super::audit::Subject;
-use super::checks::write_marker;
 use super::ownership::OwnershipCheck;
-use super::server::{Error, OpenServer, command, script};
-use super::{AGENT_INFIX, Mover, RETENTION, Round, millis};
+use super::{Mover, Round};
 use crate::bullmq::scan::Scan;
+use crate::roles::transfer::checks::write_marker;
+use crate::roles::transfer::server::{Error, OpenServer, command, script};
+use crate::roles::transfer::{AGENT_INFIX, RETENTION, WRITE_ORIGINALS_MARKER, millis};
 
 /// Maximum number of keys in one command.
 const BATCH: usize = 100;
-
-/// Writes a marker key to the old server. A full server lets a script continue after a write that needs no memory.
-pub(super) const WRITE_ORIGINALS_MARKER: &str =
-    "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 1, 'PX', ARGV[1])";
 
 /// Records the copy of a big key, as `copy.lua` does. The last key is a newer copy, if it exists.
 const RECORD: &str = "local copied, state, key, new = unpack(KEYS)

@@ -8,10 +8,11 @@ use std::time::Duration;
 use cabloy_crds::role_move::{MovedData, RoleMoveProgress};
 use tokio::time::Instant;
 
-use super::server::{Error, OpenServer, script};
-use super::wait_reason::WaitReason;
-use super::{Mover, POLL_INTERVAL, RETENTION, millis};
+use super::{Mover, POLL_INTERVAL};
 use crate::log::OrLog as _;
+use crate::roles::transfer::server::{Error, OpenServer, script};
+use crate::roles::transfer::wait_reason::WaitReason;
+use crate::roles::transfer::{RETENTION, millis};
 
 /// Duration of the lease. If an agent dies, another one continues its moves after this time.
 const LEASE: Duration = Duration::from_secs(5);

@@ -8,10 +8,10 @@ use std::collections::HashMap;
 use futures::{StreamExt as _, stream};
 use tokio::time::{Instant, timeout};
 
-use super::server::{Error, OpenServer};
-use super::wait_reason::WaitReason;
 use super::{Mover, POLL_INTERVAL};
 use crate::redis::dial;
+use crate::roles::transfer::server::{Error, OpenServer};
+use crate::roles::transfer::wait_reason::WaitReason;
 
 /// Maximum number of messages in one batch.
 const BATCH: usize = 256;

@@ -5,17 +5,16 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::role_move::Ownership;
 use redis::{FromRedisValue, RedisResult};
 use tokio::time::sleep;
 
 use super::queues::Queues;
-use super::server::{Error, OpenServer, command};
-use super::wait_reason::WaitReason;
-use super::{AGENT_INFIX, Mover, Round};
+use super::{Mover, Round};
 use crate::bullmq::events;
-use crate::redis::keyspace_owners::Owners;
+use crate::roles::transfer::AGENT_INFIX;
+use crate::roles::transfer::server::{Error, OpenServer, command, read_owners};
+use crate::roles::transfer::wait_reason::WaitReason;
 
 /// Minimum time for which an agent watches the old server. Agents of all releases send a heartbeat each second.
 const MIN_WATCH_TIME: Duration = Duration::from_millis(1_200);
@@ -146,14 +145,6 @@ impl Mover {
         }
         Ok(None)
     }
-}
-
-pub(super) async fn read_owners(
-    server: &OpenServer,
-    prefix: &str,
-    file: &AgentFile,
-) -> Result<Owners, Error> {
-    server.with_address(Owners::read(&mut server.connection.clone(), prefix, file).await)
 }
 
 /// Returns the answer, or an empty one if the server does not offer the command to this user.

@@ -9,10 +9,11 @@ use cabloy_crds::enums::Framework;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::server::{Error, OpenServer, command, script};
-use super::{Mover, RETENTION, millis};
+use super::Mover;
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::version::BullMqVersion;
+use crate::roles::transfer::server::{Error, OpenServer, command, script};
+use crate::roles::transfer::{RETENTION, millis};
 
 /// States that move, in their order, and whether they are lists. A repeatable job must be there before its tick runs,
 /// and a parent before its children. Active jobs move if their workers have died.

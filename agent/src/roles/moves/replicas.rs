@@ -3,9 +3,9 @@
 //! Redis replicates asynchronously, so a failover can lose jobs that the master has already accepted. The move
 //! therefore sends `WAIT` after it has written them.
 
-use super::checks::Capacity;
-use super::server::{Error, OpenServer, command};
 use crate::redis::error::classify;
+use crate::roles::transfer::checks::Capacity;
+use crate::roles::transfer::server::{Error, OpenServer, command};
 
 /// Timeout for replicas to confirm a batch, in milliseconds.
 const REPLICA_TIMEOUT_MS: u64 = 2_000;

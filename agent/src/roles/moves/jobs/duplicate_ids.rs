@@ -9,9 +9,10 @@
 //! * Any other job whose ID is taken is renumbered: it gets the next free ID of its queue.
 
 use super::Route;
+use crate::roles::moves::Mover;
 use crate::roles::moves::queues::Fields;
-use crate::roles::moves::server::{Error, OpenServer, script};
-use crate::roles::moves::{Mover, RETENTION, millis};
+use crate::roles::transfer::server::{Error, OpenServer, script};
+use crate::roles::transfer::{RETENTION, millis};
 
 impl Mover {
     /// Runs `put.lua`, which adds, drops or renumbers each job. Returns the fields of the jobs in the hashes of jobs in

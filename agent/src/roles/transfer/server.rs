@@ -2,6 +2,7 @@
 //!
 //! A person who reads why a move is stuck must know which server to fix. So each error gets the server's address.
 
+use cabloy_crds::agent_config::AgentFile;
 use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, Pipeline, RedisError, RedisResult, ToRedisArgs};
 
@@ -11,11 +12,12 @@ use crate::limits;
 use crate::redis::Server;
 use crate::redis::dial::{Connection, FAILOVER, MasterStatus};
 use crate::redis::error::{NodeError, classify, classify_io};
+use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::RoleConnections;
 
 /// Reason why a move makes no progress.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Error {
+pub(crate) enum Error {
     /// This agent ends, has an older revision, or lacks a password.
     #[error("this agent cannot carry it out")]
     Unable(WaitReason),
@@ -38,7 +40,7 @@ pub(super) enum Error {
 }
 
 impl Error {
-    pub(super) fn wait_reason(&self) -> WaitReason {
+    pub(crate) fn wait_reason(&self) -> WaitReason {
         match self {
             Self::Unable(reason) => reason.clone(),
             Self::LeaseTaken => WaitReason::LeaseTaken,
@@ -53,13 +55,13 @@ impl Error {
 
 /// Server of a move, with a connection.
 #[derive(Clone)]
-pub(super) struct OpenServer {
-    pub(super) master: Server,
-    pub(super) connection: Connection,
+pub(crate) struct OpenServer {
+    pub(crate) master: Server,
+    pub(crate) connection: Connection,
 }
 
 impl OpenServer {
-    pub(super) async fn connect(
+    pub(crate) async fn connect(
         master: Server,
         connections: &RoleConnections,
     ) -> Result<Self, Error> {
@@ -69,22 +71,22 @@ impl OpenServer {
         Ok(Self { master, connection })
     }
 
-    pub(super) fn address(&self) -> String {
+    pub(crate) fn address(&self) -> String {
         self.master.address()
     }
 
-    pub(super) async fn query<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, Error> {
+    pub(crate) async fn query<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, Error> {
         let answer = command.query_async(&mut self.connection.clone()).await;
         self.with_address(answer)
     }
 
-    pub(super) async fn query_all<T: FromRedisValue>(&self, pipe: &Pipeline) -> Result<T, Error> {
+    pub(crate) async fn query_all<T: FromRedisValue>(&self, pipe: &Pipeline) -> Result<T, Error> {
         let answer = pipe.query_async(&mut self.connection.clone()).await;
         self.with_address(answer)
     }
 
     /// Returns the answer of a command that reads one type, or `None` if the key has another type.
-    pub(super) async fn read<T: FromRedisValue>(&self, command: &Cmd) -> Result<Option<T>, Error> {
+    pub(crate) async fn read<T: FromRedisValue>(&self, command: &Cmd) -> Result<Option<T>, Error> {
         match command.query_async(&mut self.connection.clone()).await {
             Err(error) if error.code() == Some("WRONGTYPE") => Ok(None),
             answer => self.with_address(answer).map(Some),
@@ -92,7 +94,7 @@ impl OpenServer {
     }
 
     /// Returns the next keys of a search, and whether they are the last ones.
-    pub(super) async fn scan(
+    pub(crate) async fn scan(
         &self,
         scan: &mut Scan,
         pattern: &str,
@@ -101,26 +103,26 @@ impl OpenServer {
     }
 
     /// Adds the address to the error of a command.
-    pub(super) fn with_address<T>(&self, answer: RedisResult<T>) -> Result<T, Error> {
+    pub(crate) fn with_address<T>(&self, answer: RedisResult<T>) -> Result<T, Error> {
         answer.map_err(|error| self.command_error(&error))
     }
 
     /// Adds the address to the error of a new connection.
-    pub(super) fn connection_with_address<T>(
+    pub(crate) fn connection_with_address<T>(
         &self,
         opened: Result<T, NodeError>,
     ) -> Result<T, Error> {
         opened.map_err(|error| Error::NoConnection(self.address(), error))
     }
 
-    pub(super) fn closed(&self) -> Error {
+    pub(crate) fn closed(&self) -> Error {
         let closed = std::io::Error::from(std::io::ErrorKind::ConnectionReset);
         Error::NoConnection(self.address(), classify_io(&closed))
     }
 
     /// Fails unless the sentinels confirm that the server is the master. Returns the number of replicas that they could
     /// promote, which is 0 without sentinels.
-    pub(super) async fn confirm_master(&self) -> Result<usize, Error> {
+    pub(crate) async fn confirm_master(&self) -> Result<usize, Error> {
         let reason = match self.connection.master_status().await {
             None => return Ok(0),
             Some(MasterStatus::Confirmed { replicas }) => return Ok(replicas),
@@ -131,7 +133,7 @@ impl OpenServer {
     }
 
     /// Adds the address to the refusal of a command.
-    pub(super) fn refusal(&self, error: NodeError) -> Error {
+    pub(crate) fn refusal(&self, error: NodeError) -> Error {
         let address = self.address();
         match error.kind {
             ErrorKind::Unreachable | ErrorKind::Timeout => Error::NoConnection(address, error),
@@ -153,8 +155,17 @@ impl OpenServer {
     }
 }
 
+/// Returns the installations that use the keys with this prefix.
+pub(crate) async fn read_owners(
+    server: &OpenServer,
+    prefix: &str,
+    file: &AgentFile,
+) -> Result<Owners, Error> {
+    server.with_address(Owners::read(&mut server.connection.clone(), prefix, file).await)
+}
+
 /// Returns the call of a script, to which the caller adds arguments. It can use the functions of `value.lua`.
-pub(super) fn script<K: ToRedisArgs>(code: &str, keys: &[K]) -> Cmd {
+pub(crate) fn script<K: ToRedisArgs>(code: &str, keys: &[K]) -> Cmd {
     let mut call = redis::cmd("EVAL");
     call.arg([include_str!("value.lua"), code].concat());
     call.arg(keys.len()).arg(keys);
@@ -162,7 +173,7 @@ pub(super) fn script<K: ToRedisArgs>(code: &str, keys: &[K]) -> Cmd {
 }
 
 /// Returns a command with its first argument.
-pub(super) fn command(name: &str, first: impl ToRedisArgs) -> Cmd {
+pub(crate) fn command(name: &str, first: impl ToRedisArgs) -> Cmd {
     let mut command = redis::cmd(name);
     command.arg(first);
     command

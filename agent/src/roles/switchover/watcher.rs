@@ -9,13 +9,12 @@ use cabloy_redlock::ErrorKind;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use super::super::POLL_INTERVAL;
-use super::super::checks::check_commands;
-use super::super::server::{Error, OpenServer};
 use super::register::{Register, Snapshot};
-use super::{SwitchoverBoard, connect};
+use super::{POLL_INTERVAL, SwitchoverBoard, connect};
 use crate::pod::Pod;
 use crate::redis::role_connections::RoleConnections;
+use crate::roles::transfer::checks::check_commands;
+use crate::roles::transfer::server::{Error, OpenServer};
 
 /// Publishes the state of a switchover until it is committed.
 pub(super) async fn watch(

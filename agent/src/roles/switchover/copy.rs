@@ -7,14 +7,14 @@ use std::collections::BTreeSet;
 
 use cabloy_crds::switchover::Switchover;
 
-use super::super::big_keys::Reader;
-use super::super::checks::Capacity;
-use super::super::keys::WRITE_ORIGINALS_MARKER;
-use super::super::server::{Error, OpenServer, command, script};
-use super::super::{AGENT_INFIX, RETENTION, millis};
 use super::register::Register;
 use crate::bullmq::scan::{Scan, escape};
 use crate::pod::Pod;
+use crate::roles::transfer::WRITE_ORIGINALS_MARKER;
+use crate::roles::transfer::big_keys::Reader;
+use crate::roles::transfer::checks::Capacity;
+use crate::roles::transfer::server::{Error, OpenServer, command, script};
+use crate::roles::transfer::{AGENT_INFIX, RETENTION, millis};
 
 /// Maximum number of keys in one command.
 const BATCH: usize = 250;

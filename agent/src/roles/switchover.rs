@@ -11,6 +11,7 @@ mod watcher;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use cabloy_crds::switchover::{Location, Switchover, SwitchoverProgress};
 use parking_lot::Mutex;
@@ -18,10 +19,13 @@ use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::Instrument as _;
 
-use super::server::{Error, OpenServer};
-use super::wait_reason::WaitReason;
+use super::transfer::server::{Error, OpenServer};
+use super::transfer::wait_reason::WaitReason;
 use crate::pod::Pod;
 use crate::redis::role_connections::RoleConnections;
+
+/// Interval between polls, and between renewals of the mover's token.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Latest view of each open switchover, by its ID.
 #[derive(Clone, Debug, Default)]

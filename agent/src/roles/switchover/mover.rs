@@ -10,18 +10,16 @@ use cabloy_crds::switchover::{Delay, Stage, Switchover};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use super::super::checks::write_marker;
-use super::super::ownership::read_owners;
-use super::super::server::{Error, OpenServer, command};
-use super::super::wait_reason::WaitReason;
-use super::super::{MAX_PAUSE, POLL_INTERVAL};
-use super::connect;
 use super::copy::{KeyCopy, empty_caches};
 use super::register::{Outcome, Register, printable};
+use super::{POLL_INTERVAL, connect};
 use crate::circuit_breaker::OptionalTask;
 use crate::log::OrLog as _;
 use crate::pod::Pod;
 use crate::redis::role_connections::RoleConnections;
+use crate::roles::transfer::checks::write_marker;
+use crate::roles::transfer::server::{Error, OpenServer, command, read_owners};
+use crate::roles::transfer::wait_reason::WaitReason;
 
 /// Time from the start of an attempt to its copy. Until then, the last command of an old pod may arrive, and a process
 /// that an emptied register has forgotten may still send. Bottleneck also names all its keys within this time.
@@ -37,6 +35,9 @@ const FEW_KEYS: usize = 100;
 /// Each failed hold pauses the app, so the time until the next one doubles within these bounds.
 const FIRST_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_mins(5);
+
+/// Time after an error that a person must repair, until the next attempt.
+const RETRY_DELAY: Duration = Duration::from_secs(15);
 
 /// Time without a successful hold after which a person should know.
 const STUCK_AFTER: Duration = Duration::from_secs(30);
@@ -151,7 +152,7 @@ async fn give_up(register: &Register, error: &Error) {
     stored.or_log("store why a switchover waits");
     if !matches!(delay, Delay::Retrying(_)) {
         // This attempt keeps the register meanwhile, so that no other agent repeats the failure at once.
-        sleep(MAX_PAUSE).await;
+        sleep(RETRY_DELAY).await;
     }
     register.stop().await.or_log("end an attempt to switch");
 }
@@ -262,7 +263,7 @@ async fn hold_and_commit(
         };
         register.set_delay(Some(&delay)).await?;
         if matches!(outcome, Outcome::Silent(_)) {
-            return Err(Error::LeaseTaken);
+            return Err(Error::Unable(WaitReason::MemberSilent));
         }
         next_try = Instant::now() + pause;
     }

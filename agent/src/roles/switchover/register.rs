@@ -8,9 +8,9 @@ use cabloy_crds::switchover::{Commit, Delay, Switchover};
 use redis::{Cmd, ToRedisArgs};
 use serde_json::json;
 
-use super::super::server::{Error, OpenServer, script};
-use super::super::{RETENTION, millis};
 use crate::log::OrLog as _;
+use crate::roles::transfer::server::{Error, OpenServer, script};
+use crate::roles::transfer::{RETENTION, millis};
 
 /// Fields of the register that the operator needs.
 #[derive(Debug)]

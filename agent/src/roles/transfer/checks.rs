@@ -23,7 +23,7 @@ const COMMANDS: [&str; 5] = [
 ];
 
 /// Checks that a server accepts all commands of a move. `scratch` is a key that nothing else uses.
-pub(super) async fn check_commands(server: &OpenServer, scratch: &str) -> Result<(), Error> {
+pub(crate) async fn check_commands(server: &OpenServer, scratch: &str) -> Result<(), Error> {
     let mut pipe = redis::pipe();
     let mut names = Vec::new();
     for (arguments, group) in COMMANDS.iter().enumerate() {
@@ -61,7 +61,7 @@ pub(super) async fn check_commands(server: &OpenServer, scratch: &str) -> Result
 
 /// Finds out whether two addresses lead to one server, by a marker key that it writes to the new one. Returns the key's
 /// value, or `None` if the old server has it too.
-pub(super) async fn write_marker(
+pub(crate) async fn write_marker(
     from: &OpenServer,
     to: &OpenServer,
     key: &str,
@@ -93,7 +93,7 @@ fn requirements(root: &str) -> Requirements {
 }
 
 /// Tests the server that receives jobs, as its edit was tested. That test may have been skipped.
-pub(super) async fn check_receiver(server: &OpenServer, root: &str) -> Result<(), Error> {
+pub(crate) async fn check_receiver(server: &OpenServer, root: &str) -> Result<(), Error> {
     match Box::pin(check_server(&server.master, &requirements(root))).await {
         Ok(_) => Ok(()),
         Err(error) if error.kind == ErrorKind::Protocol => {
@@ -109,25 +109,25 @@ fn cannot_take_jobs(address: &str, error: &NodeError) -> Error {
 
 /// Memory, eviction policy and replicas of the new server.
 #[derive(Debug)]
-pub(super) struct Capacity {
-    pub(super) address: String,
-    pub(super) info: Info,
+pub(crate) struct Capacity {
+    pub(crate) address: String,
+    pub(crate) info: Info,
 }
 
 impl Capacity {
-    pub(super) async fn read(server: &OpenServer) -> Result<Self, Error> {
+    pub(crate) async fn read(server: &OpenServer) -> Result<Self, Error> {
         Ok(Self {
             address: server.address(),
             info: server.with_address(Info::read(&server.connection).await)?,
         })
     }
 
-    pub(super) fn has_limit(&self) -> bool {
+    pub(crate) fn has_limit(&self) -> bool {
         self.info.free_memory.is_some()
     }
 
     /// Checks that the server keeps jobs of this size in bytes. Returns a warning if it hides its policy.
-    pub(super) fn check(&self, needed: u64) -> Result<Option<String>, Error> {
+    pub(crate) fn check(&self, needed: u64) -> Result<Option<String>, Error> {
         let Self { address, info } = self;
         requirements("")
             .check_policy(info)
@@ -161,15 +161,15 @@ mod tests {
     fn each_command_of_the_scripts_for_jobs_is_checked() {
         let scripts = [
             include_str!("value.lua"),
-            include_str!("lease.lua"),
+            include_str!("../moves/lease.lua"),
             concat!(
                 include_str!("../../bullmq/paused.lua"),
-                include_str!("prepare.lua")
+                include_str!("../moves/prepare.lua")
             ),
-            include_str!("take.lua"),
+            include_str!("../moves/take.lua"),
             concat!(
                 include_str!("../../bullmq/paused.lua"),
-                include_str!("put.lua")
+                include_str!("../moves/put.lua")
             ),
         ];
         let is_command =

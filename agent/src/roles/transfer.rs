@@ -1,0 +1,25 @@
+//! What moves and switchovers both need to transfer data between two Redis servers.
+//!
+//! * [`server`] sends commands to one of the servers, and [`checks`] examines it beforehand.
+//! * [`big_keys`] reads keys that need several commands. `value.lua` reads and writes the others.
+
+pub(super) mod big_keys;
+pub(super) mod checks;
+pub(super) mod server;
+pub(super) mod wait_reason;
+
+use std::time::Duration;
+
+/// Part of the names of all keys that agents write beside those of the app.
+pub(super) const AGENT_INFIX: &str = "cabloy-agent:";
+
+/// Time to remember moved jobs, and the state of a move or a switchover.
+pub(super) const RETENTION: Duration = Duration::from_hours(7 * 24);
+
+/// Writes a marker key to the old server. A full server lets a script continue after a write that needs no memory.
+pub(super) const WRITE_ORIGINALS_MARKER: &str =
+    "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 1, 'PX', ARGV[1])";
+
+pub(super) fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
