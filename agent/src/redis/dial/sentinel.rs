@@ -3,6 +3,9 @@
 //! The server itself does not know that it was replaced. After `SENTINEL FAILOVER`, the old master takes writes for ten
 //! more seconds. Then it copies the new master, and those writes are gone. Only the sentinel that leads the failover
 //! knows of it from the start, so the agent polls all of them, and the newest configuration counts.
+//!
+//! Sentinels talk through the master that they watch. So one that still has the address of a dead master never learns
+//! of a new one, and after a reset of the others its epoch is the highest. Its reply does not count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -29,6 +32,9 @@ const AFTER_FIRST: Duration = Duration::from_millis(500);
 /// Time for which it waits after most have answered. So a dead sentinel delays little.
 const AFTER_MAJORITY: Duration = Duration::from_millis(50);
 
+/// Time in milliseconds for which a sentinel may have no link to its master. After a failover it needs a moment.
+const MAX_DISCONNECTED_MS: u64 = 3_000;
+
 /// Sentinels in use, by [`Server::secrets`]. All connections to one master share their polls.
 static SHARED: Mutex<BTreeMap<u128, Weak<Sentinels>>> = Mutex::new(BTreeMap::new());
 
@@ -42,6 +48,8 @@ struct Reply {
     epoch: Option<u64>,
     /// Whether it may have promoted a replica that it does not name yet.
     is_promoting: bool,
+    /// Whether it knows that this server is down, or is a replica.
+    is_master_down: bool,
     /// Number of replicas that it could promote.
     replicas: usize,
 }
@@ -74,9 +82,19 @@ impl Reply {
                 .get("config-epoch")
                 .and_then(|epoch| epoch.parse().ok()),
             is_promoting: is_failing_over && names_old_master,
+            is_master_down: !is_failing_over && is_down(state),
             replicas: run_ids.len(),
         }
     }
+}
+
+/// Returns whether the answer to `SENTINEL MASTER` describes a server that takes no writes.
+fn is_down(state: &Fields) -> bool {
+    let field = |name: &str| state.get(name).map_or("", String::as_str);
+    let silence = field("last-ok-ping-reply").parse::<u64>();
+    let is_cut_off = field("flags").contains("disconnected")
+        && silence.is_ok_and(|millis| millis > MAX_DISCONNECTED_MS);
+    is_cut_off || field("flags").contains("s_down") || field("role-reported") == "slave"
 }
 
 /// Combined replies of the sentinels.
@@ -103,6 +121,12 @@ pub(crate) enum MasterStatus {
 
 impl Poll {
     fn new(mut replies: Vec<Reply>, sentinel_count: usize) -> Self {
+        let working = replies.iter().filter(|reply| !reply.is_master_down);
+        let working: Vec<_> = working.map(|reply| reply.master.clone()).collect();
+        // If most sentinels have lost their master, the others may only have missed a failover.
+        if 2 * working.len() >= replies.len() {
+            replies.retain(|reply| working.contains(&reply.master));
+        }
         let has_majority = replies.len() > sentinel_count / 2;
         let epoch = replies.iter().filter_map(|reply| reply.epoch).max();
         replies.retain(|reply| reply.epoch == epoch);
@@ -326,6 +350,25 @@ mod tests {
             status(promoted, "new"),
             MasterStatus::Confirmed { replicas: 0 }
         );
+    }
+
+    #[test]
+    fn a_sentinel_whose_master_is_down_does_not_outvote_those_with_a_working_one() {
+        let healthy = reply("new", "flags=master role-reported=master config-epoch=0");
+        for (state, expected) in [
+            ("flags=s_down,master", "new"),
+            ("flags=master role-reported=slave", "new"),
+            ("flags=master,disconnected last-ok-ping-reply=3001", "new"),
+            ("flags=master,disconnected last-ok-ping-reply=20", "old"),
+        ] {
+            let stale = reply("old", &format!("{state} config-epoch=3"));
+            let poll = Poll::new(vec![healthy.clone(), stale, healthy.clone()], 3);
+            assert_eq!(poll.newest[0].master, server(expected), "{state}");
+        }
+
+        let down = reply("old", "flags=s_down,master config-epoch=3");
+        let poll = Poll::new(vec![down.clone(), healthy, down], 3);
+        assert_eq!(poll.status_of(&server("new")), MasterStatus::Replaced);
     }
 
     #[test]
