@@ -4,7 +4,7 @@
 //! files, which can change at any time.
 //!
 //! * [`files`] reads and checks them.
-//! * [`reload`] watches them.
+//! * [`reload`] watches them, and tests a new password before the agent uses it.
 
 pub mod files;
 pub mod reload;

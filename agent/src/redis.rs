@@ -5,7 +5,7 @@
 //! * `reply_limit` bounds what a server may send.
 //! * `server_requirements` tests whether a role can use a server, and `info` reads what a server reports about itself.
 //! * `keyspace_owners` records which installations use the same keys.
-//! * [`error`] classifies errors.
+//! * [`error`] classifies errors, and `silence` remembers since when a server has not answered.
 
 pub mod dial;
 mod dns;
@@ -16,6 +16,7 @@ mod reply_limit;
 pub mod role_connections;
 mod self_signed;
 pub(crate) mod server_requirements;
+pub(crate) mod silence;
 mod tcp;
 pub mod tls;
 

@@ -130,14 +130,15 @@ class Member {
    * @param {'report' | 'leave'} step
    */
   async report(script, step) {
-    const { register, to } = this.switchover;
+    const { register, to, prefixes } = this.switchover;
     const { changed } = this;
     this.changed = new Map();
     const keys = [...changed].flatMap(([client, all]) => [client, all.size, ...all]);
     const sentAt = performance.now();
     let answer;
     try {
-      answer = await this.control.eval(script, 2, register, `${register}:changed`, this.id, step, this.confirmed, keys);
+      const args = [this.id, step, this.confirmed, JSON.stringify([...prefixes]), keys];
+      answer = await this.control.eval(script, 2, register, `${register}:changed`, ...args);
     } catch (error) {
       changed.forEach((all, client) => this.addChanged(client, all));
       return this.warn(to, error);
@@ -198,7 +199,7 @@ async function reportBypass({ register, to, toOptions, hasEnded }, client) {
   /** @param {Error} error */
   const warn = error => log(`warning: ${to.server} fails: ${error.message}`);
   const control = duplicate(client, { ...CONTROL, maxRetriesPerRequest: null, db: toOptions.db }, warn);
-  await control.eval(readScript(), 2, register, `${register}:changed`, newId(), 'bypass', '').catch(warn);
+  await control.eval(readScript(), 2, register, `${register}:changed`, newId(), 'bypass', '', '[]').catch(warn);
   control.disconnect();
 }
 

@@ -1,8 +1,8 @@
 -- Records the report of a process that borrows another server. Returns "committed", the ID of the current hold, or an
 -- empty text. agent/src/roles/switchover/register.lua has the steps of the agents.
 --   KEYS  the register, the changed keys
---   ARGV  the member, the step (report, leave or bypass), the hold that the member confirms, and for each client its
---         name, the number of its changed keys, and these keys
+--   ARGV  the member, the step (report, leave or bypass), the hold that the member confirms, its prefixes as a JSON
+--         array of "<client> <prefix>", and for each client its name, the number of its changed keys, and these keys
 local register, changed = KEYS[1], KEYS[2]
 local member, step, confirmed = 'member:' .. ARGV[1], ARGV[2], ARGV[3]
 local state = redis.call('HMGET', register, 'committed', 'tracked', 'hold', 'holdEnd')
@@ -24,7 +24,15 @@ if redis.call('PTTL', register) == -1 then
   redis.call('PEXPIRE', register, 7 * 24 * 3600 * 1000)
 end
 
-local index = 4
+for _, prefix in ipairs(cjson.decode(ARGV[4])) do
+  if redis.call('HSET', register, 'prefix:' .. prefix, 1) == 1 then
+    -- The mover does not know these keys, so it must start again.
+    redis.call('HDEL', register, 'mover', 'tracked', 'hold')
+    tracked, hold = false, false
+  end
+end
+
+local index = 5
 while index < #ARGV do
   local client, count = ARGV[index], tonumber(ARGV[index + 1]) or 0
   -- Without a mover, no client is tracked. The next one copies all keys anyway.

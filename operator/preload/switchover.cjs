@@ -34,6 +34,8 @@ class Switchover {
     this.to = to;
     /** @type {Map<string, number>} Number of the active server, by the name of the client. */
     this.numbers = new Map();
+    /** @type {Set<string>} Prefixes that the operator cannot know, each after the name of its client. */
+    this.prefixes = new Set();
     /** @type {any} Options of ioredis for the old server. */
     this.fromOptions = undefined;
     /** @type {any} */
@@ -196,7 +198,12 @@ function install(boot, file, isApp) {
       if (switchover.hasEnded || !namesServer(options, switchover.toOptions)) continue;
       // Vona's locks select their database in each script.
       const selectsDb = boot.framework === 'vona' && name === 'redlock';
-      if (switchover.numbers.has(name) && (selectsDb || Number(options.db) === switchover.toOptions.db)) {
+      const hasDatabase = selectsDb || Number(options.db) === switchover.toOptions.db;
+      const borrows = hasDatabase && switchover.numbers.has(name);
+      // The agent copies the keys of a client that borrows, and must not touch those of any other client.
+      const isKnown = borrows && options.keyPrefix === boot.borrowing.clients[name].prefix;
+      if (name && hasDatabase && options.keyPrefix && !isKnown) switchover.prefixes.add(`${name} ${options.keyPrefix}`);
+      if (borrows) {
         borrow(client, { name, switchover, selectsDb });
       } else if (name === undefined && isApp && !hasMarks) {
         // If this release of the framework drops the marks, the app uses the new server now. It must not be emptied.

@@ -5,6 +5,8 @@
 // is dropped, and the commands that have waited go to the client's own connection.
 'use strict';
 
+const { BlockingRead } = require('./blocking-read.cjs');
+const { log } = require('./hooks.cjs');
 const { duplicate } = require('./leader-file.cjs');
 
 /** Commands with which ioredis sets up a connection. They belong to the client's own one. */
@@ -16,8 +18,7 @@ const FOR_BOTH = /^([ps]?(un)?subscribe|quit)$/;
 /** Frequent commands that change no key. Any other one counts as a change, which only costs a copy. */
 const READ = /^(m?get|hm?get|hgetall|hkeys|hlen|exists|p?ttl|type|smembers|sismember|lrange|llen|zrange|zscore|watch)$/;
 
-const STARTS_TRANSACTION = /^(watch|multi)$/;
-const ENDS_TRANSACTION = /^(exec|discard|unwatch)$/;
+const ENDS_TRANSACTION = /^(exec|discard)$/;
 
 const MESSAGE_EVENTS = ['message', 'pmessage', 'smessage'].flatMap(event => [event, `${event}Buffer`]);
 
@@ -29,6 +30,15 @@ const ownCommands = new WeakSet();
 
 /** @type {WeakSet<object>} Commands of the app that were given to a twin. */
 const lentCommands = new WeakSet();
+
+/** @type {WeakSet<object>} Commands that a twin has sent in place of a blocking one. */
+const steps = new WeakSet();
+
+/**
+ * @typedef {object} Entry State of a command without an answer.
+ * @property {boolean} isSent
+ * @property {BlockingRead} [blocking]
+ */
 
 /**
  * @typedef {object} Borrower
@@ -53,11 +63,15 @@ class Twin {
   constructor(client, borrower) {
     this.client = client;
     this.borrower = borrower;
-    /** @type {Map<any, {isSent: boolean}>} Commands without an answer, in their order. */
+    /** @type {Map<any, Entry>} Commands without an answer, in their order. */
     this.open = new Map();
     this.hasWaiting = false;
-    /** @type {(string | Buffer)[] | undefined} Keys of the open transaction. They change only at its end. */
+    /** @type {(string | Buffer)[] | undefined} Keys of the open MULTI. They change only at its end. */
     this.transaction = undefined;
+    /** @type {{command: any, hold?: string} | undefined} Open WATCH, and the first hold that has waited for it. */
+    this.watch = undefined;
+    /** Whether a step of a blocking command is under way. Redis would let later commands wait too. */
+    this.isBlocked = false;
     /** @type {Promise<unknown>} Settles when both servers have answered the last subscription. */
     this.subscribed = Promise.resolve();
 
@@ -85,9 +99,21 @@ class Twin {
     }
   }
 
-  /** @returns {boolean} A hold waits for the end of a transaction, because the new server would not know its start. */
+  /** @returns {boolean} */
   maySend() {
-    return this.member.hasLease() && (!this.member.hold || this.transaction !== undefined);
+    return this.member.hasLease() && !this.isBlocked && (!this.member.hold || this.delaysHold());
+  }
+
+  /**
+   * A hold waits for the end of a transaction, because the new server would not know its start. But a WATCH that has
+   * outlasted one hold is probably forgotten. The next hold does not wait for it, and `failWatch` keeps it safe.
+   * @returns {boolean}
+   */
+  delaysHold() {
+    if (this.transaction) return true;
+    if (!this.watch) return false;
+    this.watch.hold = this.watch.hold || this.member.hold;
+    return this.watch.hold === this.member.hold;
   }
 
   /** @returns {boolean} Whether commands must fail now. With several masters, a lock must not wait for one of them. */
@@ -114,7 +140,7 @@ class Twin {
 
   /**
    * @param {any} command
-   * @param {{isSent: boolean}} entry
+   * @param {Entry} entry
    */
   send(command, entry) {
     entry.isSent = true;
@@ -127,8 +153,51 @@ class Twin {
       this.reportWhenAnswered(command, this.changedKeys(command));
       const { fromOptions, toOptions } = this.borrower.switchover;
       this.replaceDatabase(command, toOptions.db, fromOptions.db);
+      // No command blocks inside MULTI.
+      if (!this.transaction) entry.blocking = BlockingRead.of(command, nameOf(command));
     }
-    sendDirectly(this.connection, command);
+    if (entry.blocking) this.sendStep(command, entry, entry.blocking);
+    else sendDirectly(this.connection, command);
+  }
+
+  /**
+   * Sends one step of a blocking command. Unless its result is the last one, the command waits for its turn again.
+   * @param {any} command
+   * @param {Entry} entry
+   * @param {BlockingRead} blocking
+   */
+  sendStep(command, entry, blocking) {
+    const { commandTimeout } = this.client.options;
+    if (typeof commandTimeout === 'number') command.setTimeout(commandTimeout);
+
+    const [name, ...args] = blocking.nextStep();
+    const step = new command.constructor(name, args);
+    const stopTimer = step.resolve;
+    /** @param {() => boolean} settle Gives the result to the command, and returns whether it was the last one. */
+    const finish = settle => {
+      if (!steps.delete(step)) return;
+      stopTimer(null);
+      this.isBlocked = false;
+      // The command may have timed out, or have gone to the new server.
+      if (!this.open.has(command)) this.member.addChanged(this.borrower.name, command.getKeys());
+      else if (!settle()) entry.isSent = false;
+      this.hasWaiting = true;
+      this.flush();
+    };
+    step.resolve = (/** @type {unknown} */ reply) => finish(() => {
+      const isFinal = blocking.isFinalReply(reply);
+      if (isFinal) command.resolve(reply);
+      return isFinal;
+    });
+    step.reject = (/** @type {Error} */ error) => finish(() => {
+      const isFinal = blocking.isFinalError(error);
+      if (isFinal) command.reject(error);
+      return isFinal;
+    });
+    step.repeat = () => finish(() => false);
+    steps.add(step);
+    this.isBlocked = true;
+    sendDirectly(this.connection, step);
   }
 
   /** @param {any} command */
@@ -154,13 +223,18 @@ class Twin {
     // ioredis 4 knows the keys of a command only by its name in lower case.
     const known = name === command.name ? command : new command.constructor(name, command.args);
     const keys = READ.test(name) ? [] : known.getKeys();
-    if (STARTS_TRANSACTION.test(name) && !this.transaction) this.transaction = [];
-    if (!this.transaction) return keys;
+    if (name === 'multi' && !this.transaction) this.transaction = [];
+    if (!this.transaction) {
+      if (name === 'watch' && !this.watch) this.watch = { command };
+      if (name === 'unwatch') this.watch = undefined;
+      return keys;
+    }
 
     const { transaction } = this;
     keys.forEach((/** @type {string} */ key) => transaction.push(key));
     if (!ENDS_TRANSACTION.test(name)) return keys;
     this.transaction = undefined;
+    this.watch = undefined;
     return transaction;
   }
 
@@ -198,6 +272,11 @@ class Twin {
    * @param {any} command
    */
   onResend(command) {
+    if (steps.has(command)) {
+      // The next step needs a lease. It must not come between the commands that ioredis is sending again.
+      setImmediate(command.repeat);
+      return command.promise;
+    }
     if (!lentCommands.has(command)) return sendDirectly(this.connection, command);
     // Without an entry, the command has timed out, or has gone to the new server.
     const entry = this.open.get(command);
@@ -212,7 +291,7 @@ class Twin {
 
   /** @returns {Promise<boolean>} Whether all sent commands are answered, and the new server can take over. */
   async drain() {
-    if (this.transaction) return false;
+    if (this.delaysHold()) return false;
     try {
       // Redis answers in order.
       await this.connection.ping();
@@ -231,9 +310,11 @@ class Twin {
       client.script('load', lua).catch(ignore);
     }
     const { fromOptions, toOptions } = this.borrower.switchover;
-    const commands = [...this.open.keys()];
+    if (this.watch && !this.transaction) this.failWatch(this.watch.command);
+    const entries = [...this.open];
     this.open.clear();
-    for (const command of commands) {
+    for (const [command, { blocking }] of entries) {
+      if (blocking) blocking.shorten();
       if (lentCommands.has(command)) this.replaceDatabase(command, fromOptions.db, toOptions.db);
       sendDirectly(client, command);
     }
@@ -242,6 +323,19 @@ class Twin {
     connection.flushQueue = ignore;
     if (connection.status === 'ready') connection.quit().catch(ignore);
     setTimeout(() => connection.disconnect(), connection.status === 'ready' ? QUIT_TIMEOUT_MS : 0);
+  }
+
+  /**
+   * The new server does not know whether a watched key has changed. So the next EXEC returns null, as if one had.
+   * @param {any} watch The command.
+   */
+  failWatch(watch) {
+    const key = `${this.borrower.switchover.register}:watch`;
+    for (const [name, ...args] of [['watch', key], ['set', key, '', 'PX', '1000']]) {
+      const command = new watch.constructor(name, args);
+      command.promise.catch((/** @type {Error} */ error) => log(`warning: a WATCH is lost: ${error.message}`));
+      sendDirectly(this.client, command);
+    }
   }
 
   /** Ends the twin after its client has ended. */

@@ -404,7 +404,8 @@ fn summarize_switchover(progress: &mut SwitchoverProgress) {
     let errors = errors.map(|outage| &mut outage.error);
     let kept = progress.commit.iter_mut().flat_map(|commit| {
         commit.kept.truncate(MAX_ITEMS);
-        &mut commit.kept
+        commit.incomplete.truncate(MAX_ITEMS);
+        commit.kept.iter_mut().chain(&mut commit.incomplete)
     });
     errors
         .chain(kept)
@@ -412,6 +413,7 @@ fn summarize_switchover(progress: &mut SwitchoverProgress) {
         .chain(&mut progress.incarnation)
         .chain(&mut progress.void_permit)
         .chain(&mut progress.obstacle)
+        .chain(&mut progress.old_server_refusal)
         .for_each(shorten);
 }
 

@@ -16,6 +16,7 @@ mod pre_stop;
 mod probes;
 mod role_config_map;
 mod role_moves;
+mod secret_names;
 mod startup_images;
 mod startup_revisions;
 mod switchovers;
@@ -34,17 +35,19 @@ use kube_core::ObjectMeta;
 use serde_json::Value;
 
 pub use agent_resources::is_quota_used_up;
+pub(crate) use boot_config_map::wanted_clients;
 pub use boot_config_map::{BootConfig, PRELOAD};
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_config_map::FLAT_KEYS;
 pub use role_moves::{RoleMoves, pods_on_old_server, progress};
 pub use startup_images::{ChangedImage, changed_images};
-pub use switchovers::{DEAD_AFTER_SECS, Obstacle, SwitchoverReports, Switchovers, pods_in_the_way};
+pub use switchovers::{Obstacle, SwitchoverReports, Switchovers, pods_in_the_way};
 
 use cabloy_crds::object_names::{
     CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, agent_config_map, role_config_map, signing_secret,
 };
 
+use self::secret_names::SecretNames;
 use crate::{
     error::ValidationError,
     injected_fields::InjectedFields,
@@ -168,11 +171,18 @@ pub fn build(
     let boot = boot_config_map::boot(validated)?;
     let switchovers = switchovers::plan(validated, &boot.clients, observed, settings);
     let moves = role_moves::plan(validated, observed, switchovers);
+    let names = SecretNames::of(validated, observed);
+    let file = match &validated.agent {
+        Some(agent) => Some(agent_file::agent_file(
+            validated, agent, observed, &moves, &names,
+        )?),
+        None => None,
+    };
+    let former_files = former_secrets::needed_files(&moves, file.as_ref(), &names);
     let mut agent_files_hash = None;
     let mut leader_file_hash = None;
-    if let Some(agent) = &validated.agent {
-        let (file, leader_file) =
-            texts(agent_file::agent_file(validated, agent, observed, &moves)?)?;
+    if let Some(file) = file {
+        let (file, leader_file) = texts(file)?;
         let total = file.len() + leader_file.len();
         if total > MAX_FILES {
             let (field, message) = size::largest_part(validated, total);
@@ -199,8 +209,14 @@ pub fn build(
     let used = used_config_maps(identity, observed);
     let mut workloads = Vec::new();
     for workload in &validated.workloads {
-        let (plan, config_map) =
-            injection::plan(validated, workload, &boot, &moves, observed, settings);
+        let (plan, config_map) = injection::plan(
+            validated,
+            workload,
+            &boot,
+            &former_files,
+            observed,
+            settings,
+        );
         workloads.push((workload.reference.clone(), plan));
         config_maps.extend(config_map);
     }

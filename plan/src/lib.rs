@@ -28,10 +28,10 @@ mod validate;
 mod workload;
 
 pub use build::{
-    Blocked, BuildError, ChangedImage, DEAD_AFTER_SECS, FLAT_KEYS, Obstacle, PRELOAD, Prepared,
-    RoleMoves, Settings, SwitchoverReports, Switchovers, WorkloadNotice, WorkloadPlan, build,
-    build_requests, changed_images, is_quota_used_up, labels, pods_in_the_way, pods_on_old_server,
-    progress, refusal_hint,
+    Blocked, BuildError, ChangedImage, FLAT_KEYS, Obstacle, PRELOAD, Prepared, RoleMoves, Settings,
+    SwitchoverReports, Switchovers, WorkloadNotice, WorkloadPlan, build, build_requests,
+    changed_images, is_quota_used_up, labels, pods_in_the_way, pods_on_old_server, progress,
+    refusal_hint,
 };
 pub use error::{ValidationError, instead};
 pub use injected_fields::InjectedFields;

@@ -6,7 +6,10 @@
 //!
 //! The tests are in `build/role_moves/tests/wrong_edits.rs`, because they follow an edit through its move.
 
+mod borrowed;
 mod results;
+
+use std::collections::BTreeMap;
 
 use cabloy_crds::{
     CabloyClusterSpec,
@@ -19,7 +22,7 @@ use cabloy_crds::{
 use jiff::SignedDuration;
 use serde_json::json;
 
-use self::results::TestResults;
+use self::{borrowed::BorrowedServers, results::TestResults};
 use crate::{
     build::{RoleMoves, progress},
     observed::ObservedState,
@@ -112,6 +115,7 @@ struct Edit<'a> {
     unverified: Vec<Unverified>,
     /// Test of the wanted connections. Other connections start a new test.
     test: EditTest,
+    borrowed: BorrowedServers,
 }
 
 impl<'a> Edit<'a> {
@@ -124,14 +128,18 @@ impl<'a> Edit<'a> {
             still_unverified(&file.unverified, &connections, &working, &results, observed);
 
         let id = edit_id(&wanted);
-        let test = match &stored.test {
+        let mut test = match &stored.test {
             Some(test) if test.id == id => test.clone(),
             _ => EditTest {
                 id,
                 since: observed.at,
                 failure: None,
+                refused_since: None,
             },
         };
+        let borrowed =
+            BorrowedServers::evaluate(&wanted, file, &results, test.refused_since, observed.at);
+        test.refused_since = borrowed.refused_since;
 
         Self {
             wanted,
@@ -141,6 +149,7 @@ impl<'a> Edit<'a> {
             working,
             unverified,
             test,
+            borrowed,
         }
     }
 
@@ -164,7 +173,9 @@ impl<'a> Edit<'a> {
             if let Some(failure) = self.failure(&changed) {
                 return Preflight::Failed(HeldEdit { applied, changed }, failure);
             }
-            if self.awaits_first_results(&changed) {
+            let awaits_old_servers = self.borrowed.may_recover
+                || self.awaits_first_results(&self.borrowed.connections());
+            if self.awaits_first_results(&changed) || (awaits_old_servers && !changed.is_empty()) {
                 return Preflight::Pending(HeldEdit { applied, changed });
             }
         }
@@ -227,6 +238,7 @@ impl<'a> Edit<'a> {
         let HeldEdit { applied, changed } = held;
         let mut unverified = self.unverified;
         unverified.extend(unverified_entries(changed, Blocks::Edit, &self.wanted));
+        unverified.extend(self.borrowed.entries);
 
         let redlock = self.wanted.role(REDLOCK_ROLE);
         let masters = redlock.into_iter().flat_map(ResolvedRole::clients);
@@ -241,6 +253,7 @@ impl<'a> Edit<'a> {
             unverified,
             is_skipped: false,
             held_masters: masters.map(RedisClient::server).collect(),
+            refusals: BTreeMap::new(),
         };
         ValidatedCluster {
             redis_edit,
@@ -279,6 +292,7 @@ impl<'a> Edit<'a> {
             .collect();
         let mut edit = RedisEdit {
             unverified: entries,
+            refusals: self.borrowed.refusals,
             ..RedisEdit::default()
         };
         if !open.is_empty() {
@@ -352,6 +366,7 @@ fn unverified_entries(
         connection,
         blocks,
         withdrawn: false,
+        is_borrowed: false,
     })
 }
 

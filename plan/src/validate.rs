@@ -118,6 +118,8 @@ pub struct RedisEdit {
     pub is_skipped: bool,
     /// Masters of role `redlock` that an edit names while it is held.
     pub held_masters: Vec<String>,
+    /// Reasons why new pods cannot borrow a server, by the ID of its location. They are known only when the edit applies.
+    pub refusals: BTreeMap<String, String>,
 }
 
 impl RedisEdit {

@@ -29,9 +29,9 @@ for (const [section, sources] of [
 
 // The agent's tests of the election and of moves log in with this ACL. This test also covers its other duties.
 test('the ACL allows each command that the code of the agent names', () => {
-  const [acl] = blocks('docs/reference/redis-acl.md');
+  const [acl, sinceRedis74] = blocks('docs/reference/redis-acl.md');
   // Sentinels have their own users.
-  const allowed = [...captures(acl.code, /\+(\w+)/g), 'sentinel'];
+  const allowed = [...captures(acl.code + sinceRedis74.code, /\+(\w+)/g), 'sentinel'];
   const code = files('agent/src/*.lua', 'agent/src/*.rs', ':!agent/src/*tests.rs').map(it => read(it).split('mod tests {')[0]);
   const used = new Set(captures(code.join(), /(?:redis\.p?call|\bcmd)\(['"](\w+)/g).map(it => it.toLowerCase()));
   assert.ok(used.has('hset'));

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow};
 use cabloy_crds::agent_config::{AgentFile, LeaderFile};
+use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::names::{AGENT_FILE, LEADER_FILE};
 use cabloy_crds::object_names::agent_config_map;
 use cabloy_crds::resource::WorkloadKind;
@@ -274,6 +275,12 @@ impl Shop {
             .unwrap_or_default()
     }
 
+    /// Returns `agent.json` and `leader.json`.
+    #[must_use]
+    pub fn file(&self) -> Option<&AgentFile> {
+        self.observed.agent_file.as_ref()
+    }
+
     /// Returns the first open switchover.
     #[must_use]
     pub fn open(&self) -> Option<Switchover> {
@@ -283,9 +290,9 @@ impl Shop {
     /// Returns what the agents have last reported about switchovers.
     #[must_use]
     pub fn reports(&self) -> Vec<&SwitchoverProgress> {
-        let answers = self.observed.reports.values();
-        let answers = answers.filter_map(PollResult::status);
-        answers.flat_map(|status| &status.switchovers).collect()
+        self.agents()
+            .flat_map(|status| &status.switchovers)
+            .collect()
     }
 
     /// Returns the pods whose app has reached Redis.
@@ -305,6 +312,18 @@ impl Shop {
     #[must_use]
     pub fn wrong(&self) -> Vec<String> {
         self.audit.run(&["LRANGE", "wrong", "0", "-1"])
+    }
+
+    /// Returns the mails that an app in [`AppMode::Waiting`] has taken, each with the value of `cart:ann`.
+    #[must_use]
+    pub fn mails(&self) -> Vec<String> {
+        self.audit.run(&["LRANGE", "mails", "0", "-1"])
+    }
+
+    /// Returns the last answers of the agents.
+    pub fn agents(&self) -> impl Iterator<Item = &AgentStatus> {
+        let answers = self.observed.reports.values();
+        answers.filter_map(PollResult::status)
     }
 
     /// Returns the duration of the app's slowest command.

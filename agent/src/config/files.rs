@@ -6,6 +6,7 @@
 mod app_redis;
 mod atomic_read;
 mod connection_string;
+mod logins;
 mod master_sets;
 mod redis_server;
 mod secret_file;
@@ -25,8 +26,9 @@ use cabloy_crds::switchover::Stage;
 pub use self::app_redis::AppRedis;
 pub use self::atomic_read::watched_folders;
 use self::atomic_read::{ConfigTexts, read_texts};
-use self::master_sets::{ListedMasters, check_masters, master_sets};
-use self::redis_server::{KeyPrefix, role_server};
+pub(crate) use self::logins::Login;
+use self::master_sets::{ListedMasters, check_masters, master_sets, read_masters};
+use self::redis_server::{KeyPrefix, role_client};
 pub(crate) use self::redis_server::{ignored_database, read_server, without_secrets};
 use self::unusable_parts::Parts;
 pub(super) use self::unusable_parts::PartsCache;
@@ -41,6 +43,8 @@ pub struct LoadedConfig {
     pub file: Arc<AgentFile>,
     /// Masters with their passwords. Empty if nothing needs a leader.
     pub masters: MasterSets,
+    /// Addresses of the masters whose Secrets only pods of another revision have.
+    pub masters_without_secrets: BTreeSet<String>,
     /// Redis servers of the roles that targets use, with their passwords.
     pub servers: BTreeMap<String, Server>,
     /// Servers that clients of the app use during a switchover, by the names of the clients.
@@ -117,6 +121,7 @@ impl LoadedConfig {
         Self {
             file: Arc::new(file),
             masters: MasterSets::default(),
+            masters_without_secrets: BTreeSet::new(),
             servers: BTreeMap::new(),
             borrowed: BTreeMap::new(),
             roles: BTreeMap::new(),
@@ -159,11 +164,7 @@ fn problem(reason: ProblemKind, message: String, path: impl Into<String>) -> Pro
 fn secret_files<'a>(
     clients: impl Iterator<Item = &'a RedisClient>,
 ) -> impl Iterator<Item = PathBuf> {
-    clients.flat_map(|client| {
-        let mut client = client.clone();
-        let files = client.files_mut().map(|secret| PathBuf::from(&secret.file));
-        files.collect::<Vec<_>>()
-    })
+    clients.flat_map(RedisClient::files).map(PathBuf::from)
 }
 
 /// Reads and checks the files in `dir`. Also returns the secret files that they name.
@@ -242,20 +243,37 @@ fn load_texts(
     // The app keeps the servers with which it has started, and the agent must use the same ones.
     app_redis.apply_to(&mut roles, &used, file.app.framework);
     for set in &mut sets {
-        app_redis.keep_logins(&mut set.clients);
+        app_redis.localize_masters(&mut set.clients);
     }
+    // The file of the role has the paths of new pods. An old pod may have another password there.
+    if let Some((clients, newest)) = roles.get_mut(REDLOCK_ROLE).zip(sets.last()) {
+        for client in clients {
+            let mut masters = newest.clients.iter();
+            if let Some(master) = masters.find(|master| master.server() == client.server()) {
+                client.clone_from(master);
+            }
+        }
+    }
+    keep_logins(&app_redis, &roles, &sets);
     let target_clients = used.iter().filter_map(|role| roles.get(*role)).flatten();
     let voters = sets.iter().flat_map(|set| &set.clients);
     let secrets: BTreeSet<_> = secret_files(voters.chain(target_clients)).collect();
     let secrets: Vec<_> = secrets.into_iter().collect();
     // Without masters there is no leader, so their problems concern everything.
-    let (masters, master_problems) = read_masters(&file, &sets);
+    let usable = read_masters(&sets, &app_redis);
+    let masters = MasterSets {
+        sets: usable.sets,
+        awaits_agents: file.election.awaits_agents,
+        memory: None,
+    };
+    let master_problems = [check_masters(&file, &sets), usable.problems].concat();
     is_fatal |= !master_problems.is_empty();
     problems.extend(master_problems);
 
     let mut servers = BTreeMap::new();
     for role in used {
-        match role_server(role, roles.get(role), key_prefix_rule(&file, role)) {
+        let client = role_client(role, roles.get(role), key_prefix_rule(&file, role));
+        match client.and_then(|client| app_redis.server(client, &role_file(role))) {
             Ok(server) => _ = servers.insert(role.to_owned(), server),
             Err(problem) => problems.push(problem),
         }
@@ -270,6 +288,7 @@ fn load_texts(
             borrowed: app_redis.borrowed_servers(&file.switchovers),
             file,
             masters,
+            masters_without_secrets: usable.without_secrets,
             servers,
             roles: addresses,
             clients: roles,
@@ -282,21 +301,16 @@ fn load_texts(
     ))
 }
 
-/// Returns the sets of masters with their passwords, and their problems.
-fn read_masters(file: &AgentFile, sets: &[ListedMasters]) -> (MasterSets, Vec<Problem>) {
-    let mut problems = check_masters(file, sets);
-    let mut masters = MasterSets {
-        sets: BTreeMap::new(),
-        awaits_agents: file.election.awaits_agents,
-        memory: None,
-    };
-    let may_lack_passwords = sets.len() > 1;
-    for set in sets {
-        let (found, missing) = set.masters(may_lack_passwords);
-        problems.extend(missing);
-        masters.sets.insert(set.epoch, found);
+/// Keeps the logins of all roles and masters.
+fn keep_logins(app_redis: &AppRedis, roles: &RoleClients, sets: &[ListedMasters]) {
+    let mut clients = Vec::new();
+    for master in sets.iter().flat_map(|set| &set.clients) {
+        clients.push((REDLOCK_ROLE, master));
     }
-    (masters, problems)
+    for (role, of_role) in roles {
+        clients.extend(of_role.iter().map(|client| (role.as_str(), client)));
+    }
+    app_redis.logins.keep(&clients);
 }
 
 /// Allows a key prefix if the guard uses the role only for startup flags. The configuration has their full keys.

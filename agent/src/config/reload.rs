@@ -4,6 +4,7 @@
 //! reads them periodically. If they become invalid, the last valid configuration stays active.
 
 mod pod_revision;
+mod secret_changes;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -19,6 +20,7 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 
 use self::pod_revision::PodRevision;
+use self::secret_changes::{SecretSignals, follow_secrets};
 use crate::app::signing::SigningKeys;
 use crate::config::files::{self, InvalidConfig, LoadedConfig, PartsCache};
 use cabloy_engine::startup::RuntimeEnvironment;
@@ -65,8 +67,12 @@ pub struct ConfigState {
     pub applied: u64,
     /// Number of configurations that were rejected as a whole or in parts.
     pub rejected: u64,
-    /// Time at which kubelet wrote the current passwords, if there are any.
+    /// Time at which kubelet wrote the last passwords that have passed their test, if there are any.
     pub secrets_at: Option<Timestamp>,
+    /// Whether such a Secret names another server than it did at the start.
+    pub has_new_address: bool,
+    /// Problems of changed Secrets that the agent does not use.
+    pub rejected_secrets: BTreeSet<Problem>,
 }
 
 /// Watches folders for changes.
@@ -130,17 +136,27 @@ pub async fn watch_files(
     config: watch::Sender<ConfigState>,
     signing: watch::Sender<SigningKeys>,
 ) {
+    let app_redis = paths.boot.as_deref().and_then(files::AppRedis::read);
+    let app_redis = Arc::new(app_redis.unwrap_or_default());
+    let secrets = SecretSignals::default();
+    tokio::join!(
+        reload(&paths, &pod, &app_redis, &config, &signing, &secrets),
+        Box::pin(follow_secrets(&app_redis, &config, &secrets))
+    );
+}
+
+async fn reload(
+    paths: &ConfigPaths,
+    pod: &RuntimeEnvironment,
+    app_redis: &Arc<files::AppRedis>,
+    config: &watch::Sender<ConfigState>,
+    signing: &watch::Sender<SigningKeys>,
+    signals: &SecretSignals,
+) {
     let mut folders = FolderWatcher::new();
     let mut secrets = Vec::new();
     let cache = Arc::default();
-    let mut revision = PodRevision::new(&pod);
-    let app_redis = Arc::new(
-        paths
-            .boot
-            .as_deref()
-            .and_then(files::AppRedis::read)
-            .unwrap_or_default(),
-    );
+    let mut revision = PodRevision::new(pod);
     loop {
         // Watch the folders before reading the files. Otherwise a change in between would be missed.
         let link = paths.secrets_link();
@@ -152,7 +168,7 @@ pub async fn watch_files(
             config: read,
             keys,
             secrets_at,
-        } = read(paths.clone(), Arc::clone(&app_redis), Arc::clone(&cache)).await;
+        } = read(paths.clone(), Arc::clone(app_redis), Arc::clone(&cache)).await;
         // If the files name other secrets than those that are watched, watch these and read again.
         let named = match &read {
             Ok((_, named)) => named,
@@ -168,14 +184,9 @@ pub async fn watch_files(
                 revision.complete(&mut loaded);
                 loaded
             });
-            let applied = apply_config(config, loaded, Timestamp::now());
-            let secrets_changed = config.secrets_at != secrets_at;
-            if secrets_changed {
-                tracing::debug!(at = ?secrets_at, "kubelet has written the shared secrets");
-            }
-            config.secrets_at = secrets_at;
-            applied || secrets_changed
+            apply_config(config, loaded, Timestamp::now())
         });
+        signals.written_at.send_replace(secrets_at);
         signing.send_if_modified(|signing| apply_keys(signing, keys));
         let invalid = !config.borrow().problems.is_empty() || !signing.borrow().problems.is_empty();
         let recheck = if invalid || revision.is_awaited() {
@@ -185,6 +196,7 @@ pub async fn watch_files(
         };
         tokio::select! {
             () = folders.changed() => {}
+            () = signals.accepted.notified() => {}
             () = tokio::time::sleep(recheck) => {}
         }
     }

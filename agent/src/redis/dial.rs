@@ -31,8 +31,9 @@ use self::sentinel::Sentinels;
 use self::server_error::refusal_despite_password;
 pub(crate) use self::server_error::refusal_text;
 use super::Server;
-use super::error::{NodeError, classify_io};
+use super::error::{MAX_CLIENTS, NodeError, classify_io};
 use super::reply_limit::{Buffered, Limited};
+use super::silence;
 use super::tcp::tcp;
 use super::tls::{self, Tls};
 
@@ -126,6 +127,22 @@ pub(crate) async fn with_connect_timeout<T>(
     server: &Server,
     attempt: impl Future<Output = Result<T, NodeError>>,
 ) -> Result<T, NodeError> {
+    let result = match resolve(server).await {
+        Ok(()) => match tokio::time::timeout(CONNECT_TIMEOUT, attempt).await {
+            Ok(result) => result,
+            Err(_elapsed) => Err(NodeError {
+                kind: ErrorKind::Timeout,
+                message: "no connection".into(),
+            }),
+        },
+        Err(error) => Err(error),
+    };
+    silence::record(server, result.as_ref().err());
+    result
+}
+
+/// Waits until DNS knows the server, or one of its sentinels.
+async fn resolve(server: &Server) -> Result<(), NodeError> {
     let hosts = match &server.endpoint {
         Endpoint::Server(address) => std::slice::from_ref(address),
         Endpoint::Sentinel { sentinels, .. } => sentinels,
@@ -138,13 +155,7 @@ pub(crate) async fn with_connect_timeout<T>(
         );
         any.await.map_err(|error| classify_io(&error))?;
     }
-    let timed_out = |_| NodeError {
-        kind: ErrorKind::Timeout,
-        message: "no connection".into(),
-    };
-    tokio::time::timeout(CONNECT_TIMEOUT, attempt)
-        .await
-        .map_err(timed_out)?
+    Ok(())
 }
 
 /// Connects to a server and logs in. The connection closes when sentinels name another master.
@@ -254,8 +265,7 @@ async fn open(
         {
             Err(NodeError {
                 kind: ErrorKind::Unreachable,
-                message: "it has reached its maxclients: raise it, or close other clients"
-                    .to_owned(),
+                message: MAX_CLIENTS.to_owned(),
             })
         }
         // A server with TLS closes the connection at the first plain command, without a reason.

@@ -24,6 +24,10 @@ const IN_CLUSTER: &str =
 /// Error of a server that executes no command until a script has ended.
 const BUSY: &str = "BUSY: it runs a slow script";
 
+/// Error of a server that accepts no further connection.
+pub(super) const MAX_CLIENTS: &str =
+    "it has reached its maxclients: raise it, or close other clients";
+
 /// Texts with which versions of Redis deny a command of a script.
 const SCRIPT_DENIALS: [&str; 2] = [
     "ACL failure in script",
@@ -52,6 +56,12 @@ pub struct NodeError {
 }
 
 impl NodeError {
+    /// Returns whether the server has not answered at all.
+    pub(crate) fn is_silence(&self) -> bool {
+        matches!(self.kind, ErrorKind::Unreachable | ErrorKind::Timeout)
+            && self.message != MAX_CLIENTS
+    }
+
     /// Returns whether the server has executed nothing, and is likely to accept the same command later.
     #[must_use]
     pub fn is_temporary_refusal(&self) -> bool {

@@ -106,6 +106,12 @@ async fn check(connection: &mut Connection) -> RedisResult<()> {
     }
 }
 
+/// Opens a connection for reading, which may lead to a replica.
+pub(crate) async fn connect_to_read(server: &Server) -> Result<Connection, NodeError> {
+    let connected = dial::connect(server, Some(RESPONSE_TIMEOUT));
+    dial::with_connect_timeout(server, Box::pin(connected)).await
+}
+
 /// Opens a connection, and checks it.
 pub(crate) async fn connect(server: &Server) -> Result<Connection, NodeError> {
     let connected = async {

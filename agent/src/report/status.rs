@@ -142,6 +142,10 @@ impl Overview {
             Some(Owner::Agent { agent, token, .. }) => (Some(*token), Some(agent.pod.clone())),
             Some(Owner::Other(_)) | None => (None, None),
         };
+        let loaded = self.pod.loaded();
+        let without_secrets = loaded.map(|loaded| loaded.masters_without_secrets.clone());
+        let without_secrets = without_secrets.unwrap_or_default();
+        let describe = |node: &NodeStatus| master_status(node, &without_secrets);
         ElectionStatus {
             is_candidate: self.runs.candidacy().is_candidate(),
             leading: own_token.is_some(),
@@ -152,11 +156,11 @@ impl Overview {
             } else {
                 leader
             },
-            masters: status.nodes.iter().map(master_status).collect(),
+            masters: status.nodes.iter().map(describe).collect(),
             epoch: status.epoch,
             next: status.next.as_ref().map(|(epoch, nodes)| NextMasters {
                 epoch: *epoch,
-                masters: nodes.iter().map(master_status).collect(),
+                masters: nodes.iter().map(describe).collect(),
                 stuck: status.stuck,
             }),
             awaits_agents: status.awaits_agents,
@@ -188,14 +192,15 @@ fn config_status(config: &ConfigState) -> ConfigStatus {
             .first()
             .map(|problem| format!("{}: {}", problem.reason, problem.message)),
         secrets_at: config.secrets_at,
+        has_new_address: config.has_new_address,
     }
 }
 
-fn master_status(node: &NodeStatus) -> MasterStatus {
+fn master_status(node: &NodeStatus, without_secrets: &BTreeSet<String>) -> MasterStatus {
     MasterStatus {
         address: node.address.clone(),
         reachable: node.reachable,
-        problem: master_problem(node),
+        problem: master_problem(node, without_secrets),
     }
 }
 
@@ -227,7 +232,9 @@ mod tests {
                 ..election::ElectionStatus::default()
             });
             assert_eq!(
-                master_status(&status.nodes[0]).problem.is_some(),
+                master_status(&status.nodes[0], &BTreeSet::new())
+                    .problem
+                    .is_some(),
                 has_problem
             );
         }
@@ -235,7 +242,7 @@ mod tests {
 
     #[test]
     fn the_problem_of_a_master_does_not_change_with_time() {
-        let lost = |minutes| master_status(&without_state(minutes));
+        let lost = |minutes| master_status(&without_state(minutes), &BTreeSet::new());
         assert!(lost(3).problem.is_some());
         assert_eq!(lost(3), lost(4), "or each poll would be news");
     }

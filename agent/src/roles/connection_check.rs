@@ -152,7 +152,9 @@ fn warn_of_failures(loaded: &LoadedConfig, tests: &Tests) {
 pub(crate) fn failed_tests(loaded: &LoadedConfig, tests: &Tests) -> Vec<Problem> {
     let mut servers = BTreeSet::new();
     let mut problems = Vec::new();
-    for Unverified { connection, .. } in &loaded.file.unverified {
+    // If a server that the edit leaves fails, the edit only gets no switchover.
+    let entries = loaded.file.unverified.iter();
+    for Unverified { connection, .. } in entries.filter(|entry| !entry.is_borrowed) {
         let test = tests.get(&connection.id());
         let Some(error) = test.and_then(|test| test.error.as_ref()) else {
             continue;

@@ -30,6 +30,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::RedisClient;
 use cabloy_crds::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
+use cabloy_redlock::ErrorKind;
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::Instrument as _;
@@ -38,8 +39,8 @@ use super::transfer::server::{self, Error, OpenServer};
 use super::transfer::wait_reason::WaitReason;
 use super::transfer::{AGENT_INFIX, checks};
 use crate::circuit_breaker::OptionalTask;
-use crate::config::files;
 use crate::pod::Pod;
+use crate::redis::Server;
 use crate::redis::role_connections::RoleConnections;
 use audit::Audit;
 pub(crate) use progress::ProgressBoard;
@@ -164,7 +165,7 @@ impl Mover {
         if !self.progress.done {
             let role = self.spec.role.clone();
             let id = self.spec.id;
-            let from = self.connect(&self.spec.from).await?;
+            let from = self.connect_to_old_server().await?;
             if self.progress.error.is_none() {
                 let from = from.address();
                 let to = to.address();
@@ -304,11 +305,37 @@ impl Mover {
         result
     }
 
-    async fn connect(&self, client: &RedisClient) -> Result<OpenServer, Error> {
+    fn server(&self, client: &RedisClient) -> Result<Server, Error> {
+        let loaded = self
+            .pod
+            .loaded()
+            .ok_or(Error::Unable(WaitReason::NoConfiguration))?;
         // Only pods of the newest revision have the passwords of both servers.
-        let master = files::read_server(client, &self.spec.role)
-            .map_err(|problem| Error::Unable(WaitReason::MissingSecret(problem.message)))?;
-        OpenServer::connect(master, &self.connections).await
+        let server = loaded.app_redis.server(client, &self.spec.role);
+        server.map_err(|problem| Error::Unable(WaitReason::MissingSecret(problem.message)))
+    }
+
+    async fn connect(&self, client: &RedisClient) -> Result<OpenServer, Error> {
+        OpenServer::connect(self.server(client)?, &self.connections).await
+    }
+
+    async fn connect_to_old_server(&self) -> Result<OpenServer, Error> {
+        let from = &self.spec.from;
+        match self.connect(from).await {
+            // No pod is left that could have it.
+            Err(Error::Unable(WaitReason::MissingSecret(problem))) if !self.spec.rolling => {
+                let from = from.server();
+                Err(Error::CheckFailed(format!(
+                    "a Secret of {from} is gone ({problem}): restore it"
+                )))
+            }
+            Err(Error::NoConnection(_, error))
+                if self.spec.is_optional && error.kind == ErrorKind::ReadOnly =>
+            {
+                OpenServer::connect_to_read(self.server(from)?).await
+            }
+            connected => connected,
+        }
     }
 
     /// Waits four times as long as the `work` took, within limits, to leave most of the servers' time to the app.

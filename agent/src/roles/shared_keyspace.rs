@@ -13,7 +13,6 @@ use cabloy_crds::problem::ProblemKind;
 use futures::future::join_all;
 
 use crate::circuit_breaker::OptionalTask;
-use crate::config::files::read_server;
 use crate::log::OrLog as _;
 use crate::pod::Pod;
 use crate::pod::duty::{Duty, Next, Report, Round};
@@ -44,7 +43,8 @@ impl Duty for OwnerWatch {
         let mut logins = BTreeMap::<_, (Server, Vec<&Keyspace>)>::new();
         for keyspace in &installation.keyspaces {
             for client in loaded.clients.get(&keyspace.role).into_iter().flatten() {
-                let server = read_server(client, "").map_err(|problem| problem.message);
+                let server = loaded.app_redis.server(client, "");
+                let server = server.map_err(|problem| problem.message);
                 if let Some(server) = server.or_log("read the credentials for a keyspace") {
                     let login = logins.entry(server.credentials_digest().to_string());
                     login.or_insert((server, Vec::new())).1.push(keyspace);

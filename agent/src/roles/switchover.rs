@@ -2,10 +2,16 @@
 //!
 //! Every agent watches both servers and the [`register`] for the operator, which cannot reach Redis. Once the operator
 //! permits it, one of them becomes the [`mover`]. It may end at any point, and the next one starts from the beginning.
-//! [`copy`] makes the keys equal. `tests/sim/src/switchover.rs` is the model of the protocol.
+//! `tests/sim/src/switchover.rs` is the model of the protocol.
+//!
+//! * [`prefixes`] finds the keys of the app, [`copy`] copies them, and [`lineage`] decides which may be deleted.
+//! * [`watcher`] reports to the operator, and [`contact`] tells it a dead server from one that refuses.
 
+mod contact;
 mod copy;
+mod lineage;
 mod mover;
+mod prefixes;
 mod register;
 mod watcher;
 
@@ -21,7 +27,9 @@ use tracing::Instrument as _;
 
 use super::transfer::server::{Error, OpenServer};
 use super::transfer::wait_reason::WaitReason;
+use crate::config::files::LoadedConfig;
 use crate::pod::Pod;
+use crate::redis::Server;
 use crate::redis::role_connections::RoleConnections;
 
 /// Interval between polls, and between renewals of the mover's token.
@@ -77,16 +85,20 @@ async fn take_part(pod: Arc<Pod>, spec: watch::Receiver<Switchover>, board: Swit
     );
 }
 
+fn loaded(pod: &Pod) -> Result<Arc<LoadedConfig>, Error> {
+    pod.loaded()
+        .ok_or(Error::Unable(WaitReason::NoConfiguration))
+}
+
+fn server_at(pod: &Pod, location: &Location) -> Result<Server, Error> {
+    let server = loaded(pod)?.app_redis.server_at(location);
+    server.map_err(|problem| Error::Unable(WaitReason::MissingSecret(problem.message)))
+}
+
 async fn connect(
     pod: &Pod,
     connections: &RoleConnections,
     location: &Location,
 ) -> Result<OpenServer, Error> {
-    let loaded = pod
-        .loaded()
-        .ok_or(Error::Unable(WaitReason::NoConfiguration))?;
-    let server = loaded.app_redis.server_at(location);
-    let server =
-        server.map_err(|problem| Error::Unable(WaitReason::MissingSecret(problem.message)))?;
-    OpenServer::connect(server, connections).await
+    OpenServer::connect(server_at(pod, location)?, connections).await
 }

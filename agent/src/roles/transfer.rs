@@ -16,10 +16,6 @@ pub(super) const AGENT_INFIX: &str = "cabloy-agent:";
 /// Time to remember moved jobs, and the state of a move or a switchover.
 pub(super) const RETENTION: Duration = Duration::from_hours(7 * 24);
 
-/// Writes a marker key to the old server. A full server lets a script continue after a write that needs no memory.
-pub(super) const WRITE_ORIGINALS_MARKER: &str =
-    "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 1, 'PX', ARGV[1])";
-
 pub(super) fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

@@ -1,13 +1,14 @@
 //! Tests of edited configuration files and passwords.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::redis::Redis;
 use serde_json::json;
 
-use crate::harness::{Stage, schedule};
+use crate::harness::{Call, Stage, schedule};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn valid_files_are_applied_while_the_agent_runs_and_invalid_ones_rejected() {
@@ -131,16 +132,76 @@ async fn a_missing_secret_is_named_and_heals() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_changed_secret_is_used_and_reported_only_when_redis_accepts_it() {
+    let stage = Stage::with(vec![Redis::builder().password("first").start()]);
+    let redis = &stage.redis[0];
+    let secrets = stage.dir().join("secrets");
+    bring_secret(&secrets, "..1", Some("first"));
+    stage.files.password(&secrets.join("..data/password"));
+    stage
+        .files
+        .edit(|file| file["schedules"] = json!([schedule("a", 200)]));
+    let agent = stage.agent("a").secrets(&secrets).start();
+    let is_leading = |status: &AgentStatus| {
+        let mut election = status.election.iter();
+        election.any(|election| election.leading)
+    };
+    let before = agent
+        .until("it leads", |status| {
+            is_leading(status) && status.config.secrets_at.is_some()
+        })
+        .await;
+
+    for (version, password, reason) in [
+        ("..2", None, ProblemKind::MissingSecret),
+        ("..3", Some("second"), ProblemKind::SecretRejected),
+    ] {
+        bring_secret(&secrets, version, password);
+        let has_problem = |status: &AgentStatus| {
+            let mut problems = status.more_problems.iter();
+            problems.any(|problem| problem.reason == reason)
+        };
+        agent.until("the problem", has_problem).await;
+        // New connections need a login, which the open ones have had.
+        let _: u64 = redis.run(&["CLIENT", "KILL", "TYPE", "normal"]);
+        let count = stage.calls_until("the ticks so far", |_| true).await.len();
+        let has_ticked = |calls: &[Call]| calls.len() > count + 2;
+        stage.calls_until("further ticks", has_ticked).await;
+        let status = agent.status().await;
+        assert_eq!(status.config.secrets_at, before.config.secrets_at);
+    }
+
+    let () = redis.run(&["ACL", "SETUSER", "default", ">second"]);
+    agent
+        .until("the change", |status| {
+            let mut problems = status.more_problems.iter();
+            status.config.secrets_at > before.config.secrets_at
+                && problems.all(|problem| problem.reason != ProblemKind::SecretRejected)
+        })
+        .await;
+    let () = redis.run(&["ACL", "SETUSER", "default", "<first"]);
+    agent
+        .until("the new login", |status| {
+            status.config.loaded_at > before.config.loaded_at && is_leading(status)
+        })
+        .await;
+}
+
+/// Writes a Secret as kubelet does: creates a new folder, then replaces the link to it in one step.
+fn bring_secret(secrets: &Path, version: &str, password: Option<&str>) {
+    std::fs::create_dir_all(secrets.join(version)).unwrap();
+    if let Some(password) = password {
+        std::fs::write(secrets.join(version).join("password"), password).unwrap();
+    }
+    std::os::unix::fs::symlink(version, secrets.join("..data_tmp")).unwrap();
+    std::fs::rename(secrets.join("..data_tmp"), secrets.join("..data")).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_agent_reports_changed_passwords_even_if_it_uses_none() {
     let stage = Stage::new(1);
     let secrets = stage.dir().join("secrets");
-    // Write the files as kubelet does: create a new folder, then replace the link to it in one step.
-    let bring = |version: &str| {
-        std::fs::create_dir_all(secrets.join(version)).unwrap();
-        std::fs::write(secrets.join(version).join("password"), version).unwrap();
-        std::os::unix::fs::symlink(version, secrets.join("..data_tmp")).unwrap();
-        std::fs::rename(secrets.join("..data_tmp"), secrets.join("..data")).unwrap();
-    };
+    let bring = |version: &str| bring_secret(&secrets, version, Some(version));
     let agent = stage.agent("a").secrets(&secrets).start();
     let first = agent
         .until("files", |status| status.config.hash.is_some())

@@ -330,6 +330,8 @@ problems! {
         OutOfMemory: Error, Redis, Agent, RedisDown, None, [Blocks];
         /// A master sends an unexpected answer.
         UnexpectedAnswer: Error, Redis, Agent, RedisDown, Probe, [Blocks];
+        /// A Secret has changed, and Redis does not accept its new contents. Pods keep the former ones.
+        SecretRejected: Warning, Redis, Agent, WorkAtRisk, Probe, [LikelyCause, Urgent];
         /// The configuration of a master is unsafe: it may lose the lock.
         RedisConfiguration: Warning, Redis, Agent, WorkAtRisk, None;
         /// A master was restarted or emptied, and its data is not restored yet.

@@ -70,6 +70,14 @@ impl RedisClient {
         client
     }
 
+    /// Returns the paths of its files of Secrets.
+    #[must_use]
+    pub fn files(&self) -> Vec<String> {
+        let mut client = self.clone();
+        let files = client.files_mut();
+        files.map(|secret| secret.file.clone()).collect()
+    }
+
     /// Returns the references to files of Secrets.
     pub fn files_mut(&mut self) -> impl Iterator<Item = &mut SecretFile> {
         let Self {

@@ -56,6 +56,9 @@ pub struct Unverified {
     /// Whether the resource no longer names it. Then only pods that have it try it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub withdrawn: bool,
+    /// Whether the edit leaves this connection, and new pods would borrow it. Its failure does not stop the edit.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_borrowed: bool,
 }
 
 /// What waits until a connection is verified.
@@ -91,6 +94,9 @@ pub struct EditTest {
     pub since: Timestamp,
     /// Last failure. It stays while agents do not report.
     pub failure: Option<TestFailure>,
+    /// Start of the time in which a server that new pods would borrow refuses them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refused_since: Option<Timestamp>,
 }
 
 /// Reason why an edit does not continue.
@@ -108,6 +114,13 @@ pub struct TestFailure {
 #[must_use]
 pub fn named_path(secret: &str, key: &str) -> String {
     format!("{FORMER_SECRETS_DIR}/{secret}/{key}")
+}
+
+/// Returns the name of the Secret in a [`named_path`].
+#[must_use]
+pub fn secret_name(path: &str) -> Option<&str> {
+    let rest = path.strip_prefix(FORMER_SECRETS_DIR)?;
+    rest.split('/').nth(1)
 }
 
 /// Returns the Secrets in a projected volume of the injected fields.

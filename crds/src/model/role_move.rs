@@ -29,6 +29,9 @@ pub struct RoleMove {
     /// the operator ends the move at an error, unless an agent has found jobs there. Agents take nothing from it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unused: bool,
+    /// Whether it takes the place of a switchover. Nobody has asked for it, so it ends at an error.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_optional: bool,
     /// How we know that the data belongs to the app.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ownership: Ownership,

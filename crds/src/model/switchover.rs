@@ -6,15 +6,45 @@
 
 use std::collections::BTreeMap;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::model::enums::Framework;
 use crate::model::names::REDLOCK_ROLE;
+use crate::model::problem::ProblemKind;
 use crate::model::redis_client::RedisClient;
 use crate::model::role_contents::RoleContents;
 use crate::syntax::{digest::hex, is_default};
+
+/// Time without contact after which a server counts as dead.
+pub const DEAD_AFTER: SignedDuration = SignedDuration::from_secs(60);
+
+/// Returns how long the old server may fail in this way before the edit goes on without a switchover. Returns `None` if
+/// the failure is no refusal, such as that of a server that restarts.
+#[must_use]
+pub fn refusal_timeout(kind: ProblemKind) -> Option<SignedDuration> {
+    let seconds = match kind {
+        // A full server takes a write whenever a key has expired, so a lasting refusal may never be seen.
+        ProblemKind::OutOfMemory => 0,
+        ProblemKind::WrongPassword | ProblemKind::TlsFailed | ProblemKind::MissingSecret => 10,
+        // During a failover, the address leads to the former master for a moment.
+        ProblemKind::ReadOnlyMaster => 30,
+        _ => return None,
+    };
+    Some(SignedDuration::from_secs(seconds))
+}
+
+/// Describes a refusal of the old server, as the reason why there is no switchover.
+#[must_use]
+pub fn describe_refusal(server: &str, kind: ProblemKind, error: &str) -> String {
+    let cause = match kind {
+        ProblemKind::OutOfMemory => "it is full",
+        ProblemKind::MissingSecret => "its Secret is gone",
+        _ => error,
+    };
+    format!("new pods cannot use {server}: {cause}")
+}
 
 /// Database of a Redis server, with a login.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,6 +131,9 @@ pub struct SwitchoverState {
     /// Committed switchovers whose new server is still active. Only the status uses them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub finished: Vec<FinishedSwitchover>,
+    /// Edits that went on without a switchover, and whose new server is still in use. Only the status uses them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub given_up: Vec<GivenUpSwitchover>,
     /// ID of the newest switchover, or 0.
     #[serde(skip_serializing_if = "is_default")]
     pub last_id: u64,
@@ -112,6 +145,10 @@ pub struct ActiveServer {
     /// Part of the names of registers, so that no switchover finds the commit of an earlier one. A process stops
     /// borrowing when it changes.
     pub number: u64,
+    /// Unix time at which the data last came to a server without a copy. Servers that the app had left before that may
+    /// have keys that this one never got.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub since: u64,
     /// Where the keys are.
     pub location: Location,
 }
@@ -135,6 +172,15 @@ pub struct Switchover {
     /// Whether any agent has reached the active server since the edit.
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_reached_old: bool,
+    /// The latest [`ActiveServer::since`] of the clients.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub data_since: u64,
+    /// Last contact of any agent with the active server, while none has contact.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_silent_since: Option<Timestamp>,
+    /// The same time for the new server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_silent_since: Option<Timestamp>,
     /// Whether a person has confirmed that the keys on both servers are this app's.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_confirmed: bool,
@@ -167,7 +213,7 @@ pub struct SwitchedClient {
     pub name: String,
     /// Role that configures it.
     pub role: String,
-    /// Prefix whose keys become equal on both servers.
+    /// Prefix whose keys are copied. Processes report further ones in the register.
     pub copied: Option<String>,
     /// Prefix of caches. They are removed from the new server, even if the old one is dead.
     pub emptied: Option<String>,
@@ -238,6 +284,8 @@ pub struct SwitchoverProgress {
     pub delay: Option<Delay>,
     /// Reason why this switchover can never be exact.
     pub obstacle: Option<String>,
+    /// Reason why the processes of this pod cannot borrow the old server.
+    pub old_server_refusal: Option<String>,
     /// Present once the switchover is committed.
     pub commit: Option<Commit>,
 }
@@ -258,9 +306,10 @@ pub struct Outage {
 pub enum OutageCause {
     /// The pod lacks a Secret of the server, so the agent has not tried it.
     MissingSecret,
-    /// The server runs, but does not accept the password or the certificate.
-    LoginRefused,
-    /// The server does not answer, or is no master.
+    /// The server answers with an error. For example, it is a replica, or does not accept the password.
+    #[serde(rename = "LoginRefused")]
+    Refused,
+    /// The server does not answer.
     Unavailable,
 }
 
@@ -296,9 +345,30 @@ pub struct Commit {
     pub pause_ms: Option<u64>,
     /// Number of copied keys.
     pub copied: u64,
-    /// Prefixes whose keys stayed on the new server, because the old one had none.
+    /// Prefixes with keys of unknown origin on the new server. Those stayed, unless the copy overwrote them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
+    /// Number of these keys. Agents of release 0.3.0 do not count them.
+    #[serde(skip_serializing_if = "is_default")]
+    pub existing: u64,
+    /// Number of outdated keys that were deleted on a server that the app had left before.
+    #[serde(skip_serializing_if = "is_default")]
+    pub deleted: u64,
+    /// Number of keys that were deleted from the caches of the database.
+    #[serde(skip_serializing_if = "is_default")]
+    pub emptied: u64,
+    /// The first keys that the new server could not take as they are, each with the reason.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub incomplete: Vec<String>,
+}
+
+/// Switchover that the operator has given up, because new pods cannot use the old server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GivenUpSwitchover {
+    /// Address and database of the new server.
+    pub to: String,
+    /// Roles and reason, for people.
+    pub summary: String,
 }
 
 /// Switchover that the operator has seen committed.
@@ -325,22 +395,44 @@ impl FinishedSwitchover {
             pause_ms,
             copied,
             kept,
+            existing,
+            deleted,
+            emptied,
+            incomplete,
         } = &self.commit;
         let roles = self.roles.join(", ");
-        let Some(pause_ms) = pause_ms else {
-            return format!(
+        let mut parts = vec![match pause_ms {
+            Some(pause_ms) => format!(
+                "role {roles}: all pods switched from {from} to {to} in a pause of {pause_ms} ms, \
+                 with {copied} copied keys"
+            ),
+            None => format!(
                 "role {roles}: the app has switched to {to} without the keys on {from}, because \
                  that server did not answer or was abandoned"
-            );
-        };
-        let summary = format!(
-            "role {roles}: all pods switched from {from} to {to} in a pause of {pause_ms} ms, \
-             with {copied} copied keys"
-        );
-        if kept.is_empty() {
-            return summary;
-        }
+            ),
+        }];
+
         let kept = kept.join("*, ");
-        format!("{summary}; the keys {kept}* on {to} were kept, because {from} had none")
+        if *existing > 0 {
+            parts.push(format!(
+                "{existing} keys {kept}* on {to} were there before, and were kept unless the copy \
+                 overwrote them"
+            ));
+        } else if !kept.is_empty() {
+            parts.push(format!(
+                "the keys {kept}* on {to} were kept, because {from} had none"
+            ));
+        }
+        if !incomplete.is_empty() {
+            let keys = incomplete.join(", ");
+            parts.push(format!("{to} could not take some keys as they are: {keys}"));
+        }
+        if *deleted > 0 {
+            parts.push(format!("{deleted} outdated keys were deleted on {to}"));
+        }
+        if *emptied > 0 {
+            parts.push(format!("{emptied} keys of caches were deleted on {to}"));
+        }
+        parts.join("; ")
     }
 }

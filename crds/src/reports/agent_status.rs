@@ -247,10 +247,14 @@ pub struct ConfigStatus {
     /// Redis servers of each role, as `host:port/db`.
     #[serde(default)]
     pub roles: BTreeMap<String, Vec<String>>,
-    /// Time at which kubelet last updated the passwords in the pod. Absent without passwords.
+    /// Time at which kubelet last updated the passwords in the pod, once they have passed their test. Absent without
+    /// passwords.
     ///
     /// Processes that started earlier may still use older passwords.
     pub secrets_at: Option<Timestamp>,
+    /// Whether a Secret names another server than it did when the agent started.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_new_address: bool,
 }
 
 /// Health of the app beside an agent.

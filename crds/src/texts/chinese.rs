@@ -44,6 +44,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::Loading => "Redis 正在加载数据",
         ProblemKind::TlsFailed => "Redis TLS 连接失败",
         ProblemKind::WrongPassword => "Redis 密码错误",
+        ProblemKind::SecretRejected => "修改后的 Secret 未通过测试",
         ProblemKind::NoPermission => "Redis 用户权限不足",
         ProblemKind::ReadOnlyMaster => "Redis 只读",
         ProblemKind::OutOfMemory => "Redis 内存不足",
@@ -197,6 +198,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         }
         Kind::Timeout => "请检查 Redis 的负载和域名解析。如果距离太远，请调大 agent.election.ttl。",
         Kind::TlsFailed => "请按提示改正证书、名称或端口。",
+        Kind::SecretRejected => {
+            "运行中的 Pod 仍在使用原来的内容。请改正 Secret，或者让 Redis 接受它。"
+        }
         Kind::WrongPassword => "请改正用户名，或者 Secret 中的密码。",
         Kind::NoPermission
         | Kind::QueuesUnknown

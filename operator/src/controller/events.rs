@@ -72,6 +72,15 @@ pub fn workload_event(reference: &WorkloadRef, notice: &WorkloadNotice) -> Optio
                  changed since they started"
             ),
         ),
+        WorkloadNotice::SecretAddressChanged => {
+            let note = format!(
+                "{reference} restarts its pods, because a Secret names another Redis server. No \
+                 data moves: jobs and sign-ins stay on the old server. To move them, name another \
+                 Secret in the resource instead"
+            );
+            let reason = "PasswordsChanged".into();
+            return Some(change_event(EventType::Warning, reason, "RollOut", note));
+        }
         WorkloadNotice::ImageNodeOptions => (
             "NodeOptionsReplaced",
             format!(

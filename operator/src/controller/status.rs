@@ -14,6 +14,7 @@ mod redis_edit;
 mod redlock_move;
 mod role_moves;
 mod schedules;
+mod stuck_rollout;
 mod switchovers;
 mod workloads;
 mod write_interval;

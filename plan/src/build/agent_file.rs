@@ -3,15 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
-    agent_config::{AgentFile, App, Installation, OperatorState, Revision, Workload},
+    agent_config::{AgentFile, App, Election, Installation, OperatorState, Revision, Workload},
     digest::hex,
     format::Format,
     names::REDLOCK_ROLE,
+    role_move::RoleMove,
 };
 
 use super::app_port::{common_port, follows_manifests, is_port_of_other_container, port};
 use super::master_sets::{epoch_clock, with_master_sets, without_abandoned};
 use super::role_moves::RoleMoves;
+use super::secret_names::SecretNames;
 use super::startup_images;
 use super::startup_revisions::{finished_startups, succeeded_pod_startups, task_revisions};
 use super::workload_revisions::{is_newest, owner, position};
@@ -31,11 +33,9 @@ pub(super) fn agent_file(
     agent: &AgentSettings,
     observed: &ObservedState,
     moves: &RoleMoves,
+    names: &SecretNames,
 ) -> serde_json::Result<AgentFile> {
     let before = observed.agent_file.as_ref();
-    let masters = validated
-        .role(REDLOCK_ROLE)
-        .map_or(&[][..], ResolvedRole::clients);
     let state_before = before
         .map(|file| file.operator_state.clone())
         .unwrap_or_default();
@@ -48,20 +48,7 @@ pub(super) fn agent_file(
         keyspaces: validated.keyspaces(),
         shared_with: shared_with(validated),
     };
-    let mut election = with_master_sets(
-        &agent.election,
-        masters,
-        observed,
-        epoch_clock(&installation, observed.at),
-    );
-    let written = validated.spec.agent.as_ref();
-    let written_ttl = written.and_then(|agent| agent.election.as_ref()?.ttl);
-    if written_ttl.is_none() {
-        let answers: Vec<_> = observed.reports.values().map(PollResult::status).collect();
-        let current_ttl_ms = before.map(|file| file.election.ttl_ms);
-        election.ttl_ms =
-            crate::former::default_ttl_ms(&answers, current_ttl_ms).unwrap_or(election.ttl_ms);
-    }
+    let election = election(validated, agent, observed, &installation, names);
 
     let port = common_port(validated, observed);
     let revisions = revisions(validated, observed)?;
@@ -108,7 +95,7 @@ pub(super) fn agent_file(
         schedules: validated.schedules.clone(),
         startups: validated.startups.clone(),
         ended: observed.ended.clone(),
-        moves: moves.open.clone(),
+        moves: shared_moves(moves, names),
         switchovers: moves.switchovers.state.clone(),
         guard: validated.guard.clone(),
         takeover: validated.takeover.clone(),
@@ -132,6 +119,46 @@ pub(super) fn agent_file(
         file.operator_state.token = token;
     }
     Ok(file)
+}
+
+/// Returns the election with its sets of masters.
+fn election(
+    validated: &ValidatedCluster,
+    agent: &AgentSettings,
+    observed: &ObservedState,
+    installation: &Installation,
+    names: &SecretNames,
+) -> Election {
+    let masters = validated
+        .role(REDLOCK_ROLE)
+        .map_or(&[][..], ResolvedRole::clients);
+    let masters: Vec<_> = masters.iter().map(|master| names.shared(master)).collect();
+    let clock = epoch_clock(installation, observed.at);
+    let mut election = with_master_sets(&agent.election, &masters, observed, clock);
+    let former_sets = election.sets.iter_mut().rev().skip(1);
+    for master in former_sets.flat_map(|set| &mut set.masters) {
+        *master = names.former_master(master);
+    }
+
+    let written = validated.spec.agent.as_ref();
+    let written_ttl = written.and_then(|agent| agent.election.as_ref()?.ttl);
+    if written_ttl.is_none() {
+        let answers: Vec<_> = observed.reports.values().map(PollResult::status).collect();
+        let before = observed.agent_file.as_ref();
+        let current_ttl_ms = before.map(|file| file.election.ttl_ms);
+        election.ttl_ms =
+            crate::former::default_ttl_ms(&answers, current_ttl_ms).unwrap_or(election.ttl_ms);
+    }
+    election
+}
+
+/// Returns the open moves. The paths of their old servers name their Secrets already.
+fn shared_moves(moves: &RoleMoves, names: &SecretNames) -> Vec<RoleMove> {
+    let mut open = moves.open.clone();
+    for role_move in &mut open {
+        role_move.to = names.shared(&role_move.to);
+    }
+    open
 }
 
 /// Gives the file a higher version if its `agent.json` differs from the current one. Changes of `leader.json` do not

@@ -26,9 +26,10 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 14] = scripts!(
+pub const PRELOAD: [(&str, &str); 15] = scripts!(
     "preload.cjs",
     "agent.cjs",
+    "blocking-read.cjs",
     "cabloy4.cjs",
     "hooks.cjs",
     "leader-file.cjs",
@@ -80,9 +81,9 @@ impl BootConfig {
     }
 }
 
-/// Renders the files that the app's processes read.
-pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfig> {
-    let mut file = BootFile {
+/// Returns `boot.json` without the part for switchovers.
+fn boot_file(validated: &ValidatedCluster) -> BootFile {
+    BootFile {
         format: Format,
         app: validated.app.name.clone(),
         framework: validated.app.framework,
@@ -104,8 +105,18 @@ pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfi
             .filter_map(|schedule| schedule.takes_over.clone())
             .collect(),
         borrowing: None,
-    };
-    let clients = named_clients(&file, &validated.connections());
+    }
+}
+
+/// Returns the Redis clients that new pods have.
+pub(crate) fn wanted_clients(validated: &ValidatedCluster) -> NamedClients {
+    named_clients(&boot_file(validated), &validated.connections())
+}
+
+/// Renders the files that the app's processes read.
+pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfig> {
+    let mut file = boot_file(validated);
+    let clients = wanted_clients(validated);
     if can_borrow(validated) {
         let paths = validated.roles.iter().flat_map(ResolvedRole::named_paths);
         file.borrowing = Some(Borrowing {

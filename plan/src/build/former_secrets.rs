@@ -6,27 +6,45 @@
 use cabloy_crds::object_names::FORMER_SECRETS_VOLUME;
 use std::collections::BTreeSet;
 
-use cabloy_crds::{names::FORMER_SECRETS_DIR, redis_edit::secret_sources};
+use cabloy_crds::{
+    agent_config::{AgentFile, RedisClient},
+    names::FORMER_SECRETS_DIR,
+    redis_edit::{Blocks, secret_sources},
+};
 
 use serde_json::{Value, json};
 
-use super::RoleMoves;
+use super::{RoleMoves, secret_names::SecretNames};
 use crate::injected_fields::InjectedFields;
 
-/// Returns the files that pods need for these moves and switchovers, as `<secret>/<key>`.
-pub(super) fn needed_files(moves: &RoleMoves) -> BTreeSet<String> {
-    let mut files = BTreeSet::new();
+/// Returns the files that pods need for these moves and switchovers, and for the former masters in `file`. Each is
+/// `<secret>/<key>`.
+pub(super) fn needed_files(
+    moves: &RoleMoves,
+    file: Option<&AgentFile>,
+    names: &SecretNames,
+) -> BTreeSet<String> {
     let left = moves.open.iter().map(|open| &open.from);
-    for from in left.chain(&moves.switchovers.borrowed) {
-        for file in from.clone().files_mut() {
-            let path = file.file.strip_prefix(FORMER_SECRETS_DIR);
-            files.extend(
-                path.and_then(|path| path.strip_prefix('/'))
-                    .map(str::to_owned),
-            );
-        }
-    }
-    files
+    let left = left.chain(&moves.switchovers.borrowed);
+    let of_masters = file.into_iter().flat_map(files_of_masters);
+    left.flat_map(RedisClient::files)
+        .chain(of_masters.filter(|path| !names.is_wanted(path)))
+        .filter_map(|path| {
+            let relative = path.strip_prefix(FORMER_SECRETS_DIR)?.strip_prefix('/');
+            relative.map(str::to_owned)
+        })
+        .collect()
+}
+
+/// A master that has never passed its test has no ledger. A mount for it would restart the pods after a revert.
+fn files_of_masters(file: &AgentFile) -> Vec<String> {
+    let has_worked = |master: &&RedisClient| {
+        let mut unverified = file.unverified.iter();
+        !unverified.any(|entry| entry.blocks != Blocks::Edit && entry.connection.client == **master)
+    };
+    let masters = file.election.sets.iter().flat_map(|set| &set.masters);
+    let masters = masters.filter(has_worked);
+    masters.flat_map(RedisClient::files).collect()
 }
 
 /// Returns the files that the pod template already mounts, as `<secret>/<key>`.

@@ -10,6 +10,8 @@ mod hints;
 mod pod_restarts;
 mod pod_template;
 
+use std::collections::BTreeSet;
+
 use self::{
     conflicts::{check_conflicts, injectable_workload},
     hints::hints,
@@ -25,10 +27,7 @@ use cabloy_crds::{
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
-use super::{
-    BootConfig, RoleMoves, Settings, WorkloadPlan, containers, former_secrets, password_changes,
-    pre_stop,
-};
+use super::{BootConfig, Settings, WorkloadPlan, containers, password_changes, pre_stop};
 use crate::{
     injected_fields::InjectedFields,
     observed::ObservedState,
@@ -41,11 +40,11 @@ pub(super) fn plan(
     validated: &ValidatedCluster,
     workload: &Workload,
     boot: &BootConfig,
-    moves: &RoleMoves,
+    former_files: &BTreeSet<String>,
     observed: &ObservedState,
     settings: &Settings,
 ) -> (WorkloadPlan, Option<ConfigMap>) {
-    match injection(validated, workload, boot, moves, observed, settings) {
+    match injection(validated, workload, boot, former_files, observed, settings) {
         Ok(planned) => planned,
         Err(blocked) => (WorkloadPlan::Skip(blocked), None),
     }
@@ -55,7 +54,7 @@ fn injection(
     validated: &ValidatedCluster,
     workload: &Workload,
     boot: &BootConfig,
-    moves: &RoleMoves,
+    former_files: &BTreeSet<String>,
     observed: &ObservedState,
     settings: &Settings,
 ) -> Result<(WorkloadPlan, Option<ConfigMap>), Blocked> {
@@ -97,7 +96,7 @@ fn injection(
             &mut notes,
         )
         .or(last_change.map(str::to_owned)),
-        former_files: former_secrets::needed_files(moves),
+        former_files: former_files.clone(),
     };
 
     let Decision {
@@ -197,7 +196,11 @@ fn secrets_changed_at(
     let changed = password_changes::secrets_changed_since_start(live, container, observed);
     match (validated.on_redis_change, changed) {
         (OnRedisChange::Restart, Some(since)) => {
-            notes.push(WorkloadNotice::SecretsChanged);
+            notes.push(if password_changes::has_new_address(observed) {
+                WorkloadNotice::SecretAddressChanged
+            } else {
+                WorkloadNotice::SecretsChanged
+            });
             Some(since.to_string())
         }
         (OnRedisChange::Manual, Some(_)) => {

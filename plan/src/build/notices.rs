@@ -120,6 +120,8 @@ pub enum WorkloadNotice {
     RolloutPending,
     /// The workload is being rolled out, because passwords have changed since its pods started.
     SecretsChanged,
+    /// The workload is being rolled out, because a Secret names another server now. No data moves.
+    SecretAddressChanged,
     /// The agents have another version than the one that the operator would inject now.
     UpdateAvailable {
         /// Image of the current agents.

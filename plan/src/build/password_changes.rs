@@ -1,8 +1,9 @@
 //! Detects password changes.
 //!
-//! The operator cannot read Secrets. But agents report when kubelet has updated the mounted passwords. Containers that
-//! started before that time still use the old ones.
+//! The operator cannot read Secrets. But agents report when kubelet has updated the mounted passwords, as soon as the
+//! new ones have passed their test. Containers that started before that time still use the old ones.
 
+use cabloy_crds::{agent_status::AgentStatus, problem::ProblemKind};
 use jiff::Timestamp;
 
 use super::workload_revisions::is_newest;
@@ -34,7 +35,8 @@ pub(super) fn secrets_changed_since_start(
         let status = observed
             .reports
             .get(&pod.uid)
-            .and_then(PollResult::status)?;
+            .and_then(PollResult::status)
+            .filter(|status| !lacks_login(status))?;
         let updated_at = status.config.secrets_at?;
         let started = pod.container_starts.get(container)?;
         // Both times come from kubelet's clock. The start time has whole seconds.
@@ -42,4 +44,16 @@ pub(super) fn secrets_changed_since_start(
             .then_some(updated_at)
     });
     changed.max()
+}
+
+/// Returns whether a changed Secret names another server than before.
+pub(super) fn has_new_address(observed: &ObservedState) -> bool {
+    let mut answers = observed.reports.values().filter_map(PollResult::status);
+    answers.any(|status| status.config.has_new_address)
+}
+
+/// Agents up to release 0.3.0 report a change without a test. If it has locked them out, it would lock out new pods too.
+fn lacks_login(status: &AgentStatus) -> bool {
+    let mut problems = status.problems.iter();
+    problems.any(|problem| problem.reason == ProblemKind::WrongPassword)
 }

@@ -75,7 +75,8 @@ pub(super) fn plan(
         .fold(switchovers.state.last_id, u64::max)
         + 1;
     let mut next_id = first_free_id.max(unix_time(observed.at));
-    for role_data in &validated.role_data {
+    let optional = optional_data(validated, &switchovers, before);
+    for role_data in validated.role_data.iter().chain(&optional) {
         let role = validated.role(&role_data.role);
         let Some(to) = role.and_then(|role| role.clients().first()) else {
             continue;
@@ -100,6 +101,7 @@ pub(super) fn plan(
             });
         }
         for mut role_move in moves_to(to, role_data, &used, observed, before, &mut next_id) {
+            role_move.is_optional = optional.contains(role_data);
             if validated
                 .requests
                 .confirmed_moves
@@ -117,9 +119,6 @@ pub(super) fn plan(
 
     let mut notices = std::mem::take(&mut switchovers.notices);
     if has_agents {
-        let is_same = |one: &RoleMove, other: &RoleMove| {
-            one.id == other.id && one.to.server() == other.to.server()
-        };
         let is_new = |role_move: &&RoleMove| !before.iter().any(|known| is_same(known, role_move));
         notices.extend(open.iter().filter(is_new).filter_map(start_notice));
         notices.extend(ended.iter().filter_map(|role_move| {
@@ -141,6 +140,33 @@ pub(super) fn plan(
         former,
         switchovers,
     }
+}
+
+fn is_same(one: &RoleMove, other: &RoleMove) -> bool {
+    one.id == other.id && one.to.server() == other.to.server()
+}
+
+/// Returns the sign-ins that are copied in place of a switchover. A role that has the field `move` decides for itself.
+fn optional_data(
+    validated: &ValidatedCluster,
+    switchovers: &Switchovers,
+    before: &[RoleMove],
+) -> Vec<RoleData> {
+    let open = before.iter().filter(|open| open.is_optional);
+    let open = open.map(|open| RoleData {
+        role: open.role.clone(),
+        data: open.data.clone(),
+        ownership: Ownership::Declared,
+    });
+    let mut optional: Vec<RoleData> = Vec::new();
+    for data in switchovers.sign_ins.iter().cloned().chain(open) {
+        let written = validated.spec.redis.roles.get(&data.role);
+        let has_move = written.is_some_and(|role| role.data_move.is_some());
+        if !has_move && optional.iter().all(|known| known.role != data.role) {
+            optional.push(data);
+        }
+    }
+    optional
 }
 
 /// Returns all moves of a role's data to the server `to`.
@@ -186,6 +212,7 @@ fn moves_to(
             to: to.clone(),
             rolling: true,
             unused: (is_trial || *is_unverified) && !was_ready,
+            is_optional: false,
             ownership: *ownership,
         });
         *next_id += 1;
@@ -359,7 +386,9 @@ fn has_ended(validated: &ValidatedCluster, observed: &ObservedState, role_move: 
     let id = (role_move.role.clone(), role_move.id);
     let is_finished = |progress: &RoleMoveProgress| {
         let has_nothing = progress.done || (progress.error.is_some() && progress.left == 0);
-        progress.is_verified(&role_move.data) || (role_move.unused && has_nothing)
+        progress.is_verified(&role_move.data)
+            || (role_move.unused && has_nothing)
+            || (role_move.is_optional && progress.error.is_some())
     };
     matches!(role_move.data, MovedData::Messages { .. })
         || validated.requests.abandoned_moves.contains(&id)

@@ -24,16 +24,21 @@ use cabloy_crds::{
     master_sets::unix_time,
     role_move::MovedData,
     switchover::{
-        ActiveServer, Commit, FinishedSwitchover, NamedClients, Stage, Switchover, SwitchoverState,
+        ActiveServer, Commit, FinishedSwitchover, GivenUpSwitchover, NamedClients, Stage,
+        Switchover, SwitchoverState,
     },
 };
 
 pub use self::obstacles::Obstacle;
 use self::registers::{Register, registers};
-pub use self::reports::{DEAD_AFTER_SECS, SwitchoverReports};
+pub use self::reports::SwitchoverReports;
 pub use self::stages::pods_in_the_way;
 use super::{Settings, role_moves::MoveNotice};
-use crate::{boot_connections::BootClients, observed::ObservedState, validate::ValidatedCluster};
+use crate::{
+    boot_connections::BootClients,
+    observed::ObservedState,
+    validate::{RoleData, ValidatedCluster},
+};
 
 /// Result of this step.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -44,6 +49,8 @@ pub struct Switchovers {
     pub inexact: BTreeMap<String, Obstacle>,
     /// Servers that were active until now, by client, and whose switchover was given up. They still have the data.
     pub(super) given_up: BTreeMap<String, RedisClient>,
+    /// Sign-ins whose switchover was just given up, because new pods cannot use their server.
+    pub(super) sign_ins: Vec<RoleData>,
     /// Servers whose Secrets new pods need beside their own.
     pub(super) borrowed: Vec<RedisClient>,
     pub(super) notices: Vec<MoveNotice>,
@@ -105,10 +112,12 @@ impl Planner<'_> {
                 continue;
             }
 
+            reports.record_contact(&mut open, self.observed.at);
             let is_withdrawing = matches!(open.stage, Stage::Withdrawing(_));
+            let is_lost = reports.is_new_server_lost(&open, self.observed.at);
             if reports.has_voided(&open.stage) {
                 open.stage = Stage::Borrowing;
-            } else if is_withdrawing && (self.is_abandoned(&open) || reports.is_new_server_dead()) {
+            } else if is_withdrawing && (self.is_abandoned(&open) || is_lost) {
                 // No agent can answer, and the old server has the best data that is left.
                 continue;
             }
@@ -125,6 +134,7 @@ impl Planner<'_> {
             {
                 let active = ActiveServer {
                     number: unix_time(self.observed.at).max(before.number + 1),
+                    since: before.since,
                     location: committed.to.clone(),
                 };
                 all.insert(client.name.clone(), active);
@@ -158,7 +168,7 @@ impl Planner<'_> {
         let has_move = moves.any(|open| !matches!(open.data, MovedData::Jobs { .. }));
 
         // If the edit restarts no pod, the same switchover would start again and again.
-        let has_had_switchover = state.last_id > 0;
+        let has_had_switchover = state.last_id > 0 || !state.given_up.is_empty();
         let was_given_up = |name: &str, server: &str| {
             let wanted = wanted.get(name);
             has_had_switchover && wanted.is_some_and(|wanted| wanted.location.server != server)
@@ -183,6 +193,7 @@ impl Planner<'_> {
                 None if !has_move && !was_given_up(name, &location.server) => {
                     let active = ActiveServer {
                         number: unix_time(self.observed.at),
+                        since: unix_time(self.observed.at),
                         location: location.clone(),
                     };
                     state.active.insert(name.clone(), active);
@@ -195,9 +206,9 @@ impl Planner<'_> {
     /// Removes the active servers of clients whose edit cannot be exact. Their processes then use their own servers.
     fn give_up_inexact(&mut self, settings: &Settings) -> BTreeMap<String, Obstacle> {
         let obstacles = self.obstacles(settings);
-        let state = &mut self.next.state;
+        let state = &self.next.state;
 
-        // An agent with a permit may empty the new server. So no process may use it before the withdrawal.
+        // An agent with a permit overwrites keys on the new server. So no process may use it before the withdrawal.
         let has_permit = |name: &String| {
             let mut permitted = state.open.iter();
             permitted.any(|open| open.stage.permit().is_some() && open.has_client(name))
@@ -208,18 +219,40 @@ impl Planner<'_> {
 
         for open in &state.open {
             let mut clients = open.clients.iter();
-            if let Some(obstacle) = clients.find_map(|client| obstacles.get(&client.name)) {
-                self.next.notices.push(notices::given_up(open, obstacle));
+            match clients.find_map(|client| obstacles.get(&client.name)) {
+                Some(Obstacle::OldServerRefuses(_)) | None => {}
+                Some(obstacle) => self.next.notices.push(notices::given_up(open, obstacle)),
+            }
+        }
+        // The test of the edit can find this obstacle, so there may be no open switchover.
+        for register in self.wanted_registers() {
+            let mut names = register.names.iter();
+            let obstacle = names.find_map(|name| obstacles.get(name));
+            if let Some(Obstacle::OldServerRefuses(reason)) = obstacle {
+                self.fall_back_to_rollout(&register, reason);
             }
         }
         for name in obstacles.keys() {
-            if let Some(active) = state.active.remove(name) {
+            if let Some(active) = self.next.state.active.remove(name) {
                 self.next
                     .given_up
                     .insert(name.clone(), active.location.client);
             }
         }
         obstacles
+    }
+
+    /// Lets the edit go on as a plain rollout, which copies the sign-ins as far as it can.
+    fn fall_back_to_rollout(&mut self, register: &Register, reason: &str) {
+        let clients = self.switched_clients(register);
+        let sign_ins = self.sign_ins(&clients);
+        self.next.sign_ins.extend(sign_ins);
+        let notice = notices::plain_rollout(register, &clients, reason);
+        self.next.state.given_up.push(GivenUpSwitchover {
+            to: register.to.server.clone(),
+            summary: notice.note.clone(),
+        });
+        self.next.notices.push(notice);
     }
 
     /// Opens and advances a switchover for each group of clients whose wanted server is not the active one.
@@ -260,6 +293,9 @@ impl Planner<'_> {
     }
 
     fn next_switchover(&mut self, register: Register, known: Option<&Switchover>) -> Switchover {
+        let active = &self.next.state.active;
+        let active = register.names.iter().filter_map(|name| active.get(name));
+        let data_since = active.map(|active| active.since).max().unwrap_or_default();
         let mut open = Switchover {
             id: known.map_or_else(|| self.new_id(), |known| known.id),
             clients: self.switched_clients(&register),
@@ -268,10 +304,12 @@ impl Planner<'_> {
             to: register.to,
             stage: known.map_or(Stage::Borrowing, |known| known.stage.clone()),
             has_reached_old: known.is_some_and(|known| known.has_reached_old),
+            data_since,
+            old_silent_since: known.and_then(|known| known.old_silent_since),
+            new_silent_since: known.and_then(|known| known.new_silent_since),
             is_confirmed: false,
         };
         let reports = SwitchoverReports::of(self.observed, &open);
-        open.has_reached_old |= reports.has_reached_old();
         open.is_confirmed = is_named(&open, &self.validated.requests.confirmed_moves);
         open.stage = self.next_stage(&open, &reports);
         if known.is_none() {
@@ -319,6 +357,11 @@ impl Planner<'_> {
             });
         }
         state.finished.retain(|finished| !finished.roles.is_empty());
+        state.given_up.retain(|GivenUpSwitchover { to, .. }| {
+            let mut wanted = self.wanted.values();
+            wanted.any(|client| client.location.server == *to)
+                && state.open.iter().all(|open| open.to.server != *to)
+        });
         self.next.inexact = self.inexact_roles(obstacles, settings);
         self.next
     }

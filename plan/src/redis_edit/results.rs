@@ -83,6 +83,12 @@ impl<'a> TestResults<'a> {
         })
     }
 
+    /// Returns the error of a connection, if all agents of a workload fail to use it.
+    pub(super) fn error(&self, connection: &RoleConnection) -> Option<&'a Problem> {
+        let mut groups = self.groups.iter();
+        groups.find_map(|(boot, agents)| self.group_error(boot, agents, connection))
+    }
+
     /// Returns the errors of these connections. Roles with the same server and error share a part.
     pub(super) fn failure(
         &self,
@@ -92,10 +98,7 @@ impl<'a> TestResults<'a> {
         let mut parts = BTreeMap::<_, Vec<_>>::new();
         let mut may_pass = true;
         for connection in connections {
-            let mut groups = self.groups.iter();
-            let Some(error) =
-                groups.find_map(|(boot, agents)| self.group_error(boot, agents, connection))
-            else {
+            let Some(error) = self.error(connection) else {
                 continue;
             };
             may_pass &= error.reason.severity() == Severity::Transient;

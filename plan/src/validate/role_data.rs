@@ -28,6 +28,19 @@ pub struct RoleData {
     pub ownership: Ownership,
 }
 
+impl RoleData {
+    /// Returns the keys of a role that have this prefix.
+    pub(crate) fn keys(role: &str, prefix: &str) -> Self {
+        Self {
+            role: role.to_owned(),
+            data: MovedData::Keys {
+                patterns: vec![escape(prefix) + "*"],
+            },
+            ownership: Ownership::Declared,
+        }
+    }
+}
+
 /// Returns the data that moves when somebody edits the server of a role.
 pub(super) fn resolve(
     spec: &CabloyClusterSpec,

@@ -27,8 +27,11 @@ pub enum AppMode {
     Checking,
     /// It only has connections, so a test can kill it without leaving a round unfinished.
     Idle,
-    /// It waits in `BLPOP` for the list `io_shop:unblock`.
+    /// It keeps a `MULTI` open until the list `io_shop:unblock` has an element.
     Blocked,
+    /// It has a forgotten `WATCH` and a client with the prefix `cart:`, and takes from the list `default_shop:mails` in
+    /// a loop of `BLPOP`.
+    Waiting,
     /// Its clients lack the preload's marks.
     Unmarked,
 }
@@ -117,6 +120,7 @@ impl LocalPod {
             AppMode::Checking => "",
             AppMode::Idle => "idle",
             AppMode::Blocked => "blocked",
+            AppMode::Waiting => "waiting",
             AppMode::Unmarked => "unmarked",
         };
         let modules = std::env::join_paths(["cabloyjs", "vona"].map(npm::modules))?;

@@ -1,10 +1,12 @@
 //! Edits the Redis of an app that checks its own locks, sign-ins, caches, counters and messages meanwhile.
 
 mod failures;
+mod keys;
+mod old_servers;
 mod preload;
 
 use anyhow::Result;
-use cabloy_crds::switchover::{Delay, Stage};
+use cabloy_crds::switchover::{Commit, Delay, Stage};
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::redis::{Redis, Sentinels};
 use cabloy_tests::switchover::{AppMode, Shop};
@@ -28,6 +30,21 @@ async fn rolled_out(old: &Redis, new: &Redis) -> Result<Shop> {
     shop.spec["redis"] = at(new);
     shop.roll().await?;
     Ok(shop)
+}
+
+/// Replaces the only pod by an idle one with this field `redis`, and returns the commit.
+async fn switch_idle_app(shop: &mut Shop, redis: Value) -> Result<Commit> {
+    shop.spec["redis"] = redis;
+    shop.add_pod(AppMode::Idle).await?;
+    shop.stop_pod(0).await?;
+    shop.until("the commit", |shop| shop.open().is_none())
+        .await?;
+    Ok(shop.state().finished.pop().unwrap().commit)
+}
+
+fn has_event(shop: &Shop, reason: &str, text: &str) -> bool {
+    let mut events = shop.events.iter();
+    events.any(|event| event.0 == reason && event.1.contains(text))
 }
 
 fn get(server: &Redis, key: &str) -> Option<String> {
@@ -68,7 +85,7 @@ async fn an_edit_gives_no_wrong_result_and_copies_only_the_keys_of_the_app() -> 
     set(&old, "default_shop:long", &"x".repeat(600_000));
     set(&old, "model_shop:other-row", "old");
     set(&old, "cache_blog:bob", "token");
-    for key in ["cache_shop:signed-out", "summer_shop:row", "cache_blog:eve"] {
+    for key in ["cache_shop:restored", "summer_shop:row", "cache_blog:eve"] {
         set(&new, key, "from before");
     }
 
@@ -78,7 +95,8 @@ async fn an_edit_gives_no_wrong_result_and_copies_only_the_keys_of_the_app() -> 
     let last_on_old = get(&old, "io_shop:count");
     assert_exact_on(&mut shop, &new).await?;
     assert_eq!(get(&old, "io_shop:count"), last_on_old);
-    assert!(commit.pause_ms.is_some() && commit.kept.is_empty());
+    assert!(commit.pause_ms.is_some());
+    assert_eq!((commit.existing, commit.deleted, commit.emptied), (1, 0, 1));
 
     let ttl: i64 = new.run(&["PTTL", "cache_shop:ann"]);
     assert!((1..600_000).contains(&ttl), "{ttl}");
@@ -89,15 +107,11 @@ async fn an_edit_gives_no_wrong_result_and_copies_only_the_keys_of_the_app() -> 
         new.run::<String>(&["ZSCORE", "io_shop:sockets", "a"]),
         "1.5"
     );
-    for key in [
-        "cache_shop:signed-out",
-        "summer_shop:row",
-        "model_shop:other-row",
-        "cache_blog:bob",
-    ] {
+    for key in ["summer_shop:row", "model_shop:other-row", "cache_blog:bob"] {
         assert_eq!(get(&new, key), None, "{key}");
     }
     assert!(get(&new, "cache_blog:eve").is_some());
+    assert!(get(&new, "cache_shop:restored").is_some());
     assert!(get(&old, "cache_shop:ann").is_some());
     let reasons: Vec<_> = shop.events.iter().map(|(reason, _)| *reason).collect();
     assert!(reasons.contains(&"SwitchedOver"), "{reasons:?}");
@@ -190,7 +204,12 @@ async fn a_revert_after_the_commit_removes_what_is_outdated_even_if_no_key_is_le
 
     shop.spec["redis"] = at(&old);
     shop.roll().await?;
-    shop.await_commit().await?;
+    assert!(shop.await_commit().await?.kept.is_empty());
+    assert!(has_event(
+        &shop,
+        "SwitchedOver",
+        "outdated keys were deleted"
+    ));
     assert_eq!(get(&old, "worker_shop:signed-in"), None);
     assert_eq!(get(&old, "summer_shop:price"), None);
     assert_exact_on(&mut shop, &old).await

@@ -12,11 +12,11 @@ use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::names::{BOOT_FILE, DEFAULT_CONNECTION, REDLOCK_ROLE};
 use cabloy_crds::object_names::INJECTED_FIELDS;
-use cabloy_crds::redis_edit::{RoleConnection, named_paths};
-use cabloy_crds::switchover::{Location, NamedClients, SwitchoverState};
+use cabloy_crds::redis_edit::{RoleConnection, named_paths, secret_name};
+use cabloy_crds::switchover::{Location, NamedClients, Switchover, SwitchoverState};
 use serde::de::DeserializeOwned;
 
-use super::redis_server::read_server;
+use super::logins::Logins;
 use crate::log::OrLog as _;
 use crate::redis::Server;
 
@@ -28,6 +28,8 @@ pub struct AppRedis {
     named_paths: BTreeMap<String, String>,
     /// Clients that can borrow another server.
     clients: NamedClients,
+    /// Contents of the Secrets that the agent uses.
+    pub(crate) logins: Logins,
 }
 
 impl AppRedis {
@@ -39,13 +41,18 @@ impl AppRedis {
             Some((role, file.clients().to_vec()))
         });
         let fields = read_json(dir, INJECTED_FIELDS);
+        let (secrets, clients) = boot
+            .borrowing
+            .map(|borrowing| (borrowing.secrets, borrowing.clients))
+            .unwrap_or_default();
+        // Only the boot file of an app with the preload lists them.
+        let mut paths = named_paths(&fields.unwrap_or_default());
+        paths.extend(secrets.into_iter().map(|(named, mounted)| (mounted, named)));
         Some(Self {
             roles: roles.collect::<Option<_>>()?,
-            named_paths: named_paths(&fields.unwrap_or_default()),
-            clients: boot
-                .borrowing
-                .map(|borrowing| borrowing.clients)
-                .unwrap_or_default(),
+            named_paths: paths,
+            clients,
+            logins: Logins::default(),
         })
     }
 
@@ -69,16 +76,39 @@ impl AppRedis {
         roles.extend(app_clients.filter(|(role, _)| role != REDLOCK_ROLE));
     }
 
-    /// Uses the app's login for each master that the app knows. A newer login may need a Secret that this pod lacks.
-    pub(super) fn keep_logins(&self, masters: &mut [RedisClient]) {
-        for app_client in self.roles.get(REDLOCK_ROLE).into_iter().flatten() {
-            for master in masters
-                .iter_mut()
-                .filter(|master| master.server() == app_client.server())
-            {
-                master.clone_from(app_client);
-            }
+    /// Gives the masters the paths of this pod. Uses the app's login for each master that the app knows, because a newer
+    /// login may need a Secret that this pod lacks.
+    pub(super) fn localize_masters(&self, masters: &mut [RedisClient]) {
+        for master in masters {
+            *master = match self.own_master(master) {
+                Some(own) => own.clone(),
+                None => self.localize(master),
+            };
         }
+    }
+
+    /// Returns whether the pod is of another revision than this master, so that it may lack its Secrets.
+    pub(super) fn is_other_master(&self, master: &RedisClient) -> bool {
+        self.is_injected() && self.own_master(master).is_none()
+    }
+
+    fn own_master(&self, master: &RedisClient) -> Option<&RedisClient> {
+        let mut own = self.roles.get(REDLOCK_ROLE).into_iter().flatten();
+        own.find(|own| own.server() == master.server())
+    }
+
+    /// Returns whether the pod has the new server of a switchover, so that its processes borrow the old one.
+    pub(crate) fn borrows_in(&self, switchover: &Switchover) -> bool {
+        self.clients.iter().any(|(name, own)| {
+            switchover.has_client(name) && own.location.server == switchover.to.server
+        })
+    }
+
+    /// Returns the names of a client's Secrets. Outside Kubernetes, returns the paths of its files.
+    pub(crate) fn secret_names(&self, client: &RedisClient) -> BTreeSet<String> {
+        let paths = client.with_paths(&self.named_paths).files();
+        let names = paths.iter().map(|path| secret_name(path).unwrap_or(path));
+        names.map(str::to_owned).collect()
     }
 
     /// Returns whether the operator has configured the app.
@@ -100,9 +130,14 @@ impl AppRedis {
         client.with_paths(&paths.collect())
     }
 
+    /// Returns the server of a client, with the login that has last worked. `field` names the client in problems.
+    pub(crate) fn server(&self, client: &RedisClient, field: &str) -> Result<Server, Problem> {
+        self.logins.server(&self.localize(client), field)
+    }
+
     /// Returns a server of a switchover, with its secrets.
     pub(crate) fn server_at(&self, location: &Location) -> Result<Server, Problem> {
-        let mut server = read_server(&self.localize(&location.client), &location.server)?;
+        let mut server = self.server(&location.client, &location.server)?;
         if location.ignores_url_db {
             server.db = 0;
         }

@@ -3,6 +3,7 @@
 //! The masters are the servers of role `redlock`, unless `agent.json` lists sets with epochs. While the election moves
 //! to other servers, it lists several, and an old pod may lack the passwords of the new set.
 
+use super::app_redis::AppRedis;
 use super::problem;
 use super::redis_server::{read_server, without_secrets};
 use crate::log::{OrLog as _, log_ignored};
@@ -13,7 +14,7 @@ use cabloy_crds::enums::StartupRun;
 use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_redlock::node_sets::Epoch;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Servers of one set of masters, and the field that lists them.
 pub(super) struct ListedMasters {
@@ -23,26 +24,39 @@ pub(super) struct ListedMasters {
     field: String,
 }
 
-impl ListedMasters {
-    /// Returns the masters with their passwords. If several sets are listed, a pod may lack the passwords of one. It
-    /// then takes no part in that set, but still applies the rest of the file.
-    pub(super) fn masters(&self, may_lack_passwords: bool) -> (Masters, Vec<Problem>) {
+/// Masters of all sets, as this pod can use them.
+#[derive(Default)]
+pub(super) struct UsableMasters {
+    pub sets: BTreeMap<Epoch, Masters>,
+    /// Addresses of the masters whose Secrets this pod lacks.
+    pub without_secrets: BTreeSet<String>,
+    pub problems: Vec<Problem>,
+}
+
+/// Returns the masters with their passwords. A pod may lack those of masters that an edit has added or replaced. It then
+/// takes no part in their set, but still applies the rest of the file.
+pub(super) fn read_masters(sets: &[ListedMasters], app_redis: &AppRedis) -> UsableMasters {
+    let mut usable = UsableMasters::default();
+    for set in sets {
         let mut masters = Masters::new();
-        let mut problems = Vec::new();
-        for (index, client) in self.clients.iter().enumerate() {
-            match read_server(client, &format!("{}[{index}]", self.field)) {
+        for (index, client) in set.clients.iter().enumerate() {
+            match app_redis.server(client, &format!("{}[{index}]", set.field)) {
                 Ok(found) => masters.push(found),
-                Err(problem) if may_lack_passwords => {
+                Err(problem) if sets.len() > 1 || app_redis.is_other_master(client) => {
                     log_ignored("read the secrets of a master", &problem.message);
-                    let master = read_server(&without_secrets(client), &self.field)
+                    let master = read_server(&without_secrets(client), &set.field)
                         .map_err(|problem| problem.message);
-                    masters.extend(master.or_log("use a master without its secrets"));
+                    if let Some(master) = master.or_log("use a master without its secrets") {
+                        usable.without_secrets.insert(master.address());
+                        masters.push(master);
+                    }
                 }
-                Err(problem) => problems.push(problem),
+                Err(problem) => usable.problems.push(problem),
             }
         }
-        (masters, problems)
+        usable.sets.insert(set.epoch, masters);
     }
+    usable
 }
 
 /// Returns the sets of masters in `agent.json`. If it lists none, returns the servers of role `redlock`.

@@ -118,12 +118,12 @@ pub(super) enum KeyPrefix {
     Forbidden,
 }
 
-/// Returns the one server of a role that targets or the guard use.
-pub(super) fn role_server(
+/// Returns the one client of a role that targets or the guard use.
+pub(super) fn role_client<'a>(
     role: &str,
-    clients: Option<&Vec<RedisClient>>,
+    clients: Option<&'a Vec<RedisClient>>,
     key_prefix: KeyPrefix,
-) -> Result<Server, Problem> {
+) -> Result<&'a RedisClient, Problem> {
     let name = role_file(role);
     match clients.map(Vec::as_slice) {
         None => Err(problem(
@@ -135,7 +135,7 @@ pub(super) fn role_server(
             if key_prefix == KeyPrefix::Allowed
                 || client.key_prefix.as_deref().is_none_or(str::is_empty) =>
         {
-            read_server(client, &name)
+            Ok(client)
         }
         Some([_]) => {
             let message =

@@ -58,6 +58,7 @@ impl Overview {
         problems.extend(self.pod.breakers.problems());
         problems.extend(self.pod.processes.borrow().problem());
         problems.extend(ignored_databases(config));
+        problems.extend(config.rejected_secrets.iter().cloned());
         problems.extend(
             config
                 .loaded
@@ -162,10 +163,17 @@ pub(super) fn problem(reason: ProblemKind, message: String, path: Option<String>
     }
 }
 
-/// Returns the most serious problem of a master.
-pub(super) fn master_problem(node: &NodeStatus) -> Option<Problem> {
+/// Returns the most serious problem of a master. `without_secrets` has the masters whose Secrets the pod lacks.
+pub(super) fn master_problem(
+    node: &NodeStatus,
+    without_secrets: &BTreeSet<String>,
+) -> Option<Problem> {
     let at_master = |reason, message| problem(reason, message, Some(node.address.clone()));
     if let Some(error) = &node.error {
+        if without_secrets.contains(&node.address) {
+            let message = "this pod lacks a Secret of this master, so it cannot log in";
+            return Some(at_master(ProblemKind::MissingSecret, message.to_owned()));
+        }
         return Some(at_master(problem_kind(error.kind), error.to_string()));
     }
     if node

@@ -4,12 +4,13 @@
 --   ARGV  time to keep the first of them in ms, and the keys with their results of read.lua
 local copied, now, new, big = KEYS[1], clock(), 0, {}
 
-local function copy(key, value, ttl, value_here)
+local function copy(key, value, ttl, value_here, ttls)
   local last = string.match(redis.call('HGET', copied, key) or '', '^%S+')
   local there, here = digest(value), value_here and digest(value_here)
   -- If the app has deleted the last copy, only a newer value comes back.
   if here ~= there and not has_digest(value, last) and (not here or has_digest(value_here, last)) then
     write(key, value)
+    expire_fields(key, ttls)
     here = there
     new = new + (last and 0 or 1)
   end
@@ -28,8 +29,8 @@ for i = 2, #ARGV, 2 do
   if ARGV[i + 1] == '' or (here and not here[2]) then
     table.insert(big, key)
   else
-    local value, ttl = unpack(cmsgpack.unpack(ARGV[i + 1]))
-    copy(key, value, ttl, here)
+    local value, ttl, ttls = unpack(cmsgpack.unpack(ARGV[i + 1]))
+    copy(key, value, ttl, here, ttls)
   end
 end
 redis.call('PEXPIRE', copied, ARGV[1])

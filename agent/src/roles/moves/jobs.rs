@@ -16,7 +16,6 @@ use super::ownership::OwnershipCheck;
 use super::queues::{Fields, Queue, Queues, STATES};
 use super::{Mover, POLL_INTERVAL, Round};
 use crate::bullmq::scan::escape;
-use crate::config::files;
 use crate::roles::transfer::checks::{Capacity, check_commands, check_receiver, write_marker};
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{AGENT_INFIX, millis};
@@ -178,7 +177,7 @@ impl Mover {
         let moves = loaded.iter().flat_map(|loaded| &loaded.file.moves);
         let mut clients = moves.flat_map(|open| [&open.from, &open.to]);
         let is_at = |client: &&RedisClient| {
-            files::read_server(client, &self.spec.role)
+            self.server(client)
                 .is_ok_and(|server| server.address() == address)
         };
         if address != route.to.address()

@@ -9,10 +9,14 @@ use super::{Mover, Round};
 use crate::bullmq::scan::Scan;
 use crate::roles::transfer::checks::write_marker;
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
-use crate::roles::transfer::{AGENT_INFIX, RETENTION, WRITE_ORIGINALS_MARKER, millis};
+use crate::roles::transfer::{AGENT_INFIX, RETENTION, millis};
 
 /// Maximum number of keys in one command.
 const BATCH: usize = 100;
+
+/// Writes a marker key to the old server. A full server lets a script continue after a write that needs no memory.
+const WRITE_ORIGINALS_MARKER: &str =
+    "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 1, 'PX', ARGV[1])";
 
 /// Records the copy of a big key, as `copy.lua` does. The last key is a newer copy, if it exists.
 const RECORD: &str = "local copied, state, key, new = unpack(KEYS)
@@ -66,7 +70,14 @@ impl Mover {
             return Ok(());
         }
         let mut write = script(WRITE_ORIGINALS_MARKER, &[self.key("originals")]);
-        from.query(write.arg(millis(RETENTION))).await
+        match from.query(write.arg(millis(RETENTION))).await {
+            // Nobody deletes keys on a server that takes no writes.
+            Err(error @ Error::Refused(..)) if self.spec.is_optional => {
+                tracing::debug!(%error, "copies keys without a marker");
+                Ok(())
+            }
+            written => written,
+        }
     }
 
     async fn copy_all(

@@ -4,6 +4,7 @@
 //! then merges the readings that have the same name or run ID.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::RedisClient;
@@ -14,7 +15,7 @@ use futures::future::join_all;
 use redis::InfoDict;
 
 use super::trend::Counters;
-use crate::config::files::{LoadedConfig, read_server};
+use crate::config::files::LoadedConfig;
 use crate::log::OrLog as _;
 use crate::redis::Server;
 use crate::redis::dial::Connection;
@@ -43,10 +44,12 @@ pub(super) async fn read(
     connections: &RoleConnections,
 ) -> Vec<Reading> {
     let clients = distinct_clients(loaded, settings);
+    let app_redis = Arc::clone(&loaded.app_redis);
     let with_secrets = move || {
         let read = clients.into_iter().map(|(client, roles)| {
             let field = roles.first().map_or("", String::as_str);
-            let server = read_server(&client, field).map_err(|problem| problem.message);
+            let server = app_redis.server(&client, field);
+            let server = server.map_err(|problem| problem.message);
             (client, roles, server)
         });
         read.collect::<Vec<_>>()

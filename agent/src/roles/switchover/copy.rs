@@ -1,20 +1,21 @@
-//! Makes the keys of the switching clients equal on both servers.
+//! Copies the keys of the switching clients to the new server.
 //!
-//! A search finds no deleted key, so each prefix is first emptied on the new server. That must never remove the only
-//! copy: if the old server has lost its data, the keys on the new one stay.
+//! A key that only the new server has may be the only copy, for example after a restore from a backup. So it is deleted
+//! only if it is a cache of the database, if an attempt has copied it, or if [`Lineage`] shows that it is outdated.
 
-use std::collections::BTreeSet;
+use cabloy_crds::switchover::Commit;
 
-use cabloy_crds::switchover::Switchover;
-
-use super::register::Register;
+use super::lineage::{Lineage, Origin};
+use super::register::{Register, printable};
 use crate::bullmq::scan::{Scan, escape};
 use crate::pod::Pod;
-use crate::roles::transfer::WRITE_ORIGINALS_MARKER;
+use crate::roles::transfer::AGENT_INFIX;
 use crate::roles::transfer::big_keys::Reader;
 use crate::roles::transfer::checks::Capacity;
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
-use crate::roles::transfer::{AGENT_INFIX, RETENTION, millis};
+
+/// Maximum number of keys that the result names as incomplete.
+const MAX_NAMED: usize = 5;
 
 /// Maximum number of keys in one command.
 const BATCH: usize = 250;
@@ -56,18 +57,12 @@ fn is_agents(key: &[u8]) -> bool {
 }
 
 /// Removes the caches of the database from the new server. They may be from the last time that the app used it.
-pub(super) async fn empty_caches(register: &Register, spec: &Switchover) -> Result<(), Error> {
-    let clients = spec.clients.iter();
-    for prefix in clients.filter_map(|client| client.emptied.as_ref()) {
-        empty(register, prefix).await?;
-    }
-    Ok(())
-}
-
-async fn empty(register: &Register, prefix: &str) -> Result<(), Error> {
-    let mut found = Keys::new(&register.server, prefix);
-    while let Some(keys) = found.next().await? {
-        register.delete(&keys).await?;
+pub(super) async fn empty_caches(register: &Register, prefixes: &[String]) -> Result<(), Error> {
+    for prefix in prefixes {
+        let mut found = Keys::new(&register.server, prefix);
+        while let Some(keys) = found.next().await? {
+            register.delete_caches(&keys).await?;
+        }
     }
     Ok(())
 }
@@ -77,41 +72,47 @@ pub(super) struct KeyCopy<'a> {
     pod: &'a Pod,
     from: &'a OpenServer,
     register: &'a Register,
-    /// Number of keys that the search has found.
-    pub copied: u64,
-    /// Prefixes that were not emptied, because only the new server has keys.
-    pub kept: Vec<String>,
+    /// Absent if no client has keys to copy.
+    lineage: Option<&'a Lineage>,
+    /// Result so far. The register counts the deleted keys, and measures the pause.
+    pub result: Commit,
     /// Last changed key that needed several commands. It is the likely cause if a hold expires.
     pub last_big_key: Option<Vec<u8>>,
 }
 
 impl<'a> KeyCopy<'a> {
-    pub(super) fn new(pod: &'a Pod, from: &'a OpenServer, register: &'a Register) -> Self {
+    pub(super) fn new(
+        pod: &'a Pod,
+        from: &'a OpenServer,
+        register: &'a Register,
+        lineage: Option<&'a Lineage>,
+    ) -> Self {
         Self {
             pod,
             from,
             register,
-            copied: 0,
-            kept: Vec::new(),
+            lineage,
+            result: Commit::default(),
             last_big_key: None,
         }
     }
 
-    /// Replaces the keys of all copied prefixes on the new server by those of the old one.
-    pub(super) async fn copy_prefixes(&mut self, spec: &Switchover) -> Result<(), Error> {
-        let clients = spec.clients.iter();
-        let prefixes: BTreeSet<_> = clients
-            .filter_map(|client| client.copied.as_ref())
-            .collect();
-        let mut replaced = Vec::new();
-        for prefix in prefixes.iter().copied() {
-            if self.has_lost(prefix).await? {
-                tracing::warn!(prefix, "keeps keys that only the new server has");
-                self.kept.push(prefix.clone());
-            } else {
-                empty(self.register, prefix).await?;
-                replaced.push(prefix);
-            }
+    /// Returns the keys and values of the markers that the commit writes to the new server.
+    pub(super) fn markers(&self) -> Vec<(&'a str, &'a str)> {
+        let markers = self.lineage.into_iter().flat_map(Lineage::markers);
+        markers
+            .map(|marker| (marker.key.as_str(), marker.id.as_str()))
+            .collect()
+    }
+
+    /// Copies all keys with these prefixes.
+    pub(super) async fn copy_prefixes(&mut self, prefixes: &[String]) -> Result<(), Error> {
+        let Some(lineage) = self.lineage else {
+            return Ok(());
+        };
+        self.register.resume_copies(&lineage.main.id).await?;
+        for prefix in prefixes {
+            self.sweep(prefix, lineage).await?;
         }
 
         // The app's queues may be on the new server already, and must not find it full. A server that evicts any key is
@@ -123,62 +124,73 @@ impl<'a> KeyCopy<'a> {
             info.free_memory.map(|free| free / 5)
         };
         for prefix in prefixes {
-            if let Err(error) = self.copy_prefix(prefix, reserve).await {
-                if matches!(error, Error::CheckFailed(_)) {
-                    for prefix in &replaced {
-                        empty(self.register, prefix).await?;
-                    }
+            self.copy_prefix(prefix, reserve, prefixes).await?;
+        }
+        Ok(())
+    }
+
+    /// Goes through the keys that the new server has already, because a search of the old one finds no deleted key.
+    async fn sweep(&mut self, prefix: &str, lineage: &Lineage) -> Result<(), Error> {
+        let origin = lineage.origin_of(prefix.as_bytes());
+        let mut existing = 0;
+        let mut found = Keys::new(&self.register.server, prefix);
+        while let Some(keys) = found.next().await? {
+            for keys in keys.chunks(BATCH) {
+                let mut read = redis::pipe();
+                for key in keys {
+                    read.cmd("EXISTS").arg(key);
                 }
-                return Err(error);
+                let originals: Vec<bool> = self.from.query_all(&read).await?;
+                let get_id = command("GET", &lineage.main.key);
+                let id: Option<String> = self.from.query(&get_id).await?;
+                lineage.check(id.as_deref(), self.from)?;
+
+                let keys: Vec<_> = keys.iter().map(Vec::as_slice).zip(originals).collect();
+                let is_outdated = origin == Origin::Outdated;
+                existing += self.register.sweep(is_outdated, &keys).await?;
+            }
+        }
+        if origin == Origin::Unknown && existing > 0 {
+            tracing::warn!(prefix, existing, "keeps keys that the new server has");
+            self.result.kept.push(prefix.to_owned());
+            self.result.existing += existing;
+        }
+        Ok(())
+    }
+
+    /// Deletes the keys that the copy has added.
+    async fn discard(&self, prefixes: &[String]) -> Result<(), Error> {
+        for prefix in prefixes {
+            let mut found = Keys::new(&self.register.server, prefix);
+            while let Some(keys) = found.next().await? {
+                self.register.discard(&keys).await?;
             }
         }
         Ok(())
     }
 
-    /// Returns whether the old server may have lost the keys of a prefix that the new one still has.
-    ///
-    /// An old server without keys proves little: the last user may have signed out. So both servers get a marker. As long
-    /// as the old one has it, it has lost nothing since this copy, or since it became active.
-    async fn has_lost(&self, prefix: &str) -> Result<bool, Error> {
-        let to = &self.register.server;
-        let marker = format!("{prefix}{AGENT_INFIX}intact");
-        // The app writes new keys to the old server, so a later attempt could not tell any more.
-        let decision = self.register.shared_key(&format!("kept:{prefix}"));
-        if to.query(&command("EXISTS", &decision)).await? {
-            return Ok(true);
-        }
-        let is_intact: bool = self.from.query(&command("EXISTS", &marker)).await?;
-        if !is_intact
-            && Keys::new(self.from, prefix).next().await?.is_none()
-            && Keys::new(to, prefix).next().await?.is_some()
-        {
-            let mut write = script(WRITE_ORIGINALS_MARKER, &[decision]);
-            to.query::<()>(write.arg(millis(RETENTION))).await?;
-            return Ok(true);
-        }
-
-        let mut write = script(WRITE_ORIGINALS_MARKER, &[marker]);
-        write.arg(millis(RETENTION));
-        self.from.query::<()>(&write).await?;
-        to.query::<()>(&write).await?;
-        Ok(false)
-    }
-
-    /// Fails if the new server has less free memory than `reserve`. It would evict keys, or refuse the app's writes.
-    async fn copy_prefix(&mut self, prefix: &str, reserve: Option<u64>) -> Result<(), Error> {
+    /// Fails if the new server has less free memory than `reserve`. It would evict keys, or refuse the app's writes. So
+    /// the copies of `all` prefixes are deleted then.
+    async fn copy_prefix(
+        &mut self,
+        prefix: &str,
+        reserve: Option<u64>,
+        all: &[String],
+    ) -> Result<(), Error> {
         let mut found = Keys::new(self.from, prefix);
         while let Some(keys) = found.next().await? {
             for keys in keys.chunks(BATCH) {
-                self.copied += keys.len() as u64;
+                self.result.copied += keys.len() as u64;
                 self.copy(keys).await?;
                 self.pod.metrics.moved.inc_by(keys.len() as u64);
 
                 let Some(reserve) = reserve else { continue };
                 let Capacity { address, info } = Capacity::read(&self.register.server).await?;
                 if info.free_memory.is_some_and(|free| free <= reserve) {
+                    self.discard(all).await?;
                     return Err(Error::CheckFailed(format!(
                         "{address} is nearly full after {} keys: raise its maxmemory",
-                        self.copied
+                        self.result.copied
                     )));
                 }
             }
@@ -195,34 +207,63 @@ impl<'a> KeyCopy<'a> {
         Ok(count)
     }
 
-    /// Makes these keys equal, also if the old server no longer has them.
+    /// Copies these keys. If the old server no longer has one, deletes its copy.
     async fn copy(&mut self, mut keys: &[Vec<u8>]) -> Result<(), Error> {
+        let Some(lineage) = self.lineage else {
+            return Ok(());
+        };
         while !keys.is_empty() {
-            let read = script(include_str!("snapshot.lua"), keys);
-            let snapshots: Vec<Vec<u8>> = self.from.query(&read).await?;
+            let mut read = redis::pipe();
+            read.add_command(script(include_str!("snapshot.lua"), keys));
+            read.cmd("GET").arg(&lineage.main.key);
+            let (snapshots, id): (Vec<Vec<u8>>, Option<String>) =
+                self.from.query_all(&read).await?;
+            lineage.check(id.as_deref(), self.from)?;
             let read_keys;
             (read_keys, keys) = keys.split_at(snapshots.len().clamp(1, keys.len()));
 
-            let pairs = read_keys.iter().map(Vec::as_slice).zip(snapshots);
-            let (big, small): (Vec<_>, Vec<_>) = pairs.partition(|(_, value)| value.is_empty());
-            self.register.write(self.copied, &small).await?;
-            for (key, _) in big {
-                self.copy_big(key).await?;
+            let entries = read_keys.iter().zip(snapshots).map(|(key, snapshot)| {
+                let is_outdated = lineage.origin_of(key) == Origin::Outdated;
+                (key.as_slice(), snapshot, is_outdated)
+            });
+            let (big, small): (Vec<_>, Vec<_>) =
+                entries.partition(|(_, snapshot, _)| snapshot.is_empty());
+            for (key, reason) in self.register.write(self.result.copied, &small).await? {
+                self.record_incomplete(&key, &reason);
+            }
+            for (key, ..) in big {
+                self.copy_big(key, lineage).await?;
             }
         }
         Ok(())
     }
 
     /// A process that changes the key meanwhile reports it, so a torn copy is replaced before the commit.
-    async fn copy_big(&mut self, key: &[u8]) -> Result<(), Error> {
+    async fn copy_big(&mut self, key: &[u8], lineage: &Lineage) -> Result<(), Error> {
         let copy = self.register.own_key("piece");
         if let Some(mut reader) = Reader::open(self.from, key).await? {
             let to = &self.register.server;
             while reader.copy_piece(to, copy.as_bytes()).await? {}
+            if reader.has_lost_ttl {
+                self.record_incomplete(key, "its fields no longer expire");
+            }
         }
-        let ttl = self.from.query(&command("PTTL", key)).await?;
+        let mut read = redis::pipe();
+        read.cmd("PTTL").arg(key).cmd("GET").arg(&lineage.main.key);
+        let (ttl, id): (i64, Option<String>) = self.from.query_all(&read).await?;
+        lineage.check(id.as_deref(), self.from)?;
         self.register.rename(key, &copy, ttl).await?;
         self.last_big_key = Some(key.to_vec());
         Ok(())
+    }
+
+    /// Such a key does not stop the switchover. A plain rollout would leave all keys behind.
+    fn record_incomplete(&mut self, key: &[u8], reason: &str) {
+        let entry = format!("{} ({reason})", printable(key));
+        let named = &mut self.result.incomplete;
+        if named.len() < MAX_NAMED && !named.contains(&entry) {
+            tracing::warn!(key = entry, "the new server cannot take a key as it is");
+            named.push(entry);
+        }
     }
 }

@@ -11,8 +11,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::copy::{KeyCopy, empty_caches};
+use super::lineage::Lineage;
+use super::prefixes::Prefixes;
 use super::register::{Outcome, Register, printable};
-use super::{POLL_INTERVAL, connect};
+use super::{POLL_INTERVAL, connect, loaded};
 use crate::circuit_breaker::OptionalTask;
 use crate::log::OrLog as _;
 use crate::pod::Pod;
@@ -96,7 +98,12 @@ async fn attempt(
         spec.clients.clear();
     }
     let spec = &spec;
-    register.start(permit, spec).await?;
+    let reported = register.inspect(None).await?.prefixes;
+    // The watcher reports a shared prefix, and the operator gives the switchover up.
+    let prefixes = Prefixes::new(spec, &reported, &loaded(pod)?.file.app.name);
+    let prefixes = prefixes.map_err(|shared| Error::CheckFailed(shared.to_string()))?;
+    let tracked = &prefixes.tracked;
+    register.start(permit, tracked, reported.len()).await?;
     tracing::info!(
         from = spec.from.server,
         to = spec.to.server,
@@ -106,8 +113,8 @@ async fn attempt(
 
     let work = async {
         let switched = match &from {
-            Some(from) => switch(pod, spec, from, &register).await,
-            None => force(spec, &register).await,
+            Some(from) => switch(pod, spec, &prefixes, from, &register).await,
+            None => force(&prefixes, &register).await.map(|()| None),
         };
         if let Err(error) = &switched {
             give_up(&register, error).await;
@@ -115,11 +122,17 @@ async fn attempt(
         switched
     };
     // The work comes first, so that the renewal does not take its commit for a dismissal.
-    tokio::select! {
+    let lineage = tokio::select! {
         biased;
-        switched = Box::pin(work) => switched,
-        Err(error) = keep_renewing(&register) => Err(error),
+        switched = Box::pin(work) => switched?,
+        Err(error) = keep_renewing(&register) => return Err(error),
+    };
+    if let Some((lineage, from)) = lineage.zip(from.as_ref()) {
+        // Without the marker, a revert keeps the outdated keys and warns of them.
+        let marked = lineage.mark_as_left(from).await;
+        marked.or_log("mark the old server as left");
     }
+    Ok(())
 }
 
 async fn is_one_database(from: &OpenServer, register: &Register) -> Result<bool, Error> {
@@ -158,45 +171,51 @@ async fn give_up(register: &Register, error: &Error) {
 }
 
 /// Commits without a copy. The new server is often a promoted replica, so all keys but the caches stay.
-async fn force(spec: &Switchover, register: &Register) -> Result<(), Error> {
-    empty_caches(register, spec).await?;
+async fn force(prefixes: &Prefixes, register: &Register) -> Result<(), Error> {
+    empty_caches(register, &prefixes.emptied).await?;
     register.force().await?;
     tracing::warn!("switched the app without the keys of the old server");
     Ok(())
 }
 
+/// Copies and commits. Returns the markers of the copied keys, if there are any.
 async fn switch(
     pod: &Pod,
     spec: &Switchover,
+    prefixes: &Prefixes,
     from: &OpenServer,
     register: &Register,
-) -> Result<(), Error> {
+) -> Result<Option<Lineage>, Error> {
     if !spec.is_confirmed {
         check_owners(pod, spec, from, &register.server).await?;
     }
     sleep(SETTLING_TIME).await;
     register.forget_silent_members().await?;
 
-    empty_caches(register, spec).await?;
-    let mut copy = KeyCopy::new(pod, from, register);
-    copy.copy_prefixes(spec).await?;
+    empty_caches(register, &prefixes.emptied).await?;
+    let lineage = if prefixes.tracked.is_empty() {
+        None
+    } else {
+        Some(Lineage::read(spec, &prefixes.copied, from, &register.server).await?)
+    };
+    let mut copy = KeyCopy::new(pod, from, register, lineage.as_ref());
+    copy.copy_prefixes(&prefixes.copied).await?;
     register.set_delay(None).await?;
 
     hold_and_commit(&mut copy, from, register).await?;
-    tracing::info!(copied = copy.copied, "switched the app to another server");
-    Ok(())
+    let copied = copy.result.copied;
+    tracing::info!(copied, "switched the app to another server");
+    Ok(lineage)
 }
 
-/// Fails if another installation uses the same keys. Its keys on the new server would be removed.
+/// Fails if another installation uses the same keys. Its keys on the new server would be overwritten.
 async fn check_owners(
     pod: &Pod,
     spec: &Switchover,
     from: &OpenServer,
     to: &OpenServer,
 ) -> Result<(), Error> {
-    let loaded = pod
-        .loaded()
-        .ok_or(Error::Unable(WaitReason::NoConfiguration))?;
+    let loaded = loaded(pod)?;
     for client in &spec.clients {
         let Some(prefix) = client.copied.as_ref().or(client.emptied.as_ref()) else {
             continue;
@@ -272,10 +291,11 @@ async fn hold_and_commit(
 /// Tries the commit until the hold expires. Returns `Done`, or else what has last prevented it.
 async fn commit_in_hold(copy: &mut KeyCopy<'_>, register: &Register) -> Result<Outcome, Error> {
     copy.last_big_key = None;
+    let markers = copy.markers();
     let mut last_outcome = Outcome::KeysChanged;
     loop {
         copy.copy_changed().await?;
-        match register.commit(copy.copied, &copy.kept).await? {
+        match register.commit(&copy.result, &markers).await? {
             end @ (Outcome::Done | Outcome::Silent(_)) => return Ok(end),
             Outcome::Expired => return Ok(last_outcome),
             Outcome::KeysChanged => last_outcome = Outcome::KeysChanged,
@@ -292,8 +312,7 @@ fn cause_of_delay(outcome: &Outcome, copy: &KeyCopy<'_>) -> Option<String> {
     Some(match (outcome, &copy.last_big_key) {
         (Outcome::Done, _) => return None,
         (Outcome::Late(pod), _) => format!(
-            "a process in pod {pod} does not pause in time: it is busy, or waits in a blocking \
-             command or an open transaction"
+            "a process in pod {pod} does not pause in time: it is busy, or has an open MULTI"
         ),
         (Outcome::Silent(pod), _) => {
             format!("a process in pod {pod} has stopped without a report, so the copy starts again")

@@ -1,8 +1,8 @@
 -- Carries out one step of an agent on the register of a switchover. operator/preload/report.lua is the step of a
 -- process. docs/internals/switchover.md lists the fields. Returns an outcome and a list of texts.
---   KEYS  the register, the changed keys
+--   KEYS  the register, the changed keys, the copied keys
 --   ARGV  the step, the caller's token, time to keep the register in ms, and the arguments of the step
-local register, changed = KEYS[1], KEYS[2]
+local register, changed, copies = KEYS[1], KEYS[2], KEYS[3]
 local step, token, retention = ARGV[1], ARGV[2], ARGV[3]
 local now = clock()
 local state = by_name(redis.call('HGETALL', register))
@@ -15,6 +15,10 @@ local PROMPT_MS = 500
 local HOLD_MS = 700
 local MOVER_TIMEOUT_MS = 5000
 local BATCH = 200
+-- Value in `copies` of a key that the copy has added. One that it has overwritten has another.
+local ADDED = '0'
+-- Field in `copies` with the ID of the copied data. No key of the app has this name.
+local LINEAGE = 'cabloy-agent:lineage'
 
 ---@param fields table<string, string|number>
 local function set(fields)
@@ -67,12 +71,69 @@ local function find_late_member(is_late)
   end
 end
 
+---@return integer
+local function count_prefixes()
+  local count = 0
+  for name in pairs(state) do
+    if string.find(name, '^prefix:') then
+      count = count + 1
+    end
+  end
+  return count
+end
+
+-- Records that the key is about to become a copy.
+---@param key string
+local function record_copy(key)
+  if redis.call('HEXISTS', copies, key) == 0 then
+    redis.call('HSET', copies, key, redis.call('EXISTS', key))
+  end
+end
+
+-- Deletes a key that the old server lacks, unless its origin is unknown. Processes also report a key that they have
+-- only looked for, so a report does not prove that the app has deleted it.
+---@param key string
+---@param is_outdated boolean
+local function remove(key, is_outdated)
+  if redis.call('HDEL', copies, key) == 1 then
+    redis.call('UNLINK', key)
+  elseif is_outdated then
+    redis.call('HINCRBY', register, 'deleted', redis.call('UNLINK', key))
+  end
+end
+
+-- Writes a result of snapshot.lua. Returns why the copy is not faithful, or nothing.
+---@param key string
+---@param snapshot string
+---@param is_outdated boolean
+---@return string?
+local function write_snapshot(key, snapshot, is_outdated)
+  local value, ttl, field_ttls = unpack(cmsgpack.unpack(snapshot))
+  if value[1] == 'none' then
+    remove(key, is_outdated)
+    return nil
+  end
+  record_copy(key)
+  if value[1] ~= 'dump' then
+    write(key, value)
+  elseif redis.pcall('RESTORE', key, 0, value[2], 'REPLACE').err then
+    return 'it was not copied, because the server refuses its type or version'
+  end
+  if ttl >= 0 then
+    redis.call('PEXPIRE', key, string.format('%.0f', ttl + 1))
+  end
+  if not expire_fields(key, field_ttls) then
+    return 'its fields no longer expire'
+  end
+  return nil
+end
+
 ---@param result table<string, string|number>
 ---@return table
 local function commit(result)
-  redis.call('UNLINK', register, changed)
+  redis.call('UNLINK', register, changed, copies)
   set(result)
-  set({committed = 1})
+  set({committed = 1, deleted = state.deleted, emptied = state.emptied})
   redis.call('PEXPIRE', register, retention)
   return {'committed', {}}
 end
@@ -96,8 +157,11 @@ if step == 'inspect' then
   -- The changed keys do not expire. A server could evict them otherwise, and the commit would not notice.
   redis.call('PEXPIRE', register, retention)
   local fields = {}
-  for name in string.gmatch('incarnation committed pauseMs copied kept delay bypassedBy', '%S+') do
-    fields[#fields + 1] = state[name] or ''
+  for name, value in pairs(state) do
+    if not string.find(name, '^member:') then
+      fields[#fields + 1] = name
+      fields[#fields + 1] = value
+    end
   end
   return {'ok', fields}
 end
@@ -106,9 +170,10 @@ if state.committed then
   return {'committed', {}}
 end
 
--- Its arguments are the permit, and the clients whose changed keys members must report.
+-- Its arguments are the permit, the clients whose changed keys members must report, and the number of known prefixes.
 if step == 'start' then
-  if state.incarnation ~= ARGV[4] or state.bypassedBy or has_live_mover() then
+  local knows_prefixes = count_prefixes() == tonumber(ARGV[6])
+  if state.incarnation ~= ARGV[4] or state.bypassedBy or has_live_mover() or not knows_prefixes then
     return {'dismissed', {}}
   end
   dismiss_mover()
@@ -138,29 +203,54 @@ elseif step == 'take' then
     redis.call('ZREM', changed, unpack(keys))
   end
   return {'ok', keys}
-elseif step == 'delete' then
+elseif step == 'delete-caches' then
+  local count = 0
   for i = 4, #ARGV do
-    redis.call('UNLINK', ARGV[i])
+    count = count + redis.call('UNLINK', ARGV[i])
+  end
+  redis.call('HINCRBY', register, 'emptied', count)
+elseif step == 'resume-copies' then
+  -- If the old server has lost its data since, the copies are all that is left of it.
+  if redis.call('HGET', copies, LINEAGE) ~= ARGV[4] then
+    redis.call('UNLINK', copies)
+    redis.call('HSET', copies, LINEAGE, ARGV[4])
+  end
+  redis.call('PEXPIRE', copies, retention)
+elseif step == 'sweep' then
+  -- Its arguments are whether the keys are outdated, and each key with whether the old server has it.
+  local existing = 0
+  for i = 5, #ARGV, 2 do
+    local key = ARGV[i]
+    if ARGV[i + 1] == '0' then
+      remove(key, ARGV[4] == '1')
+    end
+    if redis.call('HGET', copies, key) ~= ADDED then
+      existing = existing + redis.call('EXISTS', key)
+    end
+  end
+  return {'ok', {existing}}
+elseif step == 'discard' then
+  for i = 4, #ARGV do
+    if redis.call('HGET', copies, ARGV[i]) == ADDED then
+      remove(ARGV[i], false)
+    end
   end
 elseif step == 'write' then
-  -- Its arguments are the number of copied keys, and the keys with their results of snapshot.lua.
-  for i = 5, #ARGV, 2 do
-    local key, value, ttl = ARGV[i], unpack(cmsgpack.unpack(ARGV[i + 1]))
-    if value[1] == 'none' then
-      redis.call('UNLINK', key)
-    elseif value[1] == 'dump' then
-      redis.call('RESTORE', key, 0, value[2], 'REPLACE')
-    else
-      write(key, value)
-    end
-    if ttl >= 0 then
-      redis.call('PEXPIRE', key, string.format('%.0f', ttl + 1))
+  -- Its arguments are the number of copied keys, and those of `write_snapshot` for each key.
+  set({copied = ARGV[4]})
+  local incomplete = {}
+  for i = 5, #ARGV, 3 do
+    local reason = write_snapshot(ARGV[i], ARGV[i + 1], ARGV[i + 2] == '1')
+    if reason then
+      incomplete[#incomplete + 1] = ARGV[i]
+      incomplete[#incomplete + 1] = reason
     end
   end
-  set({copied = ARGV[4]})
+  return {'ok', incomplete}
 elseif step == 'rename' then
   -- Its arguments are a big key, its finished copy, and the result of PTTL for the original.
   local key, copy, ttl = ARGV[4], ARGV[5], tonumber(ARGV[6])
+  record_copy(key)
   redis.call('UNLINK', key)
   if ttl == -2 or redis.call('EXISTS', copy) == 0 then
     redis.call('UNLINK', copy)
@@ -178,7 +268,7 @@ elseif step == 'hold' then
   end
   set({hold = ARGV[4], holdStart = now, holdEnd = now + HOLD_MS})
 elseif step == 'commit' then
-  -- Its arguments are the number of copied keys and the kept prefixes.
+  -- Its arguments are the fields of the result, and the keys and values of the markers.
   if not state.hold or now >= tonumber(state.holdEnd) then
     return {'expired', {}}
   end
@@ -189,7 +279,11 @@ elseif step == 'commit' then
   if redis.call('EXISTS', changed) == 1 then
     return {'changed', {}}
   end
-  return commit({pauseMs = now - tonumber(state.holdStart), copied = ARGV[4], kept = ARGV[5]})
+  for i = 8, #ARGV, 2 do
+    redis.call('SET', ARGV[i], ARGV[i + 1])
+  end
+  local pause = now - tonumber(state.holdStart)
+  return commit({pauseMs = pause, copied = ARGV[4], kept = ARGV[5], existing = ARGV[6], incomplete = ARGV[7]})
 elseif step == 'force' then
   return commit({})
 end

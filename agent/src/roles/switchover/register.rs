@@ -3,6 +3,8 @@
 //! Processes and agents never talk to each other. They agree on the instant of the switchover because the commit is a
 //! single write to the register. Each write of a mover checks its token there, so a late one changes nothing.
 
+use std::collections::BTreeMap;
+
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::switchover::{Commit, Delay, Switchover};
 use redis::{Cmd, ToRedisArgs};
@@ -10,7 +12,7 @@ use serde_json::json;
 
 use crate::log::OrLog as _;
 use crate::roles::transfer::server::{Error, OpenServer, script};
-use crate::roles::transfer::{RETENTION, millis};
+use crate::roles::transfer::{AGENT_INFIX, RETENTION, millis};
 
 /// Fields of the register that the operator needs.
 #[derive(Debug)]
@@ -21,6 +23,19 @@ pub(super) struct Snapshot {
     pub delay: Option<Delay>,
     /// Pod in which a process uses the new server already.
     pub bypassed_by: Option<String>,
+    pub prefixes: Vec<ReportedPrefix>,
+}
+
+/// `keyPrefix` of a client that is connected to the new server. The client need not take part in the switchover.
+#[derive(Debug)]
+pub(super) struct ReportedPrefix {
+    pub client: String,
+    pub prefix: String,
+}
+
+/// Returns the start of the register's key. An access control list allows it on both servers.
+pub(super) fn prefix(spec: &Switchover) -> &str {
+    spec.register.split(AGENT_INFIX).next().unwrap_or_default()
 }
 
 /// Result of a step that members can hold up.
@@ -40,7 +55,7 @@ pub(super) enum Outcome {
 /// Register of a switchover, with the token of one attempt.
 pub(super) struct Register {
     pub server: OpenServer,
-    keys: [String; 2],
+    keys: [String; 3],
     token: String,
 }
 
@@ -48,58 +63,70 @@ impl Register {
     pub(super) fn new(server: OpenServer, spec: &Switchover) -> Self {
         Self {
             server,
-            keys: [spec.register.clone(), format!("{}:changed", spec.register)],
+            keys: [
+                spec.register.clone(),
+                format!("{}:changed", spec.register),
+                // A later switchover to this server has another register, but finds the same copies.
+                format!("{}{AGENT_INFIX}copies", prefix(spec)),
+            ],
             token: uuid::Uuid::new_v4().simple().to_string(),
         }
     }
 
-    /// Returns a key that all attempts of the switchover use.
-    pub(super) fn shared_key(&self, name: &str) -> String {
-        format!("{}:{name}", self.keys[0])
-    }
-
     /// Returns a key that only this attempt uses.
     pub(super) fn own_key(&self, name: &str) -> String {
-        self.shared_key(&format!("{name}:{}", self.token))
+        format!("{}:{name}:{}", self.keys[0], self.token)
     }
 
     /// Reads the register, and creates it if it is missing. Makes the permit `withdrawn` void, unless it has led to a
     /// commit.
     pub(super) async fn inspect(&self, withdrawn: Option<&str>) -> Result<Snapshot, Error> {
         let call = self.call("inspect", withdrawn.unwrap_or_default());
-        let (_, fields): (String, [String; 7]) = self.server.query(&call).await?;
-        let [
-            incarnation,
-            committed,
-            pause_ms,
-            copied,
-            kept,
-            delay,
-            bypassed_by,
-        ] = fields.map(|field| (!field.is_empty()).then_some(field));
-
-        let number = |field: Option<String>| field?.parse().or_log("parse a number of a register");
-        let copied = number(copied).unwrap_or_default();
-        let kept = kept.and_then(|json| serde_json::from_str(&json).or_log("parse kept prefixes"));
+        let (_, fields): (String, BTreeMap<String, String>) = self.server.query(&call).await?;
+        let text = |name: &str| fields.get(name).filter(|text| !text.is_empty());
+        let number = |name: &str| -> Option<u64> {
+            text(name)?.parse().or_log("parse a number of a register")
+        };
+        let list = |name: &str| -> Option<Vec<String>> {
+            serde_json::from_str(text(name)?).or_log("parse a list of a register")
+        };
+        let copied = number("copied").unwrap_or_default();
+        let prefixes = fields.keys().filter_map(|name| {
+            let (client, prefix) = name.strip_prefix("prefix:")?.split_once(' ')?;
+            Some(ReportedPrefix {
+                client: client.to_owned(),
+                prefix: prefix.to_owned(),
+            })
+        });
         Ok(Snapshot {
-            incarnation,
-            commit: committed.map(|_| Commit {
-                pause_ms: number(pause_ms),
+            incarnation: text("incarnation").cloned(),
+            commit: text("committed").map(|_| Commit {
+                pause_ms: number("pauseMs"),
                 copied,
-                kept: kept.unwrap_or_default(),
+                kept: list("kept").unwrap_or_default(),
+                existing: number("existing").unwrap_or_default(),
+                deleted: number("deleted").unwrap_or_default(),
+                emptied: number("emptied").unwrap_or_default(),
+                incomplete: list("incomplete").unwrap_or_default(),
             }),
             copied,
-            delay: delay.and_then(|json| serde_json::from_str(&json).or_log("parse a delay")),
-            bypassed_by: bypassed_by.map(|pod| printable(pod.as_bytes())),
+            delay: text("delay")
+                .and_then(|json| serde_json::from_str(json).or_log("parse a delay")),
+            bypassed_by: text("bypassedBy").map(|pod| printable(pod.as_bytes())),
+            prefixes: prefixes.collect(),
         })
     }
 
-    /// Makes this attempt the only one that may write, and lets members report the keys that they change.
-    pub(super) async fn start(&self, permit: &str, spec: &Switchover) -> Result<(), Error> {
-        let tracked = spec.clients.iter().filter(|client| client.copies_changes);
-        let tracked: Vec<_> = tracked.map(|client| client.name.as_str()).collect();
-        self.run("start", (permit, format!(" {} ", tracked.join(" "))))
-            .await
+    /// Makes this attempt the only one that may write, and lets members report the keys that the `tracked` clients
+    /// change. Fails if members have reported more than `prefixes` prefixes.
+    pub(super) async fn start(
+        &self,
+        permit: &str,
+        tracked: &[String],
+        prefixes: usize,
+    ) -> Result<(), Error> {
+        let tracked = format!(" {} ", tracked.join(" "));
+        self.run("start", (permit, tracked, prefixes)).await
     }
 
     /// Keeps other agents from starting. Fails if this attempt was dismissed.
@@ -124,23 +151,46 @@ impl Register {
 
     /// Removes some of the reported keys from the register, and returns them.
     pub(super) async fn take_changed_keys(&self) -> Result<Vec<Vec<u8>>, Error> {
-        match self.server.query(&self.call("take", NO_ARGUMENTS)).await? {
-            (Reply::Ok, keys) => Ok(keys),
-            _ => Err(Error::LeaseTaken),
-        }
+        self.query("take", NO_ARGUMENTS).await
     }
 
-    pub(super) async fn delete(&self, keys: &[Vec<u8>]) -> Result<(), Error> {
-        self.run("delete", keys).await
+    pub(super) async fn delete_caches(&self, keys: &[Vec<u8>]) -> Result<(), Error> {
+        self.run("delete-caches", keys).await
     }
 
-    /// Writes keys with their results of `snapshot.lua`. `copied` is the count for the status.
+    /// Forgets which keys earlier attempts have copied, unless they have copied the data with this ID.
+    pub(super) async fn resume_copies(&self, lineage: &str) -> Result<(), Error> {
+        self.run("resume-copies", lineage).await
+    }
+
+    /// Takes keys of the new server, each with whether the old one has it too. Deletes the others if they are copies or
+    /// outdated. Returns how many of the remaining keys were there before any copy.
+    pub(super) async fn sweep(
+        &self,
+        is_outdated: bool,
+        keys: &[(&[u8], bool)],
+    ) -> Result<u64, Error> {
+        let counts: Vec<u64> = self.query("sweep", (is_outdated, keys)).await?;
+        Ok(counts.iter().sum())
+    }
+
+    /// Deletes those of these keys that a copy has added.
+    pub(super) async fn discard(&self, keys: &[Vec<u8>]) -> Result<(), Error> {
+        self.run("discard", keys).await
+    }
+
+    /// Writes keys, each with its result of `snapshot.lua` and with whether its value on this server is outdated.
+    /// `copied` is the count for the status. Returns the keys that the server cannot take as they are, with the reasons.
     pub(super) async fn write(
         &self,
         copied: u64,
-        snapshots: &[(&[u8], Vec<u8>)],
-    ) -> Result<(), Error> {
-        self.run("write", (copied, snapshots)).await
+        snapshots: &[(&[u8], Vec<u8>, bool)],
+    ) -> Result<Vec<(Vec<u8>, String)>, Error> {
+        let texts: Vec<Vec<u8>> = self.query("write", (copied, snapshots)).await?;
+        let pairs = texts.chunks_exact(2);
+        Ok(pairs
+            .map(|pair| (pair[0].clone(), printable(&pair[1])))
+            .collect())
     }
 
     /// Replaces a big key by its finished copy. `ttl` is the result of `PTTL` for the original.
@@ -154,8 +204,16 @@ impl Register {
             .await
     }
 
-    pub(super) async fn commit(&self, copied: u64, kept: &[String]) -> Result<Outcome, Error> {
-        self.step("commit", (copied, json!(kept).to_string())).await
+    /// Commits, and writes these keys and values in the same step.
+    pub(super) async fn commit(
+        &self,
+        result: &Commit,
+        markers: &[(&str, &str)],
+    ) -> Result<Outcome, Error> {
+        let kept = json!(result.kept).to_string();
+        let incomplete = json!(result.incomplete).to_string();
+        let arguments = (result.copied, kept, result.existing, incomplete, markers);
+        self.step("commit", arguments).await
     }
 
     /// Commits without a hold.
@@ -165,9 +223,18 @@ impl Register {
 
     /// Runs a step that changes keys or prepares the commit. After the commit, such a step must end the attempt.
     async fn run(&self, step: &str, arguments: impl ToRedisArgs) -> Result<(), Error> {
-        let reply: (Reply, Vec<Vec<u8>>) = self.server.query(&self.call(step, arguments)).await?;
+        self.query::<redis::Value>(step, arguments).await.map(drop)
+    }
+
+    /// Runs such a step, and returns its list.
+    async fn query<T: redis::FromRedisValue>(
+        &self,
+        step: &str,
+        arguments: impl ToRedisArgs,
+    ) -> Result<T, Error> {
+        let reply: (Reply, T) = self.server.query(&self.call(step, arguments)).await?;
         match reply {
-            (Reply::Ok, _) => Ok(()),
+            (Reply::Ok, list) => Ok(list),
             _ => Err(Error::LeaseTaken),
         }
     }

@@ -7,7 +7,7 @@ for i, key in ipairs(KEYS) do
     -- Streams and types of modules. Only a server of the same or a later version restores them.
     value = redis.call('EXISTS', key) == 1 and {'dump', redis.call('DUMP', key)} or {'none', ''}
   end
-  snapshots[i] = value[2] and cmsgpack.pack({value, redis.call('PTTL', key)}) or ''
+  snapshots[i] = value[2] and pack(key, value) or ''
   spent = spent + cost(value) + #snapshots[i]
   if spent >= BUDGET then
     break

@@ -2,19 +2,16 @@
 //!
 //! It also carries out a withdrawal. Any agent may do that, so a withdrawal does not wait for the mover.
 
-use cabloy_crds::switchover::{
-    Location, Outage, OutageCause, Stage, Switchover, SwitchoverProgress,
-};
-use cabloy_redlock::ErrorKind;
+use cabloy_crds::switchover::{Stage, Switchover, SwitchoverProgress};
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
+use super::contact::{Contact, Failure, check_register_write, check_write};
+use super::prefixes::Prefixes;
 use super::register::{Register, Snapshot};
-use super::{POLL_INTERVAL, SwitchoverBoard, connect};
+use super::{POLL_INTERVAL, SwitchoverBoard};
 use crate::pod::Pod;
-use crate::redis::role_connections::RoleConnections;
-use crate::roles::transfer::checks::check_commands;
-use crate::roles::transfer::server::{Error, OpenServer};
+use crate::roles::transfer::server::OpenServer;
 
 /// Publishes the state of a switchover until it is committed.
 pub(super) async fn watch(
@@ -24,22 +21,35 @@ pub(super) async fn watch(
 ) {
     let mut old = Contact::default();
     let mut new = Contact::default();
+    // It stays, because the operator may poll only when a full server has just taken a write.
+    let mut refusal = None;
     loop {
         let spec = specs.borrow_and_update().clone();
-        let (reached, snapshot) = tokio::join!(old.reach(pod, &spec, &spec.from), async {
-            let server = new.reach(pod, &spec, &spec.to).await?;
-            inspect(server, &spec).await
-        });
+        let (written, snapshot) = tokio::join!(
+            async { check_write(&old.reach(pod, &spec, &spec.from).await?, &spec).await },
+            async { inspect(new.reach(pod, &spec, &spec.to).await?, &spec).await }
+        );
 
         let mut progress = SwitchoverProgress {
             id: spec.id,
-            old_server_outage: old.outage(reached.as_ref().err()),
+            old_server_outage: old.outage(written.as_ref().err()),
             new_server_outage: new.outage(snapshot.as_ref().err()),
-            obstacle: old.refusal.clone().or(new.refusal.clone()),
+            obstacle: old
+                .refused_commands
+                .clone()
+                .or(new.refused_commands.clone()),
             ..SwitchoverProgress::default()
         };
+        if let Err(failure) = &written
+            && refusal.is_none()
+            && borrows(pod, &spec)
+        {
+            refusal = old.lasting_refusal(failure, &spec.from.server);
+        }
+        progress.old_server_refusal.clone_from(&refusal);
         if let Ok(snapshot) = snapshot {
-            add_register(&mut progress, snapshot, &spec.stage);
+            let app = pod.loaded().map(|loaded| loaded.file.app.name.clone());
+            add_register(&mut progress, snapshot, &spec, &app.unwrap_or_default());
         }
 
         // The report of a commit must outlive the register, which a restart of the server may lose.
@@ -54,21 +64,34 @@ pub(super) async fn watch(
     }
 }
 
-async fn inspect(server: OpenServer, spec: &Switchover) -> Result<Snapshot, Error> {
+/// Returns whether this is a new pod. Other pods have other Secrets, so their failures say nothing about it.
+fn borrows(pod: &Pod, spec: &Switchover) -> bool {
+    let loaded = pod.loaded();
+    !*pod.draining.borrow() && loaded.is_some_and(|loaded| loaded.app_redis.borrows_in(spec))
+}
+
+async fn inspect(server: OpenServer, spec: &Switchover) -> Result<Snapshot, Failure> {
+    check_register_write(&server, spec).await?;
     let withdrawn = match &spec.stage {
         Stage::Withdrawing(permit) => Some(permit.as_str()),
         _ => None,
     };
-    Register::new(server, spec).inspect(withdrawn).await
+    Ok(Register::new(server, spec).inspect(withdrawn).await?)
 }
 
-fn add_register(progress: &mut SwitchoverProgress, snapshot: Snapshot, stage: &Stage) {
+fn add_register(
+    progress: &mut SwitchoverProgress,
+    snapshot: Snapshot,
+    spec: &Switchover,
+    app: &str,
+) {
     let Snapshot {
         incarnation,
         commit,
         copied,
         delay,
         bypassed_by,
+        prefixes,
     } = snapshot;
     progress.copied = copied;
     if commit.is_some() {
@@ -76,7 +99,7 @@ fn add_register(progress: &mut SwitchoverProgress, snapshot: Snapshot, stage: &S
         return;
     }
 
-    let permit = stage.permit();
+    let permit = spec.stage.permit();
     let void_permit = permit.filter(|permit| incarnation.as_deref() != Some(permit));
     progress.void_permit = void_permit.map(str::to_owned);
     progress.incarnation = incarnation;
@@ -85,63 +108,7 @@ fn add_register(progress: &mut SwitchoverProgress, snapshot: Snapshot, stage: &S
         progress.obstacle = Some(format!(
             "the preload does not recognize the Redis clients of the app in pod {pod}"
         ));
-    }
-}
-
-/// What this agent knows about one of the two servers.
-#[derive(Default)]
-struct Contact {
-    connections: RoleConnections,
-    down_since: Option<Instant>,
-    has_checked_commands: bool,
-    /// Commands that the server does not allow. Processes need them too, so they would wait for ever.
-    refusal: Option<String>,
-}
-
-impl Contact {
-    async fn reach(
-        &mut self,
-        pod: &Pod,
-        spec: &Switchover,
-        location: &Location,
-    ) -> Result<OpenServer, Error> {
-        let server = connect(pod, &self.connections, location).await?;
-        if !self.has_checked_commands {
-            match check_commands(&server, &format!("{}:scratch", spec.register)).await {
-                Err(Error::CheckFailed(refusal)) => {
-                    tracing::warn!(refusal, "the switchover cannot be exact");
-                    self.refusal = Some(refusal);
-                }
-                checked => checked?,
-            }
-            self.has_checked_commands = true;
-        }
-        Ok(server)
-    }
-
-    /// Records the result of a round, and returns the outage if it has failed.
-    fn outage(&mut self, error: Option<&Error>) -> Option<Outage> {
-        let Some(error) = error else {
-            self.down_since = None;
-            return None;
-        };
-        let (cause, error) = match error {
-            Error::Unable(reason) => (OutageCause::MissingSecret, reason.to_string()),
-            Error::NoConnection(_, failure)
-                if matches!(failure.kind, ErrorKind::WrongPassword | ErrorKind::Tls) =>
-            {
-                (OutageCause::LoginRefused, error.to_string())
-            }
-            _ => (OutageCause::Unavailable, error.to_string()),
-        };
-        let since = self.down_since.get_or_insert_with(|| {
-            tracing::debug!(error, "does not reach a server of the switchover");
-            Instant::now()
-        });
-        Some(Outage {
-            seconds: since.elapsed().as_secs(),
-            cause,
-            error,
-        })
+    } else if let Err(shared) = Prefixes::new(spec, &prefixes, app) {
+        progress.obstacle = Some(shared.to_string());
     }
 }

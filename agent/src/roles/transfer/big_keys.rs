@@ -5,7 +5,7 @@
 
 use redis::Cmd;
 
-use super::server::{Error, OpenServer, command};
+use super::server::{Error, OpenServer, command, script};
 
 /// Size of a piece that the reader aims at, in bytes.
 const PIECE_BYTES: usize = 256 * 1024;
@@ -15,6 +15,13 @@ const MAX_ELEMENTS: usize = 1_000;
 
 /// Time after which a server forgets the copy of an agent that has died, in milliseconds.
 const COPY_TTL_MS: u64 = 3_600_000;
+
+/// Returns the times to live of the fields in ARGV, if any has one.
+const READ_TTLS: &str =
+    "local ttls = field_ttls(KEYS[1], ARGV, 1) return ttls and cmsgpack.pack(ttls) or false";
+
+/// Applies them, and returns whether the server could.
+const WRITE_TTLS: &str = "return expire_fields(KEYS[1], cmsgpack.unpack(ARGV[1])) and 1 or 0";
 
 /// Type of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +66,8 @@ pub(crate) struct Reader<'a> {
     cursor: Option<u64>,
     /// Number of elements in the next piece. It follows their size.
     count: usize,
+    /// Whether a copied field has lost its time to live, because the other server is too old.
+    pub(crate) has_lost_ttl: bool,
 }
 
 impl<'a> Reader<'a> {
@@ -78,6 +87,7 @@ impl<'a> Reader<'a> {
             kind,
             cursor: Some(0),
             count: 4,
+            has_lost_ttl: false,
         }))
     }
 
@@ -128,11 +138,33 @@ impl<'a> Reader<'a> {
             write
                 .cmd(self.kind.commands().add_piece)
                 .arg(copy)
-                .arg(piece);
+                .arg(&piece);
             write.cmd("PEXPIRE").arg(copy).arg(COPY_TTL_MS);
             to.query_all::<()>(&write).await?;
+            if self.kind == Kind::Hash {
+                self.copy_ttls(&piece, to, copy).await?;
+            }
         }
         Ok(true)
+    }
+
+    async fn copy_ttls(
+        &mut self,
+        piece: &[Vec<u8>],
+        to: &OpenServer,
+        copy: &[u8],
+    ) -> Result<(), Error> {
+        let fields: Vec<_> = piece.iter().step_by(2).collect();
+        for fields in fields.chunks(MAX_ELEMENTS) {
+            let mut read = script(READ_TTLS, &[self.key]);
+            let ttls: Option<Vec<u8>> = self.server.query(read.arg(fields)).await?;
+            if let Some(ttls) = ttls {
+                let mut write = script(WRITE_TTLS, &[copy]);
+                let is_written: bool = to.query(write.arg(ttls)).await?;
+                self.has_lost_ttl |= !is_written;
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn size(&self, key: &[u8]) -> Cmd {

@@ -177,11 +177,14 @@ mod tests {
         let words = scripts.iter().flat_map(|script| script.split('\''));
         let used: BTreeSet<_> = words.filter(is_command).collect();
         let others: Vec<_> = used.difference(&checked()).copied().collect();
-        // No job has a key that is a string, and `MEMORY` may fail. The other words are options.
+        // No job has a key that is a string, and `MEMORY`, `HPTTL` and `HPEXPIRE` may fail. The other words are options.
         assert_eq!(
             others,
             [
                 "BEFORE",
+                "FIELDS",
+                "HPEXPIRE",
+                "HPTTL",
                 "MAXLEN",
                 "MEMORY",
                 "STRLEN",

@@ -13,7 +13,7 @@ use crate::redis::Server;
 use crate::redis::dial::{Connection, FAILOVER, MasterStatus};
 use crate::redis::error::{NodeError, classify, classify_io};
 use crate::redis::keyspace_owners::Owners;
-use crate::redis::role_connections::RoleConnections;
+use crate::redis::role_connections::{RoleConnections, connect_to_read};
 
 /// Reason why a move makes no progress.
 #[derive(Debug, thiserror::Error)]
@@ -68,6 +68,14 @@ impl OpenServer {
         let address = master.address();
         let connection = connections.connection(&address, &master).await;
         let connection = connection.map_err(|error| Error::NoConnection(address, error))?;
+        Ok(Self { master, connection })
+    }
+
+    /// Connects to a server that may be a replica.
+    pub(crate) async fn connect_to_read(master: Server) -> Result<Self, Error> {
+        let connection = connect_to_read(&master).await;
+        let connection =
+            connection.map_err(|error| Error::NoConnection(master.address(), error))?;
         Ok(Self { master, connection })
     }
 

@@ -46,6 +46,36 @@ local function write(key, value)
   end
 end
 
+-- Returns the fields of a hash that expire, each with its remaining time to live, or nil if there is none. `names` has
+-- a field at each `step`. Servers before Redis 7.4 do not know the command.
+local function field_ttls(key, names, step)
+  local fields, found = {}, {}
+  for i = 1, #names, step do
+    fields[#fields + 1] = names[i]
+  end
+  for i, ttl in ipairs(redis.pcall('HPTTL', key, 'FIELDS', #fields, unpack(fields))) do
+    if ttl ~= -1 then
+      found[#found + 1] = {fields[i], math.max(ttl, 0)}
+    end
+  end
+  return found[1] and found
+end
+
+-- Applies the result of `field_ttls`. Returns false if the server cannot do that.
+local function expire_fields(key, ttls)
+  for _, field in ipairs(ttls or {}) do
+    if redis.pcall('HPEXPIRE', key, string.format('%.0f', field[2] + 1), 'FIELDS', 1, field[1]).err then
+      return false
+    end
+  end
+  return true
+end
+
+-- Returns a value with its times to live, for another server.
+local function pack(key, value)
+  return cmsgpack.pack({value, redis.call('PTTL', key), value[1] == 'hash' and field_ttls(key, value[2], 2) or nil})
+end
+
 -- Returns the fields of a hash by their names.
 local function by_name(content)
   local fields = {}

@@ -5,6 +5,7 @@ use cabloy_crds::{
     enums::Framework,
     names::{BOOT_DIR, REDLOCK_ROLE},
     object_names::SKIP_REDIS_TEST,
+    redis_edit::secret_name,
     role_contents::{RoleContents, Transfer},
     role_move::{MovedData, Ownership, RoleMove},
     switchover::{SwitchedClient, Switchover},
@@ -67,12 +68,56 @@ pub(super) fn describe(
 fn describe_switchover(open: &Switchover, framework: Framework) -> Vec<(String, String)> {
     let from = &open.from.server;
     let to = &open.to.server;
+    let roles = open.roles().join(", ");
     let text = format!("exact: all pods switch from {from} to {to} at one instant");
-    let mut rows = vec![(open.roles().join(", "), text)];
+    let mut rows = vec![(roles.clone(), text)];
+    if let Some(secret) = common_secret(open) {
+        let text = format!("exact only while both servers accept the password in Secret {secret}");
+        rows.push((roles.clone(), text));
+    }
     for client in &open.clients {
         rows.push((client.role.clone(), describe_keys(client, framework)));
     }
+    rows.extend(describe_deletions(open).map(|text| (roles, text)));
     rows
+}
+
+/// Returns the Secret that has the password of both servers.
+fn common_secret(open: &Switchover) -> Option<&str> {
+    let from = &open.from.client;
+    let to = &open.to.client;
+    if from.endpoint == to.endpoint || from.password != to.password {
+        return None;
+    }
+    secret_name(&to.password.as_ref()?.file)
+}
+
+/// Says what the switchover may delete on the new server. Only agents can see whether the app has left it before.
+fn describe_deletions(open: &Switchover) -> Option<String> {
+    let mut emptied = Vec::new();
+    let mut copied = Vec::new();
+    for client in &open.clients {
+        emptied.extend(client.emptied.iter().map(|prefix| format!("{prefix}*")));
+        copied.extend(client.copied.iter().map(|prefix| format!("{prefix}*")));
+    }
+    let mut parts = Vec::new();
+    if !emptied.is_empty() {
+        parts.push(format!("the caches {} are deleted", emptied.join(", ")));
+    }
+    if !copied.is_empty() {
+        parts.push(format!(
+            "outdated keys {} are deleted if the app has left this server by a switchover",
+            copied.join(", ")
+        ));
+    }
+    if parts.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "on {}, {}; other keys stay, unless the copy overwrites them",
+        open.to.server,
+        parts.join(", and ")
+    ))
 }
 
 fn describe_keys(client: &SwitchedClient, framework: Framework) -> String {
@@ -159,9 +204,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_switchover_says_for_each_role_what_is_copied_and_what_is_emptied() {
+    fn a_switchover_says_for_each_role_what_is_copied_and_what_may_be_deleted() {
         let location = |host: &str| {
-            let client = json!({ "host": host, "port": 6379, "db": 0 });
+            let password = json!({ "$file": "/etc/cabloy/former-secrets/redis/password" });
+            let client = json!({ "host": host, "port": 6379, "db": 0, "password": password });
             json!({ "server": host, "id": host, "client": client })
         };
         let clients = json!([
@@ -184,11 +230,13 @@ mod tests {
             rows,
             [
                 "broadcast, cache, io, limiter, model: exact: all pods switch from a to b at one instant",
+                "broadcast, cache, io, limiter, model: exact only while both servers accept the password in Secret redis",
                 "broadcast: broadcasts reach every pod",
                 "cache: sign-ins are copied: cache_shop:*",
                 "io: sockets of users stay behind, because of move: None",
                 "limiter: counters of limiters are copied as far as they are in use",
                 "model: caches of the database start empty: model_shop:*",
+                "broadcast, cache, io, limiter, model: on b, the caches model_shop:* are deleted, and outdated keys cache_shop:* are deleted if the app has left this server by a switchover; other keys stay, unless the copy overwrites them",
             ]
         );
     }

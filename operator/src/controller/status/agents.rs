@@ -36,7 +36,7 @@ pub(super) fn answers(observed: &ObservedState) -> impl Iterator<Item = (&AgentP
 }
 
 /// Returns whether the pod was started with an earlier configuration, so that another pod takes its place.
-fn is_outdated(observed: &ObservedState, pod: &AgentPod) -> bool {
+pub(super) fn is_outdated(observed: &ObservedState, pod: &AgentPod) -> bool {
     let workloads = observed.workloads.values().flatten();
     let mut current = workloads.filter_map(LiveWorkload::boot);
     let pod_boot = pod.boot_config_map.as_deref();
@@ -79,6 +79,10 @@ pub(super) fn findings(observed: &ObservedState, needs_leader: bool) -> Vec<Find
         let next = status.election.iter().flat_map(|election| &election.next);
         let next = next.flat_map(|next| &next.masters);
         let next = next.filter_map(|master| master.problem.as_ref());
+        // An agent up to release 0.3.0 tries the new masters even if only new pods have their Secret.
+        let next = next.filter(|problem| {
+            problem.reason != ProblemKind::WrongPassword || !is_outdated(observed, pod)
+        });
         // The operator combines the results of a test itself.
         let more = status
             .more_problems

@@ -24,7 +24,8 @@ pub(super) fn test_finding(validated: &ValidatedCluster, now: Timestamp) -> Opti
         return Some(Finding::new(ProblemKind::RedisNotChecked, message));
     }
     let test = edit.state.test.as_ref()?;
-    let mut open = edit.unverified.iter().filter(|entry| !entry.withdrawn);
+    let entries = edit.unverified.iter();
+    let mut open = entries.filter(|entry| !entry.withdrawn && !entry.is_borrowed);
     let mut roles: Vec<_> = open
         .clone()
         .map(|entry| entry.connection.role.as_str())
@@ -40,9 +41,14 @@ pub(super) fn test_finding(validated: &ValidatedCluster, now: Timestamp) -> Opti
     };
     let Some(failure) = &test.failure else {
         return Some(if edit.is_held() {
+            let refusal = if test.refused_since.is_some() {
+                "; the old server refuses new pods, and if that lasts, there is no switchover"
+            } else {
+                ""
+            };
             Finding::new(
                 ProblemKind::TestingRedis,
-                format!("agents test the edit of role {roles}; {effect}"),
+                format!("agents test the edit of role {roles}; {effect}{refusal}"),
             )
         } else {
             Finding::new(

@@ -13,7 +13,7 @@ use cabloy_plan::{
     AgentPod, ObservedState, PollResult, RoleMoves, ValidatedCluster, pods_on_old_server, progress,
 };
 
-use super::{Draft, agents::lost_pod_advice, draft};
+use super::{Draft, agents::lost_pod_advice, draft, stuck_rollout::stuck_pod};
 use cabloy_crds::diagnosis::Finding;
 
 /// Error of a move that an agent of release 0.1.0-alpha.2 reports as done, without a verification.
@@ -62,12 +62,14 @@ fn report(
         to,
         rolling,
         unused: _,
+        is_optional,
         ownership: _,
     } = role_move;
     let details = progress
         .and_then(|progress| progress.details.clone())
         .unwrap_or_default();
-    let error = progress.and_then(|progress| {
+    // An optional move ends by itself at an error, so nobody has to act.
+    let error = progress.filter(|_| !is_optional).and_then(|progress| {
         let is_unverified = !rolling && progress.done && !progress.is_verified(data);
         if is_unverified {
             Some(UNVERIFIED)
@@ -82,6 +84,7 @@ fn report(
     };
     let from = from.server();
     let to = to.server();
+    let pods = pods_on_old_server(validated, observed, role_move);
     let (kind, message) = if validated.agent.is_none() {
         let message = "pods have no agent that could move them; copy them yourself, or set \
                        agent.enabled to true before you edit the server";
@@ -100,9 +103,11 @@ fn report(
              {ABANDON_MOVE}={role}/{id}"
         );
         (ProblemKind::DataNotMoved, message)
+    } else if let Some(message) = stuck_pod(&pods, *id, observed) {
+        (ProblemKind::DataNotMoved, message)
     } else {
         let mut message = match (rolling, progress, &details.awaited) {
-            (true, ..) => waiting_for(pods_on_old_server(validated, observed, role_move), observed),
+            (true, ..) => waiting_for(pods, observed),
             (false, _, Some(work)) => format!("waits for {work}"),
             (false, Some(_), None) => "in progress".to_owned(),
             (false, None, None) => "waits for a leader".to_owned(),
@@ -201,8 +206,10 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
         format!("role {}: {reason}", roles.join(", "))
     });
     let finished = moves.switchovers.state.finished.iter();
+    let given_up = moves.switchovers.state.given_up.iter();
     let parts: Vec<_> = finished
         .map(FinishedSwitchover::summary)
+        .chain(given_up.map(|given_up| given_up.summary.clone()))
         .chain(parts)
         .collect();
     if validated.redis_edit.is_held() {

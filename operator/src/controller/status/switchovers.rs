@@ -7,14 +7,14 @@ use cabloy_crds::{
     problem::ProblemKind,
     resource::{RoleMoveStatus, SwitchoverStatus},
     switchover::{
-        Delay, FinishedSwitchover, Outage, OutageCause, Stage, Switchover, SwitchoverState,
+        DEAD_AFTER, Delay, FinishedSwitchover, Outage, OutageCause, Stage, Switchover,
+        SwitchoverState,
     },
 };
-use cabloy_plan::{
-    DEAD_AFTER_SECS, ObservedState, SwitchoverReports, ValidatedCluster, pods_in_the_way,
-};
+use cabloy_plan::{AgentPod, ObservedState, SwitchoverReports, ValidatedCluster, pods_in_the_way};
 
 use super::role_moves::{annotate_command, count, waiting_for};
+use super::stuck_rollout::stuck_pod;
 use cabloy_crds::diagnosis::Finding;
 
 /// Time for which a server may restart or fail over before that is a problem.
@@ -32,11 +32,14 @@ pub(super) fn update(
     let mut findings = Vec::new();
     for open in &state.open {
         let reports = SwitchoverReports::of(observed, open);
-        let (kind, message) = match problem(validated, open, &reports) {
+        let pods = pods_in_the_way(&validated.app.name, state, observed, open);
+        let problem =
+            problem(validated, open, &reports).or_else(|| stuck_pod(&pods, open.id, observed));
+        let (kind, message) = match problem {
             Some(problem) => (ProblemKind::DataNotMoved, problem),
             None => (
                 ProblemKind::MovingData,
-                step(validated, state, open, &reports, observed),
+                step(open, pods, &reports, observed),
             ),
         };
         let roles = open.roles();
@@ -91,6 +94,7 @@ fn problem(
     let request = format!("{}/{}", open.roles().first()?, open.id);
     let abandon = format!("{annotate} {ABANDON_MOVE}={request}");
 
+    let dead_after = DEAD_AFTER.as_secs();
     let is_long = |outage: &Outage| outage.seconds >= SHORT_OUTAGE_SECS;
     // Old pods lack a new Secret until the rollout has replaced them.
     if let Some(Outage { cause, error, .. }) = reports.new_server_outage().filter(is_long)
@@ -99,7 +103,7 @@ fn problem(
         return Some(if matches!(open.stage, Stage::Withdrawing(_)) {
             format!(
                 "{error}; it is unknown whether the app has switched, so the next edit waits for \
-                 up to {DEAD_AFTER_SECS} s; to go on with the keys on {from} now: {abandon}"
+                 up to {dead_after} s; to go on with the keys on {from} now: {abandon}"
             )
         } else {
             format!("{error}; new pods wait for it: bring it back, or revert the edit")
@@ -108,7 +112,7 @@ fn problem(
 
     if let Some(Outage { error, .. }) = reports.old_server_outage().filter(is_long) {
         return Some(format!(
-            "{error}; if that lasts {DEAD_AFTER_SECS} s, new pods go on without its keys; to let \
+            "{error}; if that lasts {dead_after} s, new pods go on without its keys; to let \
              them do so now: {abandon}"
         ));
     }
@@ -133,17 +137,15 @@ fn problem(
     }
 }
 
-/// Returns what a switchover without a problem is doing.
+/// Returns what a switchover without a problem is doing. It waits for the end of `pods`.
 fn step(
-    validated: &ValidatedCluster,
-    state: &SwitchoverState,
     open: &Switchover,
+    pods: Vec<&AgentPod>,
     reports: &SwitchoverReports<'_>,
     observed: &ObservedState,
 ) -> String {
     match &open.stage {
         Stage::Borrowing => {
-            let pods = pods_in_the_way(&validated.app.name, state, observed, open);
             if pods.is_empty() {
                 "waits for a pod that has connected to the new server".to_owned()
             } else {

@@ -169,6 +169,7 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
             ),
         ),
         WorkloadNotice::SecretsChanged
+        | WorkloadNotice::SecretAddressChanged
         | WorkloadNotice::ImageNodeOptions
         | WorkloadNotice::EarlierRelease(_) => return None,
     };

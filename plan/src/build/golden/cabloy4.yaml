@@ -535,6 +535,8 @@ data:
         "$file": "/etc/cabloy/secrets/default/password"
       }
     }
+  blocking-read.cjs: |
+    the preload script
   boot.json: |
     {
       "format": 2,

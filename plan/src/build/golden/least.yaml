@@ -295,6 +295,8 @@ data:
       "port": 6379,
       "db": 0
     }
+  blocking-read.cjs: |
+    the preload script
   boot.json: |
     {
       "format": 2,

@@ -163,6 +163,8 @@ apiVersion: v1
 data:
   agent.cjs: |
     the preload script
+  blocking-read.cjs: |
+    the preload script
   boot.json: |
     {
       "format": 2,

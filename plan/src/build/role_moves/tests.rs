@@ -1,6 +1,8 @@
 //! Tests of edits of Redis, from their test to the end of their moves.
 
+mod old_servers;
 mod progress;
+mod secrets;
 mod switchovers;
 mod wrong_edits;
 

@@ -1,14 +1,15 @@
-//! Decides which keys of a client are copied, and which are removed from the new server.
+//! Decides which keys of a client are copied, and which caches are emptied on the new server.
 
 use cabloy_crds::{
     enums::Framework,
     names::DEFAULT_CONNECTION,
     resource::DataMove,
-    role_contents::{SUMMER_ROLE, Transfer, usual_prefix},
+    role_contents::{RoleContents, SUMMER_ROLE, Transfer, usual_prefix},
     switchover::{NamedClient, SwitchedClient},
 };
 
 use super::{Planner, Register};
+use crate::validate::RoleData;
 
 impl Planner<'_> {
     pub(super) fn switched_clients(&self, register: &Register) -> Vec<SwitchedClient> {
@@ -16,6 +17,16 @@ impl Planner<'_> {
         clients
             .filter(|(name, _)| register.names.contains(name))
             .map(|(name, client)| self.switched_client(name, client))
+            .collect()
+    }
+
+    /// Returns the sign-ins that a switchover of these clients would copy.
+    pub(super) fn sign_ins(&self, clients: &[SwitchedClient]) -> Vec<RoleData> {
+        let framework = self.validated.app.framework;
+        let clients = clients.iter();
+        clients
+            .filter(|client| client.contents(framework) == RoleContents::SignIns)
+            .filter_map(|client| Some(RoleData::keys(&client.role, client.copied.as_ref()?)))
             .collect()
     }
 

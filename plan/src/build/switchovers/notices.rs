@@ -1,8 +1,10 @@
 //! Describes the start and the end of a switchover, for Events.
 
-use cabloy_crds::switchover::{FinishedSwitchover, Switchover};
+use std::collections::BTreeSet;
 
-use super::{MoveNotice, Obstacle};
+use cabloy_crds::switchover::{FinishedSwitchover, SwitchedClient, Switchover};
+
+use super::{MoveNotice, Obstacle, Register};
 
 /// Returns the roles whose keys are copied, or `None` if there is none.
 fn copied_roles(switchover: &Switchover) -> Option<String> {
@@ -51,7 +53,7 @@ pub(super) fn end(switchover: &Switchover, finished: &FinishedSwitchover) -> Vec
     let switched = MoveNotice {
         reason: "SwitchedOver",
         note: finished.summary(),
-        is_warning: !commit.kept.is_empty(),
+        is_warning: !commit.kept.is_empty() || !commit.incomplete.is_empty(),
     };
     copied.into_iter().chain([switched]).collect()
 }
@@ -64,6 +66,34 @@ pub(super) fn given_up(switchover: &Switchover, obstacle: &Obstacle) -> MoveNoti
              with move: Copy, because {obstacle}",
             switchover.roles().join(", "),
             switchover.from.server
+        ),
+        is_warning: true,
+    }
+}
+
+pub(super) fn plain_rollout(
+    register: &Register,
+    clients: &[SwitchedClient],
+    reason: &str,
+) -> MoveNotice {
+    let roles: BTreeSet<_> = clients.iter().map(|client| client.role.as_str()).collect();
+    let caches = clients
+        .iter()
+        .filter_map(|client| client.emptied.as_deref());
+    let caches: Vec<_> = caches.collect();
+    let advice = if caches.is_empty() {
+        String::new()
+    } else {
+        let caches = caches.join("*, ");
+        format!("; the caches {caches}* there can be outdated: delete them after the rollout")
+    };
+    MoveNotice {
+        reason: "SwitchoverGivenUp",
+        note: format!(
+            "role {}: pods change to {} by a plain rollout, because {reason}; sign-ins are copied \
+             if an agent can read them{advice}",
+            Vec::from_iter(roles).join(", "),
+            register.to.server
         ),
         is_warning: true,
     }

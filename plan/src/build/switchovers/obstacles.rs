@@ -1,6 +1,6 @@
 //! Finds the edits for which there can be no switchover.
 //!
-//! A switchover empties prefixes on the new server. That is safe only if no process uses these keys there before the
+//! A switchover overwrites keys on the new server. That is safe only if no process uses these keys there before the
 //! commit. If that is not certain, each pod uses its own server from its start, and no key is removed.
 
 use std::collections::BTreeMap;
@@ -46,6 +46,9 @@ pub enum Obstacle {
     /// No key is renamed.
     #[error("its keyPrefix changes")]
     OtherPrefix,
+    /// The old server is full or read-only, or new pods cannot log in there.
+    #[error("{0}")]
+    OldServerRefuses(String),
     /// An agent has found that processes cannot borrow.
     #[error("{0}")]
     Reported(String),
@@ -140,10 +143,18 @@ impl Planner<'_> {
             });
         }
 
+        let refusals = &self.validated.redis_edit.refusals;
+        if let Some(reason) = refusals.get(&register.from.id) {
+            return Some(Obstacle::OldServerRefuses(reason.clone()));
+        }
+
         let mut open = self.next.state.open.iter();
         let open = open.find(|open| register.is_of(open))?;
-        let reported = SwitchoverReports::of(self.observed, open).obstacle()?;
-        Some(Obstacle::Reported(reported.to_owned()))
+        let reports = SwitchoverReports::of(self.observed, open);
+        match reports.old_server_refusal() {
+            Some(reason) => Some(Obstacle::OldServerRefuses(reason)),
+            None => Some(Obstacle::Reported(reports.obstacle()?.to_owned())),
+        }
     }
 
     /// Returns a role outside the register whose keys on the new server the switchover would remove.

@@ -31,7 +31,10 @@ pub(super) fn registers(
 ) -> Vec<Register> {
     let mut registers: Vec<Register> = Vec::new();
     for (name, client) in clients {
-        let Some(ActiveServer { number, location }) = active.get(name) else {
+        let Some(ActiveServer {
+            number, location, ..
+        }) = active.get(name)
+        else {
             continue;
         };
         if location.server == client.location.server {

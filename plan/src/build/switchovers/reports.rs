@@ -4,17 +4,11 @@
 //! of them is enough. A server counts as dead only if all agents agree.
 
 use cabloy_crds::switchover::{
-    Commit, Delay, Outage, OutageCause, Stage, Switchover, SwitchoverProgress,
+    Commit, DEAD_AFTER, Delay, Outage, OutageCause, Stage, Switchover, SwitchoverProgress,
 };
+use jiff::{SignedDuration, Timestamp};
 
 use crate::observed::{ObservedState, PollResult};
-
-/// Time without contact after which a server counts as dead.
-pub const DEAD_AFTER_SECS: u64 = 60;
-
-/// The same time for an old server that no agent has reached since the edit. Its failure is probably the reason for
-/// the edit, and the app is down until it has switched.
-const DEAD_AT_EDIT_AFTER_SECS: u64 = 10;
 
 /// Reports of all agents about one switchover.
 #[derive(Clone, Debug)]
@@ -58,26 +52,37 @@ impl<'a> SwitchoverReports<'a> {
         reported.find(|incarnation| !self.is_void(incarnation))
     }
 
-    pub(super) fn has_reached_old(&self) -> bool {
+    /// Records in `open` since when no agent has had contact with each server. Agents end with their pods, so none of
+    /// them may have seen the whole outage.
+    pub(super) fn record_contact(&self, open: &mut Switchover, now: Timestamp) {
+        let reports = self.0.iter();
+        let old = reports.clone().map(|report| &report.old_server_outage);
+        let new = reports.map(|report| &report.new_server_outage);
+        open.has_reached_old |= old.clone().any(Option::is_none);
+        let old = Contact::of(old, open.has_reached_old);
+        open.old_silent_since = old.silent_since(open.old_silent_since, now);
+        // A permit names an incarnation, which an agent has read on the new server.
+        let new = Contact::of(new, open.stage.permit().is_some());
+        open.new_silent_since = new.silent_since(open.new_silent_since, now);
+    }
+
+    pub(super) fn is_old_server_dead(&self, open: &Switchover, now: Timestamp) -> bool {
+        is_dead(self.old_server_outage(), open.old_silent_since, now)
+    }
+
+    /// Returns whether no agent will read the register any more.
+    pub(super) fn is_new_server_lost(&self, open: &Switchover, now: Timestamp) -> bool {
+        let outage = self.new_server_outage();
+        outage.as_ref().is_some_and(is_lasting_refusal)
+            || is_dead(outage, open.new_silent_since, now)
+    }
+
+    /// Returns why new pods cannot use the old server, although it is not dead.
+    pub(super) fn old_server_refusal(&self) -> Option<String> {
         let mut reports = self.0.iter();
-        reports.any(|report| report.old_server_outage.is_none())
-    }
-
-    pub(super) fn is_old_server_dead(&self, switchover: &Switchover) -> bool {
-        let Some(outage) = self.old_server_outage() else {
-            return false;
-        };
-        // A person may still restore a Secret or a password.
-        if switchover.has_reached_old || outage.cause != OutageCause::Unavailable {
-            outage.seconds >= DEAD_AFTER_SECS
-        } else {
-            outage.seconds >= DEAD_AT_EDIT_AFTER_SECS
-        }
-    }
-
-    pub(super) fn is_new_server_dead(&self) -> bool {
-        self.new_server_outage()
-            .is_some_and(|outage| outage.seconds >= DEAD_AFTER_SECS)
+        let reported = reports.find_map(|report| report.old_server_refusal.clone());
+        // Agents of release 0.3.0 report only the outage.
+        reported.or_else(|| Some(self.old_server_outage().filter(is_lasting_refusal)?.error))
     }
 
     /// Returns the outage of the old server, if no agent reaches it.
@@ -124,4 +129,57 @@ impl<'a> SwitchoverReports<'a> {
     pub fn delay(&self) -> Option<&'a Delay> {
         self.0.iter().find_map(|report| report.delay.as_ref())
     }
+}
+
+/// What all agents together know about one server.
+#[derive(Clone, Copy)]
+enum Contact {
+    /// The server answers an agent, perhaps with an error.
+    Answers,
+    /// It has not answered for this time.
+    Silent(SignedDuration),
+    /// No agent has tried it.
+    Unknown,
+}
+
+impl Contact {
+    /// If the server has answered during the switchover, the agent that it has answered last decides. Otherwise the one
+    /// that has tried longest does, because the others have only started later.
+    fn of<'a>(outages: impl Iterator<Item = &'a Option<Outage>>, has_answered: bool) -> Self {
+        let mut silences = Vec::new();
+        for outage in outages {
+            match outage.as_ref().map(|outage| (outage.cause, outage)) {
+                Some((OutageCause::Unavailable, outage)) => silences.push(duration(outage)),
+                Some((OutageCause::MissingSecret, _)) => {}
+                Some((OutageCause::Refused, _)) | None => return Self::Answers,
+            }
+        }
+        let silence = if has_answered {
+            silences.into_iter().min()
+        } else {
+            silences.into_iter().max()
+        };
+        silence.map_or(Self::Unknown, Self::Silent)
+    }
+
+    fn silent_since(self, known: Option<Timestamp>, now: Timestamp) -> Option<Timestamp> {
+        match self {
+            Self::Answers => None,
+            Self::Silent(silence) => known.or(now.checked_sub(silence).ok()),
+            Self::Unknown => known,
+        }
+    }
+}
+
+fn duration(outage: &Outage) -> SignedDuration {
+    SignedDuration::from_secs(i64::try_from(outage.seconds).unwrap_or(i64::MAX))
+}
+
+fn is_dead(outage: Option<Outage>, silent_since: Option<Timestamp>, now: Timestamp) -> bool {
+    outage.is_some_and(|outage| outage.cause == OutageCause::Unavailable)
+        && silent_since.is_some_and(|since| now.duration_since(since) >= DEAD_AFTER)
+}
+
+fn is_lasting_refusal(outage: &Outage) -> bool {
+    outage.cause != OutageCause::Unavailable && duration(outage) >= DEAD_AFTER
 }

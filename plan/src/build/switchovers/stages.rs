@@ -16,8 +16,8 @@ impl Planner<'_> {
 
         // Without a pod that has the new server, as with `onRedisChange: Manual`, the app would stay on the old one.
         let has_new_pod = pods > in_the_way;
-        let is_forced =
-            has_new_pod && (self.is_abandoned(open) || reports.is_old_server_dead(open));
+        let is_dead = reports.is_old_server_dead(open, self.observed.at);
+        let is_forced = has_new_pod && (self.is_abandoned(open) || is_dead);
         let mut unverified = self.validated.redis_edit.unverified.iter();
         let is_unverified =
             unverified.any(|entry| entry.blocks == Blocks::Pods && !entry.withdrawn);

@@ -12,15 +12,11 @@ fn field(shop: &Shop, server: &Redis, name: &str) -> Option<String> {
     server.run(&["HGET", &shop.open()?.register, name])
 }
 
-fn has_event(shop: &Shop, reason: &str, text: &str) -> bool {
-    let mut events = shop.events.iter();
-    events.any(|event| event.0 == reason && event.1.contains(text))
-}
-
 #[tokio::test]
 #[ignore = "e2e"]
 async fn the_app_switches_although_the_mover_dies_and_the_operator_is_down() -> Result<()> {
     let (old, new) = (Redis::start(), Redis::start());
+    set(&old, "cache_shop:signs-out", "token");
     let mut shop = rolled_out(&old, &new).await?;
     shop.add_pod(AppMode::Blocked).await?;
     shop.until("a hold", |shop| field(shop, &new, "hold").is_some())
@@ -28,7 +24,9 @@ async fn the_app_switches_although_the_mover_dies_and_the_operator_is_down() -> 
     for pod in &mut shop.pods {
         pod.agent = None;
     }
-    // Only a new copy can notice this, because no process reports it.
+    // Only a new copy can notice these, because no process reports them.
+    assert!(get(&new, "cache_shop:signs-out").is_some());
+    assert_eq!(old.run::<u8>(&["DEL", "cache_shop:signs-out"]), 1);
     set(&old, "cache_shop:meanwhile", "token");
     assert_exact_on(&mut shop, &old).await?;
 
@@ -45,6 +43,7 @@ async fn the_app_switches_although_the_mover_dies_and_the_operator_is_down() -> 
     })
     .await;
     assert!(get(&new, "cache_shop:meanwhile").is_some());
+    assert_eq!(get(&new, "cache_shop:signs-out"), None);
     assert_exact_on(&mut shop, &new).await
 }
 
@@ -132,18 +131,6 @@ async fn a_dead_old_server_blocks_nothing_and_its_replica_keeps_all_but_the_cach
     assert!(get(&new, "cache_shop:ann").is_some());
     assert_eq!(get(&new, "summer_shop:price"), None);
     assert!(has_event(&shop, "MoveAbandoned", "without the keys"));
-    assert_exact_on(&mut shop, &new).await
-}
-
-#[tokio::test]
-#[ignore = "e2e"]
-async fn keys_that_only_the_new_server_has_are_kept() -> Result<()> {
-    let (old, new) = (Redis::start(), Redis::start());
-    set(&new, "worker_shop:restored", "from a backup");
-    let mut shop = rolled_out(&old, &new).await?;
-    assert_eq!(shop.await_commit().await?.kept, ["worker_shop:"]);
-    assert!(get(&new, "worker_shop:restored").is_some());
-    assert!(has_event(&shop, "SwitchedOver", "worker_shop:* on"));
     assert_exact_on(&mut shop, &new).await
 }
 

@@ -89,3 +89,41 @@ fn a_finished_switchover_shows_its_pause() {
     assert_eq!(status.switchovers[0].pause_milliseconds, Some(93));
     assert_eq!(status.switchovers[0].time, "2026-01-02T03:04:05Z");
 }
+
+#[test]
+fn a_broken_old_pod_that_no_rollout_replaces_is_named_with_the_command_that_ends_it() {
+    let mut observed = observed(vec![leader("web-0")]);
+    observed.at = now();
+    let web = WorkloadRef {
+        kind: WorkloadKind::Deployment,
+        name: "web".into(),
+    };
+    observed.workloads = [(web, Some(live(0)))].into();
+    observed.revisions = vec![cabloy_plan::ObservedRevision {
+        owner: "w".into(),
+        hash: "5d8f".into(),
+        ..Default::default()
+    }];
+    let broken = AgentPod {
+        revision: "5d8f".into(),
+        boot_config_map: Some("before-the-edit".into()),
+        was_ready: false,
+        ..pod("web-9")
+    };
+    let edited_at = |seconds_ago: u64| now().as_second().unsigned_abs() - seconds_ago;
+    let advice = |pod: &AgentPod, seconds_ago| {
+        stuck_rollout::stuck_pod(&[pod], edited_at(seconds_ago), &observed)
+    };
+
+    let message = advice(&broken, 120).unwrap();
+    assert!(message.starts_with("pod web-9 "), "{message}");
+    assert!(message.ends_with("kubectl scale replicaset web-5d8f --replicas=0"));
+    assert_eq!(advice(&broken, 119), None);
+    let working = AgentPod {
+        was_ready: true,
+        ..broken.clone()
+    };
+    assert_eq!(advice(&working, 120), None);
+    let beside_working = stuck_rollout::stuck_pod(&[&broken, &working], edited_at(120), &observed);
+    assert_eq!(beside_working, None);
+}

@@ -8,7 +8,7 @@ use crate::Obstacle;
 
 impl World {
     /// Returns a running app with these fields in its spec, on server `a` unless they name another.
-    fn running(fields: &Value) -> Self {
+    pub(super) fn running(fields: &Value) -> Self {
         let mut spec = json!({ "redis": { "host": "a" } });
         let all = spec.as_object_mut().unwrap();
         all.extend(fields.as_object().unwrap().clone());
@@ -28,17 +28,17 @@ impl World {
         world
     }
 
-    fn edit_field(&mut self, pointer: &str, value: Value) {
+    pub(super) fn edit_field(&mut self, pointer: &str, value: Value) {
         let (parent, name) = pointer.rsplit_once('/').unwrap();
         self.spec.pointer_mut(parent).unwrap()[name] = value;
         self.reconcile();
     }
 
-    fn all_open(&self) -> &[Switchover] {
+    pub(super) fn all_open(&self) -> &[Switchover] {
         &self.planned.switchovers.state.open
     }
 
-    fn open(&self) -> &Switchover {
+    pub(super) fn open(&self) -> &Switchover {
         let [open] = self.all_open() else {
             panic!("{:?}", self.all_open());
         };
@@ -51,12 +51,12 @@ impl World {
     }
 
     /// Lets one agent report on each open switchover, and reconciles.
-    fn agents_see(&mut self, edit: impl Fn(&mut SwitchoverProgress)) {
+    pub(super) fn agents_see(&mut self, edit: impl Fn(&mut SwitchoverProgress)) {
         self.observed.reports.clear();
         self.agent_sees("agent", edit);
     }
 
-    fn agent_sees(&mut self, agent: &str, edit: impl Fn(&mut SwitchoverProgress)) {
+    pub(super) fn agent_sees(&mut self, agent: &str, edit: impl Fn(&mut SwitchoverProgress)) {
         let report = |open: &Switchover| {
             let mut progress = SwitchoverProgress {
                 id: open.id,
@@ -91,7 +91,7 @@ impl World {
         keys
     }
 
-    fn inexact(&self, role: &str) -> Option<&Obstacle> {
+    pub(super) fn inexact(&self, role: &str) -> Option<&Obstacle> {
         self.planned.switchovers.inexact.get(role)
     }
 }
@@ -100,11 +100,11 @@ fn committed(progress: &mut SwitchoverProgress) {
     progress.commit = Some(Commit {
         pause_ms: Some(93),
         copied: 12,
-        kept: Vec::new(),
+        ..Commit::default()
     });
 }
 
-fn outage(seconds: u64) -> Outage {
+pub(super) fn outage(seconds: u64) -> Outage {
     Outage {
         seconds,
         cause: OutageCause::Unavailable,
@@ -281,23 +281,6 @@ fn a_withdrawal_without_an_answer_ends_when_the_new_server_is_dead_or_abandoned(
 }
 
 #[test]
-fn a_refused_login_or_a_missing_secret_gets_the_longer_time() {
-    for cause in [OutageCause::LoginRefused, OutageCause::MissingSecret] {
-        let mut world = World::running(&json!({}));
-        world.edit_field("/redis/host", json!("b"));
-        world.start();
-        for (seconds, is_forced) in [(59, false), (60, true)] {
-            let outage = Outage {
-                cause,
-                ..outage(seconds)
-            };
-            world.agents_see(|progress| progress.old_server_outage = Some(outage.clone()));
-            assert_eq!(matches!(world.open().stage, Stage::Forced(_)), is_forced);
-        }
-    }
-}
-
-#[test]
 fn a_new_role_and_a_new_prefix_are_named_as_not_exact() {
     let mut world = World::running(&json!({}));
     let roles = json!({ "summer": { "host": "b" }, "io": { "keyPrefix": "ws:" } });
@@ -345,33 +328,6 @@ fn a_pod_with_other_settings_withdraws_the_permit_and_a_lost_one_does_not() {
     world.observed.pods[1].is_lost = false;
     world.reconcile();
     assert_eq!(world.open().stage, Stage::Withdrawing("one".into()));
-}
-
-#[test]
-fn the_old_server_is_dead_only_if_no_agent_has_reached_it_for_long_enough() {
-    let is_forced = |world: &World| matches!(world.open().stage, Stage::Forced(_));
-    for (was_reached, limit) in [(false, 10), (true, 60)] {
-        let mut world = World::running(&json!({}));
-        world.edit_field("/redis/host", json!("b"));
-        if was_reached {
-            world.agents_see(|_| {});
-        }
-        world.agents_see(|progress| progress.old_server_outage = Some(outage(limit)));
-        assert!(!is_forced(&world), "no pod has the new server");
-
-        world.start();
-        world.agents_see(|progress| progress.old_server_outage = Some(outage(limit - 1)));
-        assert!(!is_forced(&world));
-        if was_reached {
-            world.agent_sees("other", |_| {});
-            world.agent_sees("agent", |progress| {
-                progress.old_server_outage = Some(outage(limit));
-            });
-            assert!(!is_forced(&world), "one agent reaches it");
-        }
-        world.agents_see(|progress| progress.old_server_outage = Some(outage(limit)));
-        assert!(is_forced(&world));
-    }
 }
 
 #[test]

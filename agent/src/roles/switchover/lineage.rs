@@ -1,0 +1,138 @@
+//! Decides whether keys on the new server are outdated ones of this app, or of unknown origin.
+//!
+//! After a revert, the new server has what the app left there, such as the session of a user who has signed out since.
+//! Those keys must go. But after a restore from a backup, the keys on the new server may be the only copy. Counting keys
+//! cannot tell the two apart, so each prefix has a marker:
+//!
+//! * On the server that the app uses, the marker is a random ID. It follows the data through each switchover. A server
+//!   that loses its data loses the marker too, and gets another ID.
+//! * On a server that the app has left, the marker is that ID and the server's address. A backup or a replica of the
+//!   server in use lacks the address.
+
+use cabloy_crds::switchover::Switchover;
+
+use super::register;
+use crate::roles::transfer::AGENT_INFIX;
+use crate::roles::transfer::server::{Error, OpenServer, command, script};
+
+/// Returns the ID of the server in use. Each ID starts with the first argument, so a server to which the app has come without a
+/// copy gets a new one. Its marker from an earlier time says nothing about the servers that the app has used since.
+/// A full server lets a script continue after a write that needs no memory.
+const READ_OR_CREATE: &str = "local id = redis.call('GET', KEYS[1])
+if id and string.find(id, '^' .. ARGV[1] .. ':%x+$') then return id end
+id = ARGV[1] .. ':' .. ARGV[2]
+redis.call('UNLINK', KEYS[1]) redis.call('SET', KEYS[1], id) return id";
+
+const REPLACE: &str = "redis.call('UNLINK', KEYS[1]) redis.call('SET', KEYS[1], ARGV[1])";
+
+/// Origin of the keys that the new server has before the copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// The app has left them there, and has lost no data since. Those that the old server lacks are deleted.
+    Outdated,
+    /// They stay.
+    Unknown,
+}
+
+/// Marker of one prefix.
+#[derive(Debug)]
+pub(super) struct Marker {
+    prefix: String,
+    pub key: String,
+    pub id: String,
+    origin: Origin,
+}
+
+impl Marker {
+    async fn read(
+        prefix: &str,
+        spec: &Switchover,
+        from: &OpenServer,
+        to: &OpenServer,
+    ) -> Result<Self, Error> {
+        let key = format!("{prefix}{AGENT_INFIX}lineage");
+        let mut read = script(READ_OR_CREATE, &[&key]);
+        let new_id = uuid::Uuid::new_v4().simple().to_string();
+        let id: String = from.query(read.arg(spec.data_since).arg(new_id)).await?;
+        let found: Option<String> = to.query(&command("GET", &key)).await?;
+        let origin = if found == Some(of_left_server(&id, to)) {
+            Origin::Outdated
+        } else {
+            Origin::Unknown
+        };
+        tracing::debug!(prefix, ?origin, "has read the markers of a prefix");
+        Ok(Self {
+            prefix: prefix.to_owned(),
+            key,
+            id,
+            origin,
+        })
+    }
+}
+
+fn of_left_server(id: &str, server: &OpenServer) -> String {
+    format!("{id} {}", server.address())
+}
+
+/// Markers of all keys that a switchover copies.
+#[derive(Debug)]
+pub(super) struct Lineage {
+    /// Marker beside the register. It also stands for the keys of clients without a prefix.
+    pub main: Marker,
+    others: Vec<Marker>,
+    /// Prefixes whose keys are copied.
+    copied: Vec<String>,
+}
+
+impl Lineage {
+    pub(super) async fn read(
+        spec: &Switchover,
+        copied: &[String],
+        from: &OpenServer,
+        to: &OpenServer,
+    ) -> Result<Self, Error> {
+        let main = Marker::read(register::prefix(spec), spec, from, to).await?;
+        let mut others = Vec::new();
+        for prefix in copied.iter().filter(|prefix| **prefix != main.prefix) {
+            others.push(Marker::read(prefix, spec, from, to).await?);
+        }
+        Ok(Self {
+            main,
+            others,
+            copied: copied.to_vec(),
+        })
+    }
+
+    pub(super) fn markers(&self) -> impl Iterator<Item = &Marker> {
+        self.others.iter().chain([&self.main])
+    }
+
+    pub(super) fn origin_of(&self, key: &[u8]) -> Origin {
+        let mut copied = self.copied.iter();
+        let prefix = copied.find(|prefix| key.starts_with(prefix.as_bytes()));
+        let mut others = self.others.iter();
+        let marker = others.find(|marker| Some(&marker.prefix) == prefix);
+        marker.unwrap_or(&self.main).origin
+    }
+
+    /// Fails unless `id` is what the old server had in the main marker. Otherwise a missing key is no deleted one.
+    pub(super) fn check(&self, id: Option<&str>, from: &OpenServer) -> Result<(), Error> {
+        if id == Some(self.main.id.as_str()) {
+            return Ok(());
+        }
+        let address = from.address();
+        Err(Error::CheckFailed(format!(
+            "{address} has lost its data during the copy, so the copy starts again"
+        )))
+    }
+
+    /// Records on the old server that the app has left it. Call it only after the commit.
+    pub(super) async fn mark_as_left(&self, from: &OpenServer) -> Result<(), Error> {
+        for Marker { key, id, .. } in self.markers() {
+            let mut write = script(REPLACE, &[key]);
+            from.query::<()>(write.arg(of_left_server(id, from)))
+                .await?;
+        }
+        Ok(())
+    }
+}

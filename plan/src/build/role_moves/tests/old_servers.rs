@@ -1,0 +1,205 @@
+//! Tests of edits that leave a server which is dead, full, read-only or locked.
+
+use cabloy_crds::agent_status::{ConnectionTest, Problem, TESTS_CONNECTIONS};
+use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::redis_edit::{EditStep, Unverified};
+use cabloy_crds::switchover::{Commit, Outage, OutageCause, Stage};
+
+use super::switchovers::outage;
+use super::*;
+use crate::Obstacle;
+
+impl World {
+    /// Returns an app after an edit from `a` to `b`, with one new pod.
+    fn borrowing() -> Self {
+        let mut world = Self::running(&json!({}));
+        world.edit_field("/redis/host", json!("b"));
+        world.start();
+        world
+    }
+
+    /// Returns an app whose edit from `a` to `b` waits for its test.
+    fn testing() -> Self {
+        let mut world = Self::running(&json!({}));
+        world.tests_edits = true;
+        world.reconcile();
+        world.old_server_answers(None);
+        world.edit_field("/redis/host", json!("b"));
+        assert_eq!(world.step, Some(EditStep::Test));
+        world
+    }
+
+    /// Lets the agent report that all connections work, except that the old server may have this problem.
+    fn old_server_answers(&mut self, reason: Option<ProblemKind>) {
+        let test = |entry: &Unverified| {
+            let error = reason.filter(|_| entry.is_borrowed).map(|reason| Problem {
+                reason,
+                message: "refused".into(),
+                path: None,
+            });
+            let partial = false;
+            (entry.connection.id(), ConnectionTest { partial, error })
+        };
+        let file = self.observed.agent_file.as_ref().unwrap();
+        let mut status = AgentStatus {
+            connection_tests: file.unverified.iter().map(test).collect(),
+            features: [TESTS_CONNECTIONS.to_owned()].into(),
+            ..AgentStatus::default()
+        };
+        status.config.hash = Some("loaded".to_owned());
+        self.observed.reports = [("1".to_owned(), PollResult::Answered(Arc::new(status)))].into();
+        self.reconcile();
+    }
+
+    fn old_server_is_silent_for(&mut self, seconds: u64) {
+        self.agents_see(|progress| progress.old_server_outage = Some(outage(seconds)));
+    }
+
+    fn is_forced(&self) -> bool {
+        matches!(self.open().stage, Stage::Forced(_))
+    }
+
+    /// Lets time pass, in addition to the second of each reconcile.
+    fn wait(&mut self, seconds: i64) {
+        self.observed.at += SignedDuration::from_secs(seconds);
+    }
+}
+
+#[test]
+fn an_old_server_is_dead_60_s_after_the_last_contact_even_if_new_agents_have_just_started() {
+    let mut world = World::borrowing();
+    world.old_server_is_silent_for(10);
+    world.wait(48);
+    world.old_server_is_silent_for(2);
+    assert!(!world.is_forced(), "59 s have passed");
+    world.old_server_is_silent_for(3);
+    assert!(world.is_forced());
+}
+
+#[test]
+fn an_old_server_that_died_long_before_the_edit_waits_only_for_a_new_pod() {
+    let mut world = World::running(&json!({}));
+    world.edit_field("/redis/host", json!("b"));
+    world.old_server_is_silent_for(300);
+    assert!(!world.is_forced());
+    world.start();
+    world.old_server_is_silent_for(1);
+    assert!(world.is_forced());
+}
+
+#[test]
+fn the_agent_with_the_latest_contact_decides_since_when_the_old_server_is_silent() {
+    let mut world = World::borrowing();
+    world.agent_sees("near", |_| {});
+    world.agent_sees("cut off", |progress| {
+        progress.old_server_outage = Some(outage(300));
+    });
+    assert!(!world.is_forced(), "one agent reaches it");
+    world.agent_sees("near", |progress| {
+        progress.old_server_outage = Some(outage(1));
+    });
+    assert!(!world.is_forced(), "it restarts");
+
+    world.agents_see(|_| {});
+    world.wait(600);
+    world.old_server_is_silent_for(1);
+    assert!(!world.is_forced(), "it has answered between two outages");
+}
+
+#[test]
+fn an_old_server_that_answers_with_an_error_is_never_dead() {
+    for cause in [OutageCause::Refused, OutageCause::MissingSecret] {
+        let mut world = World::borrowing();
+        let refusal = |seconds| Outage {
+            cause,
+            ..outage(seconds)
+        };
+        world.agents_see(|progress| progress.old_server_outage = Some(refusal(59)));
+        assert_eq!(world.open().stage, Stage::Borrowing);
+        world.agents_see(|progress| progress.old_server_outage = Some(refusal(60)));
+        assert_eq!(world.all_open(), []);
+        assert!(world.reasons().contains(&"SwitchoverGivenUp"));
+        assert!(!world.reasons().contains(&"MoveAbandoned"));
+    }
+}
+
+#[test]
+fn an_old_server_that_refuses_new_pods_in_the_test_gives_a_plain_rollout() {
+    for (reason, seconds, cause) in [
+        (ProblemKind::OutOfMemory, 0, "it is full"),
+        (ProblemKind::WrongPassword, 10, "refused"),
+        (ProblemKind::MissingSecret, 10, "its Secret is gone"),
+        (ProblemKind::ReadOnlyMaster, 30, "refused"),
+    ] {
+        let mut world = World::testing();
+        for _ in 0..seconds {
+            world.old_server_answers(Some(reason));
+            assert_eq!(world.step, Some(EditStep::Test), "{reason}");
+        }
+        world.old_server_answers(Some(reason));
+        assert_eq!(world.step, Some(EditStep::Switch), "{reason}");
+        assert_eq!(world.all_open(), []);
+        let refusal = format!("new pods cannot use a:6379/0: {cause}");
+        let given_up = &world.planned.switchovers.state.given_up;
+        assert!(given_up[0].summary.contains(&refusal), "{given_up:?}");
+        let obstacle = Obstacle::OldServerRefuses(refusal);
+        assert_eq!(world.inexact("auth"), Some(&obstacle));
+        assert_eq!(world.moves("auth"), ["a b rolling"]);
+    }
+}
+
+#[test]
+fn a_failover_or_a_restart_of_the_old_server_in_the_test_keeps_the_switchover() {
+    for last in [ProblemKind::Unreachable, ProblemKind::Loading] {
+        let mut world = World::testing();
+        world.old_server_answers(Some(ProblemKind::ReadOnlyMaster));
+        assert_eq!(world.step, Some(EditStep::Test));
+        world.old_server_answers(Some(last));
+        assert_eq!(world.open().stage, Stage::Borrowing);
+    }
+}
+
+#[test]
+fn the_copy_of_sign_ins_in_place_of_a_switchover_ends_by_itself_if_no_agent_can_read_them() {
+    let mut world = World::borrowing();
+    world.agents_see(|progress| progress.old_server_refusal = Some("it is full".into()));
+    assert_eq!(world.all_open(), []);
+    world.with_jobs.clear();
+    world.report();
+    world.reconcile();
+    assert_eq!(world.moves("auth"), ["a b rolling"]);
+    assert_eq!(world.moves("cache"), [""; 0]);
+
+    world.roll();
+    world.report();
+    world.reconcile();
+    assert_eq!(world.moves("auth"), [""; 0]);
+    assert_eq!(world.moves("queue"), ["a b"], "jobs wait for a person");
+    assert_eq!(world.reasons().last(), Some(&"MoveAbandoned"));
+}
+
+#[test]
+fn only_a_switchover_with_a_copy_continues_the_lineage_of_the_data() {
+    for (pause_ms, continues) in [(Some(50), true), (None, false)] {
+        let mut world = World::borrowing();
+        let first = world.open().data_since;
+        world.roll();
+        let commit = Commit {
+            pause_ms,
+            ..Commit::default()
+        };
+        world.agents_see(|progress| progress.commit = Some(commit.clone()));
+        world.edit_field("/redis/host", json!("a"));
+        assert_eq!(world.open().data_since == first, continues);
+    }
+}
+
+#[test]
+fn sign_ins_with_move_none_stay_behind_in_a_plain_rollout_too() {
+    let redis = json!({ "host": "a", "roles": { "auth": { "move": "None" } } });
+    let mut world = World::running(&json!({ "redis": redis }));
+    world.edit_field("/redis/host", json!("b"));
+    world.agents_see(|progress| progress.old_server_refusal = Some("it is full".into()));
+    assert_eq!(world.all_open(), []);
+    assert_eq!(world.moves("auth"), [""; 0]);
+}

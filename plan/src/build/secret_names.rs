@@ -1,0 +1,101 @@
+//! Names Secrets in the files that pods of all revisions share.
+//!
+//! A pod mounts a password under the name of its connection, such as `default/password`. After an edit to a server with
+//! its own Secret, that path has one password in old pods and another in new ones. An agent would then send a password
+//! to the wrong server. So shared files have the path that names the Secret itself, and each agent finds out where its
+//! pod has it.
+//!
+//! Agents of earlier releases cannot do that. So the connection's path stays wherever no pod can mistake it.
+
+use std::collections::BTreeMap;
+
+use cabloy_crds::{
+    agent_config::RedisClient,
+    names::REDLOCK_ROLE,
+    redis_edit::{RoleConnection, named_paths},
+};
+
+use crate::{
+    boot_connections,
+    injected_fields::InjectedFields,
+    observed::ObservedState,
+    validate::{ResolvedRole, ValidatedCluster},
+};
+
+/// The path that names each Secret, by its path in a pod.
+type NamedPaths = BTreeMap<String, String>;
+
+/// Secrets of the pods with one boot `ConfigMap`.
+struct Mounts {
+    paths: NamedPaths,
+    connections: Vec<RoleConnection>,
+    was_ready: bool,
+}
+
+/// Secrets of the resource, and of the pods that exist or will be created.
+pub(super) struct SecretNames {
+    wanted: NamedPaths,
+    pods: Vec<Mounts>,
+}
+
+impl SecretNames {
+    pub(super) fn of(validated: &ValidatedCluster, observed: &ObservedState) -> Self {
+        let mut pods = Vec::new();
+        for (name, was_ready) in observed.used_boots() {
+            let Some(boot) = observed.config_maps.get(name) else {
+                continue;
+            };
+            let paths = InjectedFields::read(boot).map(|fields| named_paths(&fields.0));
+            pods.push(Mounts {
+                paths: paths.unwrap_or_default(),
+                connections: boot_connections::connections(boot),
+                was_ready,
+            });
+        }
+        // The login of a pod that has been ready is known to work, so those come first.
+        pods.sort_by_key(|mounts| !mounts.was_ready);
+
+        let roles = validated.roles.iter();
+        Self {
+            wanted: roles.flat_map(ResolvedRole::named_paths).collect(),
+            pods,
+        }
+    }
+
+    /// Returns a client of the resource with paths that lead to a Secret of its server in each pod, or to no file.
+    pub(super) fn shared(&self, client: &RedisClient) -> RedisClient {
+        if self.pods.iter().any(|pod| self.misleads(client, pod)) {
+            client.with_paths(&self.wanted)
+        } else {
+            client.clone()
+        }
+    }
+
+    /// Does the same for a master of an earlier edit. Only the pods that have it know which Secret its paths meant.
+    pub(super) fn former_master(&self, master: &RedisClient) -> RedisClient {
+        let mut connections = self.pods.iter().flat_map(|pod| &pod.connections);
+        let known = connections
+            .find(|known| known.role == REDLOCK_ROLE && known.client.server() == master.server());
+        match known {
+            Some(known) if known.client != master.with_paths(&self.wanted) => known.client.clone(),
+            Some(_) | None => self.shared(master),
+        }
+    }
+
+    /// Returns whether new pods have this file of a Secret anyway.
+    pub(super) fn is_wanted(&self, named_path: &str) -> bool {
+        self.wanted.values().any(|wanted| wanted == named_path)
+    }
+
+    /// Returns whether a pod has the Secret of another server under one of the client's paths.
+    fn misleads(&self, client: &RedisClient, pod: &Mounts) -> bool {
+        let own = pod.connections.iter().map(|own| &own.client);
+        let own = own.filter(|own| own.server() == client.server());
+        let of_same_server: Vec<_> = own.flat_map(RedisClient::files).collect();
+        client.files().iter().any(|path| {
+            pod.paths.get(path).is_some_and(|named| {
+                self.wanted.get(path) != Some(named) && !of_same_server.contains(named)
+            })
+        })
+    }
+}

@@ -1,0 +1,89 @@
+//! Tests the servers that an edit leaves, because new pods borrow them until the switchover.
+//!
+//! People often leave a server because it is broken. A pod that borrows a full server crashes at its start, and the
+//! rollout would never end. So such an edit gets no switchover. A server that does not answer may only be restarting, so
+//! it delays nothing here: the switchover waits for it until it is dead.
+
+use std::collections::BTreeMap;
+
+use cabloy_crds::{
+    agent_config::AgentFile,
+    redis_edit::{Blocks, RoleConnection, Unverified},
+    switchover::{describe_refusal, refusal_timeout},
+};
+use jiff::Timestamp;
+
+use super::results::TestResults;
+use crate::{build::wanted_clients, validate::ValidatedCluster};
+
+/// State of the test of all servers that new pods would borrow.
+#[derive(Default)]
+pub(super) struct BorrowedServers {
+    /// Connections that agents must test.
+    pub entries: Vec<Unverified>,
+    pub refused_since: Option<Timestamp>,
+    /// Whether a server refuses new pods, and may still stop doing so.
+    pub may_recover: bool,
+    /// Refusals that have lasted long enough, by the ID of the location.
+    pub refusals: BTreeMap<String, String>,
+}
+
+impl BorrowedServers {
+    /// `refused_since` is that of the last reconcile.
+    pub(super) fn evaluate(
+        wanted: &ValidatedCluster,
+        file: &AgentFile,
+        results: &TestResults<'_>,
+        refused_since: Option<Timestamp>,
+        now: Timestamp,
+    ) -> Self {
+        let mut servers = Self::default();
+        for (id, entry) in entries(wanted, file) {
+            if let Some(error) = results.error(&entry.connection)
+                && let Some(timeout) = refusal_timeout(error.reason)
+            {
+                let since = refused_since.unwrap_or(now);
+                servers.refused_since = Some(since);
+                if now.duration_since(since) < timeout {
+                    servers.may_recover = true;
+                } else {
+                    let server = entry.connection.client.server();
+                    let reason = describe_refusal(&server, error.reason, &error.message);
+                    servers.refusals.insert(id, reason);
+                }
+            }
+            servers.entries.push(entry);
+        }
+        servers
+    }
+
+    pub(super) fn connections(&self) -> Vec<RoleConnection> {
+        let entries = self.entries.iter();
+        entries.map(|entry| entry.connection.clone()).collect()
+    }
+}
+
+/// Returns one entry for each active location that a client leaves, by the ID of the location.
+fn entries(wanted: &ValidatedCluster, file: &AgentFile) -> BTreeMap<String, Unverified> {
+    let mut entries = BTreeMap::new();
+    for (name, client) in wanted_clients(wanted) {
+        let Some(active) = file.switchovers.active.get(&name) else {
+            continue;
+        };
+        if active.location.server == client.location.server {
+            continue;
+        }
+        let entry = Unverified {
+            connection: RoleConnection {
+                role: client.role,
+                client: active.location.client.clone(),
+            },
+            prefix: client.prefix,
+            blocks: Blocks::Edit,
+            withdrawn: false,
+            is_borrowed: true,
+        };
+        entries.entry(active.location.id.clone()).or_insert(entry);
+    }
+    entries
+}

@@ -1,0 +1,119 @@
+//! Which keys a switchover copies, keeps and deletes.
+
+use cabloy_testkit::redis::Version;
+use cabloy_testkit::require;
+
+use super::*;
+
+fn count(server: &Redis, pattern: &str) -> usize {
+    server.run::<Vec<String>>(&["KEYS", pattern]).len()
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_restored_backup_stays_whole_although_the_app_writes_to_the_emptied_old_server()
+-> Result<()> {
+    let (old, new) = (Redis::start(), Redis::start());
+    let restore = "for i = 1, 1000 do redis.call('SET', 'cache_shop:user:' .. i, 'restored') end";
+    let () = new.run(&["EVAL", restore, "0"]);
+    set(&old, "cache_shop:user:1", "newer");
+
+    let mut shop = rolled_out(&old, &new).await?;
+    assert_eq!(shop.await_commit().await?.kept, ["cache_shop:"]);
+    assert_eq!(count(&new, "cache_shop:user:*"), 1000);
+    assert_eq!(get(&new, "cache_shop:user:1").unwrap(), "newer");
+    assert!(has_event(&shop, "SwitchedOver", "1000 keys cache_shop:*"));
+    assert_exact_on(&mut shop, &new).await
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_server_that_the_app_has_left_keeps_its_keys_if_the_present_one_has_lost_its_data()
+-> Result<()> {
+    let (first, second) = (Redis::start(), Redis::start());
+    set(&first, "cache_shop:ann", "token");
+    let mut shop = Shop::new(&at(&first))?;
+    shop.add_pod(AppMode::Idle).await?;
+    switch_idle_app(&mut shop, at(&second)).await?;
+
+    second.flush();
+    set(&second, "cache_shop:bob", "token");
+    let commit = switch_idle_app(&mut shop, at(&first)).await?;
+    assert_eq!((commit.existing, commit.deleted), (1, 0));
+    assert_eq!(count(&first, "cache_shop:???"), 2);
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_backup_of_the_present_server_keeps_the_keys_that_were_deleted_there() -> Result<()> {
+    let (first, second, backup) = (Redis::start(), Redis::start(), Redis::start());
+    set(&first, "cache_shop:ann", "token");
+    let mut shop = Shop::new(&at(&first))?;
+    shop.add_pod(AppMode::Idle).await?;
+    switch_idle_app(&mut shop, at(&second)).await?;
+
+    backup.replicate(&second);
+    let () = backup.run(&["REPLICAOF", "NO", "ONE"]);
+    assert_eq!(second.run::<u8>(&["DEL", "cache_shop:ann"]), 1);
+    assert_eq!(switch_idle_app(&mut shop, at(&backup)).await?.deleted, 0);
+    assert!(get(&backup, "cache_shop:ann").is_some());
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_client_with_its_own_prefix_keeps_its_keys_and_neither_blpop_nor_watch_prevents_that()
+-> Result<()> {
+    let (old, new) = (Redis::start(), Redis::start());
+    set(&old, "cart:ann", "3 books");
+    let mut shop = Shop::new(&at(&old))?;
+    shop.add_pod(AppMode::Idle).await?;
+    shop.spec["redis"] = at(&new);
+    for _ in 0..3 {
+        shop.add_pod(AppMode::Waiting).await?;
+    }
+    shop.stop_pod(0).await?;
+    shop.until("the commit", |shop| shop.open().is_none())
+        .await?;
+
+    let () = new.run(&["RPUSH", "default_shop:mails", "invoice"]);
+    shop.until("the mail", |shop| !shop.mails().is_empty())
+        .await?;
+    assert_eq!(shop.mails(), ["invoice for 3 books"]);
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn fields_keep_their_expiry_and_a_key_that_an_older_server_cannot_take_is_named() {
+    let program = require!(Version::V8.program());
+    let [old, new] = [(); 2].map(|()| Redis::builder().binary(&program).start());
+    let older = Redis::builder().binary(require!(Version::V6_2.program()));
+    let older = older.start();
+    let fill = "for i = 1, ARGV[1] do redis.call('HSET', KEYS[1], i, 'code') end
+        redis.call('HEXPIRE', KEYS[1], 600, 'FIELDS', 1, 2)";
+    let hashes = [("default_shop:small", "3"), ("default_shop:big", "3000")];
+    for (key, fields) in hashes {
+        let () = old.run(&["EVAL", fill, "1", key, fields]);
+    }
+    let () = old.run(&["XADD", "default_shop:stream", "1-1", "field", "value"]);
+
+    let mut shop = Shop::new(&at(&old)).unwrap();
+    shop.add_pod(AppMode::Idle).await.unwrap();
+    let commit = switch_idle_app(&mut shop, at(&new)).await.unwrap();
+    assert_eq!(commit.incomplete, [""; 0]);
+    for (key, _) in hashes {
+        let ttls: Vec<i64> = new.run(&["HTTL", key, "FIELDS", "2", "1", "2"]);
+        assert!(matches!(ttls[..], [-1, 1..=601]), "{key}: {ttls:?}");
+    }
+
+    switch_idle_app(&mut shop, at(&older)).await.unwrap();
+    for text in [
+        "default_shop:small (its fields no longer expire)",
+        "default_shop:big (its fields no longer expire)",
+        "default_shop:stream (it was not copied",
+    ] {
+        assert!(has_event(&shop, "SwitchedOver", text), "{:?}", shop.events);
+    }
+}
