@@ -71,12 +71,12 @@ impl Mover {
             }
             Phase::Empty => {
                 if rules.hold(Rule::EmptyFirst) {
-                    data.restore(new_server, Value::Absent);
+                    data.copy(new_server, Value::Absent, rules);
                 }
                 Phase::Scan
             }
             Phase::Write(value) => {
-                data.restore(new_server, value);
+                data.copy(new_server, value, rules);
                 Phase::Follow
             }
             Phase::Follow if register.take_changed_key() => Phase::Read,

@@ -47,8 +47,13 @@ pub enum Rule {
     /// process that an emptied register has forgotten may have a lease. Nobody may report their keys, so a wait between
     /// copy and hold is too late.
     WaitBeforeCopy,
-    /// The mover empties the role's keys on the new server first, because a scan finds no deleted key.
+    /// The mover first deletes what is left of the role's keys on the new server, because a scan finds no deleted key.
     EmptyFirst,
+    /// It records each key that it copies, because it deletes no key of unknown origin.
+    RecordCopies,
+    /// For the same reason, it marks the old server as left. The model does that with the commit. A real mover can die
+    /// in between, and a revert then warns of the keys that it keeps.
+    MarkLeftServer,
 
     // Rules of the operator
     /// After its announcement, the operator lists the pods again. It permits the commit only if all have the new

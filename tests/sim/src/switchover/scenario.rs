@@ -243,6 +243,8 @@ pub const CONTROLS: &[(Rule, &str)] = &[
     (Rule::WaitBeforeCopy, "emptied server"),
     (Rule::WaitBeforeCopy, "rollout and undo"),
     (Rule::EmptyFirst, "revert after the commit"),
+    (Rule::RecordCopies, "two holds"),
+    (Rule::MarkLeftServer, "revert after the commit"),
     (Rule::NoOtherPods, "rollout and undo"),
     (Rule::AwaitWithdrawal, "revert before the commit"),
 ];

@@ -281,7 +281,7 @@ impl World {
                 )?;
                 spend(&mut self.left.data_losses)?;
                 self.register(name).empty();
-                self.data.restore(name.server, Value::Absent);
+                self.data.set(name.server, Value::Absent);
             }
         }
         // A register that was only looked at must not make a state differ.
@@ -486,6 +486,7 @@ impl World {
             }
             MoverStep::Commit => {
                 require(mover.try_commit(id, register, rules))?;
+                self.data.commit(self.committed, name.server, rules);
                 self.committed = name.server;
             }
         }
