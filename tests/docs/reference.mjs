@@ -4,6 +4,7 @@ import { read } from './manual.mjs';
 import { agentCommands, commands } from './reference/commands.mjs';
 import { conditions } from './reference/conditions.mjs';
 import { fields } from './reference/fields.mjs';
+import { chineseProblems, problems } from './reference/problems.mjs';
 
 const GENERATED = /(<!-- Start of the output .*-->)[^]*(<!-- End of the output)/;
 
@@ -13,6 +14,8 @@ export const PAGES = {
   'docs/reference/commands.md': commands,
   'docs/reference/conditions.md': conditions,
   'docs/reference/fields.md': fields,
+  'docs/reference/problems.md': problems,
+  'docs/reference/problems.zh-CN.md': chineseProblems,
 };
 
 /**

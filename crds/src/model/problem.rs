@@ -234,224 +234,509 @@ impl std::fmt::Display for ProblemKind {
 // The columns under each condition are: severity, layer, source, alert, advice, traits.
 problems! {
     Accepted {
-        /// A field is invalid.
+        /// A field is invalid. The last valid version of the resource stays applied.
+        ///
+        /// Correct the field. The message names it, and says what to write.
         Invalid: Error, Operator, Operator, ClusterNotReady, None;
         /// The resource is valid, but has unusual settings.
+        ///
+        /// Check that you want the settings that the message names.
         AcceptedWithWarnings: Hint, Operator, Operator, None, None;
     }
     WorkloadsApplied {
         /// A workload does not exist.
+        ///
+        /// Correct `workloads[].name`, or create the workload in the namespace of the resource.
         WorkloadNotFound: Error, Operator, Operator, ClusterNotReady, None;
         /// A workload belongs to another resource.
+        ///
+        /// Remove it from the `workloads` of one of the two resources.
         AlreadyClaimed: Error, Operator, Operator, ClusterNotReady, None;
         /// A workload does not have the container of the app.
+        ///
+        /// Correct `workloads[].container`. The message lists the containers of the workload.
         ContainerNotFound: Error, Operator, Operator, ClusterNotReady, None;
-        /// The manifest of a workload sets `NODE_OPTIONS` itself.
+        /// The manifest of a workload sets `NODE_OPTIONS` itself. New pods then start without the preload, and use the
+        /// Redis of the image.
+        ///
+        /// Move its flags to `workloads[].nodeOptions`, and remove the variable from the manifest.
         NodeOptionsConflict: Error, Operator, Operator, ClusterNotReady, None;
-        /// The manifest of a workload uses names that the agent needs.
+        /// The manifest of a workload uses names that the agent needs. Or one of its containers declares the agent's
+        /// port.
+        ///
+        /// Rename what the message names. If it names a port, give the container another one, or remove the declaration
+        /// if the container does not listen there.
         NameConflict: Error, Operator, Operator, ClusterNotReady, None;
         /// The pods need a `ConfigMap`, but somebody else has created one with this name.
+        ///
+        /// Rename that `ConfigMap`, or the `CabloyCluster`.
         ConfigMapConflict: Error, Operator, Operator, ClusterNotReady, None;
-        /// Something keeps removing the agent from a workload.
+        /// Something keeps removing the agent from a workload. After three times in ten minutes, the operator stops
+        /// adding it.
+        ///
+        /// Deploy without `kubectl replace`, `helm --force`, `Replace=true` of Argo CD and empty keys such as
+        /// `initContainers:`. Then edit the resource.
         RepeatedlyRemoved: Error, Operator, Operator, ClusterNotReady, None;
-        /// An admission webhook, a policy, a quota or a missing permission rejects the workload with its agent.
+        /// An admission webhook, a policy, a quota or a missing permission rejects the workload with its agent. Or it
+        /// would reject the new pods.
+        ///
+        /// Allow the agent's container, or write `agent.resources`. The message names the cause, which can also be an
+        /// annotation of the workload that forbids the agent. The operator tries again every minute.
         WorkloadRefused: Error, Operator, Operator, ClusterNotReady, None;
-        /// `envFrom` of a workload may also set `NODE_OPTIONS`.
+        /// `envFrom` of a workload may also set `NODE_OPTIONS`. The operator overrides that value.
+        ///
+        /// If it does set the variable, move its flags to `workloads[].nodeOptions`.
         AppliedOverEnvFrom: Hint, Operator, Operator, None, None;
         /// A workload has several containers, and does not show which one runs the app.
+        ///
+        /// Name the app's container in `workloads[].container`. See `docs/reference/workloads.md#container-and-port`.
         ContainerUnclear: Hint, Operator, Operator, None, None, [LikelyCause];
         /// The app's container has several ports, and does not show on which one the app listens.
+        ///
+        /// Write the port in `app.port`. See `docs/reference/workloads.md#container-and-port`.
         PortUnclear: Hint, Operator, Operator, None, None, [LikelyCause];
-        /// The manifest names another Redis database than 0, and the resource names none.
+        /// The manifest names another Redis database than 0, and the resource names none. So the app now uses database
+        /// 0.
+        ///
+        /// Write that database as `db` beside the Redis host, or `db: 0` if you mean that.
         OtherDatabase: Warning, Operator, Operator, WorkAtRisk, None;
-        /// The last deploy removed injected fields, and the operator has added them again.
+        /// The last deploy removed injected fields, and the operator has added them again. Pods may have started
+        /// without them.
+        ///
+        /// Remove the empty key that the message names from the manifest, or use server-side apply.
         RemovedByDeploy: Hint, Operator, Operator, None, None;
         /// The agent changes the quality of service of the pods from Guaranteed to Burstable.
+        ///
+        /// Write equal requests and limits for CPU and memory in `agent.resources`.
         NotGuaranteed: Hint, Operator, Operator, None, None;
         /// A dry run could not show that the new pods are admitted.
+        ///
+        /// Watch whether the new pods start. The message has the error of the dry run.
         PodsNotChecked: Hint, Operator, Operator, None, None;
         /// The termination grace period is too short for the requested pause.
+        ///
+        /// Raise `terminationGracePeriodSeconds`, or write a shorter `app.drain.pause`. See
+        /// `docs/guides/troubleshooting.md#requests-fail-during-a-rollout`.
         GracePeriodTooShort: Hint, Operator, Operator, None, None;
         /// A newer agent is available.
+        ///
+        /// Run `kubectl rollout restart` for the workload. That updates the agent, unless `agent.update` is `Manual`.
+        /// See `docs/operate/upgrade.md#4-update-the-agents`.
         UpdateAvailable: Hint, Operator, Operator, None, None;
     }
     RolledOut {
         /// Agents test an edit of Redis. Pods keep the old settings.
+        ///
+        /// Wait for the result. See `docs/guides/redis.md#what-the-test-checks`.
         TestingRedis: Transient, Redis, Operator, ClusterNotReady, None, [Progress];
-        /// A server that an edit has just named does not answer. It may still be starting.
+        /// A server that an edit has just named does not answer. It may still be starting. After two minutes, the
+        /// reason becomes `RedisTestFailed`.
+        ///
+        /// Start the server, or correct its address. The edit continues by itself when the server answers.
         AwaitingRedis: Transient, Redis, Operator, ClusterNotReady, None;
-        /// An edit names a Redis connection that does not work.
+        /// An edit names a Redis connection that does not work. The pods keep their old settings.
+        ///
+        /// Correct the server or the edit, or revert the edit. See `docs/guides/redis.md#what-the-test-checks` and
+        /// `docs/guides/redis-moves.md#the-test`.
         RedisTestFailed: Error, Redis, Operator, ClusterNotReady, None;
         /// An edit of Redis was applied, and no pod has tried its connections.
+        ///
+        /// Watch whether the new pods become ready. If the message names the annotation `cabloy.io/skip-redis-test`,
+        /// you can remove it now. See `docs/guides/redis-moves.md#the-test`.
         RedisNotChecked: Hint, Redis, Operator, None, None, [LikelyCause];
         /// Pods are being replaced.
+        ///
+        /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`.
         RollingOut: Transient, Pods, Operator, ClusterNotReady, None, [Progress, LikelyEffect];
         /// Pods cannot be created, or do not become ready in time.
+        ///
+        /// Find the cause with `kubectl describe pod`, or undo the rollout. See
+        /// `docs/guides/troubleshooting.md#pods-do-not-become-ready`.
         RolloutFailed: Error, App, Operator, ClusterNotReady, None, [LikelyEffect];
         /// Pods run an older configuration, because `rollout.onRedisChange` is Manual.
+        ///
+        /// Write `rollout.onRedisChange: Restart` when the pods may restart.
         RolloutPending: Error, Pods, Operator, ClusterNotReady, None;
     }
     DataMoved {
         /// Data moves from the old server of a role to the new one.
+        ///
+        /// Keep the old server and its Secret until `DataMoved` is True. See `docs/guides/redis-moves.md`.
         MovingData: Warning, Redis, Operator, None, None, [Progress, LikelyCause];
         /// Data cannot leave the old server of a role.
+        ///
+        /// Keep the old server, and fix the cause in the message. The move then continues by itself. You can also
+        /// confirm or abandon it with the command in the message. See `docs/guides/redis-moves.md#when-a-move-waits`.
         DataNotMoved: Warning, Redis, Operator, WorkAtRisk, None, [LikelyCause];
     }
     StartupsDone {
         /// A startup task waits.
+        ///
+        /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`. See
+        /// `docs/guides/migrations.md`.
         StartupPending: Transient, App, Operator, ClusterNotReady, None, [Progress];
         /// A startup task runs.
+        ///
+        /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`. See
+        /// `docs/guides/migrations.md`.
         StartupRunning: Transient, App, Operator, ClusterNotReady, None, [Progress];
         /// All attempts of a startup task failed.
+        ///
+        /// If the code was wrong, deploy a fixed image with a new tag. Otherwise repair the cause, and run
+        /// `kubectl rollout restart`. See `docs/guides/migrations.md#if-the-migration-fails`.
         StartupFailed: Error, App, Agent, ClusterNotReady, RunLog, [Blocks];
-        /// The agent that runs a startup task has stopped sending heartbeats.
+        /// The agent that runs a startup task has stopped sending heartbeats. Its pod hangs, or its node is lost.
+        ///
+        /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
+        /// `docs/guides/troubleshooting.md#a-node-is-lost`.
         StartupSilent: Warning, App, Agent, WorkAtRisk, None;
         /// A pod runs a new build under an old image tag, so a startup task has not run for it.
+        ///
+        /// Run `cabloy run startup/NAME`, and give each build its own tag. See `docs/guides/migrations.md#image-tags`.
         ImageChanged: Warning, App, Operator, WorkAtRisk, None;
-        /// A startup that the app itself declares has failed.
+        /// A startup that the app itself declares has failed. The message says whether the pod is unready, takes no
+        /// jobs of a tenant, or works without that startup because of `app.optionalStartups`.
+        ///
+        /// Fix the startup, or undo the rollout. If the app can work without it, list it in `app.optionalStartups`. See
+        /// `docs/guides/native-schedules.md#startups-and-tenants` and
+        /// `docs/guides/native-schedules.md#let-a-startup-fail`.
         NativeStartupFailed: Warning, App, Leader, WorkAtRisk, None, [Urgent];
     }
     RedisHealthy {
         /// The agent cannot connect to a master.
+        ///
+        /// If the message says "has no ready pod", start Redis. Otherwise check host, port and network policies. See
+        /// `docs/guides/troubleshooting.md#the-service-of-redis-has-no-ready-pod` and
+        /// `docs/guides/redis.md#test-a-server-from-a-pod`.
         Unreachable: Transient, Redis, Agent, RedisDown, Probe, [Blocks, LikelyEffect];
-        /// A master does not answer in time.
+        /// A master does not answer in time. It has stalled, or is too distant.
+        ///
+        /// If the message names a round trip, write `agent.election.ttl: 10s`, or use a nearer server. Otherwise check
+        /// the load of Redis, and DNS. See `docs/guides/redis.md#test-a-server-from-a-pod`.
         Timeout: Transient, Redis, Agent, RedisDown, Probe, [Blocks, LikelyEffect];
         /// A master is loading its data.
+        ///
+        /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`.
         Loading: Transient, Redis, Agent, RedisDown, None, [Blocks];
         /// TLS to a master fails, for example because of a certificate.
+        ///
+        /// Correct the certificate, name or port that the message names. See
+        /// `docs/guides/redis.md#tls-and-managed-services`.
         TlsFailed: Error, Redis, Agent, RedisDown, Probe, [Blocks];
         /// A master rejects the password.
+        ///
+        /// Correct the user name, or the password in the Secret. See `docs/guides/redis.md#change-a-password`.
         WrongPassword: Error, Redis, Agent, RedisDown, Probe, [Blocks];
         /// The Redis user lacks a permission.
+        ///
+        /// Give the user the permission that the message names. See `docs/reference/redis-acl.md`.
         NoPermission: Error, Redis, Agent, RedisDown, None, [Blocks];
         /// A master is a read-only replica.
+        ///
+        /// Name a server that accepts writes.
         ReadOnlyMaster: Error, Redis, Agent, RedisDown, None, [Blocks];
         /// A master is out of memory.
+        ///
+        /// Free some of its memory, or raise `maxmemory`.
         OutOfMemory: Error, Redis, Agent, RedisDown, None, [Blocks];
-        /// A master sends an unexpected answer.
+        /// A master sends an unexpected answer. It may be too old, or belong to a Redis Cluster.
+        ///
+        /// Read the cause in the message, and use a server that meets the requirements. See
+        /// `docs/guides/redis.md#requirements`.
         UnexpectedAnswer: Error, Redis, Agent, RedisDown, Probe, [Blocks];
         /// A Secret has changed, and Redis does not accept its new contents. Pods keep the former ones.
+        ///
+        /// Correct the Secret before a new pod starts, or let Redis accept it. See
+        /// `docs/guides/redis.md#change-a-password`.
         SecretRejected: Warning, Redis, Agent, WorkAtRisk, Probe, [LikelyCause, Urgent];
         /// The configuration of a master is unsafe: it may lose the lock.
+        ///
+        /// Change the setting of Redis that the message names. See `docs/guides/redis.md#requirements`.
         RedisConfiguration: Warning, Redis, Agent, WorkAtRisk, None;
-        /// A master was restarted or emptied, and its data is not restored yet.
+        /// A master was restarted or emptied, and its data is not restored yet. It does not vote until then.
+        ///
+        /// Wait for the leader to restore it. A master with `appendonly yes` keeps its data over a restart. See
+        /// `docs/operate/backup.md#when-masters-lose-data`.
         LostMemory: Warning, Redis, Agent, WorkAtRisk, None;
         /// Too many masters lost their data at once. Some runs around that time may have run twice.
+        ///
+        /// Check the work of the runs around that time. A master needs `appendonly yes` and `appendfsync always` to
+        /// keep its data over a restart. See `docs/operate/backup.md#when-masters-lose-data`.
         StateLost: Warning, Redis, Agent, WorkAtRisk, None;
-        /// Most masters have lost their data, and some are unreachable.
+        /// Most masters have lost their data, and some are unreachable. The election waits until all masters can be
+        /// reached.
+        ///
+        /// Bring back the masters that the message names, or replace them in the resource. See
+        /// `docs/operate/backup.md#when-masters-lose-data`.
         MastersMissing: Warning, Redis, Agent, WorkAtRisk, None, [Blocks];
         /// The leader has not been able to use the server of a role for a minute.
+        ///
+        /// If the message says "has no ready pod", start Redis. Otherwise check host, password and network policies.
+        /// See `docs/guides/troubleshooting.md#the-service-of-redis-has-no-ready-pod` and
+        /// `docs/guides/redis.md#test-a-server-from-a-pod`.
         RoleUnreachable: Warning, Redis, Leader, RoleUnreachable, Load;
-        /// A server may evict jobs, sessions or subscriptions.
+        /// A server may evict jobs, sessions or subscriptions. Its policy is not `noeviction`, and it has role `queue`,
+        /// `auth`, `io`, or `cache` of Vona.
+        ///
+        /// Set `maxmemory-policy noeviction`, and move a role that holds only caches to another server. `cabloy redis`
+        /// prints the edit. See `docs/guides/scale-out.md#give-a-role-its-own-redis`.
         RedisEvicts: Warning, Redis, Leader, WorkAtRisk, Load;
-        /// The memory of a server is nearly full.
+        /// The memory of a server is nearly full. It is above 80 % of `maxmemory`. The warning ends 10 percentage
+        /// points below that. A server that evicts only caches and rate limits may be full.
+        ///
+        /// Keep fewer finished jobs, or move the largest role. `cabloy redis` prints the edit. See
+        /// `docs/guides/scale-out.md#give-a-role-its-own-redis`.
         RedisFull: Warning, Redis, Leader, WorkAtRisk, Load;
-        /// A server has used most of its CPU time for ten minutes.
+        /// A server has used most of its CPU time for ten minutes. The average is above 70 % of one core. The warning
+        /// ends 10 percentage points below that.
+        ///
+        /// Move role `queue` if scripts take most of that time, and otherwise a role that holds only caches.
+        /// `cabloy redis` prints the edit. See `docs/guides/scale-out.md#give-a-role-its-own-redis`.
         RedisBusy: Warning, Redis, Leader, WorkAtRisk, Load;
-        /// A server has nearly as many clients as it accepts.
+        /// A server has nearly as many clients as it accepts. Their number is above 80 % of `maxclients`. The warning
+        /// ends 10 percentage points below that.
+        ///
+        /// Raise `maxclients`, or move role `queue`. `cabloy redis` prints the edit. See
+        /// `docs/guides/scale-out.md#give-a-role-its-own-redis`.
         RedisCrowded: Warning, Redis, Leader, WorkAtRisk, Load;
-        /// Another installation uses the same keys.
+        /// Another installation uses the same keys. The field `app.sharedWith` does not name it. The agents remove no
+        /// old job, and take over no native schedule.
+        ///
+        /// Give each installation its own server or database, or write `app.sharedWith` if both are one app. See
+        /// `docs/guides/environments.md#if-both-use-the-same-keys` and
+        /// `docs/guides/environments.md#share-the-keys-on-purpose`.
         KeyspaceShared: Warning, Redis, Leader, WorkAtRisk, None;
         /// The query of a URL in a Secret names another database than the one that is used.
+        ///
+        /// Remove `?db=` from the URL, or write that database as `db` in the resource.
         DatabaseIgnored: Hint, Redis, Agent, None, None;
     }
     LeaderElected {
-        /// No agent leads.
+        /// No agent leads. So no schedule of the resource runs.
+        ///
+        /// Check Redis, the startup tasks and the health of the app. `cabloy status` shows the cause above its tables.
+        /// See `docs/guides/troubleshooting.md#cabloynoleader`.
         NoLeader: Transient, Schedules, Operator, NoLeader, None, [Symptom, LikelyEffect];
     }
     AgentsHealthy {
         /// A file of an agent is missing.
+        ///
+        /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`.
         MissingFile: Transient, Pods, Agent, ClusterNotReady, None, [Blocks];
-        /// An agent cannot read one of its files.
+        /// An agent cannot read one of its files. Or the operator cannot read a file in one of its own ConfigMaps, and
+        /// stops reconciling the resource.
+        ///
+        /// Restore the file that the message names, or use the version of the operator that wrote it. Deleting the
+        /// ConfigMap loses data. See `docs/operate/backup.md#after-a-loss`.
         UnreadableFile: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
         /// A file of an agent is invalid.
+        ///
+        /// Restore or correct the file that the message names.
         InvalidFile: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
-        /// A Secret that an agent needs is missing.
+        /// A Secret that an agent needs is missing. Or it lacks a key.
+        ///
+        /// Create the Secret or the key that the message names.
         MissingSecret: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
         /// An agent does not know the revision of its pod yet.
+        ///
+        /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`.
         UnknownRevision: Transient, Pods, Agent, ClusterNotReady, None, [Blocks];
         /// The app does not answer its health check.
+        ///
+        /// If the message says `OOMKilled`, raise the app's memory limit. Otherwise read the app's log, and check
+        /// `app.port` and `app.healthPath`. An app without CabloyJS needs `framework: generic`. See
+        /// `docs/guides/troubleshooting.md#a-run-ends-with-its-app` and
+        /// `docs/guides/troubleshooting.md#the-apps-port-is-closed`.
         AppUnhealthy: Transient, App, Agent, ClusterNotReady, AppLog, [Blocks, LikelyCause];
         /// The app has not been warmed up.
+        ///
+        /// Wait, because this usually ends by itself. If it lasts, read the error in the message, and the app's log.
         NotWarm: Transient, App, Agent, ClusterNotReady, AppLog, [Blocks];
-        /// An agent has crashed during an optional task, and leaves that task out for a while.
+        /// An agent has crashed during an optional task, and leaves that task out for a while. The message says until
+        /// when.
+        ///
+        /// If the agent was `OOMKilled`, raise `agent.resources.limits.memory`. See
+        /// `docs/reference/limits.md#optional-tasks` and `docs/reference/limits.md#raise-the-memory`.
         AgentTaskPaused: Warning, Pods, Agent, WorkAtRisk, None;
         /// A pod still leads or has an open run, although it should have ended. Its node is probably lost.
+        ///
+        /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
+        /// `docs/guides/troubleshooting.md#a-node-is-lost`.
         PodLost: Error, Pods, Operator, ClusterNotReady, None;
         /// A worker process of the app has died, and no other one has replaced it.
+        ///
+        /// Delete the pod, and set `SERVER_WORKERS` to 1.
         WorkerDied: Warning, App, Leader, WorkAtRisk, None;
         /// This version of the framework lacks a private interface, so a guarantee does not hold.
+        ///
+        /// Use a tested version of the framework, or upgrade the operator. See
+        /// `docs/reference/cabloyjs.md#tested-versions`.
         FrameworkUnsupported: Warning, App, Leader, WorkAtRisk, None;
-        /// Agents do not answer the operator.
+        /// Agents do not answer the operator. The app and its schedules run anyway.
+        ///
+        /// Allow the operator to reach port 7070 of the pods. If the message says "other agents answer", one pod hangs,
+        /// or its node is lost. See `docs/guides/troubleshooting.md#the-operator-gets-no-answer-from-agents`.
         NoAnswer: Warning, Pods, Operator, WorkAtRisk, None, [LikelyCause];
         /// Calls to the app are not signed, because the key is missing.
+        ///
+        /// Create the key in the Secret. See `docs/operate/security.md#calls-to-your-app`.
         MissingSigningKey: Warning, Pods, Agent, WorkAtRisk, None;
         /// A signing key is invalid, so calls to the app are not signed with it.
+        ///
+        /// Correct the key in the Secret. The message says what is wrong with it. See
+        /// `docs/operate/security.md#calls-to-your-app`.
         InvalidSigningKey: Warning, Pods, Agent, WorkAtRisk, None;
-        /// Traces cannot be exported.
+        /// Traces cannot be exported. The spans are dropped, and runs do not wait.
+        ///
+        /// Check the collector and its address. See `docs/operate/monitoring.md#traces`.
         SpansNotExported: Warning, Schedules, Agent, WorkAtRisk, None;
         /// A receiver does not get its messages.
+        ///
+        /// Check the address, the secret and the network policy for that receiver. Then run `cabloy notify test`. See
+        /// `docs/guides/troubleshooting.md#no-message-arrives`.
         NotDelivered: Warning, Schedules, Leader, NotificationsFailing, None;
-        /// A master does not store the history of runs.
+        /// A master does not store the history of runs. It is short of memory, or refuses the commands of the history.
+        /// Or its free memory is unknown, so the history does not grow.
+        ///
+        /// Read the cause in the message, and check the master's memory and the permissions of the Redis user. See
+        /// `docs/reference/runs.md#history` and `docs/reference/redis-acl.md`.
         HistoryNotSaved: Hint, Redis, Agent, None, None;
         /// The leader is of an earlier release, and ignores fields of the resource.
+        ///
+        /// Update the agents with `kubectl rollout restart`. See `docs/operate/upgrade.md#4-update-the-agents`.
         OutdatedLeader: Warning, Pods, Operator, WorkAtRisk, None;
         /// Jobs wait, and no worker has taken one for five minutes.
+        ///
+        /// Start the workload that has the workers, or fix the startup of the queue's tenant. `cabloy queues` shows the
+        /// numbers.
         QueueStuck: Warning, App, Leader, WorkAtRisk, None;
         /// Jobs of a queue fail, and none has succeeded for five minutes.
+        ///
+        /// Fix the cause, and retry the jobs. See `docs/reference/queues.md#failed-jobs`.
         JobsFailing: Warning, App, Leader, WorkAtRisk, None, [Urgent];
         /// The leader cannot count the queues, or cannot remove their old jobs.
+        ///
+        /// Fix the error of Redis in the message, or allow the command that it names. See
+        /// `docs/reference/redis-acl.md`.
         QueuesUnknown: Warning, Redis, Leader, WorkAtRisk, None;
         /// Redis does not allow counting the queues, and the resource does not ask for it.
+        ///
+        /// If you want the numbers, allow the command that the message names. See `docs/reference/redis-acl.md`.
         QueuesNotCounted: Hint, Redis, Leader, None, None;
     }
     SchedulesHealthy {
         /// An annotation has an invalid request, such as for a manual run.
+        ///
+        /// Correct or remove the annotation that the message names. See `docs/reference/annotations.md`.
         BadTrigger: Warning, Schedules, Operator, WorkAtRisk, None;
         /// A request for a run may have run before, or an edit has changed what it names. It does not run.
+        ///
+        /// Check the history and the app's data. If you still need the run, request it again with a new id. See
+        /// `docs/reference/annotations.md#manual-runs`.
         RequestAbandoned: Hint, Schedules, Operator, None, None;
         /// The last run of a schedule failed.
+        ///
+        /// Read the log with `cabloy logs NAME --failed`, and fix the cause. Then repeat the work with
+        /// `cabloy run NAME --failed`. See `docs/reference/problems.md#reasons-of-a-run`.
         TickFailed: Warning, Schedules, Schedule, ScheduleNeedsAttention, RunLog;
-        /// The last run of a schedule has no known result.
+        /// The last run of a schedule has no known result. Usually no result came before `timeout`.
+        ///
+        /// Read the app's log to see whether the work is done. After a timeout, raise `timeout`, or make the work
+        /// shorter. See `docs/operate/on-call.md#read-the-log` and `docs/reference/problems.md#reasons-of-a-run`.
         TickUnknown: Warning, Schedules, Schedule, ScheduleNeedsAttention, RunLog;
-        /// The agent of an open run has stopped sending heartbeats.
+        /// The agent of an open run has stopped sending heartbeats. Its pod hangs, or its node is lost. The schedule
+        /// shows `UNKNOWN`, with "the run stays open".
+        ///
+        /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
+        /// `docs/guides/troubleshooting.md#a-node-is-lost`.
         RunSilent: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
-        /// A tick did not run, and no run has succeeded since.
+        /// A tick did not run, and no run has succeeded since. No pod could start the tick in time.
+        ///
+        /// Run it with the command that `cabloy status` prints. A longer `catchUp.window` prevents this. See
+        /// `docs/reference/runs.md#missed-ticks`.
         TicksMissed: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// A tick is due, and nothing shows that it has started.
+        ///
+        /// Fix the cause that the message names, such as no leader, an unreachable app, or too many calls at once. See
+        /// `docs/reference/runs.md#overdue-ticks`.
         TickOverdue: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [Symptom];
-        /// The state of a schedule is ahead of the clock.
+        /// The state of a schedule is ahead of the clock. The schedule shows `OVERDUE`, with "clock of Redis is or was
+        /// ahead".
+        ///
+        /// Correct the clock, and then run `cabloy rewind`. See `docs/reference/runs.md#clocks`.
         ClockAhead: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// The workloads have no pod that could run schedules.
+        ///
+        /// Scale a workload up.
         NoPod: Warning, Pods, Schedule, PodsGone, None;
-        /// No leader reports on a schedule.
+        /// No leader reports on a schedule. No pod leads, or the leader cannot use the schedule.
+        ///
+        /// Fix the first problem that `cabloy status` shows above its tables.
         NotReported: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [Symptom];
         /// All schedules are suspended.
+        ///
+        /// Run `cabloy resume --all` when they should run again, or remove `suspend: true`.
         AllSuspended: Warning, Schedules, Schedule, None, None;
         /// Some schedules are suspended.
+        ///
+        /// Run `cabloy resume NAME` when one should run again, or remove `suspend: true`.
         Suspended: Hint, Schedules, Schedule, None, None;
-        /// A schedule is disabled until it is edited.
+        /// A schedule is disabled until it is edited. The app has answered its call with status 410.
+        ///
+        /// Edit the schedule, or remove it.
         ScheduleDisabled: Warning, Schedules, Schedule, ScheduleNeedsAttention, RunLog;
-        /// A schedule is paused after a failure.
+        /// A schedule is paused after a failure. It has `pauseOnFailure`.
+        ///
+        /// Fix the cause. Then start a run manually, or edit the schedule. See `docs/operate/on-call.md#act`.
         SchedulePaused: Warning, Schedules, Schedule, ScheduleNeedsAttention, RunLog;
-        /// A tenant is disabled or missing in the configuration of the app, so its jobs wait.
+        /// A tenant is disabled or missing in the configuration of the app, so its jobs wait. The pods stay ready.
+        ///
+        /// Enable or configure that tenant in the app.
         InstanceLocked: Warning, App, Leader, WorkAtRisk, None;
-        /// The native schedules are not guarded.
+        /// The native schedules are not guarded. The guard cannot use the queues in Redis, an older installation uses
+        /// them too, or the native schedules exceed the guard's memory.
+        ///
+        /// Correct `app.name`, or the permissions of the Redis user. If the message says "too large", raise the agent's
+        /// memory. See `docs/reference/redis-acl.md` and `docs/reference/limits.md#raise-the-memory`.
         NotGuarded: Warning, Schedules, Leader, WorkAtRisk, None;
-        /// A part of the native schedules or startups is not watched.
+        /// A part of the native schedules or startups is not watched. The status lacks them, because a limit is
+        /// reached, or because another resource guards them.
+        ///
+        /// If another resource guards them, use that one to see and suspend them. Otherwise compare their number with
+        /// the limits. See `docs/reference/limits.md#fixed-limits` and
+        /// `docs/guides/environments.md#share-the-keys-on-purpose`.
         NotWatched: Hint, Schedules, Leader, None, None;
-        /// Redis has lost native schedules, and the app has added them again.
+        /// Redis has lost native schedules, and the app has added them again. The ticks in between are lost, and so are
+        /// waiting jobs if a queue was emptied. The warning disappears after one minute.
+        ///
+        /// If a lost tick matters, start a run with `cabloy run`. The message names the schedules. See
+        /// `docs/guides/native-schedules.md#if-redis-loses-a-schedule`.
         SchedulesRestored: Warning, Schedules, Leader, WorkAtRisk, None, [Urgent];
-        /// Redis lacks a native schedule, and the app cannot add it.
+        /// Redis lacks a native schedule, and the app cannot add it. Or the app cannot compare its schedules with those
+        /// in Redis. It tries again each minute. A schedule that it cannot add holds back no other one.
+        ///
+        /// Fix the error in the message, such as invalid repeat options or a missing permission in Redis. See
+        /// `docs/guides/native-schedules.md#if-redis-loses-a-schedule` and `docs/reference/redis-acl.md`.
         ScheduleMissing: Warning, Schedules, Leader, WorkAtRisk, None;
         /// A native schedule was taken over but cannot be removed, so both run.
+        ///
+        /// Check `app.name`, and the permissions of the Redis user. See `docs/guides/native-schedules.md#take-one-over`
+        /// and `docs/reference/redis-acl.md`.
         NotTakenOver: Warning, Schedules, Leader, WorkAtRisk, None;
     }
     // Only `cabloy` finds these, so no condition shows them.
     ;
-    /// No pod of the operator is available.
+    /// No pod of the operator is available. Apps and schedules keep running, but edits and manual runs wait, and the
+    /// status of the resource may be old.
+    ///
+    /// Check the operator's pods and its log. See `docs/guides/troubleshooting.md#the-resource-has-no-conditions` and
+    /// `docs/operate/on-call.md#if-the-operator-is-down`.
     OperatorDown in Accepted: Error, Operator, Operator, OperatorDown, None;
-    /// Earlier ticks of a schedule failed or were missed, and have not been repeated or dismissed.
+    /// Earlier ticks of a schedule failed or were missed, and have not been repeated or dismissed. The schedule itself
+    /// works again.
+    ///
+    /// Repeat them with `cabloy run NAME --failed`, or dismiss them. See
+    /// `docs/reference/runs.md#failed-or-missed-ticks`.
     TicksNotRepeated in SchedulesHealthy: Hint, Schedules, Schedule, None, None;
 }
 

@@ -1,0 +1,49 @@
+// The dashboard has room for one short piece of advice. Where the manual must say more, these texts replace it.
+
+const LOAD_ENDS = '低于该阈值 10 个百分点时，警告解除。';
+const PRINTS_EDIT = '`cabloy redis` 会给出修改建议。';
+const NO_READY_POD = '如果提示信息中有 has no ready pod，请启动 Redis。';
+const COUNTING = '提示信息中有 Redis 的错误，或者需要放行的命令。';
+
+/** @type {Record<string, string>} */
+export const LONGER_ADVICE = {
+  RepeatedlyRemoved:
+    '发布时不要使用 `kubectl replace`、`helm --force`、Argo CD 的 `Replace=true`，也不要写 `initContainers:` 这样的空键。然后编辑一次资源。',
+  WorkloadRefused:
+    '某个策略、webhook 或配额拒绝了这次修改，或者将会拒绝新的 Pod。请放行 agent 的容器，或者设置 `agent.resources`。提示信息会指出原因。Operator 每分钟重试一次。',
+  StartupFailed: '如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 `kubectl rollout restart`。',
+  ImageChanged: '请运行 `cabloy run startup/NAME`，并给每次构建单独的标签。',
+  Unreachable: `${NO_READY_POD}否则请检查主机、端口和网络策略。`,
+  Timeout:
+    '某个主节点卡顿，或距离太远。如果提示信息给出了往返时间，请写 `agent.election.ttl: 10s`，或改用更近的服务器。否则请检查 Redis 的负载和域名解析。',
+  UnexpectedAnswer: '提示信息会说明原因，例如服务器版本太旧，或者属于某个 Redis Cluster。',
+  SecretRejected: '运行中的 Pod 仍在使用原来的内容。请在新 Pod 启动之前改正 Secret，或者让 Redis 接受它。',
+  RoleUnreachable: `某个角色持续一分钟无法使用服务器。${NO_READY_POD}否则请检查主机、密码和网络策略。`,
+  RedisEvicts:
+    '承担 `queue`、`auth`、`io` 或 Vona 的 `cache` 的服务器，策略不是 `noeviction`。请设置 `maxmemory-policy noeviction`，并迁走只存缓存的角色。' +
+    PRINTS_EDIT,
+  RedisFull: `内存超过 \`maxmemory\` 的 80%，只淘汰缓存和限流数据的服务器除外。${LOAD_ENDS}请少保留已结束的作业，或迁走最大的角色。${PRINTS_EDIT}`,
+  RedisBusy: `10 分钟内的平均 CPU 超过单核的 70%。${LOAD_ENDS}脚本占大头时请迁走 \`queue\`，否则迁走只存缓存的角色。${PRINTS_EDIT}`,
+  RedisCrowded: `连接数超过 \`maxclients\` 的 80%。${LOAD_ENDS}请调大它，或迁走 \`queue\`。${PRINTS_EDIT}`,
+  UnreadableFile:
+    'Operator 或某个 agent 无法读取自己的某个文件。请恢复提示信息中的文件，或者使用写入它的那个 Operator 版本。删除 ConfigMap 会丢失数据。',
+  AppUnhealthy:
+    '如果提示信息中有 `OOMKilled`，请调大应用的内存上限。否则请查看应用的日志，并检查 `app.port` 和 `app.healthPath`。不使用 CabloyJS 的应用需要设置 `framework: generic`。',
+  QueueStuck: '某个作业已等待 5 分钟，而且没有 worker 领取作业。请启动运行 worker 的工作负载，或者修复该租户的启动项。',
+  JobsFailing: '排除故障后，请重试失败的作业。',
+  QueuesUnknown: `leader 无法统计队列，或无法删除旧作业。${COUNTING}`,
+  QueuesNotCounted: COUNTING,
+  TickUnknown: '请查看应用的日志，确认工作是否完成。通常是在 `timeout` 之内没有得到结果：请调大它，或者缩短任务的耗时。',
+  TickOverdue: '提示信息会指出原因，例如没有 leader、无法连接应用，或者并发调用过多。',
+  NotReported: '没有 Pod 担任 leader，或者 leader 无法使用这个定时任务。请解决 `cabloy status` 在表格上方显示的第一个问题。',
+  AllSuspended: '要恢复执行，请运行 `cabloy resume --all`，或者删掉 `suspend: true`。',
+  Suspended: '要恢复执行，请运行 `cabloy resume NAME`，或者删掉 `suspend: true`。',
+  SchedulePaused: '`pauseOnFailure` 暂停了它。排除故障后，请手动执行一次，或者编辑这个任务。',
+  NotGuarded: '请改正 `app.name` 或 Redis 用户的权限。如果提示信息中有“too large”，请调大 agent 的内存。',
+  NotWatched: '状态中缺少这些任务或启动项，因为达到了数量上限，或者它们由另一份资源守护。暂停对它们也无效。',
+  SchedulesRestored:
+    '应用已重新添加提示信息中列出的任务。这期间的调度已经丢失；如果队列被清空过，等待中的作业也已丢失。这条警告在一分钟后消失。如果丢失的调度很重要，请用 `cabloy run` 执行一次。',
+  ScheduleMissing:
+    '应用无法添加某个任务，或者无法进行比较。它每分钟重试一次。一个任务添加失败不影响其他任务。请排除提示信息中的错误，例如无效的 repeat 选项，或者缺少 Redis 权限。',
+  TicksNotRepeated: '任务已恢复正常，但仍有失败或错过的调度。请用 `cabloy run NAME --failed` 补执行，或者忽略它们。',
+};
