@@ -260,10 +260,14 @@ texts! {
         ["ms", "s", "m", "h", "d"],
         [" 毫秒", " 秒", " 分钟", " 小时", " 天"];
     every: "every ", "每 ";
-    edit_test: "Edit of Redis: [test] > switch > move > verify", "修改 Redis：[测试] > 切换 > 迁移 > 核对";
-    edit_switch: "Edit of Redis: test > [switch] > move > verify", "修改 Redis：测试 > [切换] > 迁移 > 核对";
-    edit_move: "Edit of Redis: test > switch > [move] > verify", "修改 Redis：测试 > 切换 > [迁移] > 核对";
-    edit_verify: "Edit of Redis: test > switch > move > [verify]", "修改 Redis：测试 > 切换 > 迁移 > [核对]";
+    edit_test: "Edit of Redis: [test] > rollout > move > verify",
+        "修改 Redis：[测试] > 滚动更新 > 迁移 > 核对";
+    edit_switch: "Edit of Redis: test > [rollout] > move > verify",
+        "修改 Redis：测试 > [滚动更新] > 迁移 > 核对";
+    edit_move: "Edit of Redis: test > rollout > [move] > verify",
+        "修改 Redis：测试 > 滚动更新 > [迁移] > 核对";
+    edit_verify: "Edit of Redis: test > rollout > move > [verify]",
+        "修改 Redis：测试 > 滚动更新 > 迁移 > [核对]";
     jobs_moved: "Role {0}: {1} of {2} jobs moved", "角色 {0}：已迁移 {1}/{2} 个作业";
     switched_over: "Role {0} switched to {1} in a pause of {2} ms, with {3} copied keys",
         "角色 {0} 已切换到 {1}，暂停 {2} 毫秒，复制了 {3} 个键";

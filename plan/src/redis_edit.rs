@@ -1,4 +1,4 @@
-//! Decides the step of an edit of Redis: test, switch, move, verify.
+//! Decides the step of an edit of Redis: test, rollout, move, verify.
 //!
 //! A typing error in a Redis address must not take down a running app. So workloads keep the applied settings until
 //! running agents have tested the new connections. Agents cannot test some connections, for example if the Secret is

@@ -607,7 +607,7 @@ queue   [#####---------------] 25%   50000/200000   12s
             .unwrap();
         assert!(
             html.contains("[move]")
-                && status(&app, &zone(), &ClusterArgs::default()).contains("switch > [move]")
+                && status(&app, &zone(), &ClusterArgs::default()).contains("rollout > [move]")
         );
     }
 
