@@ -60,11 +60,13 @@ impl Kind {
 
 /// Returns the commands of a harm and of its cure. `None` if the kind does no harm.
 pub fn scripts(kind: Kind, masters: &Masters<'_>) -> Option<(String, String)> {
+    // A pod of the last rollout may still be ending. Then it is gone, or has a time of deletion.
     let app = |harm: &str| {
         format!(
             "for pod in $(kubectl get pods --selector=app=shop-web --output=name); do\n  \
-             kubectl exec $pod --container=app -- sh -c 'echo {harm} >/dev/shm/shop-harm' || ! \
-             kubectl get $pod\ndone"
+             kubectl exec $pod --container=app -- sh -c 'echo {harm} >/dev/shm/shop-harm' ||\n    \
+             [ \"$(kubectl get $pod --ignore-not-found \
+             --output=jsonpath='{{.kind}}{{.metadata.deletionTimestamp}}')\" != Pod ]\ndone"
         )
     };
     let secret = |name: &str| {
