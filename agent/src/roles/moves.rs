@@ -100,6 +100,8 @@ struct Mover {
     pace: (Instant, u64),
     /// Whether the last audit found something on the old server, and nothing has moved since.
     has_findings: bool,
+    /// Prefixes of the caches that this agent has yet to empty.
+    caches: Vec<String>,
     /// Start of the search for other workers, in milliseconds by the clock of the old server.
     watched_since: Option<u64>,
     /// Reason that the log has last shown. `None` while data moves.
@@ -116,6 +118,7 @@ impl Mover {
                 role: spec.role.clone(),
                 ..RoleMoveProgress::default()
             },
+            caches: spec.emptied.clone(),
             spec,
             connections: RoleConnections::default(),
             lease: None,
@@ -165,6 +168,8 @@ impl Mover {
         if !self.progress.done {
             let role = self.spec.role.clone();
             let id = self.spec.id;
+            // This comes first, because the old server may refuse the agent.
+            self.empty_caches(&to).await?;
             let from = self.connect_to_old_server().await?;
             if self.progress.error.is_none() {
                 let from = from.address();

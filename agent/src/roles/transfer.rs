@@ -1,10 +1,11 @@
 //! What moves and switchovers both need to transfer data between two Redis servers.
 //!
 //! * [`server`] sends commands to one of the servers, and [`checks`] examines it beforehand.
-//! * [`big_keys`] reads keys that need several commands. `value.lua` reads and writes the others.
+//! * [`keys`] lists keys. [`big_keys`] reads those that need several commands. `value.lua` reads and writes the others.
 
 pub(super) mod big_keys;
 pub(super) mod checks;
+pub(super) mod keys;
 pub(super) mod server;
 pub(super) mod wait_reason;
 

@@ -32,6 +32,9 @@ pub struct RoleMove {
     /// Whether it takes the place of a switchover. Nobody has asked for it, so it ends at an error.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_optional: bool,
+    /// Prefixes of the caches that this switchover would have emptied on the new server.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub emptied: Vec<String>,
     /// How we know that the data belongs to the app.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ownership: Ownership,

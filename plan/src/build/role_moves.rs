@@ -102,6 +102,11 @@ pub(super) fn plan(
         }
         for mut role_move in moves_to(to, role_data, &used, observed, before, &mut next_id) {
             role_move.is_optional = optional.contains(role_data);
+            if matches!(role_move.data, MovedData::Keys { .. })
+                && let Some(caches) = switchovers.caches.remove(&to.server())
+            {
+                role_move.emptied = caches;
+            }
             if validated
                 .requests
                 .confirmed_moves
@@ -213,6 +218,7 @@ fn moves_to(
             rolling: true,
             unused: (is_trial || *is_unverified) && !was_ready,
             is_optional: false,
+            emptied: Vec::new(),
             ownership: *ownership,
         });
         *next_id += 1;

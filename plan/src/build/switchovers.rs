@@ -51,6 +51,8 @@ pub struct Switchovers {
     pub(super) given_up: BTreeMap<String, RedisClient>,
     /// Sign-ins whose switchover was just given up, because new pods cannot use their server.
     pub(super) sign_ins: Vec<RoleData>,
+    /// Prefixes of the caches that these switchovers would have emptied, by the new server.
+    pub(super) caches: BTreeMap<String, Vec<String>>,
     /// Servers whose Secrets new pods need beside their own.
     pub(super) borrowed: Vec<RedisClient>,
     pub(super) notices: Vec<MoveNotice>,
@@ -242,11 +244,14 @@ impl Planner<'_> {
         obstacles
     }
 
-    /// Lets the edit go on as a plain rollout, which copies the sign-ins as far as it can.
+    /// Lets the edit go on as a plain rollout, which empties the caches and copies the sign-ins as far as it can.
     fn fall_back_to_rollout(&mut self, register: &Register, reason: &str) {
         let clients = self.switched_clients(register);
         let sign_ins = self.sign_ins(&clients);
         self.next.sign_ins.extend(sign_ins);
+        let caches = clients.iter().filter_map(|client| client.emptied.clone());
+        let of_server = self.next.caches.entry(register.to.server.clone());
+        of_server.or_default().extend(caches);
         let notice = notices::plain_rollout(register, &clients, reason);
         self.next.state.given_up.push(GivenUpSwitchover {
             to: register.to.server.clone(),

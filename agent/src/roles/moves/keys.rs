@@ -8,6 +8,7 @@ use super::ownership::OwnershipCheck;
 use super::{Mover, Round};
 use crate::bullmq::scan::Scan;
 use crate::roles::transfer::checks::write_marker;
+use crate::roles::transfer::keys::Keys;
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{AGENT_INFIX, RETENTION, millis};
 
@@ -29,6 +30,20 @@ if ttl > redis.call('PTTL', key) then redis.call('PEXPIRE', key, ttl) end
 return redis.call('HINCRBY', state, 'moved', new and is_first and 1 or 0)";
 
 impl Mover {
+    /// Removes the caches of the database from the new server. They may be from the last time that the app used it.
+    pub(super) async fn empty_caches(&mut self, to: &OpenServer) -> Result<(), Error> {
+        while let Some(prefix) = self.caches.last().cloned() {
+            let mut found = Keys::new(to, &prefix);
+            while let Some(keys) = found.next().await? {
+                self.renew_lease().await?;
+                to.query::<()>(&command("UNLINK", keys)).await?;
+            }
+            tracing::info!(prefix, "emptied a cache on the new server");
+            self.caches.pop();
+        }
+        Ok(())
+    }
+
     /// Makes one pass through all keys. After the rollout, also audits the old server for keys without a copy.
     pub(super) async fn copy_keys(
         &mut self,

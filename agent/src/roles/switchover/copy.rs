@@ -7,11 +7,10 @@ use cabloy_crds::switchover::Commit;
 
 use super::lineage::{Lineage, Origin};
 use super::register::{Register, printable};
-use crate::bullmq::scan::{Scan, escape};
 use crate::pod::Pod;
-use crate::roles::transfer::AGENT_INFIX;
 use crate::roles::transfer::big_keys::Reader;
 use crate::roles::transfer::checks::Capacity;
+use crate::roles::transfer::keys::{Keys, is_agents};
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 
 /// Maximum number of keys that the result names as incomplete.
@@ -19,42 +18,6 @@ const MAX_NAMED: usize = 5;
 
 /// Maximum number of keys in one command.
 const BATCH: usize = 250;
-
-/// Keys of one prefix on a server, without those of the agents.
-struct Keys<'a> {
-    server: &'a OpenServer,
-    pattern: String,
-    scan: Scan,
-    is_finished: bool,
-}
-
-impl<'a> Keys<'a> {
-    fn new(server: &'a OpenServer, prefix: &str) -> Self {
-        Self {
-            server,
-            pattern: escape(prefix) + "*",
-            scan: Scan::default(),
-            is_finished: false,
-        }
-    }
-
-    /// Returns at least one key, or `None` after the last.
-    async fn next(&mut self) -> Result<Option<Vec<Vec<u8>>>, Error> {
-        while !self.is_finished {
-            let mut keys;
-            (keys, self.is_finished) = self.server.scan(&mut self.scan, &self.pattern).await?;
-            keys.retain(|key| !is_agents(key));
-            if !keys.is_empty() {
-                return Ok(Some(keys));
-            }
-        }
-        Ok(None)
-    }
-}
-
-fn is_agents(key: &[u8]) -> bool {
-    String::from_utf8_lossy(key).contains(AGENT_INFIX)
-}
 
 /// Removes the caches of the database from the new server. They may be from the last time that the app used it.
 pub(super) async fn empty_caches(register: &Register, prefixes: &[String]) -> Result<(), Error> {

@@ -85,7 +85,9 @@ pub(super) fn plain_rollout(
         String::new()
     } else {
         let caches = caches.join("*, ");
-        format!("; the caches {caches}* there can be outdated: delete them after the rollout")
+        format!(
+            "; the caches {caches}* there miss the changes of old pods: delete them after the rollout"
+        )
     };
     MoveNotice {
         reason: "SwitchoverGivenUp",

@@ -32,15 +32,17 @@ async fn assert_plain_rollout(shop: &mut Shop, new: &Redis, reason: &str) -> Res
     assert_exact_on(shop, new).await
 }
 
-/// Lets the old server refuse writes by this command. The edit must end, and the sign-ins must follow.
+/// Lets the old server refuse writes by this command. The edit must end, with the sign-ins and without a cache.
 async fn leave_after(command: &[&str], reason: &str) -> Result<()> {
     let (old, new) = (Redis::start(), Redis::start());
     set(&old, "cache_shop:ann", "token");
+    set(&new, "model_shop:product", "outdated");
     let mut shop = Shop::new(&at(&old))?;
     shop.add_pod(AppMode::Idle).await?;
     let () = old.run(command);
     assert_plain_rollout(&mut shop, &new, reason).await?;
     assert!(get(&new, "cache_shop:ann").is_some(), "{:?}", shop.events);
+    assert!(get(&new, "model_shop:product").is_none());
     Ok(())
 }
 
