@@ -130,7 +130,9 @@ pub fn native_ticks(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), St
                 || step.kind.cuts_requests()
                 || matches!(step.kind, Kind::RestartRedis | Kind::FailOver)
         },
-        may_be_repeated: |step| step.kind == Kind::KillLeader || step.loses_jobs(),
+        may_be_repeated: |step| {
+            step.kind == Kind::KillLeader || step.kind.harms_old_server() || step.loses_jobs()
+        },
     };
     // Each start counts as an attempt of its own.
     let numbered = calls.iter().zip(1..).map(|(call, number)| Call {
@@ -166,7 +168,10 @@ pub fn later_jobs(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), Stri
         delay: LATER,
         may_be_lost: Operation::loses_jobs,
         may_be_repeated: |operation| {
-            operation.kind.cuts_calls() || operation.kind.cuts_locks() || operation.loses_jobs()
+            operation.kind.cuts_calls()
+                || operation.kind.cuts_locks()
+                || operation.kind.harms_old_server()
+                || operation.loses_jobs()
         },
     };
     let mut jobs: BTreeMap<_, Vec<&Call>> = BTreeMap::new();

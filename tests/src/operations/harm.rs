@@ -3,7 +3,7 @@
 use super::{
     Kind,
     operation::patch,
-    setup::{CLOCK, REPORT_EVERY, REPORT_TIMEOUT, REPORT_WINDOW},
+    setup::{CLOCK, REPORT_EVERY, REPORT_TIMEOUT, REPORT_WINDOW, secret_of},
 };
 
 /// The present Redis servers of role `redlock`.
@@ -12,7 +12,7 @@ pub struct Masters<'a> {
     pub connections: &'a [&'a str],
     /// Deployment behind Service `redis-main`.
     pub main: &'a str,
-    /// Password of the app's user.
+    /// Start of the passwords of the app's user.
     pub password: String,
 }
 
@@ -24,9 +24,17 @@ impl Masters<'_> {
             "other" => "redis-other",
             name => name,
         });
-        let servers = servers.collect::<Vec<_>>().join(" ");
-        format!("for server in {servers}; do kubectl exec deployment/$server -- {command}; done")
+        on_each(servers, command)
     }
+}
+
+/// Returns a script that runs a command in the pods of these Redis servers, with the name of the Secret in `$secret`.
+pub fn on_each<'a>(servers: impl IntoIterator<Item = &'a str>, command: &str) -> String {
+    let commands = servers.into_iter().map(|server| {
+        let secret = secret_of(server);
+        format!("secret={secret}; kubectl exec deployment/{server} -- {command}")
+    });
+    commands.collect::<Vec<_>>().join("\n")
 }
 
 impl Kind {
@@ -81,7 +89,7 @@ pub fn scripts(kind: Kind, masters: &Masters<'_>) -> Option<(String, String)> {
     };
     let accept = |password: &str| {
         masters.each(&format!(
-            "redis-cli ACL SETUSER shop resetpass '>{password}'"
+            "redis-cli ACL SETUSER shop resetpass '>{password}'-$secret"
         ))
     };
     // The server reads the file all the time, so it must never be empty.
@@ -104,7 +112,7 @@ pub fn scripts(kind: Kind, masters: &Masters<'_>) -> Option<(String, String)> {
             .join("\n"),
             accept(&masters.password),
         ),
-        Kind::MissingSecret => (secret("redis-typo"), secret("redis")),
+        Kind::MissingSecret => (secret("redis-typo"), secret("redis-main")),
         Kind::Suspend => ("cabloy suspend --all".into(), "cabloy resume --all".into()),
         Kind::WrongClock => (clock("+1d"), clock("+0d") + "\ncabloy rewind"),
         _ => return None,

@@ -9,13 +9,15 @@ use rand::{
     rngs::StdRng,
     seq::{IndexedRandom as _, SliceRandom as _},
 };
+use serde_json::json;
 
 use super::{
     RealApp,
     harm::{self, Masters},
     placement::{Data, Placement},
+    redis_move::{AWAIT_END, OldServer},
     second_node,
-    setup::{SERVERS, password},
+    setup::{SERVERS, password, secrets},
     wrong_edit::{Mistake, ROLES, WrongEdit},
 };
 
@@ -89,13 +91,21 @@ pub enum Kind {
     MoveQueue,
     /// Moves the whole Redis of a real app to another server or database, by an edit of connection `default`.
     MoveRedis,
+    /// Does the same after the old server has become full.
+    MoveFromFull,
+    /// Does the same after the old server has become a replica.
+    MoveFromReadOnly,
+    /// Does the same after the old server has lost its data.
+    MoveFromEmptied,
+    /// Does the same while the old server restarts with its data.
+    MoveFromRestarting,
     /// Gives a role a connection that does not work, and then corrects or reverts the edit.
     WrongEdit,
     /// Restarts a Redis server, which loses its data.
     RestartRedis,
     /// Moves Service `redis-main` to a replica, which becomes the master.
     FailOver,
-    /// Changes the password of all Redis servers.
+    /// Changes the password of each Redis server.
     ChangePassword,
     /// Upgrades the chart, or takes the last upgrade back.
     UpgradeChart,
@@ -142,7 +152,7 @@ impl Kind {
     #[must_use]
     pub fn of_stand_in() -> Vec<Self> {
         let all = Self::value_variants().iter().copied();
-        all.filter(|kind| *kind != Self::MoveRedis).collect()
+        all.filter(|kind| kind.old_server().is_none()).collect()
     }
 
     /// Returns whether the operation deploys versions with a slow or failing migration.
@@ -157,7 +167,7 @@ impl Kind {
     /// Returns whether jobs may move to another server.
     #[must_use]
     pub fn moves_jobs(self) -> bool {
-        matches!(self, Self::MoveQueue | Self::MoveRedis)
+        self == Self::MoveQueue || self.old_server().is_some()
     }
 
     /// Returns whether the app or its agent may be killed during a call. Then its run is retried.
@@ -186,7 +196,7 @@ impl Kind {
                 | Self::AppDown
                 | Self::NoPods
                 | Self::WrongPassword
-        )
+        ) || self.harms_old_server()
     }
 
     /// Returns whether there may be no schedules for a moment.
@@ -230,6 +240,8 @@ impl Kind {
             // The old or the new set of masters may consist of this one server. And it is unknown which of two
             // servers has the app's data at the restart.
             Self::MoveRedlock | Self::MoveRedis => another == Self::RestartRedis,
+            // Other operations need a healthy server, or would end its trouble.
+            one if one.harms_old_server() => another != Self::KillOperator,
             // It brings its own deploy, and checks that nothing else replaces a pod.
             Self::WrongEdit => !matches!(
                 another,
@@ -269,10 +281,14 @@ pub struct Operation {
 }
 
 impl Operation {
-    /// Returns whether jobs may be lost, because a server with a queue loses its data.
+    /// Returns whether jobs may be lost, because a server with a queue loses its data or refuses them.
     #[must_use]
     pub fn loses_jobs(&self) -> bool {
-        self.kind == Kind::RestartRedis && !self.script.contains("deployment/lock-")
+        match self.kind {
+            Kind::RestartRedis => !self.script.contains("deployment/lock-"),
+            // A server that takes no writes refuses new jobs.
+            kind => kind == Kind::MoveFromEmptied || kind.has_no_switchover(),
+        }
     }
 
     /// Returns whether the operation may cause a notification.
@@ -348,11 +364,37 @@ impl Operations {
             operation.script = format!(
                 "kubectl rollout restart deployment/{server}; kubectl rollout status deployment/{server}"
             );
-            operation.destroys = self.placement.data_on(server);
+            operation.destroys = self.placement.restart(server);
+        } else if let Some(old_server) = kind.old_server() {
+            self.move_redis(old_server, &mut operation);
         } else {
             operation.script = self.safe_step(kind);
         }
         operation
+    }
+
+    fn move_redis(&mut self, old_server: OldServer, operation: &mut Operation) {
+        let mut lines = Vec::new();
+        // If the only master loses its data, runs may repeat: see docs/operate/backup.md.
+        if old_server == OldServer::Emptied && self.placement.masters == ["default"] {
+            lines.push(self.right_edit("redlock"));
+            lines.extend(AWAIT_END.map(str::to_owned));
+            lines.push(AWAIT_ELECTION.to_owned());
+        }
+
+        let mut roles = "{}".to_owned();
+        if old_server != OldServer::Healthy {
+            let server = self.placement.server_of("default");
+            operation.destroys = self.placement.data_on(server);
+            // No pod could start with its queues on that server.
+            if self.queue == QUEUES[2] && server == "redis-other" {
+                self.queue = QUEUES[0];
+                roles = format!(r#"{{"queue":{}}}"#, self.queue);
+            }
+        }
+        let edit = self.placement.move_default(old_server);
+        lines.push(edit.script(self.placement.app, &roles));
+        operation.script = lines.join("\n");
     }
 
     fn server_to_restart(&mut self) -> &'static str {
@@ -480,7 +522,6 @@ kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revision
             Kind::MoveRedlock => self.right_edit("redlock"),
             Kind::MoveQueue => self.right_edit("queue"),
             Kind::WrongEdit => self.wrong_edit(),
-            Kind::MoveRedis => patch(&self.placement.move_default()),
             Kind::FailOver => {
                 self.placement.main.reverse();
                 let [new, old] = self.placement.main;
@@ -497,18 +538,21 @@ kubectl patch service redis-main --patch='{{"spec":{{"selector":{{"app":"{new}"}
                 self.passwords += 1;
                 let new = password(self.passwords);
                 let changes = self.passwords;
-                let servers = SERVERS.join(" ");
+                let secrets = json!({"apiVersion": "v1", "kind": "List", "items": secrets(changes)});
+                let [accept, refuse] = [format!(">{new}"), format!("<{old}")].map(|rule| {
+                    harm::on_each(SERVERS, &format!("redis-cli ACL SETUSER shop '{rule}'-$secret"))
+                });
                 // Kubelet updates the files of a pod at once if the pod changes, and otherwise each minute.
                 format!(
                     r#"pods=$(kubectl get pods --selector=app=shop-web --output=name)
 kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{old}","NEW":">{new}"}}}}'
-for server in {servers}; do kubectl exec deployment/$server -- redis-cli ACL SETUSER shop '>{new}'; done
-kubectl patch secret redis --patch='{{"stringData":{{"password":"{new}"}}}}'
+{accept}
+echo '{secrets}' | kubectl apply --server-side --force-conflicts --filename=-
 kubectl annotate pods --selector=app=shop-web --overwrite password-changes={changes}
 kubectl wait $pods --for=delete --timeout=5m
 kubectl rollout status deployment/shop-web --timeout=5m
 kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{new}"}}}}'
-for server in {servers}; do kubectl exec deployment/$server -- redis-cli ACL SETUSER shop '<{old}'; done"#
+{refuse}"#
                 )
             }
             Kind::UpgradeChart => {
@@ -566,6 +610,7 @@ impl Iterator for Operations {
         let weight = |kind: &Kind| match kind {
             Kind::WrongEdit => Mistake::ALL.len(),
             Kind::MoveRedis => MOVE_REDIS_WEIGHT,
+            _ if kind.harms_old_server() => MOVE_REDIS_WEIGHT / 2,
             _ if kind.disturbs_migration() => MIGRATION_WEIGHT,
             _ => 1,
         };
@@ -587,6 +632,9 @@ const LEADER: &str = "$(kubectl get cabloycluster shop --output=jsonpath={.statu
 
 /// Command for the server that has the app's log.
 const AUDIT: &str = "kubectl exec deployment/audit -- redis-cli";
+
+/// Command that waits until the election has left its old masters.
+const AWAIT_ELECTION: &str = "while kubectl get cabloycluster shop --output=jsonpath={.status.redlockMove} | grep .; do sleep 1; done";
 
 const ROLLOUT_STATUS: &str = "kubectl rollout status deployment/shop-web";
 

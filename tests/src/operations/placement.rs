@@ -1,6 +1,9 @@
 //! The Redis servers between which the roles move. A restart must know which data it destroys.
 
-use super::RealApp;
+use super::{
+    RealApp,
+    redis_move::{Database, OldServer, RedisMove},
+};
 
 /// Masters of role `redlock`, as names of connections.
 pub type MasterSet = &'static [&'static str];
@@ -23,8 +26,21 @@ const THREE_MASTERS: [MasterSet; 3] = [
     &["lock-a", "beside", "lock-c"],
 ];
 
-/// Hosts and databases of connection `default`, in turn: another server, another database, and back.
-const DEFAULTS: [(&str, u32); 3] = [("redis-main", 0), ("redis-other", 0), ("redis-other", 3)];
+/// Databases of connection `default`, in turn: another server, another database, and back.
+const DEFAULTS: [Database; 3] = [
+    Database {
+        host: "redis-main",
+        db: 0,
+    },
+    Database {
+        host: "redis-other",
+        db: 0,
+    },
+    Database {
+        host: "redis-other",
+        db: 3,
+    },
+];
 
 /// Data of a real app that is on one server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +54,7 @@ pub enum Data {
 /// Where the roles are after the operations so far.
 #[derive(Debug)]
 pub struct Placement {
-    app: Option<RealApp>,
+    pub app: Option<RealApp>,
     /// Sets that role `redlock` can have.
     pub master_sets: &'static [MasterSet],
     /// The present one of them.
@@ -47,6 +63,12 @@ pub struct Placement {
     pub main: [&'static str; 2],
     /// Index into [`DEFAULTS`].
     default: usize,
+    /// Number of edits of connection `default`.
+    moves: u32,
+    /// Databases that the app has left by a switchover.
+    left: Vec<Database>,
+    /// Whether the present database has lost its data since the last edit.
+    has_lost_data: bool,
 }
 
 impl Placement {
@@ -63,19 +85,55 @@ impl Placement {
             masters: master_sets[0],
             main: ["redis-main", "redis-standby"],
             default: 0,
+            moves: 0,
+            left: Vec::new(),
+            has_lost_data: false,
         }
     }
 
-    /// Moves connection `default` to its next place, and returns the merge patch of the spec.
-    pub fn move_default(&mut self) -> String {
+    /// Moves connection `default` to its next place. Trouble concerns all databases of a server, so the app then goes to
+    /// another one.
+    pub fn move_default(&mut self, old_server: OldServer) -> RedisMove {
+        let from = DEFAULTS[self.default];
         self.default = (self.default + 1) % DEFAULTS.len();
-        let (host, db) = DEFAULTS[self.default];
-        format!(r#"{{"redis":{{"connections":{{"default":{{"host":"{host}","db":{db}}}}}}}}}"#)
+        if old_server != OldServer::Healthy && self.default_host() == from.host {
+            self.default = (self.default + 1) % DEFAULTS.len();
+        }
+        let to = DEFAULTS[self.default];
+
+        let has_lost_data =
+            std::mem::take(&mut self.has_lost_data) || old_server == OldServer::Emptied;
+        let is_switchover = !matches!(old_server, OldServer::Full | OldServer::ReadOnly);
+        let may_delete_outdated = is_switchover && !has_lost_data && self.left.contains(&to);
+        self.left.retain(|left| *left != to);
+        if is_switchover {
+            self.left.push(from);
+        }
+        self.moves += 1;
+        RedisMove {
+            number: self.moves,
+            from,
+            to,
+            old_server,
+            may_delete_outdated,
+        }
+    }
+
+    /// Records that a Deployment restarts without its data, and returns the app's data on it.
+    pub fn restart(&mut self, server: &str) -> Vec<Data> {
+        let data = self.data_on(server);
+        self.has_lost_data |= data.contains(&Data::Default);
+        data
+    }
+
+    /// Returns the host of connection `default`.
+    fn default_host(&self) -> &'static str {
+        DEFAULTS[self.default].host
     }
 
     /// Returns the Deployment behind a connection.
     pub fn server_of(&self, connection: &'static str) -> &'static str {
-        match (connection, DEFAULTS[self.default].0) {
+        match (connection, self.default_host()) {
             ("default", "redis-main") => self.main[0],
             ("default", host) => host,
             ("other", _) => "redis-other",
@@ -123,12 +181,27 @@ mod tests {
         let all = [Data::Locks, Data::Default];
         placement.main.reverse();
         assert_eq!(placement.data_on("redis-standby"), all);
-        placement.move_default();
+        placement.move_default(OldServer::Healthy);
         assert_eq!(placement.data_on("redis-standby"), []);
         assert_eq!(placement.data_on("redis-other"), all);
-        placement.move_default();
-        placement.move_default();
+        placement.move_default(OldServer::Healthy);
+        placement.move_default(OldServer::Healthy);
         assert_eq!(placement.data_on("redis-standby"), all);
+    }
+
+    #[test]
+    fn only_a_return_with_the_data_of_a_switchover_may_delete_keys() {
+        let may_delete = |there, back| {
+            let mut placement = Placement::new(Some(RealApp::Vona), 0);
+            assert!(!placement.move_default(there).may_delete_outdated);
+            let back = placement.move_default(back);
+            assert_eq!(back.to, DEFAULTS[0]);
+            back.may_delete_outdated
+        };
+        assert!(may_delete(OldServer::Healthy, OldServer::Restarting));
+        assert!(!may_delete(OldServer::Full, OldServer::Restarting));
+        assert!(!may_delete(OldServer::Healthy, OldServer::Emptied));
+        assert!(!may_delete(OldServer::Healthy, OldServer::ReadOnly));
     }
 
     #[test]

@@ -43,7 +43,7 @@ impl Probe {
         Self::Push,
     ];
 
-    /// Returns whether the operation restarts the server that this probe needs.
+    /// Returns whether the operation restarts or harms the server that this probe needs.
     fn loses_server(self, operation: &Operation) -> bool {
         let data = match self {
             Self::Lock | Self::Sequence => Data::Locks,
@@ -54,8 +54,9 @@ impl Probe {
 
     fn may_be_wrong(self, operation: &Operation) -> bool {
         match self {
-            // A lost cache is only slow.
-            Self::Row => false,
+            // A lost cache is only slow. But without a switchover, each pod clears only the cache on its own server.
+            Self::Row => operation.kind.has_no_switchover(),
+            Self::Session if operation.kind == Kind::MoveFromRestarting => false,
             // The socket of a killed pod can look open.
             Self::Push if operation.kind == Kind::KillLeader => true,
             _ => self.loses_server(operation),

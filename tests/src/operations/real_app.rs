@@ -25,7 +25,7 @@ pub enum RealApp {
 
 impl RealApp {
     /// Operations that need neither schedules of the resource nor the roles of the stand-in.
-    pub const KINDS: [Kind; 19] = [
+    pub const KINDS: [Kind; 23] = [
         Kind::Deploy,
         Kind::RollBack,
         Kind::Restart,
@@ -33,6 +33,10 @@ impl RealApp {
         Kind::MoveRedlock,
         Kind::MoveQueue,
         Kind::MoveRedis,
+        Kind::MoveFromFull,
+        Kind::MoveFromReadOnly,
+        Kind::MoveFromEmptied,
+        Kind::MoveFromRestarting,
         Kind::RestartRedis,
         Kind::FailOver,
         Kind::ChangePassword,
@@ -80,6 +84,14 @@ impl RealApp {
         match self {
             Self::Cabloy4 => "cabloy4",
             Self::Vona => "vona",
+        }
+    }
+
+    /// Returns the start of the keys that have the sign-ins.
+    pub(super) fn sign_in_prefix(self) -> &'static str {
+        match self {
+            Self::Cabloy4 => "auth_cabloyfx:",
+            Self::Vona => "cache_shop:",
         }
     }
 

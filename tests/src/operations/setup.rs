@@ -34,9 +34,29 @@ pub const REPORT_TIMEOUT: i64 = 4;
 /// Time in seconds for which a tick of schedule `report` can be caught up.
 pub const REPORT_WINDOW: i64 = 30;
 
-/// Returns the password of the app's Redis user after `changes` changes.
+/// Returns the start of all passwords after `changes` changes.
 pub fn password(changes: u32) -> String {
     format!("password-{changes}")
+}
+
+/// Returns the name of the Secret with the password of a server. That password ends with the name, so each server has
+/// its own. A replica has that of its master.
+pub fn secret_of(server: &str) -> &str {
+    match server {
+        "redis-standby" => "redis-main",
+        name => name,
+    }
+}
+
+/// Returns the Secrets with the passwords after `changes` changes.
+pub fn secrets(changes: u32) -> Vec<Value> {
+    let names = SERVERS
+        .iter()
+        .filter(|server| secret_of(server) == **server);
+    let start = password(changes);
+    names
+        .map(|name| secret(name, &json!({"password": format!("{start}-{name}")})))
+        .collect()
 }
 
 /// Returns all manifests. `faketime` is the library that shifts clocks.
@@ -44,15 +64,17 @@ pub fn manifests(faketime: &Path, config: &Config) -> String {
     let has_night = config.has_night();
     let has_receiver = has_night || config.app.is_some();
     let masters = Placement::new(config.app, config.seed).masters;
-    // A server that restarts accepts the passwords in Secret `acl`.
-    let user = r#"[--user, shop, "on", $(OLD), $(NEW), "~*", "&*", "+@all"]"#;
-    let servers = SERVERS
-        .iter()
-        .map(|name| with_clock(&redis_manifest(name, user), faketime));
+    let servers = SERVERS.iter().map(|name| {
+        // A server that restarts accepts the passwords in Secret `acl`. Its folder outlives the container.
+        let secret = secret_of(name);
+        let args = format!(
+            r#"[--dir, /dev/shm, --save, "", --user, shop, "on", $(OLD)-{secret}, $(NEW)-{secret}, "~*", "&*", "+@all"]"#
+        );
+        with_clock(&redis_manifest(name, &args), faketime)
+    });
     let accepted = format!(">{}", password(0));
     let others = [
         secret("acl", &json!({"OLD": accepted, "NEW": accepted})),
-        secret("redis", &json!({"password": password(0)})),
         secret("redis-outdated", &json!({"password": "outdated"})),
         json!({
             "apiVersion": "v1", "kind": "Service", "metadata": {"name": "shop-web"},
@@ -67,7 +89,7 @@ pub fn manifests(faketime: &Path, config: &Config) -> String {
     .into_iter()
     .chain(servers)
     .chain(has_receiver.then(night::receiver))
-    .chain(others.iter().map(Value::to_string))
+    .chain(others.iter().chain(&secrets(0)).map(Value::to_string))
     .chain(config.app.map_or_else(
         || [code().to_string(), app().to_string(), shop(has_night)],
         |app| app.manifests(masters),
@@ -177,7 +199,7 @@ pub fn app_settings() -> Value {
 
 /// Returns a connection with the app's login.
 pub fn connection(host: &str) -> Value {
-    json!({"host": host, "username": "shop", "passwordSecretRef": {"name": "redis", "key": "password"}})
+    json!({"host": host, "username": "shop", "passwordSecretRef": {"name": host, "key": "password"}})
 }
 
 /// Returns the schedule that adds a job to the app's queue.

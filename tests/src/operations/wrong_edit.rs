@@ -45,7 +45,11 @@ impl Mistake {
     ];
 
     fn connection(self) -> Value {
-        let mut wrong = connection("redis-other");
+        // Running pods have this Secret, so they can test the connection.
+        let mut wrong = connection("redis-main");
+        if matches!(self, Self::Password | Self::Secret | Self::Tls) {
+            wrong["host"] = json!("redis-other");
+        }
         match self {
             Self::Host => wrong["host"] = json!("redis-typo"),
             Self::Port => wrong["port"] = json!(6380),
