@@ -5,7 +5,7 @@
 //!
 //! * [`guard`] restores them during rollouts, and watches their results.
 //! * `suspensions_and_tenants` tells the app's processes what to suspend, start and restore. The agent itself stops no
-//!   native tick: the preload does, in `operator/preload/workers.cjs`.
+//!   native tick: the preload does, in `preload/workers.cjs`.
 //! * [`takeover`] replaces a native schedule by a schedule of the resource.
 //! * `queues` counts, retries and removes the jobs of all queues.
 //!

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import test from 'node:test';
 
-const { ScheduleReconciler } = createRequire(import.meta.url)('../../operator/preload/schedules.cjs');
+const { ScheduleReconciler } = createRequire(import.meta.url)('../../preload/schedules.cjs');
 
 const declared = [{ name: 'shop.bill', of: () => ({ queue: { opts: { prefix: 'bull_shop:queue' } } }) }];
 

@@ -1,4 +1,4 @@
-//! Talks to the preload in each process of the app (`operator/preload/agent.cjs`).
+//! Talks to the preload in each process of the app (`preload/agent.cjs`).
 //!
 //! A Unix socket reaches all processes, also those that fail before they open their port. Each side sends its whole
 //! state as a line of JSON whenever it changes: the agent a `DesiredState`, and the process a `ProcessReport`.
@@ -45,7 +45,7 @@ const WORKER_GRACE: Duration = Duration::from_secs(30);
 /// Delay after an error of the socket.
 const ACCEPT_DELAY: Duration = Duration::from_secs(1);
 
-/// What the agent wants each process to do. `operator/preload/agent.cjs` describes the fields.
+/// What the agent wants each process to do. `preload/agent.cjs` describes the fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[expect(
@@ -57,7 +57,7 @@ pub(crate) struct DesiredState {
     pub ready: bool,
     pub outdated: bool,
     pub leads: bool,
-    /// Native schedules whose ticks must not run. `operator/preload/workers.cjs` skips them.
+    /// Native schedules whose ticks must not run. `preload/workers.cjs` skips them.
     pub suspended: BTreeSet<String>,
     pub tenants: BTreeSet<String>,
     pub optional_startups: Vec<String>,

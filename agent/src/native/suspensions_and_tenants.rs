@@ -2,7 +2,7 @@
 //! start. It runs in each pod.
 //!
 //! BullMQ hands native ticks straight to the app's workers, so the agent cannot stop one. It only sends a
-//! [`DesiredState`], and **`operator/preload/workers.cjs` skips the suspended ticks**. The pod's heartbeat then tells
+//! [`DesiredState`], and **`preload/workers.cjs` skips the suspended ticks**. The pod's heartbeat then tells
 //! the leader that the pod has acknowledged the suspension.
 
 use std::path::PathBuf;

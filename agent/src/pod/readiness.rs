@@ -3,7 +3,7 @@
 //! A pod must get no requests before its startup tasks and the app's own startups have succeeded. The answer never
 //! depends on the leader, so an outage of the election takes no pod out of service.
 //!
-//! `operator/preload/startups.cjs` decides in each process whether the app's own startups have succeeded.
+//! `preload/startups.cjs` decides in each process whether the app's own startups have succeeded.
 
 use std::time::Duration;
 

@@ -103,7 +103,7 @@ async fn a_draining_app_finishes_its_work_and_starts_none() {
     fs::create_dir(&marks).unwrap();
     let preload = boot.join("preload.cjs");
     cabloy_testkit::npm::copy(
-        &Path::new(env!("CARGO_MANIFEST_DIR")).join("../operator/preload"),
+        &Path::new(env!("CARGO_MANIFEST_DIR")).join("../preload"),
         &boot,
     )
     .unwrap();

@@ -94,7 +94,7 @@ impl World {
         let file =
             json!({"app": APP, "framework": "cabloy4", "roles": [], "takesOver": takes_over});
         std::fs::write(boot.join("boot.json"), file.to_string()).unwrap();
-        let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join("../operator/preload/preload.cjs");
+        let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join("../preload/preload.cjs");
         let config = json!({
             "modules": {
                 "fx-probe": {"schedules": {"night": {"bean": "report", "repeat": {"every": every}}}},

@@ -21,7 +21,7 @@ use crate::validate::{ClusterRef, ResolvedRole, ValidatedCluster};
 
 macro_rules! scripts {
     ($($name:literal),+) => {
-        [$(($name, include_str!(concat!("../../../operator/preload/", $name)))),+]
+        [$(($name, include_str!(concat!("../../../preload/", $name)))),+]
     };
 }
 

@@ -13,7 +13,7 @@ use super::{
 };
 
 /// Files and folders of the checkout that the images are built from.
-const SOURCES: [&str; 20] = [
+const SOURCES: [&str; 21] = [
     ".dockerignore",
     "Cargo.lock",
     "Cargo.toml",
@@ -29,6 +29,7 @@ const SOURCES: [&str; 20] = [
     "operator",
     "packaging/notices.sh",
     "plan",
+    "preload",
     "redlock",
     "tests/sim/Cargo.toml",
     "tests/testkit/Cargo.toml",

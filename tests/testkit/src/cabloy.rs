@@ -290,7 +290,7 @@ impl Builder<'_> {
 /// that load it.
 pub(crate) fn preload(pod: &Path, boot: &Value) -> io::Result<String> {
     let folder = pod.join("boot");
-    npm::copy(&cache::checkout().join("operator/preload"), &folder)?;
+    npm::copy(&cache::checkout().join("preload"), &folder)?;
     let preload = folder.join("preload.cjs");
     fs::write(folder.join("boot.json"), boot.to_string())?;
     Ok(format!("--require {}", preload.display()))

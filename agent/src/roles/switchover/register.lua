@@ -1,4 +1,4 @@
--- Carries out one step of an agent on the register of a switchover. operator/preload/report.lua is the step of a
+-- Carries out one step of an agent on the register of a switchover. preload/report.lua is the step of a
 -- process. docs/internals/switchover.md lists the fields. Returns an outcome and a list of texts.
 --   KEYS  the register, the changed keys, the copied keys
 --   ARGV  the step, the caller's token, time to keep the register in ms, and the arguments of the step

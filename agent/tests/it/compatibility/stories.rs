@@ -87,8 +87,7 @@ async fn own_client_keeps_its_server(version: &Version, dir: &Path) -> Result<()
     let carts = json!({"keyPrefix": "carts:"});
     let config = json!({"redis": {"default": {"host": "carts-redis", "db": 5}, "clients": {"carts": carts}}});
     let mut node = Command::new("node");
-    node.arg("--require")
-        .arg(version.source.join("operator/preload/preload.cjs"));
+    node.arg("--require").arg(version.preload());
     node.args(["../load.js", "worker", "egg-core"])
         .current_dir(dir.join("app"));
     node.env("CABLOY_BOOT_DIR", dir.join("boot"))

@@ -21,6 +21,18 @@ pub struct Version {
     pub source: PathBuf,
 }
 
+impl Version {
+    /// Returns the main script of the preload. Releases up to 0.3.0 have it in the operator's folder.
+    pub fn preload(&self) -> PathBuf {
+        let script = self.source.join("preload/preload.cjs");
+        if script.exists() {
+            script
+        } else {
+            self.source.join("operator/preload/preload.cjs")
+        }
+    }
+}
+
 /// Returns why the input does not work.
 pub async fn works(input: &Input, version: &Version) -> Result<(), String> {
     let stage = Stage::new(1);
@@ -181,8 +193,7 @@ async fn database_of_app(version: &Version, dir: &Path, written: u32) -> Result<
         "console.log(process.env.REDIS_DEFAULT_DB)",
     );
     let mut node = Command::new("node");
-    node.arg("--require")
-        .arg(version.source.join("operator/preload/preload.cjs"));
+    node.arg("--require").arg(version.preload());
     output(
         node.arg(dir.join("bootstrap.js"))
             .env("CABLOY_BOOT_DIR", dir.join("boot")),

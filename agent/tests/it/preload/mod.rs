@@ -1,4 +1,4 @@
-//! Tests of `operator/preload/preload.cjs` in real Node.js processes, with the real egg, egg-core, egg-redis and
+//! Tests of `preload/preload.cjs` in real Node.js processes, with the real egg, egg-core, egg-redis and
 //! ioredis.
 //!
 //! After an intended change, run the tests with `CABLOY_BLESS=1`. It rewrites the files in `tests/preload/golden`.
@@ -67,7 +67,7 @@ impl Pod {
         }
         symlink(modules(), dir.path().join("node_modules")).unwrap();
         symlink(modules(), dir.path().join("app/node_modules")).unwrap();
-        let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join("../operator/preload");
+        let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join("../preload");
         for script in fs::read_dir(preload).unwrap().flatten() {
             fs::copy(
                 script.path(),

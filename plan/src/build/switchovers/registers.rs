@@ -1,6 +1,6 @@
 //! Groups the clients that switch together.
 //!
-//! A process must find its register without the operator, so `operator/preload/switchover.cjs` repeats this rule. The
+//! A process must find its register without the operator, so `preload/switchover.cjs` repeats this rule. The
 //! key lists the clients. Processes whose groups differ therefore never share a register.
 
 use std::collections::BTreeMap;

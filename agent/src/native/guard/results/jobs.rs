@@ -28,7 +28,7 @@ const MAX_ACTIVE: u8 = 100;
 /// Start of the id of a manual run's job.
 const MANUAL_ID_PREFIX: &str = "cabloy~";
 
-/// Event with which `operator/preload/workers.cjs` names the pod of a job.
+/// Event with which `preload/workers.cjs` names the pod of a job.
 const POD_EVENT: &str = "cabloy:pod";
 
 pub(super) struct FinishedJob {
@@ -62,7 +62,7 @@ impl Cursor {
     }
 }
 
-/// Returns the outcome if this event finishes a job. `operator/preload/workers.cjs` sets the results with `cabloy:`.
+/// Returns the outcome if this event finishes a job. `preload/workers.cjs` sets the results with `cabloy:`.
 fn outcome_of(event: &Event) -> Option<JobOutcome> {
     // A result is JSON, so a string has quotes.
     match (&*event.kind, event.text.trim_matches('"')) {
