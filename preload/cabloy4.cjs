@@ -137,4 +137,48 @@ function applyDefault(redis, roles, defaultRole) {
   }
 }
 
-module.exports = { applyDefault, watch };
+/**
+ * Skips a startup with `debounce` only if it has succeeded. CabloyJS sets the flag `true` before the startup runs, and
+ * keeps it if the startup fails or its process dies. With this hook, a successful startup replaces `true` by 1, which
+ * has the same effect in CabloyJS. All of this happens under the lock that CabloyJS takes for the startup. So a process
+ * that has the lock and finds `true` knows that the previous one has failed, and removes the flag.
+ * @param {any} app
+ * @param {{guardsStartups: boolean}} boot
+ */
+function hookStartups(app, { guardsStartups }) {
+  if (!guardsStartups) return;
+  const { util } = app.meta;
+  const { lock } = util;
+  util.lock = function cabloyLock(/** @type {any} */ options) {
+    const [, kind, key] = /^(startup|instanceStartup)\.(.+)$/.exec(options.resource) || [];
+    const startup = app.meta.startups[key];
+    if (!startup) return lock.apply(this, arguments);
+    /** @type {(use: (flags: any, name: string) => Promise<void>) => Promise<void>} */
+    const withFlags = use => util.executeBean({
+      subdomain: options.subdomain,
+      beanModule: 'a-base',
+      fn: (/** @type {any} */ { ctx }) => {
+        const instance = kind === 'instanceStartup' ? `:${ctx.instance.id}` : '';
+        return use(ctx.cache.db.module('a-base'), `startupDebounce:${key}${instance}`);
+      },
+    });
+    const { debounce } = startup.config;
+    const forMs = typeof debounce === 'number' ? debounce : app.config.queue.startup.debounce;
+    const fn = async () => {
+      await withFlags(async (flags, name) => {
+        if (await flags.get(name) === true) await flags.remove(name);
+      });
+      const start = Date.now();
+      const result = await options.fn();
+      await withFlags(async (flags, name) => {
+        const remaining = start + forMs - Date.now();
+        // A forced startup has no flag.
+        if (remaining > 0 && await flags.get(name) === true) await flags.set(name, 1, remaining);
+      });
+      return result;
+    };
+    return lock.call(this, Object.assign({}, options, { fn }));
+  };
+}
+
+module.exports = { applyDefault, hookStartups, watch };

@@ -26,20 +26,25 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 15] = scripts!(
+pub const PRELOAD: [(&str, &str); 20] = scripts!(
     "preload.cjs",
     "agent.cjs",
     "blocking-read.cjs",
+    "boot-files.cjs",
+    "cabloy4-config.cjs",
     "cabloy4.cjs",
+    "drain.cjs",
     "hooks.cjs",
     "leader-file.cjs",
     "member.cjs",
+    "redis-options.cjs",
     "report.lua",
     "schedules.cjs",
     "startups.cjs",
     "switchover.cjs",
     "tick-claims.cjs",
     "twin.cjs",
+    "vona-config.cjs",
     "vona.cjs",
     "workers.cjs"
 );

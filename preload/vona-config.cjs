@@ -1,0 +1,196 @@
+// Gives a Vona app its configuration: in the variables that its build declares, or merged into its own.
+// @ts-nocheck
+'use strict';
+
+const fs = require('fs');
+const Module = require('module');
+const net = require('net');
+const { ENV, StartupError, isObject, merge, orExit, readFor, userConfig } = require('./boot-files.cjs');
+const { Drain, hookQueues, hookServers } = require('./drain.cjs');
+const { DEMOTED, hookClients, readRoles, toRedisOptions, warnOfDatabase } = require('./redis-options.cjs');
+
+/** Variables that each Vona app declares in its build. */
+const VONA_ENV = ['REDIS_DEFAULT_HOST', 'REDIS_DEFAULT_PORT', 'REDIS_DEFAULT_PASSWORD', 'REDIS_DEFAULT_DB'];
+
+/** Variable with the whole configuration. Vona apps with `configMerge` declare it, and merge it in config.ts. */
+const VONA_CONFIG = 'CABLOY_APP_CONFIG';
+
+/**
+ * Value of REDIS_DEFAULT_HOST for apps with `configMerge`. If such an app does not merge its configuration after all,
+ * it finds no Redis server, instead of the wrong one.
+ */
+const NOT_MERGED = 'cabloy-app-config-is-not-merged.invalid';
+
+/** Clients of Vona whose key prefix consists of the client and the app. */
+const VONA_PREFIXED = ['default', 'cache', 'io', 'summer', 'model', 'worker'];
+
+/** Returns {env, server}: values for the variables that the app declares, and the Redis server in REDIS_DEFAULT_*. */
+function vonaEnv(boot) {
+  const name = ENV.APP_NAME;
+  if (name && name !== boot.app) {
+    throw new StartupError('environment variable APP_NAME', `is "${name}", but the configuration is for the app "${boot.app}"`,
+      'make a CabloyCluster with the right spec.app.name');
+  }
+  if (!boot.configMerge) return vonaDefault(boot);
+  const env = { [VONA_CONFIG]: JSON.stringify(vonaConfig(boot)) };
+  // Without role `default`, clients without a role use the server in the image.
+  if (boot.roles.includes('default')) env.REDIS_DEFAULT_HOST = NOT_MERGED;
+  return { env };
+}
+
+/** Returns the database that the pod names, or else the one that Vona's builder has written into the main script. */
+function vonaDatabase() {
+  try {
+    return ENV.REDIS_DEFAULT_DB || /REDIS_DEFAULT_DB["']?\s*:\s*["'`](\d+)/.exec(fs.readFileSync(process.argv[1], 'latin1'))[1];
+  } catch (_) {
+    return undefined;
+  }
+}
+
+const notDeclared = () => new StartupError(`environment variable ${VONA_CONFIG}`, "is not declared in the app's build",
+  'declare it in env/.env and merge it in config.ts (docs/preload.md), or take spec.app.configMerge out of the CabloyCluster');
+
+/** Returns the variables for an app that has one connection for all roles, and the server of that connection. */
+function vonaDefault(boot) {
+  const remedy = 'let all roles share one connection of host, port, password and db in the CabloyCluster, for Vona can be told no more, or set spec.app.configMerge';
+  const fields = ['host', 'port', 'password', 'db', 'tls'];
+  const roles = readRoles(boot, new Set());
+  let base;
+  for (const role of ['default'].concat(boot.roles)) {
+    if (!roles.has(role)) continue;
+    const { file, client, masters } = roles.get(role);
+    if (masters && masters.length > 1) throw new StartupError(file, 'has several masters', remedy);
+    const spec = client || masters[0];
+    const unknown = Object.keys(spec).find(key => !fields.includes(key));
+    if (unknown) throw new StartupError(file, `${unknown} cannot be said in REDIS_DEFAULT_*`, remedy);
+    // The empty password replaces the one in the build. ioredis then sends no AUTH.
+    const values = [spec.host, spec.port, spec.password || '', spec.db || 0, JSON.stringify(spec.tls)].map(String);
+    if (!base) base = { file, values, server: toRedisOptions(spec) };
+    const differs = values.findIndex((value, i) => value !== base.values[i]);
+    if (differs >= 0) throw new StartupError(file, `${fields[differs]} differs from that in ${base.file}`, remedy);
+  }
+  const env = {};
+  if (!base) return { env };
+  VONA_ENV.forEach((key, i) => { env[key] = base.values[i]; });
+  return { env, server: base.server };
+}
+
+/** Encrypts connections to a server, because REDIS_DEFAULT_* cannot tell the app to use TLS. */
+function encrypt({ host, port, tls }) {
+  const { createConnection } = net;
+  net.createConnection = function cabloyCreateConnection(options) {
+    const isServer = isObject(options) && options.host === host && Number(options.port) === port;
+    return isServer ? require('tls').connect(Object.assign({}, options, tls)) : createConnection.apply(this, arguments);
+  };
+  Module.syncBuiltinESMExports();
+}
+
+/** Returns the configuration that config.ts merges into its own. */
+function vonaConfig(boot) {
+  const config = userConfig(boot, VONA_CONFIG, new Set());
+  const roles = readRoles(boot, new Set());
+  const clients = {};
+  for (const [name, { file, client, masters }] of roles) {
+    // Vona's locks use only the first master. Its redlock does not release the masters after a failed attempt. With
+    // several masters, one of them dead, processes that want the same lock would block each other.
+    // The app's config.ts turns `reconnectOn` into a function.
+    clients[name] = toRedisOptions(client || masters[0], { reconnectOn: DEMOTED });
+    if (clients[name].sentinels) {
+      // With sentinels, a-redis ignores `base`, and reads `keyPrefix: true` as the prefix "true".
+      const keyPrefix = VONA_PREFIXED.includes(name) ? `${name}_${boot.app}:` : undefined;
+      clients[name] = Object.assign({ maxRetriesPerRequest: null, enableReadyCheck: false, keyPrefix }, clients[name]);
+    }
+    if (masters) {
+      const { db } = clients[name];
+      if (db > 15) throw new StartupError(file, "[0].db is more than 15, and Vona's locks know no more", 'write a lower db for redis.roles.redlock in the CabloyCluster');
+      // Vona takes the database of its locks from here, not from the connection.
+      merge(config, { modules: { 'a-redlock': { base: { clients: [name], options: { db } } } } });
+    }
+  }
+  if (roles.size > 0) merge(config, { redis: { clients } });
+  // These settings apply to clients that only the image defines.
+  if (clients.default) merge(config, { redis: { base: Object.assign({}, clients.default, { keyPrefix: undefined }) } });
+  if (boot.borrowing) merge(config, require('./switchover.cjs').vonaMarks(boot));
+  for (const native of boot.takesOver) {
+    merge(config, { onions: { schedule: { [native.replace('.', ':')]: { enable: false } } } });
+  }
+  return config;
+}
+
+/**
+ * Adds the variables of `read` to `process.env`. The proxy calls `read` at first use. Enumeration skips these
+ * variables, so child processes do not inherit them. Each child process loads this script itself.
+ */
+function hookEnv(read, checkDeclared, isMerged) {
+  const hidden = new Set(VONA_ENV.concat(VONA_CONFIG));
+  const requested = new Set();
+  let values;
+  const valueOf = key => {
+    if (!values) {
+      const { env = {}, server } = orExit(read) || {};
+      values = env;
+      if (server && server.tls) encrypt(server);
+    }
+    return values[key];
+  };
+  const isProvided = key => hidden.has(key) && valueOf(key) !== undefined;
+  const recordRequest = key => {
+    // Vona reads all variables that its build declares at once.
+    if (checkDeclared && hidden.has(key) && requested.size === 0 && valueOf(VONA_CONFIG) !== undefined) {
+      process.nextTick(() => orExit(() => { if (!requested.has(VONA_CONFIG) && !isMerged()) throw notDeclared(); }));
+    }
+    if (hidden.has(key)) requested.add(key);
+  };
+  process.env = new Proxy(process.env, {
+    get: (env, key) => {
+      recordRequest(key);
+      return isProvided(key) ? valueOf(key) : env[key];
+    },
+    has: (env, key) => isProvided(key) || key in env,
+    ownKeys: env => Reflect.ownKeys(env).filter(key => !hidden.has(key)),
+    getOwnPropertyDescriptor: (env, key) => {
+      if (isProvided(key)) return { value: valueOf(key), writable: true, enumerable: false, configurable: true };
+      return Object.getOwnPropertyDescriptor(env, key);
+    },
+    // A value that the program sets replaces the provided one. Without these two traps, the real object would have to
+    // define a property, which it refuses.
+    set: (env, key, value) => {
+      hidden.delete(key);
+      env[key] = value;
+      return true;
+    },
+    deleteProperty: (env, key) => {
+      hidden.delete(key);
+      return delete env[key];
+    },
+  });
+}
+
+/** Hooks a process that may load Vona. The app itself checks its configuration at once. */
+function install(boot, app) {
+  const readVona = readFor('vona');
+  const readEnv = () => {
+    const now = readVona();
+    return now && vonaEnv(now);
+  };
+  if (app && orExit(readEnv) && boot.assumesDatabase) {
+    const role = orExit(() => readRoles(boot, new Set())).get('default');
+    if (role) warnOfDatabase('REDIS_DEFAULT_DB', vonaDatabase(), role.client.db || 0);
+  }
+  const drain = app && boot ? new Drain() : undefined;
+  if (drain) hookServers(drain);
+  if (boot) hookClients();
+  let merged = false;
+  if (!(boot && boot.roles.length === 0 && !boot.configMerge)) hookEnv(readEnv, app, () => merged);
+  if (!boot || !require('worker_threads').isMainThread) return;
+  const configure = built => {
+    const role = boot.assumesDatabase && !(app && vonaDatabase()) && orExit(() => readRoles(boot, new Set())).get('default');
+    if (role) warnOfDatabase('REDIS_DEFAULT_DB', ENV.REDIS_DEFAULT_DB || built.REDIS_DEFAULT_DB, role.client.db || 0);
+    merged = boot.configMerge && !(VONA_CONFIG in built);
+    if (!boot.configMerge && boot.borrowing) return () => require('./switchover.cjs').vonaMarks(boot);
+    return merged ? () => orExit(() => vonaConfig(boot)) : undefined;
+  };
+  require('./vona.cjs').install({ configure, drain, newDrain: () => new Drain(), hookQueues });
+}
+
+module.exports = { install };
