@@ -193,9 +193,9 @@ pub async fn create_workloads(client: &Client, namespace: &str, count: u32) -> a
     Ok(finished.await?)
 }
 
-/// Creates a resource like `examples/shop.yaml` for each Deployment.
+/// Creates a resource like `examples/three-masters.yaml` for each Deployment.
 pub async fn create_resources(client: &Client, namespace: &str, count: u32) -> anyhow::Result<()> {
-    let example = std::fs::read_to_string(checkout().join("examples/shop.yaml"))?;
+    let example = std::fs::read_to_string(checkout().join("examples/three-masters.yaml"))?;
     let example: CabloyCluster = serde_yaml::from_str(&example)?;
     let api = Api::<CabloyCluster>::namespaced(client.clone(), namespace);
     let create = async |index| {

@@ -388,7 +388,7 @@ fn a_refused_file_is_explained_with_exit_code_1() {
     let message = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1), "{message}");
     assert!(
-        message.contains("shop.yaml:22: schedules[restock].evry: there is no such field"),
+        message.contains("shop.yaml:13: schedules[restock].evry: there is no such field"),
         "{message}"
     );
 }

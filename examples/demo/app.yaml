@@ -10,8 +10,8 @@ data:
       try { return JSON.parse(fs.readFileSync(process.env.REDIS_CONFIG, 'utf8')); } catch (_) { return null; }
     };
     const count = key => new Promise((resolve, reject) => {
-      const { host, port, keyPrefix } = redis();
-      const socket = net.connect(port, host, () => socket.write(`INCR ${keyPrefix}${key}\r\n`));
+      const { host, port } = redis();
+      const socket = net.connect(port, host, () => socket.write(`INCR shop:${key}\r\n`));
       socket.on('data', data => { socket.end(); resolve(`${host} ${data.toString().trim()}`); }).on('error', reject);
     });
     http.createServer(async (req, res) => {
@@ -36,7 +36,7 @@ spec:
         - name: app
           image: node:20-slim
           command: [node, /code/server.js]
-          env: [{name: REDIS_CONFIG, value: /etc/cabloy/boot/cache.json}]
+          env: [{name: REDIS_CONFIG, value: /etc/cabloy/boot/default.json}]
           ports: [{containerPort: 7002}]
           readinessProbe: {httpGet: {path: /healthz, port: 7002}, periodSeconds: 1}
           volumeMounts: [{name: code, mountPath: /code}]

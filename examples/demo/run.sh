@@ -45,7 +45,7 @@ stop_log() {
 
 # Prints a figure that the app tickets has counted.
 result() {
-    kubectl exec deployment/redis-main -- redis-cli -n 3 hget results "$1"
+    kubectl exec deployment/redis -- redis-cli -n 3 hget results "$1"
 }
 
 remove_app() {
@@ -100,7 +100,7 @@ fi
 
 # Another operator is in use there. Do not touch it.
 if kubectl get customresourcedefinition cabloyclusters.cabloy.io >/dev/null 2>&1; then
-    echo "This cluster has the operator already. Try the app there: kubectl apply -f examples/demo -f examples/shop.yaml" >&2
+    echo "This cluster has the operator already. Try the sample app there: see docs/start/install.md" >&2
     exit 1
 fi
 if [ "${KEEP:-}" = 1 ]; then

@@ -48,7 +48,8 @@ async fn a_new_resource_costs_11_writes_and_a_restart_none() {
     .await;
 
     let before = Writes::read(&client).await.unwrap();
-    let shop: Value = serde_yaml::from_str(include_str!("../../../examples/shop.yaml")).unwrap();
+    let shop: Value =
+        serde_yaml::from_str(include_str!("../../../examples/three-masters.yaml")).unwrap();
     stage.apply(&shop).await;
     stage.await_agent("deployment", "shop-web").await;
     let mut writes = writes_since(&stage, &before, &["shop"]).await;

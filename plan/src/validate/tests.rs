@@ -83,6 +83,7 @@ fn the_operator_accepts_every_example() {
         include_str!("../../../examples/minimal.yaml"),
         include_str!("../../../examples/sentinel.yaml"),
         include_str!("../../../examples/shop.yaml"),
+        include_str!("../../../examples/three-masters.yaml"),
     ] {
         let cluster: CabloyCluster = serde_yaml::from_str(text).unwrap();
         resolve(&identity(), &cluster.spec).unwrap();

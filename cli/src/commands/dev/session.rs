@@ -307,7 +307,7 @@ mod tests {
             .apply(&SHOP.replace("every: 2s", "cron: 0 3 * *"))
             .unwrap_err();
         let expected =
-            "shop.yaml:22: schedules[restock].cron: must be a cron expression of 5 or 6 fields";
+            "shop.yaml:13: schedules[restock].cron: must be a cron expression of 5 or 6 fields";
         assert!(refusal[0].starts_with(expected), "{refusal:?}");
         assert_eq!(session.file().schedules[0].every_ms, Some(2_000));
         let changes = session
