@@ -32,9 +32,10 @@ spec:
               process.on('SIGTERM', () => process.exit())
 ";
 
-/// Returns the code blocks of a guide without their comments, each with its language.
-fn blocks(guide: &str) -> Vec<(String, String)> {
-    let text = fs::read_to_string(checkout().join("docs/start").join(guide)).unwrap();
+/// Returns the code blocks before a heading of a guide without their comments, each with its language.
+fn blocks(guide: &str, end_heading: &str) -> Vec<(String, String)> {
+    let page = fs::read_to_string(checkout().join("docs").join(guide)).unwrap();
+    let (text, _) = page.split_once(end_heading).expect(end_heading);
     let blocks = text
         .split("```")
         .skip(1)
@@ -51,7 +52,7 @@ fn blocks(guide: &str) -> Vec<(String, String)> {
         .collect()
 }
 
-/// Deploys an app and Redis, and follows the guide with the `cabloy` in the folder `bin`.
+/// Deploys an app and Redis, and follows the guides up to a first run, with the `cabloy` in the folder `bin`.
 pub(crate) async fn follow(cluster: &Cluster, namespace: &str, bin: &Path) {
     let folder = tempfile::tempdir().unwrap();
     let shell = async |script: &str| {
@@ -75,9 +76,15 @@ pub(crate) async fn follow(cluster: &Cluster, namespace: &str, bin: &Path) {
         kubectl wait deployment --all --for condition=Available --timeout 2m"
     ))
     .await;
-    for (language, code) in blocks("first-app.md") {
+    let first_app = blocks("start/first-app.md", "## Take the operator out again");
+    let first_schedule = blocks("guides/schedules.md", "## Choose a target");
+    for (language, code) in first_app.into_iter().chain(first_schedule) {
         match language.as_str() {
             "yaml" => {
+                // The guide asks other HTTP apps for this edit.
+                let code = code.replace("framework: cabloy4", "framework: generic");
+                // A later snippet goes under the `spec` that the file has already.
+                let code = code.strip_prefix("spec:\n").unwrap_or(&code);
                 let file = OpenOptions::new()
                     .create(true)
                     .append(true)
