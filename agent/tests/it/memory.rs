@@ -85,6 +85,10 @@ async fn masters_may_lose_their_data_one_after_another() {
     let terms = Terms::default();
     let agents = start_with::<2>(LONG, &masters(&servers), &terms);
     let (first, term) = leader_on_all(&agents, &servers, &terms).await;
+    // A rival that campaigns between a seed and the leader's renewal leaves a higher promise there. The leader then
+    // starts another term, which the next test covers.
+    let rival = &agents[1 - first].elector;
+    rival.set_candidacy(Candidacy::Withdrawn);
     let ledger = agents[first].elector.ledger();
     assert_eq!(
         ledger.put(&term, vec![claim("one"), claim("two")]).await,
@@ -103,7 +107,11 @@ async fn masters_may_lose_their_data_one_after_another() {
     for (server, lose) in servers.iter().zip(lose) {
         // The leader takes the lock of a master a moment after its seed. A loss before that leaves it no majority.
         wait::until("the leader to hold all locks", SOON, async || {
-            servers.iter().all(|master| holds_lock(&term, master))
+            if servers.iter().all(|master| holds_lock(&term, master)) {
+                Ok(())
+            } else {
+                Err(format!("{:#?}", agents[first].status()))
+            }
         })
         .await;
         lose(server);
@@ -113,6 +121,7 @@ async fn masters_may_lose_their_data_one_after_another() {
     assert_eq!(terms.lock().unwrap().len(), 1);
 
     // Now each master has only restored state.
+    rival.set_candidacy(Candidacy::Candidate);
     agents[first].elector.resign().await;
     let (next, term) = leader(&agents[1 - first..2 - first]).await;
     assert_eq!(next, 0);
