@@ -63,6 +63,7 @@ fn report(
         rolling,
         unused: _,
         is_optional,
+        emptied: _,
         ownership: _,
     } = role_move;
     let details = progress
