@@ -2,6 +2,7 @@
 
 mod failures;
 mod keys;
+mod load;
 mod old_servers;
 mod preload;
 

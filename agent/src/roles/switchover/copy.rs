@@ -39,8 +39,8 @@ pub(super) struct KeyCopy<'a> {
     lineage: Option<&'a Lineage>,
     /// Result so far. The register counts the deleted keys, and measures the pause.
     pub result: Commit,
-    /// Last changed key that needed several commands. It is the likely cause if a hold expires.
-    pub last_big_key: Option<Vec<u8>>,
+    /// Changed key that needed the most commands, with their number. It is the likely cause if no hold succeeds.
+    pub biggest_key: Option<(usize, Vec<u8>)>,
 }
 
 impl<'a> KeyCopy<'a> {
@@ -56,7 +56,7 @@ impl<'a> KeyCopy<'a> {
             register,
             lineage,
             result: Commit::default(),
-            last_big_key: None,
+            biggest_key: None,
         }
     }
 
@@ -204,9 +204,12 @@ impl<'a> KeyCopy<'a> {
     /// A process that changes the key meanwhile reports it, so a torn copy is replaced before the commit.
     async fn copy_big(&mut self, key: &[u8], lineage: &Lineage) -> Result<(), Error> {
         let copy = self.register.own_key("piece");
+        let mut pieces = 0;
         if let Some(mut reader) = Reader::open(self.from, key).await? {
             let to = &self.register.server;
-            while reader.copy_piece(to, copy.as_bytes()).await? {}
+            while reader.copy_piece(to, copy.as_bytes()).await? {
+                pieces += 1;
+            }
             if reader.has_lost_ttl {
                 self.record_incomplete(key, "its fields no longer expire");
             }
@@ -216,7 +219,13 @@ impl<'a> KeyCopy<'a> {
         let (ttl, id): (i64, Option<String>) = self.from.query_all(&read).await?;
         lineage.check(id.as_deref(), self.from)?;
         self.register.rename(key, &copy, ttl).await?;
-        self.last_big_key = Some(key.to_vec());
+        if self
+            .biggest_key
+            .as_ref()
+            .is_none_or(|(most, _)| pieces >= *most)
+        {
+            self.biggest_key = Some((pieces, key.to_vec()));
+        }
         Ok(())
     }
 

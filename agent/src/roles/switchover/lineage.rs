@@ -1,8 +1,8 @@
 //! Decides whether keys on the new server are outdated ones of this app, or of unknown origin.
 //!
 //! After a revert, the new server has what the app left there, such as the session of a user who has signed out since.
-//! Those keys must go. But after a restore from a backup, the keys on the new server may be the only copy. Counting keys
-//! cannot tell the two apart, so each prefix has a marker:
+//! Those keys must go. But after a restore from a backup, the keys on the new server may be the only copy. Counting
+//! keys cannot tell the two apart, so each prefix has a marker:
 //!
 //! * On the server that the app uses, the marker is a random ID. It follows the data through each switchover. A server
 //!   that loses its data loses the marker too, and gets another ID.
@@ -15,9 +15,9 @@ use super::register;
 use crate::roles::transfer::AGENT_INFIX;
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 
-/// Returns the ID of the server in use. Each ID starts with the first argument, so a server to which the app has come without a
-/// copy gets a new one. Its marker from an earlier time says nothing about the servers that the app has used since.
-/// A full server lets a script continue after a write that needs no memory.
+/// Returns the ID of the server in use. Each ID starts with the first argument, so a server to which the app has come
+/// without a copy gets a new one. Its marker from an earlier time says nothing about the servers that the app has used
+/// since. A full server lets a script continue after a write that needs no memory.
 const READ_OR_CREATE: &str = "local id = redis.call('GET', KEYS[1])
 if id and string.find(id, '^' .. ARGV[1] .. ':%x+$') then return id end
 id = ARGV[1] .. ':' .. ARGV[2]

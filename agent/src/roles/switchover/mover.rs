@@ -242,6 +242,8 @@ async fn hold_and_commit(
     let started = Instant::now();
     let mut next_try = started;
     let mut backoff = FIRST_BACKOFF;
+    // A big key that the app does not change delays nothing.
+    copy.biggest_key = None;
     loop {
         let changed = copy.copy_changed().await?;
         let lags = changed > FEW_KEYS;
@@ -290,7 +292,7 @@ async fn hold_and_commit(
 
 /// Tries the commit until the hold expires. Returns `Done`, or else what has last prevented it.
 async fn commit_in_hold(copy: &mut KeyCopy<'_>, register: &Register) -> Result<Outcome, Error> {
-    copy.last_big_key = None;
+    copy.biggest_key = None;
     let markers = copy.markers();
     let mut last_outcome = Outcome::KeysChanged;
     loop {
@@ -309,7 +311,7 @@ async fn commit_in_hold(copy: &mut KeyCopy<'_>, register: &Register) -> Result<O
 
 /// Describes why a try has not led to the commit. Returns `None` if it has.
 fn cause_of_delay(outcome: &Outcome, copy: &KeyCopy<'_>) -> Option<String> {
-    Some(match (outcome, &copy.last_big_key) {
+    Some(match (outcome, &copy.biggest_key) {
         (Outcome::Done, _) => return None,
         (Outcome::Late(pod), _) => format!(
             "a process in pod {pod} does not pause in time: it is busy, or has an open MULTI"
@@ -317,7 +319,7 @@ fn cause_of_delay(outcome: &Outcome, copy: &KeyCopy<'_>) -> Option<String> {
         (Outcome::Silent(pod), _) => {
             format!("a process in pod {pod} has stopped without a report, so the copy starts again")
         }
-        (Outcome::KeysChanged | Outcome::Expired, Some(key)) => {
+        (Outcome::KeysChanged | Outcome::Expired, Some((_, key))) => {
             format!("the key {} is too big for the pause", printable(key))
         }
         (Outcome::KeysChanged | Outcome::Expired, None) => {

@@ -180,7 +180,8 @@ impl Register {
     }
 
     /// Writes keys, each with its result of `snapshot.lua` and with whether its value on this server is outdated.
-    /// `copied` is the count for the status. Returns the keys that the server cannot take as they are, with the reasons.
+    /// `copied` is the count for the status. Returns the keys that the server cannot take as they are, with the
+    /// reasons.
     pub(super) async fn write(
         &self,
         copied: u64,
