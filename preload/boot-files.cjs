@@ -8,7 +8,7 @@ const path = require('path');
 /** Exit code for an invalid configuration (EX_CONFIG of sysexits.h). */
 const EX_CONFIG = 78;
 
-/** The real environment. `process.env` may become a proxy with more variables. */
+/** The environment. Its prototype may get more variables. */
 const ENV = process.env;
 
 /**
@@ -132,7 +132,8 @@ function readBoot() {
 function userConfig(boot, variable, secrets) {
   const config = {};
   const add = (value, where, remedy) => merge(config, resolveFileRefs(expectObject(value, where, remedy), where, secrets));
-  if (ENV[variable]) {
+  // The prototype has the result of the merge.
+  if (Object.prototype.hasOwnProperty.call(ENV, variable) && ENV[variable]) {
     const where = `environment variable ${variable}`;
     const remedy = 'correct it in the pod template';
     add(parseJson(ENV[variable], where, remedy), where, remedy);
@@ -170,7 +171,7 @@ const readFor = expected => () => {
  * it when they read it, so people can still use `node` and `npm` in the container.
  */
 function isApp(framework) {
-  if (!require('worker_threads').isMainThread || process.argv.length < 2) return false;
+  if (process.argv.length < 2) return false;
   let script = process.argv[1];
   try {
     script = fs.realpathSync(script); // Files in node_modules/.bin are links.
@@ -179,7 +180,7 @@ function isApp(framework) {
     || /egg-cluster[\\/]lib[\\/](agent|app)_worker\.js$/.test(script)
     || (/[\\/]egg-(born-)?(scripts|bin)(\.js)?$/.test(script) && /^(backend-)?(start|dev|debug)$/.test(process.argv[2]));
   const isVona = /[\\/]bootstrap\.[cm]?js$/.test(script);
-  return (framework !== 'vona' && isEgg) || (framework !== 'cabloy4' && isVona);
+  return ((framework !== 'vona' && isEgg) || (framework !== 'cabloy4' && isVona)) && require('worker_threads').isMainThread;
 }
 
 module.exports = { ENV, SEE_STATUS, StartupError, expectObject, isApp, isObject, merge, orExit, readBoot, readFor, readJson, resolveFileRefs, userConfig };

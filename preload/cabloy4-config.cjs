@@ -5,8 +5,8 @@
 const Module = require('module');
 const path = require('path');
 const { ENV, StartupError, expectObject, merge, orExit, readFor, readJson, userConfig } = require('./boot-files.cjs');
-const { Drain, hookClose, hookQueues, hookServers, workerName } = require('./drain.cjs');
-const { FAIL_FAST, readRoles, reconnectOnError, toRedisOptions, warnOfDatabase } = require('./redis-options.cjs');
+const { attempt, onWorkerClass } = require('./hooks.cjs');
+const { FAIL_FAST, readRoles, toRedisOptions, warnOfDatabase } = require('./redis-options.cjs');
 
 /** First version of egg-core that reads EGG_APP_CONFIG. */
 const EGG_CORE_MIN = [4, 19];
@@ -93,12 +93,8 @@ function hookEggCore(readBoot4, drain) {
         load.apply(this, arguments);
         const boot = orExit(readBoot4);
         if (boot) require('./cabloy4.cjs').hookStartups(loader.app, boot);
-        if (boot && drain) require('./cabloy4.cjs').watch(loader.app, drain);
+        if (boot && drain) attempt('startups', () => require('./cabloy4.cjs').watch(loader.app, drain));
       };
-    } else if (drain && /bullmq[\\/]dist[\\/]cjs[\\/]classes[\\/]worker\.js$/.test(filename)) {
-      hookQueues(module.exports.Worker, drain);
-    } else if (/ioredis[\\/]built[\\/]redis[\\/]RedisOptions\.js$/.test(filename)) {
-      module.exports.DEFAULT_REDIS_OPTIONS.reconnectOnError = reconnectOnError;
     } else if (/egg-cluster[\\/]lib[\\/]master\.js$/.test(filename)) {
       // Kubelet limits the shutdown. A worker without work closes within egg's own time.
       if (!ENV.EGG_APP_CLOSE_TIMEOUT && !ENV.EGG_MASTER_CLOSE_TIMEOUT) ENV.EGG_APP_CLOSE_TIMEOUT = String(24 * 60 * 60 * 1000);
@@ -130,7 +126,7 @@ function hookLoader(loader, filename, readBoot4, drain) {
     current = read();
     const result = loadConfig.apply(this, arguments);
     if (current) applyClients(this.config, current);
-    if (current && drain) hookClose(this.app, drain);
+    if (current && drain) require('./drain.cjs').hookClose(this.app, drain);
     current = undefined;
     return result;
   };
@@ -179,8 +175,12 @@ function install(boot, app) {
     });
   }
   const worker = /egg-cluster[\\/]lib[\\/]app_worker\.js$/.test(process.argv[1]);
-  const drain = worker ? new Drain() : undefined;
-  if (drain) hookServers(drain, workerName());
+  let drain;
+  if (worker) {
+    const { Drain, hookQueues, workerName } = require('./drain.cjs');
+    drain = new Drain(workerName());
+    onWorkerClass('jobs at shutdown', methods => hookQueues(methods, drain));
+  }
   hookEggCore(readCabloy4, drain);
 }
 

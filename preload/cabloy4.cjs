@@ -2,9 +2,9 @@
 'use strict';
 
 const crypto = require('crypto');
-const { attempt, log, wrap } = require('./hooks.cjs');
+const { log, onWorkerClass, patch } = require('./hooks.cjs');
 const { Startups } = require('./startups.cjs');
-const { hookTicks, onWorkerClass } = require('./workers.cjs');
+const { hookTicks } = require('./workers.cjs');
 
 /** @type {(text: string) => string} */
 const md5 = text => crypto.createHash('md5').update(text).digest('hex');
@@ -67,6 +67,7 @@ function adapterOf(app) {
       .map(([fullName, schedule]) => ({
         name: fullName, repeat: schedule.config.repeat, of: tenant => storedSchedule(meta.queue, schedule, tenant),
       })),
+    queues: () => meta.queue,
     redis: () => app.redis.get('queue'),
     scheduleOf,
     skipOf(job) {
@@ -94,21 +95,20 @@ async function addFirstSchedules(app, { adapter, link }, tenant) {
 /**
  * Watches a worker process whose startups are loaded, and have not run yet.
  * @param {any} app
- * @param {{holds: (queue: string) => boolean}} drain
+ * @param {{startups?: Startups}} drain
  */
 function watch(app, drain) {
   const startups = new Startups(adapterOf(app));
-  drain.holds = queue => startups.holds(queue);
-  onWorkerClass(methods => hookTicks(methods, startups));
-  attempt('startups', () => {
-    wrap(app.meta, '_runStartupInstance', async (run, [{ subdomain }]) => {
-      await startups.ofTenant(subdomain, run);
-      addFirstSchedules(app, startups, subdomain).catch(error => log(`warning: schedules cannot be added: ${error}`));
-    });
-    wrap(app.meta, '_runStartup', (run, [{ module, name, instanceStartup }]) => (
-      startups.ofStartup(`${module}:${name}`, instanceStartup ? instanceStartup.subdomain : undefined, run)
-    ));
+  drain.startups = startups;
+  onWorkerClass('ticks', methods => hookTicks(methods, startups));
+  const hasTenants = patch('startups', () => app.meta, '_runStartupInstance', async (run, [{ subdomain }]) => {
+    await startups.ofTenant(subdomain, run);
+    addFirstSchedules(app, startups, subdomain).catch(error => log(`warning: schedules cannot be added: ${error}`));
   });
+  if (!hasTenants) return;
+  patch('startups', () => app.meta, '_runStartup', (run, [{ module, name, instanceStartup }]) => (
+    startups.ofStartup(`${module}:${name}`, instanceStartup ? instanceStartup.subdomain : undefined, run)
+  ));
 }
 
 /**
@@ -147,12 +147,11 @@ function applyDefault(redis, roles, defaultRole) {
  */
 function hookStartups(app, { guardsStartups }) {
   if (!guardsStartups) return;
-  const { util } = app.meta;
-  const { lock } = util;
-  util.lock = function cabloyLock(/** @type {any} */ options) {
+  patch('startups with debounce', () => app.meta.util, 'lock', (lock, args, util) => {
+    const [options] = args;
     const [, kind, key] = /^(startup|instanceStartup)\.(.+)$/.exec(options.resource) || [];
-    const startup = app.meta.startups[key];
-    if (!startup) return lock.apply(this, arguments);
+    const startup = key && app.meta.startups && app.meta.startups[key];
+    if (!startup) return lock();
     /** @type {(use: (flags: any, name: string) => Promise<void>) => Promise<void>} */
     const withFlags = use => util.executeBean({
       subdomain: options.subdomain,
@@ -177,8 +176,9 @@ function hookStartups(app, { guardsStartups }) {
       });
       return result;
     };
-    return lock.call(this, Object.assign({}, options, { fn }));
-  };
+    args[0] = Object.assign({}, options, { fn });
+    return lock();
+  });
 }
 
 module.exports = { applyDefault, hookStartups, watch };

@@ -5,6 +5,8 @@
 const fs = require('fs');
 const path = require('path');
 const { ENV } = require('./boot-files.cjs');
+const { hasMarkers, passMarkerOn, takeOneOf } = require('./bullmq.cjs');
+const { patch } = require('./hooks.cjs');
 
 /** File that exists while the pod shuts down. The agent creates it long before the app gets SIGTERM. */
 const DRAINING = path.join(ENV.CABLOY_STATE_DIR || '/etc/cabloy/state', 'draining');
@@ -22,14 +24,16 @@ const CLOSE_TIMEOUT_MS = 5000;
  * Counts the unfinished work of this process. While the pod or the process shuts down, the process starts no new work.
  */
 class Drain {
-  constructor() {
+  /** @param {string} [name] Name of this worker process of egg. */
+  constructor(name) {
     this.draining = false;
     this.ending = false;
-    this.responses = new Set();
+    this.responses = new Map();
     this.jobs = 0;
     this.pendingPops = 0;
-    // An adapter holds further queues.
-    this.holds = () => false;
+    /** @type {import('./startups.cjs').Startups | undefined} It holds further queues, and knows the awaited jobs. */
+    this.startups = undefined;
+    hookServers(this, name);
     setInterval(() => this.poll(), DRAIN_POLL_MS).unref();
   }
 
@@ -37,12 +41,16 @@ class Drain {
   poll() {
     const before = this.draining;
     this.draining = this.ending || fs.existsSync(DRAINING);
-    if (this.draining && !before) this.responses.forEach(closeAfterResponse);
+    for (const [response, request] of this.responses) {
+      // Node.js 20 emits no event if the client of a pipelined request has left.
+      if (!response.socket && request.socket && request.socket.destroyed) this.responses.delete(response);
+      else if (this.draining && !before) closeAfterResponse(response);
+    }
   }
 
   /** Counts a request until its response ends. During a shutdown, the client must send its next request elsewhere. */
-  request(response) {
-    this.responses.add(response);
+  request(request, response) {
+    this.responses.set(response, request);
     const done = () => this.responses.delete(response);
     response.once('finish', done);
     response.once('close', done);
@@ -82,14 +90,13 @@ function closeAfterResponse(response) {
 function hookServers(drain, name) {
   const isAgent = ({ headers, socket }) => /^cabloy-agent\//.test(headers['user-agent']) && /^(::ffff:)?127\./.test(socket.remoteAddress);
   for (const { Server } of [require('http'), require('https')]) {
-    const { emit } = Server.prototype;
-    Server.prototype.emit = function cabloyEmit(event, request, response) {
+    patch('requests at shutdown', () => Server.prototype, 'emit', (emit, [event, request, response]) => {
       if (event === 'request') {
         if (name && isAgent(request)) response.setHeader('cabloy-worker', name);
-        drain.request(response);
+        drain.request(request, response);
       }
-      return emit.apply(this, arguments);
-    };
+      return emit();
+    });
   }
 }
 
@@ -105,37 +112,61 @@ function workerName() {
 
 /**
  * Stops BullMQ's workers from taking jobs during a shutdown. Their own `pause` and `close` disconnect while Redis may
- * be returning a job, which would then stall. Instead, a request for a job that was already sent is answered within
- * seconds, and its job runs.
+ * be returning a job, which would then stall. Instead, a request of BullMQ 2 for a job that was already sent is answered
+ * within seconds, and its job runs. A job for which this process waits runs too, because no other pod may be left.
  */
-function hookQueues(Worker, drain) {
+function hookQueues(methods, drain) {
   // The loop of BullMQ 5 calls the private method. It starts the jobs that it has only after that call has returned.
-  const fetch = Worker.prototype._getNextJob ? '_getNextJob' : 'getNextJob';
-  const { [fetch]: getNextJob, processJob } = Worker.prototype;
-  const isHeld = worker => drain.draining || drain.holds(worker.name);
-  Worker.prototype[fetch] = async function cabloyGetNextJob(token, options) {
-    while (isHeld(this) && !this.closing) {
-      if (options && options.block === false) return undefined;
-      await new Promise(resolve => setTimeout(resolve, DRAIN_POLL_MS));
-      if (fetch === '_getNextJob') return undefined;
+  const fetch = methods._getNextJob ? '_getNextJob' : 'getNextJob';
+  const isHeld = worker => drain.draining || Boolean(drain.startups && drain.startups.holds(worker.name));
+  const takingOwn = new WeakSet();
+  const takeOwnJob = async (worker, token, take) => {
+    const ids = drain.startups && !takingOwn.has(worker) ? drain.startups.awaitedJobs(worker.name) : [];
+    if (ids.length === 0) return undefined;
+    takingOwn.add(worker);
+    try {
+      return await drain.count('pendingPops', () => takeOneOf(worker, ids, token, take));
+    } finally {
+      takingOwn.delete(worker);
     }
-    return drain.count('pendingPops', () => getNextJob.apply(this, arguments));
   };
-  Worker.prototype.processJob = function cabloyProcessJob(job, token, fetchNext = () => true, ...more) {
+
+  patch('jobs at shutdown', () => methods, fetch, async (getNextJob, args, worker) => {
+    // The options follow the token. BullMQ 5 has its connections before both.
+    const token = args.find(arg => typeof arg === 'string');
+    const position = args.indexOf(token) + 1;
+    const options = args[position];
+    while (isHeld(worker) && !worker.closing) {
+      args[position] = { block: false };
+      const job = await takeOwnJob(worker, token, getNextJob);
+      args[position] = options;
+      if (job || (options && options.block === false)) return job;
+      await new Promise(resolve => setTimeout(resolve, DRAIN_POLL_MS));
+      // `pause` waits for this call.
+      if (fetch === '_getNextJob' || worker.paused) return undefined;
+    }
+    return hasMarkers(worker) ? getNextJob() : drain.count('pendingPops', getNextJob);
+  });
+  patch('jobs at shutdown', () => methods, 'moveToActive', async (moveToActive, _, worker) => {
+    if (hasMarkers(worker) && isHeld(worker) && !takingOwn.has(worker)) return passMarkerOn(worker);
+    return drain.count('pendingPops', moveToActive);
+  });
+  patch('jobs at shutdown', () => methods, 'processJob', (processJob, args, worker) => {
     // The end of a job can return the next one.
-    return drain.count('jobs', () => processJob.call(this, job, token, () => !isHeld(this) && fetchNext(), ...more));
-  };
+    const fetchNext = args[2] || (() => true);
+    args[2] = () => !isHeld(worker) && fetchNext();
+    return drain.count('jobs', processJob);
+  });
 }
 
 /** Finishes the work of a worker process before it closes. egg itself would interrupt it. */
 function hookClose(app, drain) {
   if (app.type !== 'application') return;
-  const { close } = app;
-  app.close = async function cabloyClose() {
+  patch('jobs at shutdown', () => app, 'close', async close => {
     await drain.end();
     setTimeout(() => process.exit(1), CLOSE_TIMEOUT_MS).unref();
-    return close.apply(this, arguments);
-  };
+    return close();
+  });
 }
 
-module.exports = { Drain, hookClose, hookQueues, hookServers, workerName };
+module.exports = { Drain, hookClose, hookQueues, workerName };

@@ -1,6 +1,7 @@
 // Uses private interfaces of a framework, and remembers those that this version of it lacks.
 'use strict';
 
+const EventEmitter = require('events');
 const fs = require('fs');
 
 const MAX_MESSAGE = 300;
@@ -18,6 +19,8 @@ const LOSSES = {
   'lost schedules': 'schedules that Redis has lost are not added again',
   'held jobs': 'a pod that is not ready takes jobs',
   'jobs at shutdown': 'a deploy cuts off running jobs',
+  'requests at shutdown': 'a deploy cuts off running requests',
+  'awaited jobs': 'a pod that shuts down does not run the jobs for which it waits',
   'Redis settings': 'an edit of Redis does not reach all clients at one instant',
 };
 
@@ -78,17 +81,85 @@ function attempt(part, use) {
 }
 
 /**
- * Replaces a method. Throws if there is none.
- * @param {any} owner
+ * Replaces a method. If there is none, the app continues without the part.
+ * @param {Part} part
+ * @param {() => any} ownerOf Returns the object that has the method.
  * @param {string} name
- * @param {(proceed: () => any, args: any[], self: any) => any} around
+ * @param {(proceed: () => any, args: any[], self: any) => any} around It may change `args` before it proceeds.
+ * @returns {boolean} Whether the method was found.
  */
-function wrap(owner, name, around) {
-  const original = owner[name];
-  if (typeof original !== 'function') throw new TypeError(`${name} is no function`);
-  owner[name] = function cabloyHook(/** @type {any[]} */ ...args) {
-    return around(() => original.apply(this, args), args, this);
-  };
+function patch(part, ownerOf, name, around) {
+  return Boolean(attempt(part, () => {
+    const owner = ownerOf();
+    const original = owner[name];
+    if (typeof original !== 'function') throw new TypeError(`${name} is no function`);
+    owner[name] = function cabloyHook(/** @type {any[]} */ ...args) {
+      return around(() => original.apply(this, args), args, this);
+    };
+    return true;
+  }));
 }
 
-module.exports = { attempt, giveUp, log, messageOf, missing, reportMissing, wrap };
+/** @typedef {{part: Part, isClass: (methods: any) => boolean, hook: (emitter: any) => void}} Listener */
+
+/** @type {Listener[]} */
+const listeners = [];
+
+/** @type {WeakMap<object, Listener[]>} Listeners by prototype, so that other emitters cost only one lookup. */
+let listenersOf = new WeakMap();
+
+/** @param {object} emitter */
+function notify(emitter) {
+  const methods = Object.getPrototypeOf(emitter);
+  if (!methods) return;
+  let interested = listenersOf.get(methods);
+  if (!interested) {
+    interested = listeners.filter(({ isClass }) => isClass(methods));
+    listenersOf.set(methods, interested);
+  }
+  for (const { part, hook } of interested) attempt(part, () => hook(emitter));
+}
+
+/**
+ * Calls `hook` while an object of a class is constructed. The build of a Vona app can contain ioredis and BullMQ, so
+ * that they have no files to hook. But their classes are emitters of events, and have known methods.
+ * @param {Part} part
+ * @param {(methods: any) => boolean} isClass Gets the prototype.
+ * @param {(emitter: any) => void} hook
+ */
+function onNew(part, isClass, hook) {
+  if (listeners.length === 0) {
+    patch(part, () => EventEmitter, 'init', (proceed, _, emitter) => {
+      proceed();
+      notify(emitter);
+    });
+  }
+  listeners.push({ part, isClass, hook });
+  listenersOf = new WeakMap();
+}
+
+/**
+ * Calls `hook` for each class of BullMQ's workers when its first worker is created.
+ * @param {Part} part
+ * @param {(methods: any) => void} hook Gets the prototype.
+ */
+function onWorkerClass(part, hook) {
+  const known = new WeakSet();
+  onNew(part, methods => 'getNextJob' in methods && 'processJob' in methods, worker => {
+    const methods = Object.getPrototypeOf(worker);
+    if (known.has(methods)) return;
+    known.add(methods);
+    hook(methods);
+  });
+}
+
+/**
+ * Calls `hook` for each new client of ioredis. The client has read its options, and has not begun to connect.
+ * @param {(client: any) => void} hook
+ */
+function onClient(hook) {
+  const isClass = (/** @type {object} */ methods) => ['sendCommand', 'duplicate', 'parseOptions'].every(name => name in methods);
+  onNew('Redis settings', isClass, client => client.options && hook(client));
+}
+
+module.exports = { attempt, giveUp, log, messageOf, missing, onClient, onNew, onWorkerClass, patch, reportMissing };

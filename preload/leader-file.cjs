@@ -87,6 +87,27 @@ class LeaderFile {
 }
 
 /**
+ * @param {any} options
+ * @param {any} server
+ * @returns {boolean} Whether the options of a client name this server, in any database.
+ */
+function namesServer(options, server) {
+  if (server.sentinels) return Boolean(options.sentinels) && options.name === server.name;
+  return options.host === server.host && Number(options.port) === server.port;
+}
+
+/**
+ * A tracer such as Sentry makes `sendCommand` return a promise of its own. If nobody gets that one, each error of Redis
+ * would be an unhandled rejection.
+ * @param {any} result
+ * @param {any} [command] Its own promise is the caller's to handle.
+ */
+function quietly(result, command) {
+  if (result && !(command && result === command.promise)) result.catch(() => {});
+  return result;
+}
+
+/**
  * Opens a connection of the preload. It has the class and the timeouts of an app's client, but never borrows.
  * @param {any} client
  * @param {object} options
@@ -94,8 +115,10 @@ class LeaderFile {
  * @returns {any}
  */
 function duplicate(client, options, onError) {
-  const own = { cabloyClient: null, keyPrefix: '', lazyConnect: false, enableAutoPipelining: false };
-  return client.duplicate({ ...options, ...own }).on('error', onError);
+  const own = { cabloyClient: null, cabloyMaster: false, keyPrefix: '', lazyConnect: false, enableAutoPipelining: false };
+  const connection = client.duplicate({ ...options, ...own }).on('error', onError);
+  connection.sendCommand = (/** @type {any} */ command) => quietly(Object.getPrototypeOf(connection).sendCommand.call(connection, command));
+  return connection;
 }
 
-module.exports = { LeaderFile, duplicate };
+module.exports = { LeaderFile, duplicate, namesServer, quietly };

@@ -27,8 +27,13 @@ const LEASE_MS = 5000;
 /** Minimum time between two warnings about one server. */
 const WARNING_INTERVAL_MS = 10000;
 
+/** @type {(attempts: number) => number} The app's own strategy may give up, and the switchover could then never end. */
+const retryStrategy = attempts => Math.min(attempts * 50, 1000);
+
 /** Options of the connection to the register. A report fails soon, so that the next one has the newest state. */
-const CONTROL = { enableOfflineQueue: true, maxRetriesPerRequest: 1, commandTimeout: null };
+const CONTROL = {
+  enableOfflineQueue: true, autoResendUnfulfilledCommands: true, maxRetriesPerRequest: 1, commandTimeout: null, retryStrategy,
+};
 
 /** @returns {string} The pod comes first, because the status names the one that is late. */
 const newId = () => `${os.hostname()} ${process.pid} ${crypto.randomBytes(8).toString('hex')}`;
@@ -62,6 +67,9 @@ class Member {
     /** @type {Map<string, number>} Time of the last warning, by server. */
     this.warnedAt = new Map();
     this.wake = () => {};
+    this.onJoined = () => {};
+    /** @type {Promise<void>} Resolves with the first lease, or if the new server fails. The clients then report that. */
+    this.joined = new Promise(resolve => { this.onJoined = resolve; });
     this.control = duplicate(client, { ...CONTROL, db: switchover.toOptions.db }, error => this.warn(switchover.to, error));
     // The first twin joins before the first report.
     Promise.resolve().then(() => this.keepReporting());
@@ -77,9 +85,11 @@ class Member {
    * @param {Iterable<string | Buffer>} keys
    */
   addChanged(client, keys) {
-    const all = this.changed.get(client) || new Set();
-    for (const key of keys) all.add(key);
-    if (all.size > 0) this.changed.set(client, all);
+    let all = this.changed.get(client);
+    for (const key of keys) {
+      if (!all) this.changed.set(client, all = new Set());
+      all.add(key);
+    }
   }
 
   /** @param {Twin} twin */
@@ -92,6 +102,7 @@ class Member {
 
   /** Sends the commands that have waited, as far as that is allowed. */
   flush() {
+    if (this.hasLease()) this.onJoined();
     this.twins.forEach(twin => twin.flush());
   }
 
@@ -131,6 +142,7 @@ class Member {
    */
   async report(script, step) {
     const { register, to, prefixes } = this.switchover;
+    this.twins.forEach(twin => twin.collectChanges());
     const { changed } = this;
     this.changed = new Map();
     const keys = [...changed].flatMap(([client, all]) => [client, all.size, ...all]);
@@ -141,7 +153,9 @@ class Member {
       answer = await this.control.eval(script, 2, register, `${register}:changed`, ...args);
     } catch (error) {
       changed.forEach((all, client) => this.addChanged(client, all));
-      return this.warn(to, error);
+      this.warn(to, error);
+      this.onJoined();
+      return this.flush();
     }
     if (answer === 'committed') return this.switchover.end('all pods have switched');
     if (this.switchover.hasEnded || this.isLeaving) return;
@@ -157,7 +171,8 @@ class Member {
   async compareServers() {
     const { from, fromOptions, to, toOptions } = this.switchover;
     const script = `return 1 -- ${this.id}`;
-    const options = { ...fromOptions, ...CONTROL, maxRetriesPerRequest: null };
+    // The expected answer is an error, for which a rule of the app could reconnect.
+    const options = { ...fromOptions, ...CONTROL, maxRetriesPerRequest: null, reconnectOnError: () => false };
     this.probe = duplicate(this.client, options, error => this.warn(from, error));
     try {
       await this.control.eval(script, 0);

@@ -3,8 +3,8 @@
 // patches. The scripts have no dependencies, work with Node.js 12 and later, and write no files.
 'use strict';
 
-const { StartupError, isApp, readBoot, resolveFileRefs } = require('./boot-files.cjs');
-const { completeAddress, toRedisOptions } = require('./redis-options.cjs');
+const { StartupError, isApp, readBoot } = require('./boot-files.cjs');
+const { onClient } = require('./hooks.cjs');
 
 function start() {
   let boot;
@@ -20,13 +20,14 @@ function start() {
   const app = isApp(framework);
   if (framework !== 'vona') require('./cabloy4-config.cjs').install(boot, app);
   if (framework !== 'cabloy4') require('./vona-config.cjs').install(boot, app);
-  if (boot && boot.borrowing) {
-    const where = boot.borrowing.leaderFile;
-    const toOptions = client => toRedisOptions(completeAddress(resolveFileRefs(client, where, new Set()), where, new Set()));
-    const file = new (require('./leader-file.cjs').LeaderFile)(boot.borrowing, toOptions);
-    require('./switchover.cjs').install(boot, file, app);
-    require('./tick-claims.cjs').useLeaderFile(file);
-  }
+  if (!boot) return;
+
+  // A process that is not the app, such as an exec probe, should load as little as possible.
+  let hook;
+  onClient(client => {
+    hook = hook || require('./clients.cjs').clientHook(boot, app);
+    hook(client);
+  });
 }
 
 start();

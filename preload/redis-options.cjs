@@ -2,7 +2,6 @@
 // @ts-nocheck
 'use strict';
 
-const net = require('net');
 const path = require('path');
 const { SEE_STATUS, StartupError, isObject, readJson, resolveFileRefs } = require('./boot-files.cjs');
 
@@ -26,18 +25,16 @@ const TLS = { ca: null, cert: null, key: null, rejectUnauthorized: true };
 const DEFAULT_PORT = 6379;
 
 /** Error of a master that has become a replica. Such a server keeps its connections, so the client must reconnect. */
-const DEMOTED = 'READONLY';
-
-/** Maximum duration of a failover, in milliseconds. */
-const FAILOVER = 60000;
+const DEMOTED = "READONLY You can't write against a read only";
 
 /**
  * Options for clients of several independent masters. CabloyJS' redlock waits until each master answers or fails, and
  * its clients never fail by default. So a single dead master would block all locks. With `weakDependent`, egg-redis
- * does not wait for the connection at startup.
+ * does not wait for the connection at startup. `cabloyMaster` tells the preload that the timeout is its own.
  */
 const FAIL_FAST = {
   maxRetriesPerRequest: 0, enableOfflineQueue: false, commandTimeout: 500, connectTimeout: 500, weakDependent: true,
+  cabloyMaster: true,
 };
 
 /**
@@ -128,7 +125,7 @@ function toRedisOptions(spec, extra) {
   const client = Object.assign({}, CLIENT, extra, spec);
   if (client.tls) {
     // Node.js does not send the host as server name by itself, and some services select the server by that name.
-    const servername = client.host && !net.isIP(client.host) ? client.host : null;
+    const servername = client.host && !require('net').isIP(client.host) ? client.host : null;
     client.tls = Object.assign({ servername }, TLS, client.tls);
   }
   if (client.sentinels) {
@@ -145,35 +142,4 @@ function warnOfDatabase(setting, own, given) {
     + `write db: ${own} there to keep its jobs and sessions, or db: 0 if you mean that\n`);
 }
 
-/** Start and end of the last failover that each client noticed, by its options. */
-const failovers = new WeakMap();
-
-/**
- * Returns whether a client of ioredis must reconnect after an error. After a failover, it also sends the command again
- * (2). A server that stays read-only is no master, so the command fails.
- */
-function reconnectOnError(error) {
-  if (!error.message.includes(DEMOTED)) return false;
-  const now = Date.now();
-  let failover = failovers.get(this);
-  if (!failover || now - failover.end > FAILOVER) failover = { start: now };
-  failover.end = now;
-  failovers.set(this, failover);
-  return now - failover.start < FAILOVER ? 2 : false;
-}
-
-/**
- * Lets each client of ioredis reconnect after a failover, unless the app has its own rule. The build of a Vona app can
- * contain ioredis, so that it has no file to hook. But each client initializes its events after it has read its options.
- */
-function hookClients() {
-  const EventEmitter = require('events');
-  const { init } = EventEmitter;
-  EventEmitter.init = function cabloyInit() {
-    const options = Object.prototype.hasOwnProperty.call(this, 'options') && this.options;
-    if (options && options.reconnectOnError === null) options.reconnectOnError = reconnectOnError;
-    return init.apply(this, arguments);
-  };
-}
-
-module.exports = { DEMOTED, FAIL_FAST, completeAddress, hookClients, readRoles, reconnectOnError, toRedisOptions, warnOfDatabase };
+module.exports = { DEMOTED, FAIL_FAST, completeAddress, readRoles, toRedisOptions, warnOfDatabase };

@@ -87,7 +87,7 @@ class ScheduleReconciler {
   /** @param {import('./startups.cjs').Startups} startups */
   constructor(startups) {
     this.startups = startups;
-    this.id = crypto.randomUUID();
+    this.id = crypto.randomBytes(16).toString('hex');
     this.dueAt = Date.now() + INTERVAL_MS;
     /** Key of the lease that another process held at the last try, and the time of the next try. */
     this.standby = { key: '', until: 0 };

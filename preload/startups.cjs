@@ -23,6 +23,7 @@ const START_TIMEOUT_MS = 30000;
  * @property {() => string[]} mainTenants Tenants of which one must start before the process serves.
  * @property {(tenant: string) => Promise<boolean>} start Resolves to false if the tenant is unknown or disabled.
  * @property {() => import('./schedules.cjs').Declared[]} declared Schedules that the app adds for each tenant.
+ * @property {() => any} queues The framework's client for queues.
  * @property {() => any} redis Client of role `queue`.
  * @property {number} [workers] Number of worker processes, if the framework does not replace one that dies.
  * @property {(job: any) => string | undefined} scheduleOf Returns `<module>.<name>` for a job of a schedule.
@@ -135,6 +136,18 @@ class Startups {
     if (!hasTicks && this.starting.size > 0) return false;
     const own = queue.split('||')[0];
     return (hasTicks && !ready) || [...this.failures.keys()].some(tenant => tenant === own || this.blocks(tenant));
+  }
+
+  /**
+   * @param {string} queue Name of a queue in BullMQ.
+   * @returns {string[]} Its jobs for which a `pushAsync` of this process waits.
+   */
+  awaitedJobs(queue) {
+    return attempt('awaited jobs', () => {
+      const queues = this.adapter.queues();
+      const callbacks = Object.entries(queues._queueCallbacks);
+      return callbacks.filter(([, { info }]) => queues._combineQueueKey(info) === queue).map(([id]) => id);
+    }) || [];
   }
 
   /** @returns {object} State of this process for the agent. */

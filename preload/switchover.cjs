@@ -6,10 +6,12 @@
 // on the new server shows the commit (member.cjs). Outside a switchover, no client is touched.
 'use strict';
 
-const EventEmitter = require('events');
-const { log, wrap } = require('./hooks.cjs');
+const { borrow } = require('./borrow.cjs');
+const { Cursors } = require('./commands.cjs');
+const { ConnectGate } = require('./connect-gate.cjs');
+const { giveUp, log } = require('./hooks.cjs');
+const { namesServer } = require('./leader-file.cjs');
 const { Member, reportBypass } = require('./member.cjs');
-const { borrow } = require('./twin.cjs');
 
 /** @typedef {import('./leader-file.cjs').LeaderFile} LeaderFile */
 /** @typedef {import('./leader-file.cjs').Location} Location */
@@ -45,6 +47,15 @@ class Switchover {
     /** @type {Set<() => void>} Each makes a client use its own server. */
     this.endListeners = new Set();
     this.hasEnded = false;
+    this.cursors = new Cursors();
+    /** @type {Set<string>} */
+    this.warnings = new Set();
+  }
+
+  /** @param {string} text Describes something that the switchover cannot make exact. */
+  warnOnce(text) {
+    if (!this.warnings.has(text)) log(`warning: ${text}`);
+    this.warnings.add(text);
   }
 
   /**
@@ -124,24 +135,6 @@ function switchoversOf({ app, borrowing: { clients } }, file) {
 }
 
 /**
- * Blocks the process until it may use Redis. The app has not started yet, so its pod stays unready.
- * @param {Boot} boot
- * @param {LeaderFile} file
- * @returns {Switchover[]}
- */
-function awaitSwitchovers(boot, file) {
-  for (let logged = ''; ; Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FILE_POLL_MS)) {
-    try {
-      return switchoversOf(boot, file);
-    } catch (error) {
-      const { message } = /** @type {Error} */ (error);
-      if (message !== logged) log(`the app waits with its start: ${message.replace('cabloy: start refused: ', '')}`);
-      logged = message;
-    }
-  }
-}
-
-/**
  * @param {Switchover[]} switchovers
  * @param {LeaderFile} file
  */
@@ -156,45 +149,44 @@ function watchFile(switchovers, file) {
 }
 
 /**
- * @param {any} options
- * @param {any} server
- * @returns {boolean} Whether the options of a client name this server, in any database.
- */
-function namesServer(options, server) {
-  if (server.sentinels) return Boolean(options.sentinels) && options.name === server.name;
-  return options.host === server.host && Number(options.port) === server.port;
-}
-
-/** @type {(emitter: any) => boolean} Each client of ioredis reads its options before it initializes its events. */
-const isRedisClient = emitter => typeof emitter.sendCommand === 'function' && typeof emitter.duplicate === 'function'
-  && typeof emitter.parseOptions === 'function' && Boolean(emitter.options);
-
-/**
- * Hooks the clients of ioredis 4 and 5, also in a bundle. The option `cabloyClient` has the name of a client, and
- * `duplicate()` passes it on.
+ * The option `cabloyClient` has the name of a client, and `duplicate()` passes it on.
  * @param {Boot} boot
  * @param {LeaderFile} file
  * @param {boolean} isApp Whether this process is the app, and no tool that somebody runs in its container.
+ * @returns {(client: any) => void} Hook for each new client of ioredis.
  */
-function install(boot, file, isApp) {
+function borrowingHook(boot, file, isApp) {
   /** @type {Switchover[] | undefined} */
   let switchovers;
+  let logged = '';
   let hasMarks = false;
 
-  /** @param {any} client */
-  function onClient(client) {
-    if (!switchovers) {
-      switchovers = awaitSwitchovers(boot, file);
-      if (switchovers.length > 0) watchFile(switchovers, file);
-      for (const { numbers, from, to } of switchovers) {
-        log(`Redis client ${[...numbers.keys()].join(', ')} uses ${from.server} until all pods switch to ${to.server}`);
-      }
+  /** @returns {boolean} Whether the process may use Redis. */
+  function findSwitchovers() {
+    if (switchovers) return true;
+    try {
+      switchovers = switchoversOf(boot, file);
+    } catch (error) {
+      const { message } = /** @type {Error} */ (error);
+      if (message !== logged) log(`the app waits with its start: ${message.replace('cabloy: start refused: ', '')}`);
+      logged = message;
+      return false;
     }
+    if (switchovers.length > 0) watchFile(switchovers, file);
+    for (const { numbers, from, to } of switchovers) {
+      log(`Redis client ${[...numbers.keys()].join(', ')} uses ${from.server} until all pods switch to ${to.server}`);
+    }
+    return true;
+  }
 
+  /**
+   * @param {any} client
+   * @param {ConnectGate} [gate]
+   */
+  function join(client, gate) {
     const { options } = client;
     const name = options.cabloyClient;
-    hasMarks = hasMarks || Boolean(name);
-    for (const switchover of switchovers) {
+    for (const switchover of switchovers || []) {
       if (switchover.hasEnded || !namesServer(options, switchover.toOptions)) continue;
       // Vona's locks select their database in each script.
       const selectsDb = boot.framework === 'vona' && name === 'redlock';
@@ -204,19 +196,41 @@ function install(boot, file, isApp) {
       const isKnown = borrows && options.keyPrefix === boot.borrowing.clients[name].prefix;
       if (name && hasDatabase && options.keyPrefix && !isKnown) switchover.prefixes.add(`${name} ${options.keyPrefix}`);
       if (borrows) {
-        borrow(client, { name, switchover, selectsDb });
-      } else if (name === undefined && isApp && !hasMarks) {
+        borrow(client, { name, switchover, selectsDb }, gate || new ConnectGate(client), () => {
+          giveUp(['Redis settings'], 'ioredis has no connector');
+          reportBypass(switchover, client);
+        });
+      } else if (name === undefined) {
+        const { from, to } = switchover;
+        if (hasDatabase) switchover.warnOnce(`a client of the app's own connects to ${to.server}, and its roles still use ${from.server}`);
         // If this release of the framework drops the marks, the app uses the new server now. It must not be emptied.
-        setTimeout(() => hasMarks || reportBypass(switchover, client), MARK_TIMEOUT_MS).unref();
+        if (isApp && !hasMarks) setTimeout(() => hasMarks || reportBypass(switchover, client), MARK_TIMEOUT_MS).unref();
       }
     }
   }
 
-  wrap(EventEmitter, 'init', (proceed, _, emitter) => {
-    const result = proceed();
-    if (isRedisClient(emitter) && emitter.options.cabloyClient !== null) onClient(emitter);
-    return result;
-  });
+  /** @param {any} client It does not connect yet, so the app does not start, and its pod stays unready. */
+  function joinLater(client) {
+    const gate = new ConnectGate(client);
+    const waitAndJoin = async () => {
+      while (client.status === 'connecting' && !findSwitchovers()) await new Promise(resolve => setTimeout(resolve, FILE_POLL_MS));
+      if (client.status !== 'connecting') return;
+      if (gate.prepare === waitAndJoin) {
+        gate.prepare = () => Promise.resolve();
+        join(client, gate);
+      }
+      await gate.prepare();
+    };
+    gate.prepare = waitAndJoin;
+  }
+
+  return client => {
+    const { cabloyClient: name, monitor } = client.options;
+    if (name === null || monitor) return;
+    hasMarks = hasMarks || Boolean(name);
+    if (findSwitchovers()) join(client);
+    else if (name) joinLater(client);
+  };
 }
 
 /**
@@ -229,4 +243,4 @@ function vonaMarks({ borrowing }) {
   return { redis: { base: { cabloyClient: 'default' }, clients } };
 }
 
-module.exports = { Switchover, install, vonaMarks };
+module.exports = { Switchover, borrowingHook, vonaMarks };

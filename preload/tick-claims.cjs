@@ -4,6 +4,7 @@
 // twice. Both kinds of pods reach the old server. There each claims a tick for its own server, and the first claim wins.
 'use strict';
 
+const { redisOf } = require('./bullmq.cjs');
 const { log } = require('./hooks.cjs');
 const { duplicate } = require('./leader-file.cjs');
 
@@ -53,7 +54,7 @@ async function isDuplicate(job, schedule) {
 
   let connection;
   try {
-    const client = await job.queue.client;
+    const client = await redisOf(job.queue);
     const { host, port, name, db } = client.options;
     const ownServer = JSON.stringify([host, port, name, db]);
     const slot = slotOf(job);

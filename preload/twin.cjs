@@ -1,44 +1,31 @@
 // Sends the commands of a client to the old server until the switchover ends.
 //
-// The client stays connected to its own, new server. Its twin is a `duplicate()` on the old one, so ioredis handles
-// password, database, TLS and Sentinel on both sides. Subscriptions go to both. At the end nothing reconnects: the twin
-// is dropped, and the commands that have waited go to the client's own connection.
+// The client stays connected to its own, new server. Its twin has a `duplicate()` on the old one, so ioredis handles
+// password, database, TLS and Sentinel on both sides. If that connection is lost, the twin gives the open commands back
+// and closes the client's own one. So the app sees the state of the server that it uses, and its options decide what
+// happens next. At the end nothing reconnects: the commands that have waited go to the client's own connection.
 'use strict';
 
+const { AsyncResource } = require('async_hooks');
 const { BlockingRead } = require('./blocking-read.cjs');
+const { isLasting, keysOf, kindOf } = require('./commands.cjs');
 const { log } = require('./hooks.cjs');
-const { duplicate } = require('./leader-file.cjs');
-
-/** Commands with which ioredis sets up a connection. They belong to the client's own one. */
-const HANDSHAKE = /^(auth|hello|select|client|info|readonly)$/;
-
-/** Commands that go to the old server first, and then to the new one. */
-const FOR_BOTH = /^([ps]?(un)?subscribe|quit)$/;
-
-/** Frequent commands that change no key. Any other one counts as a change, which only costs a copy. */
-const READ = /^(m?get|hm?get|hgetall|hkeys|hlen|exists|p?ttl|type|smembers|sismember|lrange|llen|zrange|zscore|watch)$/;
-
-const ENDS_TRANSACTION = /^(exec|discard)$/;
+const { quietly } = require('./leader-file.cjs');
+const { OldConnection } = require('./old-connection.cjs');
 
 const MESSAGE_EVENTS = ['message', 'pmessage', 'smessage'].flatMap(event => [event, `${event}Buffer`]);
 
-/** Time for which the old server may still deliver messages after the end. */
-const QUIT_TIMEOUT_MS = 1000;
-
-/** @type {WeakSet<object>} Commands that were given to a client's own connection. ioredis may send them again. */
+/** @type {WeakSet<object>} Commands of the preload for a client's own connection. ioredis may send them again. */
 const ownCommands = new WeakSet();
 
-/** @type {WeakSet<object>} Commands of the app that were given to a twin. */
-const lentCommands = new WeakSet();
+/** @type {WeakMap<object, BlockingRead>} */
+const blockingReads = new WeakMap();
 
-/** @type {WeakSet<object>} Commands that a twin has sent in place of a blocking one. */
-const steps = new WeakSet();
+/** @type {WeakMap<object, AsyncResource>} Context of each command that waits, so that a tracer finds its request. */
+const contexts = new WeakMap();
 
-/**
- * @typedef {object} Entry State of a command without an answer.
- * @property {boolean} isSent
- * @property {BlockingRead} [blocking]
- */
+/** @type {WeakMap<object, number>} Database of each command, if the app has selected another one. */
+const databases = new WeakMap();
 
 /**
  * @typedef {object} Borrower
@@ -47,11 +34,22 @@ const steps = new WeakSet();
  * @property {boolean} selectsDb Whether the first argument of its scripts is the database.
  */
 
-/** @type {(client: any, command: any) => any} Sends a command on a client's own connection. */
-const sendDirectly = (client, command) => Object.getPrototypeOf(client).sendCommand.call(client, command);
+/**
+ * @typedef {object} Current Command for which later ones wait: a step of a blocking read, or a subscription.
+ * @property {any} [command] Absent once the client's own connection has it.
+ * @property {Promise<unknown>} [done]
+ */
 
-/** @type {(command: any) => string} */
-const nameOf = command => command.name.toLowerCase();
+/** @type {(client: any, command: any, stream?: object) => any} Sends a command on a client's own connection. */
+const sendDirectly = (client, command, stream) => Object.getPrototypeOf(client).sendCommand.call(client, command, stream);
+
+/** @type {(event: string, args: unknown[]) => boolean} Whether Redis itself has sent this message, about a key. */
+const isKeyEvent = (event, args) => MESSAGE_EVENTS.includes(event) && /^__key(space|event)@/.test(String(args[event.startsWith('p') ? 1 : 0]));
+
+/** @type {(command: any, send: () => void) => void} */
+const inContextOf = (command, send) => (contexts.get(command) || new AsyncResource('cabloy.command')).runInAsyncScope(send);
+
+const closedError = () => new Error('Connection is closed.');
 
 const ignore = () => {};
 
@@ -63,125 +61,219 @@ class Twin {
   constructor(client, borrower) {
     this.client = client;
     this.borrower = borrower;
-    /** @type {Map<any, Entry>} Commands without an answer, in their order. */
-    this.open = new Map();
-    this.hasWaiting = false;
-    /** @type {(string | Buffer)[] | undefined} Keys of the open MULTI. They change only at its end. */
+    /** @type {OldConnection | undefined} */
+    this.connection = undefined;
+    /** @type {any[]} Commands that are not sent yet, in their order. */
+    this.waiting = [];
+    /** @type {Current | undefined} */
+    this.current = undefined;
+    /** @type {{command: any, end: any}[]} Writes that no report has named. Each takes effect with the answer to `end`. */
+    this.writes = [];
+    /** @type {any[] | undefined} Commands of the open MULTI, with itself. */
     this.transaction = undefined;
-    /** @type {{command: any, hold?: string} | undefined} Open WATCH, and the first hold that has waited for it. */
+    /** @type {any} The open WATCH. */
     this.watch = undefined;
-    /** Whether a step of a blocking command is under way. Redis would let later commands wait too. */
-    this.isBlocked = false;
-    /** @type {Promise<unknown>} Settles when both servers have answered the last subscription. */
-    this.subscribed = Promise.resolve();
-
-    const { switchover } = borrower;
-    this.member = switchover.member(client);
+    /** The first hold that has waited for a WATCH. */
+    this.watchedHold = '';
+    this.hasQuit = false;
+    this.member = borrower.switchover.member(client);
     this.member.twins.add(this);
-    this.connection = duplicate(client, switchover.fromOptions, error => this.member.warn(switchover.from, error));
-    this.connection.sendCommand = (/** @type {any} */ command) => this.onResend(command);
+  }
+
+  /** @returns {Promise<void>} Settles when the old server is ready, or has failed. */
+  open() {
+    if (this.connection) return this.connection.ready;
+    const { switchover } = this.borrower;
+    const connection = new OldConnection(this.client, switchover.fromOptions, {
+      onError: error => this.member.warn(switchover.from, error),
+      onLost: error => this.onLost(connection, error),
+    });
+    connection.redis.once('end', () => this.onLost(connection, undefined));
     for (const event of MESSAGE_EVENTS) {
-      this.connection.on(event, (/** @type {unknown[]} */ ...args) => {
-        if (!this.member.sharesChannels) client.emit(event, ...args);
+      connection.redis.on(event, (/** @type {unknown[]} */ ...args) => {
+        // Copies of keys expire on both servers.
+        if (switchover.hasEnded && isKeyEvent(event, args)) return;
+        Object.getPrototypeOf(this.client).emit.call(this.client, event, ...args);
       });
     }
+    this.connection = connection;
+    return connection.ready;
   }
 
-  /** @param {any} command */
-  submit(command) {
-    const entry = { isSent: false };
-    this.open.set(command, entry);
-    if (!this.hasWaiting && this.maySend()) {
-      this.send(command, entry);
-    } else {
-      this.hasWaiting = true;
-      if (this.failsFast()) this.flush();
+  /** @returns {boolean} Whether a command goes to the twin. Otherwise the client treats it as one without a connection. */
+  takesCommands() {
+    const { client, connection } = this;
+    const isOpen = connection !== undefined && connection.redis.status === 'ready';
+    if (client.status === 'ready' && client.stream.writable && !client.stream.writableEnded) {
+      if (!isOpen && !this.hasQuit) client.stream.destroy();
+      return isOpen || this.hasQuit;
     }
-  }
-
-  /** @returns {boolean} */
-  maySend() {
-    return this.member.hasLease() && !this.isBlocked && (!this.member.hold || this.delaysHold());
+    // The app need not notice a short restart of the new server.
+    return isOpen && !client.manuallyClosing && client.offlineQueue.length === 0 && this.member.hasLease();
   }
 
   /**
-   * A hold waits for the end of a transaction, because the new server would not know its start. But a WATCH that has
-   * outlasted one hold is probably forgotten. The next hold does not wait for it, and `failWatch` keeps it safe.
+   * @param {any} command
+   * @returns {any} Promise of the result.
+   */
+  submit(command) {
+    const { condition, options } = this.client;
+    if (condition.select !== options.db) databases.set(command, condition.select);
+    this.startTimeout(command);
+    if (this.waiting.length === 0 && this.maySend(command)) return this.send(command);
+    contexts.set(command, new AsyncResource('cabloy.command'));
+    this.waiting.push(command);
+    return command.promise;
+  }
+
+  /** @param {any} command */
+  startTimeout(command) {
+    const { commandTimeout, cabloyMaster } = this.client.options;
+    if (typeof commandTimeout !== 'number') return;
+    // The timeout of a lock master is the preload's own, and a pause must not fail a lock.
+    const isPaused = cabloyMaster && this.member.hold && this.member.hasLease();
+    if (!isPaused) command.setTimeout(commandTimeout);
+  }
+
+  /**
+   * @param {any} command
+   * @returns {boolean}
+   */
+  maySend(command) {
+    const { connection, member } = this;
+    if (!connection || this.current) return false;
+    // A pipeline stays together.
+    if (command.pipelineIndex > 0 && connection.batch.length > 0) return true;
+    return connection.isWritable() && member.hasLease() && (!member.hold || this.delaysHold());
+  }
+
+  /**
+   * A hold waits for the end of a transaction, because the new server would not know its start. But a WATCH may be
+   * forgotten, or its owner may wait for another client. So only one hold waits for that, and `guardOf` keeps it safe.
    * @returns {boolean}
    */
   delaysHold() {
     if (this.transaction) return true;
     if (!this.watch) return false;
-    this.watch.hold = this.watch.hold || this.member.hold;
-    return this.watch.hold === this.member.hold;
+    this.watchedHold = this.watchedHold || this.member.hold;
+    return this.watchedHold === this.member.hold;
   }
 
-  /** @returns {boolean} Whether commands must fail now. With several masters, a lock must not wait for one of them. */
-  failsFast() {
-    return this.client.options.enableOfflineQueue === false && !this.member.hasLease();
-  }
-
+  /** Sends the commands that have waited, as far as that is allowed. */
   flush() {
-    if (!this.hasWaiting) return;
-    this.hasWaiting = false;
-    for (const [command, entry] of this.open) {
-      if (entry.isSent) continue;
-      if (this.failsFast()) {
-        this.open.delete(command);
-        command.reject(new Error('The switchover of Redis has no connection, and enableOfflineQueue is false'));
-      } else if (this.maySend()) {
-        this.send(command, entry);
-      } else {
-        this.hasWaiting = true;
-        return;
-      }
+    let count = 0;
+    for (; count < this.waiting.length && this.maySend(this.waiting[count]); count++) {
+      const command = this.waiting[count];
+      this.startTimeout(command);
+      inContextOf(command, () => quietly(this.send(command), command));
     }
+    this.waiting.splice(0, count);
+    if (this.waiting.length === 0 || this.member.hasLease()) return;
+
+    this.waiting.forEach(command => this.startTimeout(command));
+    // The new server is away, so the client's `maxRetriesPerRequest` applies.
+    if (this.client.status !== 'ready') this.queueOffline(this.waiting.splice(0));
   }
 
   /**
    * @param {any} command
-   * @param {Entry} entry
+   * @returns {any} Promise of the result.
    */
-  send(command, entry) {
-    entry.isSent = true;
-    if (FOR_BOTH.test(nameOf(command))) {
-      this.sendToBoth(command);
+  send(command) {
+    const connection = /** @type {OldConnection} */ (this.connection);
+    const { name, type, isRead } = kindOf(command);
+    // No command blocks or subscribes inside MULTI.
+    if (type === 'subscription' && (!this.transaction || name === 'quit')) return this.sendToBoth(connection, command);
+    if (this.member.sharesChannels && this.client.condition.subscriber) return sendDirectly(this.client, command);
+    if (type === 'blocking' && !this.transaction) {
+      const blocking = blockingReads.get(command) || BlockingRead.of(command, name);
+      if (blocking) return this.sendStep(connection, command, blocking);
+    }
+
+    if (this.transaction) this.transaction.push(command);
+    else if (!isRead) this.writes.push({ command, end: command });
+    if (type !== 'plain') this.prepare(command);
+    return connection.send(command);
+  }
+
+  /** @param {any} command A command that does more than read or write its keys. */
+  prepare(command) {
+    const { switchover } = this.borrower;
+    const { name, type } = kindOf(command);
+    if (type === 'transaction') this.followTransaction(command);
+    if (type === 'scan') switchover.cursors.follow(command);
+    if (type === 'setting' && !this.transaction) this.repeatOnOwnServer(command);
+    if (type === 'flush') switchover.warnOnce(`${name.toUpperCase()} does not reach the keys that are copied to ${switchover.to.server} already`);
+    if (name === 'select' && Number(command.args[0]) !== switchover.toOptions.db) {
+      switchover.warnOnce(`a client selects database ${command.args[0]}, whose keys are not copied to ${switchover.to.server}`);
+    }
+    this.replaceDatabase(command, switchover.toOptions.db, switchover.fromOptions.db);
+  }
+
+  /** @param {any} command */
+  followTransaction(command) {
+    const { name } = kindOf(command);
+    const { transaction } = this;
+    if (!transaction) {
+      if (name === 'multi') this.transaction = [command];
+      if (name === 'watch') this.watch = command;
+      if (name === 'unwatch') this.watch = undefined;
       return;
     }
-    if (!lentCommands.has(command)) {
-      lentCommands.add(command);
-      this.reportWhenAnswered(command, this.changedKeys(command));
-      const { fromOptions, toOptions } = this.borrower.switchover;
-      this.replaceDatabase(command, toOptions.db, fromOptions.db);
-      // No command blocks inside MULTI.
-      if (!this.transaction) entry.blocking = BlockingRead.of(command, nameOf(command));
+    if (name !== 'exec' && name !== 'discard') return;
+
+    this.transaction = undefined;
+    this.watch = undefined;
+    for (const queued of name === 'exec' ? transaction : []) {
+      const { type, isRead } = kindOf(queued);
+      if (type === 'setting') this.repeatOnOwnServer(queued);
+      else if (!isRead) this.writes.push({ command: queued, end: command });
     }
-    if (entry.blocking) this.sendStep(command, entry, entry.blocking);
-    else sendDirectly(this.connection, command);
+  }
+
+  /** @param {any} command If it sets something up, such as a script, the new server gets it too. */
+  repeatOnOwnServer(command) {
+    if (isLasting(command)) quietly(sendDirectly(this.client, this.ownCommand(command.constructor, [command.name, ...command.args])));
+  }
+
+  /**
+   * @param {any} Command The class of ioredis.
+   * @param {any[]} words
+   * @returns {any} A command for the new server, whose result no app reads.
+   */
+  ownCommand(Command, [name, ...args]) {
+    const command = new Command(name, args);
+    const { switchover } = this.borrower;
+    command.promise.catch((/** @type {Error} */ error) => {
+      // A client that has ended needs nothing.
+      if (this.client.status !== 'end') log(`warning: ${name.toUpperCase()} has failed on ${switchover.to.server}: ${error.message}`);
+    });
+    ownCommands.add(command);
+    return command;
   }
 
   /**
    * Sends one step of a blocking command. Unless its result is the last one, the command waits for its turn again.
+   * @param {OldConnection} connection
    * @param {any} command
-   * @param {Entry} entry
    * @param {BlockingRead} blocking
+   * @returns {any} Promise of the result.
    */
-  sendStep(command, entry, blocking) {
-    const { commandTimeout } = this.client.options;
-    if (typeof commandTimeout === 'number') command.setTimeout(commandTimeout);
-
+  sendStep(connection, command, blocking) {
+    blockingReads.set(command, blocking);
+    const current = { command };
+    this.current = current;
     const [name, ...args] = blocking.nextStep();
     const step = new command.constructor(name, args);
-    const stopTimer = step.resolve;
+    const { resolve } = step;
     /** @param {() => boolean} settle Gives the result to the command, and returns whether it was the last one. */
     const finish = settle => {
-      if (!steps.delete(step)) return;
-      stopTimer(null);
-      this.isBlocked = false;
-      // The command may have timed out, or have gone to the new server.
-      if (!this.open.has(command)) this.member.addChanged(this.borrower.name, command.getKeys());
-      else if (!settle()) entry.isSent = false;
-      this.hasWaiting = true;
+      resolve.call(step, null);
+      // The command may have gone back to its client.
+      if (this.current !== current) return;
+      this.current = undefined;
+      if (settle()) this.writes.push({ command, end: undefined });
+      else this.waiting.unshift(command);
       this.flush();
     };
     step.resolve = (/** @type {unknown} */ reply) => finish(() => {
@@ -194,65 +286,66 @@ class Twin {
       if (isFinal) command.reject(error);
       return isFinal;
     });
-    step.repeat = () => finish(() => false);
-    steps.add(step);
-    this.isBlocked = true;
-    sendDirectly(this.connection, step);
+    connection.redis.sendCommand(step);
+    return command.promise;
   }
 
-  /** @param {any} command */
-  sendToBoth(command) {
-    const name = nameOf(command);
+  /**
+   * Sends a subscription or QUIT to the old server first, and then to the new one.
+   * @param {OldConnection} connection
+   * @param {any} command
+   * @returns {any} Promise of the result.
+   */
+  sendToBoth(connection, command) {
+    const { client, member } = this;
+    const { name } = kindOf(command);
+    /** @type {Current} */
+    const current = { command };
     const toOwn = () => {
-      if (!this.open.delete(command)) return;
-      ownCommands.add(command);
-      sendDirectly(this.client, command);
+      if (this.current !== current) return undefined;
+      current.command = undefined;
+      if (name === 'quit') this.quit(connection);
+      quietly(sendDirectly(client, command));
+      return client.status === 'ready' ? command.promise : undefined;
     };
     /** @param {Error} error */
-    const fail = error => this.open.delete(command) && command.reject(error);
-    this.connection[name](...command.args).then(toOwn, name === 'quit' ? toOwn : fail);
-    this.subscribed = command.promise.catch(ignore);
+    const fail = error => this.current === current && command.reject(error);
+
+    if (name !== 'quit') this.hideKeyEvents(command);
+    // The databases of a server share their channels, and PUBLISH would count this subscriber twice.
+    const onOld = name !== 'quit' && member.sharesChannels ? Promise.resolve() : connection.redis[name === 'quit' ? 'ping' : name](...command.args);
+    this.current = current;
+    current.done = onOld.then(toOwn, fail).catch(ignore).then(() => this.release(current));
+    return command.promise;
+  }
+
+  /** @param {Current | undefined} current Lets later commands pass this one. */
+  release(current) {
+    if (this.current !== current) return;
+    this.current = undefined;
+    this.flush();
+  }
+
+  /** @param {OldConnection} connection It has answered all commands. */
+  quit(connection) {
+    this.hasQuit = true;
+    this.connection = undefined;
+    connection.quit();
   }
 
   /**
-   * @param {any} command
-   * @returns {(string | Buffer)[]} Keys that have changed when the command is answered.
+   * Drops what the new server reports about keys. Until the switchover, those are only copies.
+   * @param {any} subscription
    */
-  changedKeys(command) {
-    const name = nameOf(command);
-    // ioredis 4 knows the keys of a command only by its name in lower case.
-    const known = name === command.name ? command : new command.constructor(name, command.args);
-    const keys = READ.test(name) ? [] : known.getKeys();
-    if (name === 'multi' && !this.transaction) this.transaction = [];
-    if (!this.transaction) {
-      if (name === 'watch' && !this.watch) this.watch = { command };
-      if (name === 'unwatch') this.watch = undefined;
-      return keys;
+  hideKeyEvents({ args }) {
+    const { client, member, borrower: { switchover } } = this;
+    if (switchover.fromOptions.db !== switchover.toOptions.db && args.some((/** @type {unknown} */ channel) => /^__key\w+@\d/.test(String(channel)))) {
+      switchover.warnOnce(`until the switchover, events about keys come from database ${switchover.fromOptions.db}`);
     }
-
-    const { transaction } = this;
-    keys.forEach((/** @type {string} */ key) => transaction.push(key));
-    if (!ENDS_TRANSACTION.test(name)) return keys;
-    this.transaction = undefined;
-    this.watch = undefined;
-    return transaction;
-  }
-
-  /**
-   * A promise would settle too late for the confirmation of a hold, and not again when a command that has timed out is
-   * answered after all.
-   * @param {any} command
-   * @param {(string | Buffer)[]} keys
-   */
-  reportWhenAnswered(command, keys) {
-    for (const method of ['resolve', 'reject']) {
-      const settle = command[method];
-      command[method] = (/** @type {unknown} */ value) => {
-        this.open.delete(command);
-        this.member.addChanged(this.borrower.name, keys);
-        return settle.call(command, value);
-      };
-    }
+    if (member.sharesChannels) return;
+    client.emit = (/** @type {string} */ event, /** @type {unknown[]} */ ...more) => (
+      !isKeyEvent(event, more) && Object.getPrototypeOf(client).emit.call(client, event, ...more)
+    );
   }
 
   /**
@@ -261,143 +354,142 @@ class Twin {
    * @param {number} replacement
    */
   replaceDatabase(command, old, replacement) {
-    if (!this.borrower.selectsDb || !nameOf(command).startsWith('eval')) return;
+    const { name, type } = kindOf(command);
+    if (name !== 'select' && !(type === 'script' && this.borrower.selectsDb)) return;
     // The script and the number of keys come before the keys.
-    const index = 2 + Number(command.args[1]);
+    const index = name === 'select' ? 0 : 2 + Number(command.args[1]);
     if (String(command.args[index]) === String(old)) command.args[index] = String(replacement);
   }
 
+  /** Gives the member the keys of the writes that are answered. A copy before the answer could miss the change. */
+  collectChanges() {
+    if (this.writes.length === 0) return;
+    const unanswered = new Set(this.connection ? this.connection.unanswered() : []);
+    const { writes } = this;
+    this.writes = [];
+    for (const write of writes) {
+      if (unanswered.has(write.end)) this.writes.push(write);
+      else this.member.addChanged(this.borrower.name, keysOf(this.client, write.command));
+    }
+  }
+
   /**
-   * ioredis sends commands itself: those of a handshake, and after a reconnection those that it has kept.
-   * @param {any} command
+   * Leaves the connection to the old server.
+   * @returns {{sent: any[], unsent: any[]}} The open commands, as the app has written them.
    */
-  onResend(command) {
-    if (steps.has(command)) {
-      // The next step needs a lease. It must not come between the commands that ioredis is sending again.
-      setImmediate(command.repeat);
-      return command.promise;
+  recall() {
+    const { sent, refused } = this.connection ? this.connection.recall() : { sent: [], refused: [] };
+    const { fromOptions, toOptions } = this.borrower.switchover;
+    for (const command of [...sent, ...refused]) this.replaceDatabase(command, fromOptions.db, toOptions.db);
+    if (this.current && this.current.command) {
+      sent.push(this.current.command);
+      this.writes.push({ command: this.current.command, end: undefined });
     }
-    if (!lentCommands.has(command)) return sendDirectly(this.connection, command);
-    // Without an entry, the command has timed out, or has gone to the new server.
-    const entry = this.open.get(command);
-    if (entry && this.member.hasLease()) {
-      sendDirectly(this.connection, command);
-    } else if (entry) {
-      entry.isSent = false;
-      this.hasWaiting = true;
+    this.connection = undefined;
+    this.current = undefined;
+    this.transaction = undefined;
+    this.watch = undefined;
+    return { sent, unsent: [...refused, ...this.waiting.splice(0)] };
+  }
+
+  /** @param {any[]} commands They are older than those in the client's offline queue. */
+  queueOffline(commands) {
+    const { offlineQueue, options } = this.client;
+    for (const command of commands.reverse()) {
+      offlineQueue.unshift({ command, select: databases.has(command) ? databases.get(command) : options.db });
     }
-    return command.promise;
+  }
+
+  /**
+   * Lets the client lose its own connection too. It sends the open commands again when it is ready.
+   * @param {OldConnection} connection
+   * @param {Error | undefined} error
+   */
+  onLost(connection, error) {
+    if (connection !== this.connection) return;
+    const { client } = this;
+    const { sent, unsent } = this.recall();
+    if (!client.options.autoResendUnfulfilledCommands) sent.splice(0).forEach(command => command.reject(error || closedError()));
+    this.queueOffline([...sent, ...unsent]);
+    if (client.stream) client.stream.destroy(error);
+  }
+
+  /** Forgets a subscription that the client's own connection had. ioredis sends it again. */
+  onClose() {
+    this.hasQuit = false;
+    if (this.current && !this.current.command) this.release(this.current);
   }
 
   /** @returns {Promise<boolean>} Whether all sent commands are answered, and the new server can take over. */
   async drain() {
-    if (this.delaysHold()) return false;
+    const { connection, current } = this;
+    if (!connection || !connection.isWritable() || this.delaysHold()) return false;
     try {
       // Redis answers in order.
-      await this.connection.ping();
+      await connection.redis.ping();
     } catch {
       return false;
     }
-    await this.subscribed;
-    return this.client.status === 'ready';
+    if (current) await current.done;
+    return this.client.status === 'ready' && connection.isWritable();
   }
 
-  /** Gives all open commands to the client's own connection. */
+  /** Gives all open commands to the client, which no longer borrows. */
   handOver() {
-    const { client, connection } = this;
+    const { client, connection, transaction, watch } = this;
+    delete client.emit;
     // Pipelines of ioredis 4 remember which scripts are loaded, and do not try again.
     for (const { lua } of client._addedScriptHashes ? Object.values(client.scriptsSet) : []) {
       client.script('load', lua).catch(ignore);
     }
-    const { fromOptions, toOptions } = this.borrower.switchover;
-    if (this.watch && !this.transaction) this.failWatch(this.watch.command);
-    const entries = [...this.open];
-    this.open.clear();
-    for (const [command, { blocking }] of entries) {
+    const { sent, unsent } = this.recall();
+    const commands = [...sent, ...unsent];
+    for (const command of commands) {
+      const blocking = blockingReads.get(command);
       if (blocking) blocking.shorten();
-      if (lentCommands.has(command)) this.replaceDatabase(command, fromOptions.db, toOptions.db);
-      sendDirectly(client, command);
     }
 
-    // Closing must not fail these commands. The answer to QUIT follows the last messages.
-    connection.flushQueue = ignore;
-    if (connection.status === 'ready') connection.quit().catch(ignore);
-    setTimeout(() => connection.disconnect(), connection.status === 'ready' ? QUIT_TIMEOUT_MS : 0);
+    commands.unshift(...this.guardOf(commands, transaction && transaction[0], watch));
+    if (client.status !== 'ready') this.queueOffline(commands);
+    else commands.forEach(command => inContextOf(command, () => quietly(client.sendCommand(command), command)));
+    if (connection) connection.quit();
   }
 
   /**
-   * The new server does not know whether a watched key has changed. So the next EXEC returns null, as if one had.
-   * @param {any} watch The command.
+   * The new server does not know whether a watched key has changed. And without a pause, the end can come in the middle
+   * of a transaction. In both cases the next EXEC must return null.
+   * @param {any[]} commands The open commands.
+   * @param {any} multi The open MULTI, if there is one.
+   * @param {any} watch The open WATCH, if there is one.
+   * @returns {any[]} Commands that must come before the open ones.
    */
-  failWatch(watch) {
+  guardOf(commands, multi, watch) {
+    const boundary = commands.find(command => /^(multi|exec|discard)$/.test(kindOf(command).name)) || multi;
+    const hasLostMulti = Boolean(boundary) && (kindOf(boundary).name !== 'multi' || !commands.includes(boundary));
+    if (!hasLostMulti && !watch) return [];
+
     const key = `${this.borrower.switchover.register}:watch`;
-    for (const [name, ...args] of [['watch', key], ['set', key, '', 'PX', '1000']]) {
-      const command = new watch.constructor(name, args);
-      command.promise.catch((/** @type {Error} */ error) => log(`warning: a WATCH is lost: ${error.message}`));
-      sendDirectly(this.client, command);
-    }
+    const guard = [['watch', key], ['set', key, '', 'PX', '1000'], ...(hasLostMulti ? [['multi']] : [])];
+    return guard.map(words => this.ownCommand((boundary || watch).constructor, words));
   }
 
   /** Ends the twin after its client has ended. */
   close() {
-    const { connection } = this;
+    const { connection, current } = this;
+    delete this.client.emit;
+    const open = [...(current && current.command ? [current.command] : []), ...(connection ? connection.refused : []), ...this.waiting.splice(0)];
+    open.forEach(command => command.reject(closedError()));
+    if (current && current.command) this.writes.push({ command: current.command, end: undefined });
+    this.connection = undefined;
+    this.current = undefined;
     const leave = () => {
-      [...this.open.keys()].forEach(command => command.reject(new Error('Connection is closed.')));
-      this.open.clear();
+      this.collectChanges();
       this.member.remove(this);
     };
     // The last answers may still arrive, and their keys must be reported.
-    if (connection.status === 'ready') connection.once('end', leave);
+    if (connection) connection.close(leave);
     else leave();
-    connection.disconnect();
   }
 }
 
-/**
- * Lets a new client use the old server until its switchover ends.
- * @param {any} client
- * @param {Borrower} borrower
- */
-function borrow(client, borrower) {
-  const { endListeners } = borrower.switchover;
-  /** @type {Twin | undefined} */
-  let twin;
-
-  const useOwnServer = () => {
-    delete client.sendCommand;
-    delete client.disconnect;
-    client.removeListener('end', onEnd);
-    if (twin) twin.handOver();
-  };
-  const openTwin = () => {
-    twin = new Twin(client, borrower);
-    endListeners.add(useOwnServer);
-    return twin;
-  };
-  // The app may connect the client again. Until then, nothing must keep it in memory.
-  const onEnd = () => {
-    if (twin) twin.close();
-    twin = undefined;
-    endListeners.delete(useOwnServer);
-  };
-
-  client.on('end', onEnd);
-  // A client that waits for its next attempt to connect emits no `end`. Its twin would keep the process alive.
-  client.disconnect = (reconnect = false) => {
-    if (!reconnect && client.status === 'reconnecting') onEnd();
-    return Object.getPrototypeOf(client).disconnect.call(client, reconnect);
-  };
-  if (!client.options.lazyConnect) openTwin();
-  // The second argument is a pipeline's buffer for the own connection. Without it, the commands still stay together.
-  client.sendCommand = (/** @type {any} */ command) => {
-    const isOwn = HANDSHAKE.test(nameOf(command)) || ownCommands.has(command) || client.status === 'end';
-    if (borrower.switchover.hasEnded) useOwnServer();
-    if (isOwn || borrower.switchover.hasEnded) return sendDirectly(client, command);
-
-    if (client.status === 'wait') client.connect().catch(ignore);
-    (twin || openTwin()).submit(command);
-    return command.promise;
-  };
-}
-
-module.exports = { Twin, borrow };
+module.exports = { Twin, ownCommands, sendDirectly };

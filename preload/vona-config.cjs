@@ -4,10 +4,9 @@
 
 const fs = require('fs');
 const Module = require('module');
-const net = require('net');
 const { ENV, StartupError, isObject, merge, orExit, readFor, userConfig } = require('./boot-files.cjs');
-const { Drain, hookQueues, hookServers } = require('./drain.cjs');
-const { DEMOTED, hookClients, readRoles, toRedisOptions, warnOfDatabase } = require('./redis-options.cjs');
+const { patch } = require('./hooks.cjs');
+const { DEMOTED, readRoles, toRedisOptions, warnOfDatabase } = require('./redis-options.cjs');
 
 /** Variables that each Vona app declares in its build. */
 const VONA_ENV = ['REDIS_DEFAULT_HOST', 'REDIS_DEFAULT_PORT', 'REDIS_DEFAULT_PASSWORD', 'REDIS_DEFAULT_DB'];
@@ -20,6 +19,9 @@ const VONA_CONFIG = 'CABLOY_APP_CONFIG';
  * it finds no Redis server, instead of the wrong one.
  */
 const NOT_MERGED = 'cabloy-app-config-is-not-merged.invalid';
+
+/** Database that the pod names. The resource replaces it. */
+const OWN_DATABASE = ENV.REDIS_DEFAULT_DB;
 
 /** Clients of Vona whose key prefix consists of the client and the app. */
 const VONA_PREFIXED = ['default', 'cache', 'io', 'summer', 'model', 'worker'];
@@ -41,7 +43,7 @@ function vonaEnv(boot) {
 /** Returns the database that the pod names, or else the one that Vona's builder has written into the main script. */
 function vonaDatabase() {
   try {
-    return ENV.REDIS_DEFAULT_DB || /REDIS_DEFAULT_DB["']?\s*:\s*["'`](\d+)/.exec(fs.readFileSync(process.argv[1], 'latin1'))[1];
+    return OWN_DATABASE || /REDIS_DEFAULT_DB["']?\s*:\s*["'`](\d+)/.exec(fs.readFileSync(process.argv[1], 'latin1'))[1];
   } catch (_) {
     return undefined;
   }
@@ -77,11 +79,10 @@ function vonaDefault(boot) {
 
 /** Encrypts connections to a server, because REDIS_DEFAULT_* cannot tell the app to use TLS. */
 function encrypt({ host, port, tls }) {
-  const { createConnection } = net;
-  net.createConnection = function cabloyCreateConnection(options) {
+  patch('Redis settings', () => require('net'), 'createConnection', (createConnection, [options]) => {
     const isServer = isObject(options) && options.host === host && Number(options.port) === port;
-    return isServer ? require('tls').connect(Object.assign({}, options, tls)) : createConnection.apply(this, arguments);
-  };
+    return isServer ? require('tls').connect(Object.assign({}, options, tls)) : createConnection();
+  });
   Module.syncBuiltinESMExports();
 }
 
@@ -118,11 +119,11 @@ function vonaConfig(boot) {
 }
 
 /**
- * Adds the variables of `read` to `process.env`. The proxy calls `read` at first use. Enumeration skips these
- * variables, so child processes do not inherit them. Each child process loads this script itself.
+ * Adds the variables of `read` to the prototype of `process.env`, and calls `read` at first use. Enumeration skips these
+ * variables, so child processes do not inherit them. Each child process loads this script itself. A variable of the
+ * container hides the added one. Returns a reader of the added variables.
  */
-function hookEnv(read, checkDeclared, isMerged) {
-  const hidden = new Set(VONA_ENV.concat(VONA_CONFIG));
+function provideEnv(keys, read, checkDeclared, isMerged) {
   const requested = new Set();
   let values;
   const valueOf = key => {
@@ -133,37 +134,23 @@ function hookEnv(read, checkDeclared, isMerged) {
     }
     return values[key];
   };
-  const isProvided = key => hidden.has(key) && valueOf(key) !== undefined;
   const recordRequest = key => {
     // Vona reads all variables that its build declares at once.
-    if (checkDeclared && hidden.has(key) && requested.size === 0 && valueOf(VONA_CONFIG) !== undefined) {
+    if (checkDeclared && requested.size === 0 && valueOf(VONA_CONFIG) !== undefined) {
       process.nextTick(() => orExit(() => { if (!requested.has(VONA_CONFIG) && !isMerged()) throw notDeclared(); }));
     }
-    if (hidden.has(key)) requested.add(key);
+    requested.add(key);
   };
-  process.env = new Proxy(process.env, {
-    get: (env, key) => {
+  const provided = Object.create(Object.getPrototypeOf(ENV));
+  for (const key of keys) {
+    const get = () => {
       recordRequest(key);
-      return isProvided(key) ? valueOf(key) : env[key];
-    },
-    has: (env, key) => isProvided(key) || key in env,
-    ownKeys: env => Reflect.ownKeys(env).filter(key => !hidden.has(key)),
-    getOwnPropertyDescriptor: (env, key) => {
-      if (isProvided(key)) return { value: valueOf(key), writable: true, enumerable: false, configurable: true };
-      return Object.getOwnPropertyDescriptor(env, key);
-    },
-    // A value that the program sets replaces the provided one. Without these two traps, the real object would have to
-    // define a property, which it refuses.
-    set: (env, key, value) => {
-      hidden.delete(key);
-      env[key] = value;
-      return true;
-    },
-    deleteProperty: (env, key) => {
-      hidden.delete(key);
-      return delete env[key];
-    },
-  });
+      return valueOf(key);
+    };
+    Object.defineProperty(provided, key, { get });
+  }
+  Object.setPrototypeOf(ENV, provided);
+  return valueOf;
 }
 
 /** Hooks a process that may load Vona. The app itself checks its configuration at once. */
@@ -177,20 +164,31 @@ function install(boot, app) {
     const role = orExit(() => readRoles(boot, new Set())).get('default');
     if (role) warnOfDatabase('REDIS_DEFAULT_DB', vonaDatabase(), role.client.db || 0);
   }
-  const drain = app && boot ? new Drain() : undefined;
-  if (drain) hookServers(drain);
-  if (boot) hookClients();
+
+  const hasOwnConfig = ENV[VONA_CONFIG] !== undefined;
   let merged = false;
-  if (!(boot && boot.roles.length === 0 && !boot.configMerge)) hookEnv(readEnv, app, () => merged);
-  if (!boot || !require('worker_threads').isMainThread) return;
-  const configure = built => {
+  let valueOf = () => undefined;
+  if (!boot || boot.configMerge) {
+    valueOf = provideEnv(VONA_ENV.concat(VONA_CONFIG), readEnv, app && !hasOwnConfig, () => merged);
+  } else if (boot.roles.length > 0) {
+    // The resource replaces these four, and no reader must get the host of one with the password of the other.
+    VONA_ENV.forEach(key => delete ENV[key]);
+    valueOf = provideEnv(VONA_ENV, readEnv, false);
+  }
+  if (!boot) return;
+
+  const configure = (built, env) => {
     const role = boot.assumesDatabase && !(app && vonaDatabase()) && orExit(() => readRoles(boot, new Set())).get('default');
-    if (role) warnOfDatabase('REDIS_DEFAULT_DB', ENV.REDIS_DEFAULT_DB || built.REDIS_DEFAULT_DB, role.client.db || 0);
-    merged = boot.configMerge && !(VONA_CONFIG in built);
+    if (role) warnOfDatabase('REDIS_DEFAULT_DB', OWN_DATABASE || built.REDIS_DEFAULT_DB, role.client.db || 0);
+    // Vona has read the variables of the container, which workers must inherit as they are.
+    for (const key of VONA_ENV.concat(VONA_CONFIG)) {
+      if (key in built && valueOf(key) !== undefined) env[key] = valueOf(key);
+    }
+    merged = boot.configMerge && (hasOwnConfig || !(VONA_CONFIG in built));
     if (!boot.configMerge && boot.borrowing) return () => require('./switchover.cjs').vonaMarks(boot);
     return merged ? () => orExit(() => vonaConfig(boot)) : undefined;
   };
-  require('./vona.cjs').install({ configure, drain, newDrain: () => new Drain(), hookQueues });
+  require('./vona.cjs').install(configure, app);
 }
 
 module.exports = { install };

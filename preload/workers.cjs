@@ -1,9 +1,9 @@
-// Finds the workers of BullMQ, also in a bundle. Stops suspended ticks, and marks those that the app has skipped.
+// Stops suspended ticks, and marks those that the app has skipped.
 'use strict';
 
-const EventEmitter = require('events');
 const os = require('os');
-const { attempt, log, wrap } = require('./hooks.cjs');
+const { redisOf } = require('./bullmq.cjs');
+const { attempt, log, onNew, patch } = require('./hooks.cjs');
 const { isDuplicate } = require('./tick-claims.cjs');
 
 /** Maximum number of queues in a report. If a process has more, the agents scan Redis for them. */
@@ -14,7 +14,7 @@ const MAX_QUEUES = 2000;
  * @param {any} job
  */
 async function announce(job) {
-  const client = await job.queue.client;
+  const client = await redisOf(job.queue);
   await client.xadd(job.queue.toKey('events'), '*', 'event', 'cabloy:pod', 'jobId', job.id, 'pod', os.hostname());
 }
 
@@ -42,23 +42,7 @@ async function runJob({ adapter, link }, job, run) {
  * @param {import('./startups.cjs').Startups} startups
  */
 function hookTicks(methods, startups) {
-  attempt('ticks', () => wrap(methods, 'callProcessJob', (run, [job]) => runJob(startups, job, run)));
-}
-
-/**
- * Calls `hook` for each class of workers when its first worker is created. It knows them by their public methods.
- * @param {(methods: any) => void} hook Gets the prototype.
- */
-function onWorkerClass(hook) {
-  const known = new WeakSet();
-  wrap(EventEmitter, 'init', (proceed, _, emitter) => {
-    const methods = Object.getPrototypeOf(emitter);
-    if (methods && 'getNextJob' in methods && 'processJob' in methods && !known.has(methods)) {
-      known.add(methods);
-      hook(methods);
-    }
-    return proceed();
-  });
+  patch('ticks', () => methods, 'callProcessJob', (run, [job]) => runJob(startups, job, run));
 }
 
 /**
@@ -68,17 +52,13 @@ function onWorkerClass(hook) {
 function collectQueueNames() {
   /** @type {Set<string>} */
   const names = new Set();
-  wrap(EventEmitter, 'init', (proceed, _, emitter) => {
-    const methods = Object.getPrototypeOf(emitter);
-    if (methods && ('getNextJob' in methods || 'addBulk' in methods)) {
-      // The constructor sets the name after this call.
-      queueMicrotask(() => {
-        if (typeof emitter.name === 'string' && names.size <= MAX_QUEUES) names.add(emitter.name);
-      });
-    }
-    return proceed();
+  onNew('ticks', methods => 'getNextJob' in methods || 'addBulk' in methods, emitter => {
+    // The constructor sets the name after this call.
+    queueMicrotask(() => {
+      if (typeof emitter.name === 'string' && names.size <= MAX_QUEUES) names.add(emitter.name);
+    });
   });
   return () => (names.size > MAX_QUEUES ? [] : [...names]);
 }
 
-module.exports = { collectQueueNames, hookTicks, onWorkerClass };
+module.exports = { collectQueueNames, hookTicks };

@@ -12,7 +12,7 @@ use cabloy_crds::{
     switchover::{Location, NamedClient, NamedClients},
 };
 
-/// Returns the clients of a pod with these settings. `preload/preload.cjs` gives them the same names.
+/// Returns the clients of a pod with these settings. The preload gives them the same names.
 pub(crate) fn named_clients(boot: &BootFile, connections: &[RoleConnection]) -> NamedClients {
     let mut clients = match boot.framework {
         Framework::Cabloy4 => of_cabloy4(boot, connections),

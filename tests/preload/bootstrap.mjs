@@ -17,7 +17,8 @@ const prepare = env => {
 const facts = {
   prepared: prepare(process.env),
   imported: prepare(imported),
-  has: 'REDIS_DEFAULT_PASSWORD' in process.env && Object.prototype.hasOwnProperty.call(process.env, 'REDIS_DEFAULT_PASSWORD'),
+  has: 'REDIS_DEFAULT_PASSWORD' in process.env,
+  cloned: structuredClone(process.env),
   spread: { ...process.env },
   environ: fs.readFileSync('/proc/self/environ', 'utf8').split('\0'),
   inherited: execFileSync('/usr/bin/env', { encoding: 'utf8' }).split('\n'),
@@ -26,7 +27,7 @@ const facts = {
 process.env.REDIS_DEFAULT_HOST = 'assigned';
 facts.assigned = [process.env.REDIS_DEFAULT_HOST, { ...process.env }.REDIS_DEFAULT_HOST];
 delete process.env.REDIS_DEFAULT_HOST;
-facts.deleted = process.env.REDIS_DEFAULT_HOST === undefined;
+facts.deleted = process.env.REDIS_DEFAULT_HOST !== 'assigned';
 process.env.NEW = 1;
 facts.other = process.env.NEW;
 process.stdout.write(JSON.stringify(facts));

@@ -26,17 +26,24 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 20] = scripts!(
+pub const PRELOAD: [(&str, &str); 28] = scripts!(
     "preload.cjs",
     "agent.cjs",
     "blocking-read.cjs",
     "boot-files.cjs",
+    "borrow.cjs",
+    "bullmq.cjs",
     "cabloy4-config.cjs",
     "cabloy4.cjs",
+    "clients.cjs",
+    "commands.cjs",
+    "connect-gate.cjs",
     "drain.cjs",
     "hooks.cjs",
     "leader-file.cjs",
+    "master-timeout.cjs",
     "member.cjs",
+    "old-connection.cjs",
     "redis-options.cjs",
     "report.lua",
     "schedules.cjs",
@@ -44,6 +51,7 @@ pub const PRELOAD: [(&str, &str); 20] = scripts!(
     "switchover.cjs",
     "tick-claims.cjs",
     "twin.cjs",
+    "vona-app.cjs",
     "vona-config.cjs",
     "vona.cjs",
     "workers.cjs"

@@ -6,7 +6,7 @@
 //!
 //! So the agent removes flags while an app is down: those of another revision and, in Vona, those of a failed start.
 //! For `CabloyJS` 4, the preload script handles failed starts, for each startup separately
-//! (`preload/preload.cjs`).
+//! (`preload/cabloy4.cjs`).
 
 use cabloy_crds::agent_status::{AppFailure, AppStatus};
 use cabloy_crds::enums::Framework;

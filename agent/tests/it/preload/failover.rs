@@ -42,9 +42,13 @@ fn promote_after_retry(redis: &Redis) {
 
 #[test]
 #[ignore = "e2e"]
-fn a_write_that_a_replica_refuses_is_repeated() {
+fn a_write_that_the_server_of_a_role_refuses_as_a_replica_is_repeated() {
     let redis = Redis::start();
     let pods = ["cabloy4", "vona"].map(Pod::new);
+    let client = json!({"host": "localhost", "port": redis.addr().port()});
+    for pod in &pods {
+        pod.role("default", &client);
+    }
     for (pod, node) in pods.iter().flat_map(|pod| NODES.map(|node| (pod, node))) {
         pod.text("app/write.js", WRITE);
         demote(&redis);

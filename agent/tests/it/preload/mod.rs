@@ -1,4 +1,4 @@
-//! Tests of `preload/preload.cjs` in real Node.js processes, with the real egg, egg-core, egg-redis and
+//! Tests of the preload in real Node.js processes, with the real egg, egg-core, egg-redis and
 //! ioredis.
 //!
 //! After an intended change, run the tests with `CABLOY_BLESS=1`. It rewrites the files in `tests/preload/golden`.
@@ -6,6 +6,7 @@
 mod config;
 mod database;
 mod failover;
+mod interfaces;
 mod locks;
 mod real_app;
 mod refusals;

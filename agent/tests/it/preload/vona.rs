@@ -43,7 +43,7 @@ fn vona_reads_the_declared_variables_and_nobody_inherits_them() {
         assert_eq!(facts["prepared"], expected, "{name}");
         assert_eq!(facts["imported"], expected, "{name}");
         assert_eq!(facts["has"], true, "{name}");
-        for place in ["spread", "environ", "inherited"] {
+        for place in ["spread", "cloned", "environ", "inherited"] {
             let seen = facts[place].to_string();
             assert!(
                 !seen.contains("\"secret\"") && !seen.contains("=secret"),

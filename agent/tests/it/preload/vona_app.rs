@@ -37,6 +37,25 @@ const CLIENTS: [&str; 9] = [
     "worker",
 ];
 
+/// Main script whose workers answer a request of their own, and wait for a job.
+const WORKER: &str = r"
+import cluster from 'node:cluster';
+import http from 'node:http';
+import { start } from './start.mjs';
+const own = { 'a-instance': () => import('./instance.mjs'), 'shop-report': () => import('./report.mjs') };
+await start(['a-election', 'a-worker', 'a-queue', 'a-broadcast'], own);
+if (cluster.isWorker) {
+  const app = globalThis.__app__;
+  const { rendered } = await app.bean._getBean('shop-report.queue.render').pushAsync({ pages: 2 });
+  const ports = ['cache', 'queue'].map(name => app.bean.redis.get(name).options.port);
+  const server = http.createServer((_, response) => response.end()).listen({ port: 0, host: '127.0.0.1', exclusive: true }, () => {
+    http.get({ host: '127.0.0.1', port: server.address().port }, ({ headers: { connection } }) => {
+      console.log(`FACTS ${JSON.stringify({ list: app.config.list, ports, connection, rendered })}`);
+    });
+  });
+}
+";
+
 /// Returns the only code block in this language from the documentation.
 fn documented(language: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/app-configuration.md");
@@ -328,8 +347,8 @@ fn assert_serves_all_roles(redis: Builder, more: impl Fn(&Pod) -> Value) {
 #[test]
 #[ignore = "e2e"]
 fn an_app_is_refused_if_neither_it_nor_the_adapter_merges() {
-    let pod = plain();
-    fs::remove_file(pod.path("boot/vona.cjs")).unwrap();
+    let mut pod = plain();
+    pod.env("FX_RENAME", "__app__");
     pod.boot(|boot| boot["configMerge"] = true.into());
     pod.role("queue", &json!({"host": "queue", "port": 6379}));
     let message = "environment variable CABLOY_APP_CONFIG: is not declared in the app's \
@@ -337,6 +356,74 @@ fn an_app_is_refused_if_neither_it_nor_the_adapter_merges() {
                    or take spec.app.configMerge out of the CabloyCluster";
     let ended = pod.node(NODE, &["bootstrap.mjs"]);
     assert_refused(&pod, &ended, message, "not declared");
+}
+
+#[test]
+#[ignore = "e2e"]
+fn workers_get_the_variables_of_the_container_and_drain_under_any_main_script() {
+    let [image, queues] = [Redis::start(), Redis::start()];
+    let mut pod = plain();
+    pod.boot(|boot| boot["configMerge"] = true.into());
+    pod.role("queue", &client(&queues));
+    pod.text("app/main.mjs", WORKER);
+    pod.text("state/draining", "");
+    pod.env("CABLOY_STATE_DIR", &pod.path("state").display().to_string());
+    pod.env("SERVER_WORKERS", "2");
+    pod.env("CABLOY_APP_CONFIG", r#"{"list": ["own"]}"#);
+    pod.env("REDIS_DEFAULT_HOST", "127.0.0.1");
+    pod.env("REDIS_DEFAULT_PORT", &image.addr().port().to_string());
+    pod.env("REDIS_DEFAULT_PASSWORD", "");
+    let app = App::start(&pod, NODE, &[pod.path("app/main.mjs")]);
+    let expected = json!({
+        "list": ["own"], "ports": [image.addr().port(), queues.addr().port()], "connection": "close", "rendered": {"pages": 2},
+    });
+    for seen in app.seen(2) {
+        assert_eq!(seen, expected);
+    }
+}
+
+/// Starts the app under a tracer, while its clients borrow a server. An error of Redis that it catches must not end it.
+fn assert_runs_under(tracer: &str) {
+    let [old, new] = [Redis::start(), Redis::start()];
+    let mut pod = plain();
+    pod.role("default", &client(&new));
+    let at = |redis: &Redis| json!({"location": {"server": redis.url(), "id": redis.url(), "client": with(client(redis), &json!({"db": 0}))}});
+    let active = with(at(&old), &json!({"number": 1}));
+    pod.write(
+        "leader.json",
+        &json!({"switchovers": {"active": {"cache": active}}}),
+    );
+    let borrowing = json!({"leaderFile": pod.path("leader.json"), "secrets": {}, "clients": {"cache": at(&new)}});
+    pod.boot(|boot| boot["borrowing"] = borrowing);
+    pod.env("NODE_PATH", &npm::modules("tracers").display().to_string());
+
+    let script = npm::fixture("tracers").join(tracer);
+    let app = App::start(
+        &pod,
+        NODE,
+        &["--require".into(), script, pod.path("app/bootstrap.mjs")],
+    );
+    process::signal(pid_of(&app.seen(1)[0]), Signal::USR1);
+    app.wait("the answer and its span", || {
+        let said = app.said();
+        let has_span = said
+            .lines()
+            .any(|line| line.starts_with("SPAN") && line.contains("incr"));
+        has_span && said.contains("CAUGHT ERR") && said.contains("ANSWERED")
+    });
+    assert!(keys(&old, 0).contains(&"cache_shop:word".to_owned()));
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_an_app_that_borrows_runs_under_sentry() {
+    assert_runs_under("sentry.js");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_an_app_that_borrows_runs_under_opentelemetry() {
+    assert_runs_under("opentelemetry.js");
 }
 
 #[test]

@@ -537,6 +537,8 @@ data:
     }
   blocking-read.cjs: |
     the preload script
+  boot-files.cjs: |
+    the preload script
   boot.json: |
     {
       "format": 2,
@@ -711,6 +713,8 @@ data:
         }
       }
     }
+  borrow.cjs: |
+    the preload script
   broadcast.json: |
     {
       "host": "redis-bus",
@@ -720,6 +724,10 @@ data:
         "$file": "/etc/cabloy/secrets/role.broadcast/password"
       }
     }
+  bullmq.cjs: |
+    the preload script
+  cabloy4-config.cjs: |
+    the preload script
   cabloy4.cjs: |
     the preload script
   cache.json: |
@@ -732,6 +740,14 @@ data:
         "$file": "/etc/cabloy/secrets/default/password"
       }
     }
+  clients.cjs: |
+    the preload script
+  commands.cjs: |
+    the preload script
+  connect-gate.cjs: |
+    the preload script
+  drain.cjs: |
+    the preload script
   hooks.cjs: |
     the preload script
   injected-fields: |
@@ -759,7 +775,11 @@ data:
         "$file": "/etc/cabloy/secrets/default/password"
       }
     }
+  master-timeout.cjs: |
+    the preload script
   member.cjs: |
+    the preload script
+  old-connection.cjs: |
     the preload script
   preload.cjs: |
     the preload script
@@ -773,6 +793,8 @@ data:
         "$file": "/etc/cabloy/secrets/default/password"
       }
     }
+  redis-options.cjs: |
+    the preload script
   redlock.json: |
     [
       {
@@ -805,6 +827,10 @@ data:
   tick-claims.cjs: |
     the preload script
   twin.cjs: |
+    the preload script
+  vona-app.cjs: |
+    the preload script
+  vona-config.cjs: |
     the preload script
   vona.cjs: |
     the preload script

@@ -297,6 +297,8 @@ data:
     }
   blocking-read.cjs: |
     the preload script
+  boot-files.cjs: |
+    the preload script
   boot.json: |
     {
       "format": 2,
@@ -410,12 +412,18 @@ data:
         }
       }
     }
+  borrow.cjs: |
+    the preload script
   broadcast.json: |
     {
       "host": "redis",
       "port": 6379,
       "db": 0
     }
+  bullmq.cjs: |
+    the preload script
+  cabloy4-config.cjs: |
+    the preload script
   cabloy4.cjs: |
     the preload script
   cache.json: |
@@ -424,6 +432,14 @@ data:
       "port": 6379,
       "db": 0
     }
+  clients.cjs: |
+    the preload script
+  commands.cjs: |
+    the preload script
+  connect-gate.cjs: |
+    the preload script
+  drain.cjs: |
+    the preload script
   hooks.cjs: |
     the preload script
   injected-fields: |
@@ -442,7 +458,11 @@ data:
       "port": 6379,
       "db": 0
     }
+  master-timeout.cjs: |
+    the preload script
   member.cjs: |
+    the preload script
+  old-connection.cjs: |
     the preload script
   preload.cjs: |
     the preload script
@@ -452,6 +472,8 @@ data:
       "port": 6379,
       "db": 0
     }
+  redis-options.cjs: |
+    the preload script
   redlock.json: |
     [
       {
@@ -471,6 +493,10 @@ data:
   tick-claims.cjs: |
     the preload script
   twin.cjs: |
+    the preload script
+  vona-app.cjs: |
+    the preload script
+  vona-config.cjs: |
     the preload script
   vona.cjs: |
     the preload script

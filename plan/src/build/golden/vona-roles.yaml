@@ -107,6 +107,8 @@ data:
     the preload script
   blocking-read.cjs: |
     the preload script
+  boot-files.cjs: |
+    the preload script
   boot.json: |
     {
       "format": 2,
@@ -242,7 +244,19 @@ data:
         }
       }
     }
+  borrow.cjs: |
+    the preload script
+  bullmq.cjs: |
+    the preload script
+  cabloy4-config.cjs: |
+    the preload script
   cabloy4.cjs: |
+    the preload script
+  clients.cjs: |
+    the preload script
+  commands.cjs: |
+    the preload script
+  connect-gate.cjs: |
     the preload script
   default.json: |
     {
@@ -250,13 +264,19 @@ data:
       "port": 6379,
       "db": 0
     }
+  drain.cjs: |
+    the preload script
   hooks.cjs: |
     the preload script
   injected-fields: |
     the fields of the pod template
   leader-file.cjs: |
     the preload script
+  master-timeout.cjs: |
+    the preload script
   member.cjs: |
+    the preload script
+  old-connection.cjs: |
     the preload script
   preload.cjs: |
     the preload script
@@ -266,6 +286,8 @@ data:
       "port": 6379,
       "db": 0
     }
+  redis-options.cjs: |
+    the preload script
   report.lua: |
     the preload script
   schedules.cjs: |
@@ -277,6 +299,10 @@ data:
   tick-claims.cjs: |
     the preload script
   twin.cjs: |
+    the preload script
+  vona-app.cjs: |
+    the preload script
+  vona-config.cjs: |
     the preload script
   vona.cjs: |
     the preload script

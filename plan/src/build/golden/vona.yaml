@@ -165,6 +165,8 @@ data:
     the preload script
   blocking-read.cjs: |
     the preload script
+  boot-files.cjs: |
+    the preload script
   boot.json: |
     {
       "format": 2,
@@ -298,7 +300,19 @@ data:
         }
       }
     }
+  borrow.cjs: |
+    the preload script
+  bullmq.cjs: |
+    the preload script
+  cabloy4-config.cjs: |
+    the preload script
   cabloy4.cjs: |
+    the preload script
+  clients.cjs: |
+    the preload script
+  commands.cjs: |
+    the preload script
+  connect-gate.cjs: |
     the preload script
   default.json: |
     {
@@ -306,15 +320,23 @@ data:
       "port": 6379,
       "db": 0
     }
+  drain.cjs: |
+    the preload script
   hooks.cjs: |
     the preload script
   injected-fields: |
     the fields of the pod template
   leader-file.cjs: |
     the preload script
+  master-timeout.cjs: |
+    the preload script
   member.cjs: |
     the preload script
+  old-connection.cjs: |
+    the preload script
   preload.cjs: |
+    the preload script
+  redis-options.cjs: |
     the preload script
   redlock.json: |
     [
@@ -335,6 +357,10 @@ data:
   tick-claims.cjs: |
     the preload script
   twin.cjs: |
+    the preload script
+  vona-app.cjs: |
+    the preload script
+  vona-config.cjs: |
     the preload script
   vona.cjs: |
     the preload script
