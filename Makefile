@@ -232,6 +232,7 @@ measured-idle = cabloy-agent
 measured-everyday = cabloy-agent
 measured-move = cabloy-agent
 measured-switchover = cabloy-agent
+measured-preload = cabloy-agent
 measured-spread = cabloy-agent
 measured-election = cabloy-bench-elector
 measured-operator = cabloy-agent cabloy-operator

@@ -14,6 +14,7 @@ mod moves;
 mod native;
 mod operator;
 mod pods;
+mod preload;
 mod program;
 mod report;
 mod spread;
@@ -57,6 +58,8 @@ struct Args {
 enum Part {
     /// An edit of Redis under load, beside a rolling restart and the same edit without a switchover
     Switchover,
+    /// CPU time of a command and of a start, with and without the preload
+    Preload,
     /// Deploys, crashes and memory, on a real node
     Node,
     /// Commands and CPU time in the Redis of an idle Vona app
@@ -123,6 +126,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Native => vec![native::run(&settings).await?],
             Part::Move => vec![moves::run(&settings).await?],
             Part::Switchover => vec![switchover::run(&settings).await?],
+            Part::Preload => vec![preload::run(&settings).await?],
             Part::Spread => vec![
                 spread::run(&settings).await?,
                 watching::run(&settings).await?,

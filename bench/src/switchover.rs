@@ -1,6 +1,5 @@
-//! Measures what an app notices of an edit of its Redis server, and what the preload costs at all other times.
+//! Measures what an app notices of an edit of its Redis server.
 
-use std::fs;
 use std::time::Instant;
 
 use anyhow::{Context as _, ensure};
@@ -10,24 +9,17 @@ use serde_json::{Value, json};
 
 use crate::Settings;
 use crate::moves::MEMORY_LIMIT;
-use crate::program::{node, node_with, output, peak_memory};
+use crate::program::peak_memory;
 use crate::report::{OURS, Section};
 
 const METHOD: &str = "Two pods run as processes on loopback, with real agents, preload, ioredis and Redis, and with \
     the operator's decisions. They take turns under a lock, and check a sign-in, a cached row, counters, a limiter and \
     broadcasts against a server that never moves. The keys are cached values of 100 bytes with a time to live. The \
     duration lasts until both pods are replaced and the switchover is committed. It includes the agent's wait of 10 s \
-    before the copy. The edit without a switchover is what agents of release 0.2.0 get, and copies no key. The time of \
-    a GET is measured outside a switchover, in pairs of processes with and without the preload.";
-
-/// Number of pairs of processes that measure a command in each round.
-const PAIRS: u32 = 5;
+    before the copy. The edit without a switchover is what agents of release 0.2.0 get, and copies no key.";
 
 /// Number of keys that one script writes.
 const BATCH: u32 = 1_000;
-
-const COMMAND: &str = "GET through ioredis, p50, µs";
-const WITHOUT_PRELOAD: &str = "without the preload";
 
 /// A number of keys, with the names of its figures.
 struct Size {
@@ -86,7 +78,6 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
                 measure_rollout(settings, size, rollout, &mut section).await?;
             }
         }
-        measure_command(settings, &mut section).await?;
     }
     add_goals(&mut section);
     Ok(section)
@@ -102,7 +93,6 @@ fn add_goals(section: &mut Section) {
     let pause = worst([SMALL.pause, LARGE.pause]);
     let memory = worst([SMALL.memory, LARGE.memory]);
     let growth = section.median(LARGE.pause, OURS) - section.median(SMALL.pause, OURS);
-    let command = section.ratio(COMMAND, WITHOUT_PRELOAD);
     let goals = [
         ("no wrong result", wrong, 1.0),
         ("no command waits for 1,000 ms", slowest, 1_000.0),
@@ -110,18 +100,17 @@ fn add_goals(section: &mut Section) {
         // Members learn of a hold with their next report, so a pause varies by the interval of reports.
         ("more keys add less than 100 ms", growth.max(0.0), 100.0),
         ("within the default limit of 64 MiB", memory, MEMORY_LIMIT),
-        ("the preload adds less than 5 %", command, 1.05),
     ];
     for (goal, measured, bound) in goals {
         section.below(goal, measured, bound, String::new());
     }
 }
 
-fn address(server: &Redis) -> Value {
+pub fn address(server: &Redis) -> Value {
     json!({"host": "127.0.0.1", "port": server.addr().port()})
 }
 
-fn new_shop(settings: &Settings, server: &Redis) -> anyhow::Result<Shop> {
+pub fn new_shop(settings: &Settings, server: &Redis) -> anyhow::Result<Shop> {
     let mut shop = Shop::new(&address(server))?;
     shop.agent_program = settings.programs.join("cabloy-agent");
     Ok(shop)
@@ -184,27 +173,5 @@ async fn measure_rollout(
         memory = peak_memory(agent.pid())?.max(memory);
     }
     section.record(size.memory, name, memory);
-    Ok(())
-}
-
-/// Records the time of a command with the preload of a pod that takes part in no switchover, and without it.
-async fn measure_command(settings: &Settings, section: &mut Section) -> anyhow::Result<()> {
-    const SCRIPT: &str = "commands/bootstrap.js";
-    let server = Redis::start();
-    let mut shop = new_shop(settings, &server)?;
-    shop.add_pod(AppMode::Idle).await?;
-    let preload = shop.pods[0].preload();
-    let boot = fs::read_to_string(preload.with_file_name("boot.json"))?;
-    let boot: Value = serde_json::from_str(&boot)?;
-    ensure!(boot["borrowing"].is_object(), "no borrowing in {boot}");
-
-    for _ in 0..PAIRS {
-        let with_preload = node_with(&["--require".as_ref(), preload.as_os_str()], SCRIPT)?;
-        section.record(COMMAND, OURS, output(with_preload)?);
-
-        let mut without_preload = node(SCRIPT)?;
-        without_preload.arg(server.addr().port().to_string());
-        section.record(COMMAND, WITHOUT_PRELOAD, output(without_preload)?);
-    }
     Ok(())
 }
