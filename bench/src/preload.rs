@@ -3,6 +3,9 @@
 use std::path::Path;
 
 use anyhow::ensure;
+use cabloy_testkit::cache::checkout;
+use cabloy_testkit::npm;
+use cabloy_testkit::process::child_command;
 use cabloy_testkit::redis::Redis;
 use cabloy_tests::switchover::AppMode;
 
@@ -18,6 +21,9 @@ const METHOD: &str = "Processes with and without the preload take turns, with io
 
 /// Number of times that each process runs in a round.
 const PAIRS: u32 = 5;
+
+/// The same number for the process that only starts.
+const STARTS: u32 = 30;
 
 const COMMAND: &str = "GET through ioredis, p50, µs";
 const CPU: &str = "CPU of a command, µs";
@@ -49,7 +55,6 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
 /// Records one round.
 async fn measure(settings: &Settings, section: &mut Section) -> anyhow::Result<()> {
     const COMMANDS: &str = "commands/bootstrap.js";
-    const PROBE: &str = "commands/probe.js";
     let (old, new) = (Redis::start(), Redis::start());
     let mut shop = new_shop(settings, &old)?;
     shop.add_pod(AppMode::Idle).await?;
@@ -58,10 +63,16 @@ async fn measure(settings: &Settings, section: &mut Section) -> anyhow::Result<(
     shop.add_pod(AppMode::Idle).await?;
     ensure!(!shop.state().open.is_empty(), "there is no switchover");
     let [steady, borrowing] = [0, 1].map(|index| shop.pods[index].preload());
-    let with =
-        |preload: &Path, script| node_with(&["--require".as_ref(), preload.as_os_str()], script);
+    let with = |preload: &Path| node_with(&["--require".as_ref(), preload.as_os_str()], COMMANDS);
 
     for _ in 0..PAIRS {
+        let [latency, command, _]: [f64; 3] = output(with(&steady)?)?;
+        section.record(COMMAND, OURS, latency);
+        section.record(CPU, OURS, command);
+        let [_, command, pipeline]: [f64; 3] = output(with(&borrowing)?)?;
+        section.record(BORROWED_CPU, OURS, command);
+        section.record(BORROWED_PIPELINE_CPU, OURS, pipeline);
+
         let mut without = node(COMMANDS)?;
         without.arg(old.addr().port().to_string());
         let [latency, command, pipeline]: [f64; 3] = output(without)?;
@@ -73,16 +84,20 @@ async fn measure(settings: &Settings, section: &mut Section) -> anyhow::Result<(
         ] {
             section.record(what, WITHOUT_PRELOAD, value);
         }
-
-        let [latency, command, _]: [f64; 3] = output(with(&steady, COMMANDS)?)?;
-        section.record(COMMAND, OURS, latency);
-        section.record(CPU, OURS, command);
-        let [_, command, pipeline]: [f64; 3] = output(with(&borrowing, COMMANDS)?)?;
-        section.record(BORROWED_CPU, OURS, command);
-        section.record(BORROWED_PIPELINE_CPU, OURS, pipeline);
-
-        section.record(START_CPU, OURS, output(with(&steady, PROBE)?)?);
-        section.record(START_CPU, WITHOUT_PRELOAD, output(node(PROBE)?)?);
+    }
+    for _ in 0..STARTS {
+        section.record(START_CPU, OURS, start_cpu(Some(&steady))?);
+        section.record(START_CPU, WITHOUT_PRELOAD, start_cpu(None)?);
     }
     Ok(())
+}
+
+/// Returns the CPU time of a start. The `node` in `PATH` may be the shim of a version manager, whose time would count.
+fn start_cpu(preload: Option<&Path>) -> anyhow::Result<f64> {
+    let mut command = child_command(npm::node(npm::INSTALLED_NODE));
+    if let Some(preload) = preload {
+        command.arg("--require").arg(preload);
+    }
+    command.arg(checkout().join("bench/node/commands/probe.js"));
+    output(command)
 }

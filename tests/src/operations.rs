@@ -9,7 +9,7 @@
 //! * [`second_node`] drains the leader's node, switches it off, or cuts it off from the API server.
 //! * [`wrong_edit`] makes mistakes that must do no harm, and nothing may touch the [`neighbour`].
 //! * [`real_app`] replaces the stand-in. [`probes`] then checks the app's own data while the [`placement`] of its roles
-//!   changes, and [`messages`] checks its notifications. [`redis_move`] leaves a server that is in trouble.
+//!   changes, and [`messages`] checks its notifications. [`redis_move`] leaves a server that fails.
 
 mod checks;
 mod harm;

@@ -240,7 +240,7 @@ impl Kind {
             // The old or the new set of masters may consist of this one server. And it is unknown which of two
             // servers has the app's data at the restart.
             Self::MoveRedlock | Self::MoveRedis => another == Self::RestartRedis,
-            // Other operations need a healthy server, or would end its trouble.
+            // Other operations need a healthy server, or would end its failure.
             one if one.harms_old_server() => another != Self::KillOperator,
             // It brings its own deploy, and checks that nothing else replaces a pod.
             Self::WrongEdit => !matches!(

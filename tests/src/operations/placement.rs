@@ -91,8 +91,8 @@ impl Placement {
         }
     }
 
-    /// Moves connection `default` to its next place. Trouble concerns all databases of a server, so the app then goes to
-    /// another one.
+    /// Moves connection `default` to its next place. A failure concerns all databases of a server, so the app then
+    /// goes to another one.
     pub fn move_default(&mut self, old_server: OldServer) -> RedisMove {
         let from = DEFAULTS[self.default];
         self.default = (self.default + 1) % DEFAULTS.len();

@@ -1,5 +1,5 @@
-//! Edits of connection `default`. People change their Redis on a bad day, so the old server may be in trouble, and the
-//! new one has keys already. Each edit must end, and no key may disappear that is not provably outdated.
+//! Edits of connection `default`. People change their Redis on a bad day, so the old server may fail, and the new
+//! one has keys already. Each edit must end, and no key may disappear that is not provably outdated.
 
 use super::{Kind, RealApp, operation::patch, setup::connection};
 

@@ -86,7 +86,8 @@ pub(super) fn plain_rollout(
     } else {
         let caches = caches.join("*, ");
         format!(
-            "; the caches {caches}* there miss the changes of old pods: delete them after the rollout"
+            "; the caches {caches}* there miss the changes of old pods: delete them after the \
+             rollout"
         )
     };
     MoveNotice {
