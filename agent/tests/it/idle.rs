@@ -129,7 +129,10 @@ async fn a_steady_pod_dates_its_heartbeat_ahead_until_it_ends() {
     };
     let is_registered = async || redis.run::<bool>(&["HEXISTS", REGISTRY, &queue(0)]);
     until("the queue in the registry", SOON, is_registered).await;
-    let () = redis.run(&["DEL", REGISTRY]);
+    // A leader's marks of its scans can make the new registry as long as the lost one.
+    let replace = "redis.call('DEL', KEYS[1])
+        for i = 1, 9 do redis.call('HSET', KEYS[1], ':mark ' .. i, '') end";
+    let () = redis.run(&["EVAL", replace, "1", REGISTRY]);
     until("the queue in a new registry", SOON, is_registered).await;
     assert!(redis.run::<i64>(&["PTTL", REGISTRY]) > 0);
 

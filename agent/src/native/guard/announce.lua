@@ -1,5 +1,6 @@
 -- Records that a pod runs, with the state of its app. Uses the clock of Redis. Returns the number of other pods whose
--- apps are in their startups, and the lengths of the registry and of the leader's list of queues.
+-- apps are in their startups, the number of queues that the registry lacked, and the lengths of the registry and of the
+-- leader's list of queues.
 --   KEYS  the pods, first heartbeat of each revision, the pods whose apps are starting, the reports of the pods, the
 --         registry of queues, the leader's list of queues, the stream that wakes the guard
 --   ARGV  the pod's revision, the pod, 1 if its app is starting, time in ms to remember pods, and starting pods, time in
@@ -27,16 +28,17 @@ if report ~= (redis.call('HGET', reports, pod) or '') then
     redis.call('HSET', reports, pod, report)
   end
 end
+local added = 0
 for index = 9, #ARGV do
-  changes = changes + redis.call('HSET', registry, ARGV[index], '')
+  added = added + redis.call('HSET', registry, ARGV[index], '')
 end
 
 -- The permissions in the manuals of earlier releases lack some of the following commands.
 if registry_ttl ~= '0' then
   redis.pcall('PEXPIRE', registry, registry_ttl)
 end
-if changes > 0 then
+if changes + added > 0 then
   redis.pcall('XADD', stream, 'MAXLEN', 1, '*', 'pod', pod)
   redis.pcall('PEXPIRE', stream, remembered)
 end
-return {others, tonumber(redis.pcall('HLEN', registry)) or 0, tonumber(redis.pcall('HLEN', queues)) or 0}
+return {others, added, tonumber(redis.pcall('HLEN', registry)) or 0, tonumber(redis.pcall('HLEN', queues)) or 0}

@@ -51,6 +51,8 @@ pub(super) struct Reply {
     /// Length of the leader's list of queues.
     pub listed_queues: usize,
     registered_queues: usize,
+    /// Number of the heartbeat's queues that the registry lacked.
+    added_queues: usize,
 }
 
 /// Writer of the heartbeats.
@@ -126,6 +128,9 @@ impl Announcer {
             registers,
         };
         let reply = heartbeat.write(&mut client, pod, loaded, guard).await?;
+        // The registry shrinks only if Redis loses it. But a leader's scan may have filled it again since.
+        let has_lost_registry =
+            reply.registered_queues < registered_before || (!registers && reply.added_queues > 0);
 
         self.last = Some(Sent {
             announcement,
@@ -134,8 +139,7 @@ impl Announcer {
             connection: client.connection,
             at,
             interval,
-            // The registry shrinks only if Redis loses it.
-            must_register: reply.registered_queues < registered_before,
+            must_register: has_lost_registry,
         });
         Ok(reply)
     }
@@ -152,7 +156,7 @@ fn next_interval(unchanged: Option<Duration>, announcement: &Announcement) -> Du
 struct Heartbeat<'a> {
     announcement: &'a Announcement,
     interval: Duration,
-    /// Whether it carries the names of the queues.
+    /// Whether it carries the names of all queues. Otherwise it has the first one, as a sample.
     registers: bool,
 }
 
@@ -195,14 +199,17 @@ impl Heartbeat<'_> {
             .arg(registry_ttl);
         if self.registers {
             call.arg(queues);
+        } else {
+            call.arg(queues.first());
         }
         let written = call.invoke_async(&mut client.connection).await;
-        let (other_starting_pods, registered_queues, listed_queues) =
+        let (other_starting_pods, added_queues, registered_queues, listed_queues) =
             written.map_err(|error| client.error(&error))?;
         Ok(Reply {
             other_starting_pods,
             listed_queues,
             registered_queues,
+            added_queues,
         })
     }
 }
