@@ -94,7 +94,9 @@ async fn roles_become_config_maps_byte_by_byte_and_without_secrets() {
     }
     let boot_map = stage.get("configmap", &boot_name).await;
     assert_eq!(boot_map["immutable"], true);
-    assert!(text(&boot_map["data"]["preload.cjs"]).contains("EGG_APP_CONFIG"));
+    for (name, script) in cabloy_plan::PRELOAD {
+        assert_eq!(text(&boot_map["data"][name]), script);
+    }
 
     let all = stage
         .kubectl(&[
