@@ -2,11 +2,13 @@
 // @ts-nocheck
 'use strict';
 
-const Module = require('module');
 const path = require('path');
 const { ENV, StartupError, expectObject, merge, orExit, readFor, readJson, userConfig } = require('./boot-files.cjs');
 const { attempt, onWorkerClass } = require('./hooks.cjs');
 const { FAIL_FAST, readRoles, toRedisOptions, warnOfDatabase } = require('./redis-options.cjs');
+
+/** `require('module')` would also load the loader of ES modules, in each process of the container. */
+const Module = module.constructor;
 
 /** First version of egg-core that reads EGG_APP_CONFIG. */
 const EGG_CORE_MIN = [4, 19];

@@ -3,7 +3,6 @@
 'use strict';
 
 const fs = require('fs');
-const Module = require('module');
 const { ENV, StartupError, isObject, merge, orExit, readFor, userConfig } = require('./boot-files.cjs');
 const { patch } = require('./hooks.cjs');
 const { DEMOTED, readRoles, toRedisOptions, warnOfDatabase } = require('./redis-options.cjs');
@@ -83,7 +82,7 @@ function encrypt({ host, port, tls }) {
     const isServer = isObject(options) && options.host === host && Number(options.port) === port;
     return isServer ? require('tls').connect(Object.assign({}, options, tls)) : createConnection();
   });
-  Module.syncBuiltinESMExports();
+  require('module').syncBuiltinESMExports();
 }
 
 /** Returns the configuration that config.ts merges into its own. */

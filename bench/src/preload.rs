@@ -95,6 +95,8 @@ async fn measure(settings: &Settings, section: &mut Section) -> anyhow::Result<(
 /// Returns the CPU time of a start. The `node` in `PATH` may be the shim of a version manager, whose time would count.
 fn start_cpu(preload: Option<&Path>) -> anyhow::Result<f64> {
     let mut command = child_command(npm::node(npm::INSTALLED_NODE));
+    // So would the certificates that `NODE_EXTRA_CA_CERTS` makes it load.
+    command.env_clear();
     if let Some(preload) = preload {
         command.arg("--require").arg(preload);
     }
