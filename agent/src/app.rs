@@ -72,6 +72,8 @@ pub struct AppClient {
     host: Option<String>,
     port: u16,
     fallback_port: Option<u16>,
+    /// Whether the app has answered on this port in some pod.
+    is_port_confirmed: bool,
     health: Health,
     conflict_means_running: bool,
     headers: Vec<Header>,
@@ -138,9 +140,18 @@ impl AppClient {
             host: app.host.clone(),
             port: app.port,
             fallback_port: app.fallback_port,
+            is_port_confirmed: false,
             health: app.health.clone(),
             conflict_means_running: app.conflict_means_running,
             headers: app.headers.clone(),
+        }
+    }
+
+    /// Creates a client for the app of a file, which also says on which ports it has answered.
+    pub(crate) fn of_file(file: &agent_config::AgentFile) -> Self {
+        Self {
+            is_port_confirmed: file.operator_state.answered_ports.contains(&file.app.port),
+            ..Self::new(&file.app)
         }
     }
 
@@ -544,6 +555,7 @@ mod tests {
         let app = AppClient {
             conflict_means_running: false,
             fallback_port: None,
+            is_port_confirmed: false,
             headers: Vec::new(),
             framework: Framework::Generic,
             host: None,
@@ -710,6 +722,7 @@ mod tests {
             },
             conflict_means_running: false,
             fallback_port: None,
+            is_port_confirmed: false,
             headers: Vec::new(),
         };
         tokio::spawn(async { axum::serve(listener, axum::Router::new()).await });

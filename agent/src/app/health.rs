@@ -60,6 +60,7 @@ fn next_status(
                     healthy,
                     message: Some(message),
                     failure: Some(failure),
+                    port: None,
                 },
                 failures,
             )
@@ -75,8 +76,8 @@ pub async fn watch_app(
     mut processes: watch::Receiver<Processes>,
 ) {
     let mut failures = 0;
-    // The last configuration with which a connection to the app has worked.
     let started = Instant::now();
+    // The last configuration with which a connection to the app has worked.
     let mut reached = None;
     loop {
         let current_app = app.borrow_and_update().clone();
@@ -95,8 +96,8 @@ pub async fn watch_app(
                         worker.send_replace(answered);
                         Ok(())
                     }
-                    // A port that has answered before is the right one, and the app has ended.
-                    Err(error) if reached.as_ref() == Some(&app) => {
+                    // A port that has answered before is the right one, and the app has ended or still starts.
+                    Err(error) if app.is_port_confirmed || reached.as_ref() == Some(&app) => {
                         Err((error.kind(), error.to_string()))
                     }
                     Err(error) => Err((error.kind(), format!("{error}; {}", port_hint(started)))),
@@ -109,7 +110,11 @@ pub async fn watch_app(
                         healthy: false,
                         message: blocker.clone(),
                         failure: next.failure.or(Some(AppFailure::BadAnswer)),
+                        port: None,
                     };
+                }
+                if next.failure.is_none() {
+                    next.port = Some(app.port);
                 }
                 failures = failed;
                 if next.healthy != before.healthy {

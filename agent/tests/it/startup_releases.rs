@@ -1,6 +1,7 @@
 //! Tests of startup tasks whose releases overlap, fail and are deployed again.
 
 use cabloy_crds::agent_status::{AgentStatus, StartupState, StartupStatus};
+use cabloy_crds::task_id::TaskRevision;
 use cabloy_testkit::release::Release;
 use cabloy_testkit::require;
 use serde_json::{Value, json};
@@ -120,6 +121,30 @@ async fn a_new_pod_gets_all_retries_again_and_a_restarted_one_gets_none() {
     assert!(calls.is_sorted_by(|one, next| one.attempt < next.attempt && one.key == next.key));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_task_without_retries_runs_again_only_on_request() {
+    let stage = stage_with_retries(0);
+    deploy(&stage, &["v2"]);
+    stage.answer_of("first", "/migrate", Answer::Status(500));
+    let first = stage.agent("first").revision("v2").start();
+    task_is(&first, StartupState::Failed, "ServerError").await;
+    first.kill();
+    let second = stage.agent("second").revision("v2").start();
+    task_is(&second, StartupState::Failed, "cabloy run startup/migrate").await;
+    assert_eq!(callers(&stage), ["first"]);
+
+    let rerun = TaskRevision {
+        code: "v2",
+        rerun: Some("again"),
+    }
+    .to_string();
+    stage
+        .files
+        .edit(|file| file["revisions"]["v2"]["startups"]["migrate"] = json!(rerun));
+    let done = task_is(&second, StartupState::Done, "").await;
+    assert_eq!(done.pod.as_deref(), Some("second"));
+}
+
 /// `first` refuses the task, and a new pod with this release's agent runs it again.
 async fn assert_refusal_is_not_final(stage: &Stage, first: crate::harness::Pod) {
     deploy(stage, &["v2"]);
@@ -134,7 +159,7 @@ async fn assert_refusal_is_not_final(stage: &Stage, first: crate::harness::Pod) 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refusal_is_not_final_for_a_new_pod() {
-    let stage = stage_with_retries(0);
+    let stage = stage_with_retries(1);
     assert_refusal_is_not_final(&stage, stage.agent("first")).await;
 }
 
@@ -142,7 +167,7 @@ async fn a_refusal_is_not_final_for_a_new_pod() {
 #[ignore = "e2e"]
 async fn a_refusal_that_the_last_release_has_recorded_is_not_final() {
     let old = require!(Release::last()).agent();
-    let stage = stage_with_retries(0);
+    let stage = stage_with_retries(1);
     assert_refusal_is_not_final(&stage, stage.agent("first").program(&old)).await;
 }
 

@@ -299,9 +299,16 @@ pub struct OperatorState {
     /// For each task with `OncePerPod`, the workloads in which it has succeeded. It is empty unless there are several.
     #[serde(default, skip_serializing_if = "is_default")]
     pub pod_startups: BTreeMap<String, BTreeSet<String>>,
-    /// For each startup task and revision of it, the `imageID` of the build that it ran on. Agents do not use them.
+    /// For each startup task and revision of it, the `imageID` of the build on which it has succeeded. Agents do not
+    /// use them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub startup_images: BTreeMap<String, BTreeMap<String, String>>,
+    /// For each startup task, the `imageID` of the builds that were replaced before it succeeded, while pods have them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub replaced_images: BTreeMap<String, BTreeSet<String>>,
+    /// Ports of the app on which it has answered in some pod.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub answered_ports: BTreeSet<u16>,
     /// Requests for runs. Agents do not use them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub requests: Vec<Receipt>,

@@ -268,6 +268,8 @@ pub struct AppStatus {
     pub message: Option<String>,
     /// Kind of failure of the last check. Absent if it succeeded, or if there was none yet.
     pub failure: Option<AppFailure>,
+    /// Port of the app, if the last check succeeded. Agents up to 0.3.0 leave it out.
+    pub port: Option<u16>,
 }
 
 /// Kind of a failed health check.
@@ -577,6 +579,9 @@ pub struct StartupStatus {
     pub state: StartupState,
     /// Number of the last attempt that this agent knows.
     pub attempt: u32,
+    /// Pod of that attempt. Agents up to 0.3.0 leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<String>,
     /// Deadline of the running attempt. No other attempt starts earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Timestamp>,

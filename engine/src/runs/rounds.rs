@@ -1,6 +1,6 @@
 //! A migration often fails for a reason that passes, such as a database that is down. So its failure is not final: a
 //! pod that was created after it starts a new round of attempts, with all retries. A pod that only restarts does not,
-//! because a broken migration would then loop.
+//! because a broken migration would then loop. A task without retries has only one attempt.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -69,7 +69,7 @@ impl StartupPlan {
             return Some(TaskStep::Own(next));
         }
 
-        let is_new_pod = own.allows_round_for(pod.created);
+        let is_new_pod = task.has_rounds() && own.allows_round_for(pod.created);
         let delegation = if self.rules.hold(Rule::RememberMissingRoute) {
             task.delegation(runs, pod.workload, now)
         } else {
@@ -120,6 +120,12 @@ impl StartupPlan {
 }
 
 impl Task {
+    /// Returns whether new pods try again after a failure. A task without retries must not run on what its first
+    /// attempt has left behind.
+    pub(crate) fn has_rounds(&self) -> bool {
+        self.startup.retry.limit > 0
+    }
+
     /// Returns whether `id` is a run of this task in any revision.
     pub(crate) fn has_run(&self, id: &str) -> bool {
         matches!(RecordId::parse(id), Some(RecordId::Startup(name, _)) if name == self.startup.name)

@@ -4,6 +4,7 @@
 use cabloy_crds::agent_status::{StartupState, StartupStatus};
 use cabloy_crds::finished_run::FinishedRun;
 use cabloy_crds::schedule_state::describe_silence;
+use cabloy_crds::task_id::TaskId;
 use jiff::Timestamp;
 
 use super::{Delegation, Task, TaskStep};
@@ -21,6 +22,7 @@ impl Task {
             lost_pod: None,
             delegated: false,
             attempt: run.attempt().map_or(0, |attempt| attempt.number),
+            pod: run.origin().map(|(_, pod)| pod.to_owned()),
             deadline: None,
             message: String::new(),
         }
@@ -30,6 +32,14 @@ impl Task {
     pub(crate) fn status(&self, run: &Run, step: &TaskStep<'_>, now: Timestamp) -> StartupStatus {
         let (state, message) = match step {
             TaskStep::Own(NextStep::Claim(_)) | TaskStep::StartRound => self.due(),
+            TaskStep::Own(NextStep::Finished(summary))
+                if !self.has_rounds() && !self.revision.is_empty() =>
+            {
+                let (state, cause) = failure(summary);
+                let id = TaskId::Startup(&self.startup.name);
+                let advice = format!("retry.limit is 0, so only cabloy run {id} tries again");
+                (state, format!("{cause}; {advice}"))
+            }
             TaskStep::Own(next) => progress(run, next),
             TaskStep::WaitFor(other) => (StartupState::Pending, describe_other(other)),
             TaskStep::Superseded => (

@@ -89,6 +89,8 @@ pub(super) fn agent_file(
             startups: finished_startups(validated, &state_before, observed),
             pod_startups: succeeded_pod_startups(validated, &state_before, observed),
             startup_images: BTreeMap::new(),
+            replaced_images: BTreeMap::new(),
+            answered_ports: answered_ports(&state_before, observed),
             config_version: state_before.config_version,
             terminations: most_recent(&state_before.terminations, &observed.terminations),
         },
@@ -110,7 +112,7 @@ pub(super) fn agent_file(
         observed,
     );
     // A rerun has just changed the revision of its task.
-    file.operator_state.startup_images = startup_images::record(&file, validated, observed);
+    startup_images::record(&mut file, validated, observed);
 
     set_version(&mut file, observed);
 
@@ -119,6 +121,13 @@ pub(super) fn agent_file(
         file.operator_state.token = token;
     }
     Ok(file)
+}
+
+/// Returns the ports on which the app has answered, now or earlier.
+fn answered_ports(before: &OperatorState, observed: &ObservedState) -> BTreeSet<u16> {
+    let statuses = observed.reports.values().filter_map(PollResult::status);
+    let ports = statuses.filter_map(|status| status.app.port);
+    ports.chain(before.answered_ports.iter().copied()).collect()
 }
 
 /// Returns the election with its sets of masters.

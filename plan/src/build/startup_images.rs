@@ -1,15 +1,18 @@
 //! Notices a new build under an old image tag.
 //!
 //! A startup task counts as done by the name of the image, so a build that reuses a tag is not migrated. Only kubelet
-//! knows what it has pulled, and reports that as `imageID`. The agents' file keeps the `imageID` that each revision of
-//! a task has run on, and a newer pod with another one causes a warning.
+//! knows what it has pulled, and reports that as `imageID`. The agents' file keeps the `imageID` of each pod in which a
+//! task has succeeded, and a pod with another one causes a warning.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::agent_config::{AgentFile, OperatorState};
+use cabloy_crds::agent_status::StartupState;
+use cabloy_crds::task_id::TaskRevision;
 
 use super::workload_revisions::app_container;
-use crate::{observed::ObservedState, pod::AgentPod, validate::ValidatedCluster};
+use crate::observed::{ObservedState, PollResult};
+use crate::validate::ValidatedCluster;
 
 /// A pod that runs another build than a startup task has run on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,43 +25,104 @@ pub struct ChangedImage {
     pub image: String,
 }
 
-/// The build of the newest pod that needs one revision of a task.
+/// The build of the app in one pod.
+#[derive(Clone, Copy)]
 struct Build<'a> {
-    pod: &'a AgentPod,
+    pod: &'a str,
     image: &'a str,
     digest: &'a str,
 }
 
-/// Returns the digest of the build for each revision of each task in `file`. The first one that is seen stays.
-pub(super) fn record(
-    file: &AgentFile,
-    validated: &ValidatedCluster,
-    observed: &ObservedState,
-) -> BTreeMap<String, BTreeMap<String, String>> {
-    let builds = newest_builds(file, validated, observed);
-    let mut images = BTreeMap::<_, BTreeMap<_, _>>::new();
-    for (task, revision) in file.revisions.values().flat_map(|listed| &listed.startups) {
-        let seen = builds.get(&(task, revision)).map(|build| build.digest);
-        if let Some(digest) = recorded(observed, task, revision).or(seen) {
-            let of_task = images.entry(task.clone()).or_default();
-            of_task.insert(revision.clone(), digest.to_owned());
+/// Records in `file` on which build each revision of each task has succeeded. A rerun is a revision of its own.
+pub(super) fn record(file: &mut AgentFile, validated: &ValidatedCluster, observed: &ObservedState) {
+    let before = observed.agent_file.as_ref();
+    let mut images = before
+        .map(|before| kept_images(&before.operator_state, file))
+        .unwrap_or_default();
+    let mut replaced = before
+        .map(|before| before.operator_state.replaced_images.clone())
+        .unwrap_or_default();
+
+    for ((task, revision), builds) in builds(file, validated, observed) {
+        let of_task = images.entry(task.clone()).or_default();
+        if !has_finished(&file.operator_state, task, revision) || of_task.contains_key(revision) {
+            continue;
+        }
+        let is_first_success = migrated(of_task, revision).is_empty();
+        // A rerun also marks its revision as finished, although that may have failed.
+        if !is_first_success && TaskRevision::parse(revision).rerun.is_none() {
+            continue;
+        }
+
+        let pod = pod_of_success(observed, task, revision);
+        let position = builds.iter().position(|build| Some(build.pod) == pod);
+        if pod.is_some()
+            && position.is_none()
+            && let Some(known) = migrated(of_task, revision).first()
+        {
+            // Nobody knows the build of a pod that is gone, so this rerun ends no warning.
+            let known = (*known).to_owned();
+            of_task.insert(revision.clone(), known);
+            continue;
+        }
+
+        // Agents up to 0.3.0 name no pod. The oldest one stands for it, so a newer build still gets its warning.
+        let position = position.unwrap_or(0);
+        let digest = builds[position].digest;
+        of_task.insert(revision.clone(), digest.to_owned());
+        if is_first_success {
+            let older = builds[..position]
+                .iter()
+                .filter(|build| build.digest != digest);
+            replaced
+                .entry(task.clone())
+                .or_default()
+                .extend(older.map(|build| build.digest.to_owned()));
         }
     }
-    images
+
+    let in_use: BTreeSet<_> = observed
+        .pods
+        .iter()
+        .flat_map(|pod| pod.image_digests.values())
+        .collect();
+    for digests in replaced.values_mut() {
+        digests.retain(|digest| in_use.contains(digest));
+    }
+    replaced.retain(|_, digests| !digests.is_empty());
+    images.retain(|_, of_task| !of_task.is_empty());
+    file.operator_state.startup_images = images;
+    file.operator_state.replaced_images = replaced;
 }
 
-/// Returns the tasks whose newest pod runs another build than the task has run on.
+/// Returns the tasks that have succeeded, but not on the build of some pod.
 #[must_use]
 pub fn changed_images(validated: &ValidatedCluster, observed: &ObservedState) -> Vec<ChangedImage> {
     let Some(file) = &observed.agent_file else {
         return Vec::new();
     };
+    let state = &file.operator_state;
     let mut changed = Vec::new();
-    for ((task, revision), build) in newest_builds(file, validated, observed) {
-        if recorded(observed, task, revision).is_some_and(|digest| digest != build.digest) {
+    for ((task, revision), builds) in builds(file, validated, observed) {
+        let recorded = state.startup_images.get(task);
+        let mut known = recorded
+            .map(|recorded| migrated(recorded, revision))
+            .unwrap_or_default();
+        if known.is_empty() {
+            continue;
+        }
+        known.extend(
+            state
+                .replaced_images
+                .get(task)
+                .into_iter()
+                .flatten()
+                .map(String::as_str),
+        );
+        if let Some(build) = builds.iter().rfind(|build| !known.contains(build.digest)) {
             changed.push(ChangedImage {
                 task: task.clone(),
-                pod: build.pod.name.clone(),
+                pod: build.pod.to_owned(),
                 image: build.image.to_owned(),
             });
         }
@@ -66,17 +130,57 @@ pub fn changed_images(validated: &ValidatedCluster, observed: &ObservedState) ->
     changed
 }
 
-fn recorded<'a>(observed: &'a ObservedState, task: &str, revision: &str) -> Option<&'a str> {
-    let images = &observed.agent_file.as_ref()?.operator_state.startup_images;
-    Some(images.get(task)?.get(revision)?)
+/// Returns the records of `before` that `file` still needs. Operators up to 0.3.0 also recorded tasks that had failed.
+fn kept_images(
+    before: &OperatorState,
+    file: &AgentFile,
+) -> BTreeMap<String, BTreeMap<String, String>> {
+    let mut images = before.startup_images.clone();
+    for (task, of_task) in &mut images {
+        let listed = file
+            .revisions
+            .values()
+            .filter_map(|listed| listed.startups.get(task));
+        let codes: BTreeSet<_> = listed
+            .map(|revision| TaskRevision::parse(revision).code)
+            .collect();
+        of_task.retain(|revision, _| {
+            codes.contains(TaskRevision::parse(revision).code)
+                && has_finished(&file.operator_state, task, revision)
+        });
+    }
+    images
 }
 
-/// Returns the build of the newest pod for each task and revision of it. Older pods may still run the former build.
-fn newest_builds<'a>(
+fn has_finished(state: &OperatorState, task: &str, revision: &str) -> bool {
+    let mut finished = state.startups.get(task).into_iter().flatten();
+    finished.any(|finished| finished == revision)
+}
+
+/// Returns the builds on which `revision` of a task, or any rerun of it, has succeeded.
+fn migrated<'a>(recorded: &'a BTreeMap<String, String>, revision: &str) -> BTreeSet<&'a str> {
+    let code = TaskRevision::parse(revision).code;
+    let runs = recorded
+        .iter()
+        .filter(|(run, _)| TaskRevision::parse(run).code == code);
+    runs.map(|(_, digest)| digest.as_str()).collect()
+}
+
+fn pod_of_success<'a>(observed: &'a ObservedState, task: &str, revision: &str) -> Option<&'a str> {
+    let statuses = observed.reports.values().filter_map(PollResult::status);
+    statuses
+        .flat_map(|status| &status.startups)
+        .filter(|status| status.name == task && status.revision == revision)
+        .filter(|status| status.state == StartupState::Done && !status.delegated)
+        .find_map(|status| status.pod.as_deref())
+}
+
+/// Returns for each task and revision of it the builds of its pods, oldest first. No list is empty.
+fn builds<'a>(
     file: &'a AgentFile,
     validated: &ValidatedCluster,
     observed: &'a ObservedState,
-) -> BTreeMap<(&'a String, &'a String), Build<'a>> {
+) -> BTreeMap<(&'a String, &'a String), Vec<Build<'a>>> {
     // With `startups[].revision`, the user decides when the task runs again.
     let follows_image = |task: &str| {
         let written = validated.tasks.get(task);
@@ -89,21 +193,28 @@ fn newest_builds<'a>(
         .collect();
     pods.sort_by_key(|pod| pod.created);
 
-    let mut builds = BTreeMap::new();
+    let mut builds = BTreeMap::<_, Vec<_>>::new();
     for pod in pods {
         let mut revisions = observed.revisions.iter();
         if let Some(revision) = revisions.find(|revision| revision.hash == pod.revision)
             && let Some(listed) = file.revisions.get(&revision.hash)
             && !listed.outdated
             && let Some((container, image)) = app_container(validated, observed, revision)
+            // A digest names one build, although nodes may know it under different IDs.
+            && !image.contains('@')
             && let Some(digest) = pod.image_digests.get(container)
         {
+            let build = Build {
+                pod: &pod.name,
+                image,
+                digest,
+            };
             for key in listed
                 .startups
                 .iter()
                 .filter(|(task, _)| follows_image(task))
             {
-                builds.insert(key, Build { pod, image, digest });
+                builds.entry(key).or_default().push(build);
             }
         }
     }

@@ -1,3 +1,4 @@
+mod images;
 mod startups;
 
 use std::{fmt::Write as _, path::Path, sync::Arc};
@@ -315,6 +316,7 @@ fn done_startup_tasks_are_mirrored_and_stay() {
         revision: "r1".into(),
         state,
         attempt: 1,
+        pod: None,
         deadline: None,
         message: String::new(),
     };
@@ -423,6 +425,7 @@ fn a_rerun_task_stays_done_after_its_request_is_removed() {
         revision: revision.clone(),
         state: StartupState::Done,
         attempt: 1,
+        pod: None,
         deadline: None,
         message: String::new(),
     };

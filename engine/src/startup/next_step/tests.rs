@@ -203,3 +203,11 @@ fn a_final_failure_that_returns_after_its_deletion_hides_no_success() {
     });
     assert_eq!(deciding_result(&record).unwrap().nonce, "n");
 }
+
+#[test]
+fn a_task_without_retries_gives_a_new_pod_no_round() {
+    let mut file = file(&[("a", "web", 1, "r1")]);
+    assert_eq!(step(&file, "a", 60, &[failed("r1")]), "StartRound");
+    file.startups[0].retry.limit = 0;
+    assert_eq!(step(&file, "a", 60, &[failed("r1")]), "Failed");
+}

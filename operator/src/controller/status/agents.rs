@@ -155,8 +155,9 @@ pub(super) fn changed_images(
     changed.map(|ChangedImage { task, pod, image }| {
         let id = TaskId::Startup(&task);
         let message = format!(
-            "pod {pod} runs another build of {image} than task {task} has run on: run cabloy run \
-             {id}, and give each build its own tag"
+            "pod {pod} runs another build of {image} than task {task} has run on: give all pods \
+             that build with kubectl rollout restart, then run cabloy run {id}, and give each \
+             build its own tag"
         );
         Finding::new(ProblemKind::ImageChanged, message)
     })

@@ -118,6 +118,7 @@ fn warm() -> agent_status::StartupStatus {
         revision: String::new(),
         state: StartupState::Done,
         attempt: 1,
+        pod: None,
         deadline: None,
         message: String::new(),
     }

@@ -1,7 +1,5 @@
 //! Which code counts as a new release, and what agents learn about several workloads.
 
-use jiff::Timestamp;
-
 use super::*;
 
 fn file(spec: &Value, observed: &ObservedState) -> AgentFile {
@@ -85,35 +83,6 @@ fn a_replaced_revision_does_not_get_a_task_that_is_added_later() {
     assert!(file.revisions["new"].startups.contains_key("migrate"));
 }
 
-#[test]
-fn a_newer_pod_with_another_build_of_the_same_tag_is_noticed() {
-    let pod = |name: &str, second, digest: &str| AgentPod {
-        name: name.into(),
-        revision: "new".into(),
-        created: Timestamp::from_second(second).unwrap(),
-        image_digests: [("app".to_owned(), digest.to_owned())].into(),
-        ..AgentPod::default()
-    };
-    let changed = |spec: &Value, second_digest: &str| {
-        let mut observed = observed();
-        observed.pods = vec![pod("first", 1, "sha256:a")];
-        observed.agent_file = Some(file(spec, &observed));
-        observed.pods.insert(0, pod("second", 2, second_digest));
-        observed.agent_file = Some(file(spec, &observed));
-        changed_images(&sound(spec), &observed)
-    };
-    let expected = ChangedImage {
-        task: "migrate".into(),
-        pod: "second".into(),
-        image: "shop:2".into(),
-    };
-    assert_eq!(changed(&everything(), "sha256:b"), [expected]);
-    assert_eq!(changed(&everything(), "sha256:a"), []);
-    let mut named = everything();
-    named["startups"][0]["revision"] = json!("v42");
-    assert_eq!(changed(&named, "sha256:b"), []);
-}
-
 /// Returns the resource and the state of an app with a worker.
 fn with_worker(replicas: u32) -> (Value, ObservedState) {
     let mut spec = everything();
@@ -154,6 +123,7 @@ fn a_task_that_a_pod_has_left_to_another_workload_is_no_success_of_its_own() {
             revision: revision.into(),
             state: StartupState::Done,
             attempt: 1,
+            pod: None,
             deadline: None,
             silent: false,
             lost_pod: None,
