@@ -28,9 +28,13 @@ const ORDERS_TIMEOUT_MS = 15000;
  */
 
 class AgentLink {
-  /** @param {() => object} report Returns the state of this process. */
-  constructor(report) {
+  /**
+   * @param {() => object} report Returns the state of this process.
+   * @param {() => void} [onOrders]
+   */
+  constructor(report, onOrders = () => {}) {
     this.report = report;
+    this.onOrders = onOrders;
     /** @type {Orders} They stay in force while the agent restarts. */
     this.orders = {};
     /** @type {net.Socket | undefined} */
@@ -44,6 +48,11 @@ class AgentLink {
   /** @returns {boolean} Whether the first orders may still arrive. */
   awaitsOrders() {
     return this.orders.watches === undefined && Date.now() < this.ordersDue;
+  }
+
+  /** Resolves when the first orders have arrived, or will not. */
+  async firstOrders() {
+    while (this.awaitsOrders()) await new Promise(resolve => setTimeout(resolve, INTERVAL_MS));
   }
 
   /** Sends the report if it has changed. */
@@ -65,7 +74,9 @@ class AgentLink {
     this.socket.on('data', text => {
       const lines = (rest + text).split('\n');
       rest = lines.pop() || '';
-      if (lines.length > 0) this.orders = JSON.parse(lines[lines.length - 1]);
+      if (lines.length === 0) return;
+      this.orders = JSON.parse(lines[lines.length - 1]);
+      this.onOrders();
     });
   }
 }

@@ -2,7 +2,8 @@
 'use strict';
 
 const crypto = require('crypto');
-const { log, onWorkerClass, patch } = require('./hooks.cjs');
+const { findTickError, keepDueTick, redisOf } = require('./bullmq.cjs');
+const { onWorkerClass, patch } = require('./hooks.cjs');
 const { Startups } = require('./startups.cjs');
 const { hookTicks } = require('./workers.cjs');
 
@@ -14,8 +15,13 @@ const withContext = (meta, subdomain, use) => meta.util.executeBean({
   subdomain, beanModule: 'a-base', fn: (/** @type {any} */ { ctx }) => use(ctx),
 });
 
+const SCHEDULE_STARTUP = 'a-base:loadSchedules';
+
 /** @type {(meta: any) => boolean} Whether the app adds its schedules at all. */
-const loadsSchedules = ({ startups }) => Boolean(startups['a-base:loadSchedules']) && !startups['a-base:loadSchedules'].config.disable;
+const loadsSchedules = ({ startups }) => Boolean(startups[SCHEDULE_STARTUP]) && !startups[SCHEDULE_STARTUP].config.disable;
+
+/** @type {(queues: any, jobName: string, repeat: any) => string} The key of BullMQ 2. That of CabloyJS overlooks `pattern`. */
+const repeatKey = (queues, jobName, repeat) => queues._getRepeatKey(jobName, { ...repeat, cron: repeat.pattern || repeat.cron });
 
 /**
  * CabloyJS can only add all schedules at once, which would start those again that have reached their `limit`.
@@ -26,16 +32,43 @@ const loadsSchedules = ({ startups }) => Boolean(startups['a-base:loadSchedules'
  */
 function storedSchedule(queues, { module, name, config: { repeat } }, subdomain) {
   const jobName = `${subdomain}.${module}.${name}`;
-  const queue = { subdomain, module: 'a-base', queueName: 'schedule' };
-  const job = { ...queue, queueNameSub: `${module}.${name}`, jobName, jobOptions: { repeat }, data: { subdomain, module, name }, dbLevel: 1 };
-  // The key of BullMQ 2. That of CabloyJS overlooks `pattern`.
-  const key = queues._getRepeatKey(jobName, { ...repeat, cron: repeat.pattern || repeat.cron });
+  const info = { subdomain, module: 'a-base', queueName: 'schedule' };
+  const job = { ...info, queueNameSub: `${module}.${name}`, jobName, jobOptions: { repeat }, data: { subdomain, module, name }, dbLevel: 1 };
+  const queue = queues._getQueue(info);
+  const key = repeatKey(queues, jobName, repeat);
+  /** @type {(listed: string[]) => string[]} Each timetable has its own key. */
+  const otherVersions = listed => listed.filter(other => other !== key && other.startsWith(`${jobName}:`));
   return {
-    queue: queues._getQueue(queue),
+    queue,
     key,
     jobId: tick => `repeat:${md5(`${jobName}${repeat.jobId || ''}${md5(key)}`)}:${tick}`,
+    async compare(listed) {
+      if (otherVersions(listed).length > 0) return 'different';
+      return listed.includes(key) ? 'same' : 'missing';
+    },
+    validate: async () => findTickError(await queue.repeat, repeat),
     add: () => queues._queuePush(job, false),
+    async removeOthers() {
+      const listed = await (await redisOf(queue)).zrange(queue.toKey('repeat'), 0, -1);
+      for (const other of otherVersions(listed)) {
+        await keepDueTick(queue, other);
+        await queue.removeRepeatableByKey(other);
+      }
+    },
   };
+}
+
+/**
+ * @param {any} queues
+ * @param {any} job A job of a schedule.
+ * @param {object} repeat Timetable of that schedule in this code.
+ * @returns {Promise<boolean>} Whether Redis has this timetable beside that of the job. Then only this one must run.
+ */
+async function hasBothVersions(queues, job, repeat) {
+  const redis = await redisOf(job.queue);
+  const keys = [repeat, job.data.jobOptions.repeat].map(version => repeatKey(queues, job.name, version));
+  const ticks = await Promise.all(keys.map(key => redis.zscore(job.queue.toKey('repeat'), key)));
+  return !ticks.includes(null);
 }
 
 /**
@@ -55,13 +88,21 @@ function adapterOf(app) {
     // The agent's warm-up starts the default tenant.
     mainTenants: () => [],
     async start(subdomain) {
-      const instance = await withContext(meta, undefined, ctx => ctx.bean.instance.get({ subdomain }));
+      // CabloyJS caches a tenant's row by the tenant of the context, whichever one was asked for.
+      const instance = await withContext(meta, subdomain, ctx => ctx.bean.instance.get({ subdomain }));
       if (!instance || instance.disabled) return false;
       // CabloyJS counts a tenant as started before its last startups.
       if (meta.appReadyInstances[subdomain]) await meta._runStartupInstance({ subdomain, options: { force: false } });
       else await withContext(meta, subdomain, ctx => ctx.bean.instance.instanceStartup({ subdomain }));
       return true;
     },
+    scheduleStartup: SCHEDULE_STARTUP,
+    // CabloyJS writes the schedules of each row, also of a disabled tenant.
+    listTenants: () => withContext(meta, undefined, async ctx => {
+      /** @type {{name: string}[]} */
+      const rows = await ctx.bean.instance.list({ where: {} });
+      return rows.map(row => row.name);
+    }),
     declared: () => Object.entries(loadsSchedules(meta) ? meta.schedules : {})
       .filter(([, { config }]) => config.repeat && !config.disable)
       .map(([fullName, schedule]) => ({
@@ -70,26 +111,16 @@ function adapterOf(app) {
     queues: () => meta.queue,
     redis: () => app.redis.get('queue'),
     scheduleOf,
-    skipOf(job) {
+    async accept(job) {
       const { config } = meta.schedules[String(scheduleOf(job))] || { config: { disable: true } };
+      if (config.disable || !config.repeat) return false;
       const keyOf = (/** @type {object} */ repeat) => meta.queue._getRepeatKey(job.name, repeat);
-      // Each timetable has its own ticks, so the present one loses none.
-      return config.disable || keyOf(config.repeat) !== keyOf(job.data.jobOptions.repeat) ? 'retired' : undefined;
+      if (keyOf(config.repeat) === keyOf(job.data.jobOptions.repeat)) return true;
+      if (await hasBothVersions(meta.queue, job, config.repeat)) return false;
+      job.data.jobOptions.repeat = config.repeat;
+      return true;
     },
   };
-}
-
-/**
- * Adds the schedules of a tenant that has never had any. CabloyJS adds only those of tenants that its database has
- * when a process starts.
- * @param {any} app
- * @param {Startups} startups
- * @param {string} tenant
- */
-async function addFirstSchedules(app, { adapter, link }, tenant) {
-  if (!link.orders.watches || !loadsSchedules(app.meta)) return;
-  const counter = `bull_${app.name}:queue:${tenant || '-'}${adapter.scheduleQueue}:id`;
-  if (!await app.redis.get('queue').exists(counter)) await withContext(app.meta, undefined, ctx => app.meta._loadSchedules({ ctx }));
 }
 
 /**
@@ -101,10 +132,7 @@ function watch(app, drain) {
   const startups = new Startups(adapterOf(app));
   drain.startups = startups;
   onWorkerClass('ticks', methods => hookTicks(methods, startups));
-  const hasTenants = patch('startups', () => app.meta, '_runStartupInstance', async (run, [{ subdomain }]) => {
-    await startups.ofTenant(subdomain, run);
-    addFirstSchedules(app, startups, subdomain).catch(error => log(`warning: schedules cannot be added: ${error}`));
-  });
+  const hasTenants = patch('startups', () => app.meta, '_runStartupInstance', (run, [{ subdomain }]) => startups.ofTenant(subdomain, run));
   if (!hasTenants) return;
   patch('startups', () => app.meta, '_runStartup', (run, [{ module, name, instanceStartup }]) => (
     startups.ofStartup(`${module}:${name}`, instanceStartup ? instanceStartup.subdomain : undefined, run)

@@ -31,7 +31,7 @@ class Drain {
     this.responses = new Map();
     this.jobs = 0;
     this.pendingPops = 0;
-    /** @type {import('./startups.cjs').Startups | undefined} It holds further queues, and knows the awaited jobs. */
+    /** @type {import('./startups.cjs').Startups | undefined} It holds further queues, and knows the jobs that still run. */
     this.startups = undefined;
     hookServers(this, name);
     setInterval(() => this.poll(), DRAIN_POLL_MS).unref();
@@ -121,11 +121,13 @@ function hookQueues(methods, drain) {
   const isHeld = worker => drain.draining || Boolean(drain.startups && drain.startups.holds(worker.name));
   const takingOwn = new WeakSet();
   const takeOwnJob = async (worker, token, take) => {
-    const ids = drain.startups && !takingOwn.has(worker) ? drain.startups.awaitedJobs(worker.name) : [];
+    const ids = drain.startups && !takingOwn.has(worker) ? drain.startups.allowedJobs(worker.name, drain.draining) : [];
     if (ids.length === 0) return undefined;
     takingOwn.add(worker);
     try {
-      return await drain.count('pendingPops', () => takeOneOf(worker, ids, token, take));
+      const search = await drain.count('pendingPops', () => takeOneOf(worker, ids, token, take));
+      drain.startups.ownJobs.update(worker.name, search);
+      return search.job;
     } finally {
       takingOwn.delete(worker);
     }

@@ -16,7 +16,7 @@ const LOSSES = {
   tenants: 'tenants are not started before their first request',
   ticks: 'native schedules cannot be suspended',
   'skipped ticks': 'a skipped tick counts as done',
-  'lost schedules': 'schedules that Redis has lost are not added again',
+  'lost schedules': 'a pod that is not ready writes schedules, and those that Redis has lost are not added again',
   'held jobs': 'a pod that is not ready takes jobs',
   'jobs at shutdown': 'a deploy cuts off running jobs',
   'requests at shutdown': 'a deploy cuts off running requests',

@@ -13,7 +13,7 @@ const INTERVAL_MS = Number(process.env.CABLOY_RECONCILE_MS) || 60000;
 /** Interval between two tries for a lease that another process holds. The processes beside the leader try each time. */
 const STANDBY_MS = 5 * INTERVAL_MS;
 
-/** Time for which a gap must last. A worker, a starting pod and the agent's guard each close theirs sooner. */
+/** Time for which a gap must last. A worker, a pod that becomes ready and the agent's guard each close theirs sooner. */
 const CONFIRM_MS = 3000;
 
 /** Interval between two checks whether a comparison is due. */
@@ -39,13 +39,19 @@ return holder`;
  * @property {any} queue Queue of BullMQ.
  * @property {string} key Member of the queue's set `repeat`.
  * @property {(tick: string) => string} jobId
+ * @property {(listed: string[]) => Promise<'missing' | 'same' | 'different'>} compare Gets the members of that set.
+ * @property {() => Promise<unknown>} validate Resolves to the error if BullMQ would refuse the repeat options.
  * @property {(exists: boolean) => Promise<unknown>} add Adds the schedule, or the next job of one that exists.
+ * @property {() => Promise<unknown>} removeOthers Removes other versions of the schedule. A tick that is due stays.
  */
 
 /** @typedef {{tick: string | null}} Gap The tick whose job is gone, or null if the whole schedule is. */
 
 /** @type {(ms: number) => Promise<void>} */
 const sleep = ms => new Promise(resolve => { setTimeout(resolve, ms).unref(); });
+
+/** @type {(repeat: Declared['repeat']) => boolean} */
+const hasEnded = ({ endDate }) => Boolean(endDate && new Date(endDate).getTime() <= Date.now());
 
 /**
  * @param {any} job
@@ -69,7 +75,7 @@ async function isPending(job) {
  * @returns {Promise<Gap | undefined>} Nothing if the schedule has a next job, or has ended.
  */
 async function findGap(redis, { repeat, of }, tenant) {
-  if (repeat.endDate && new Date(repeat.endDate).getTime() <= Date.now()) return undefined;
+  if (hasEnded(repeat)) return undefined;
   const { queue, key, jobId } = of(tenant);
   const tick = await redis.zscore(queue.toKey('repeat'), key);
   if (tick === null) return { tick };
@@ -149,11 +155,17 @@ class ScheduleReconciler {
     return wasEmptied;
   }
 
+  /** @returns {Declared[]} Schedules of the app that no schedule of the resource has replaced. */
+  wanted() {
+    const { adapter, link } = this.startups;
+    const declared = attempt('lost schedules', adapter.declared) || [];
+    return declared.filter(({ name }) => !(link.orders.takenOver || []).includes(name));
+  }
+
   async compare() {
-    const { adapter, link, started } = this.startups;
-    const declared = (attempt('lost schedules', adapter.declared) || [])
-      .filter(({ name }) => !(link.orders.takenOver || []).includes(name));
-    const tenants = [...started].sort();
+    const { started, writer } = this.startups;
+    const declared = this.wanted().filter(({ name }) => !writer.waiting.has(name));
+    const tenants = [...started].filter(tenant => !writer.isPending(tenant)).sort();
     if (declared.length === 0 || tenants.length === 0 || !await this.holdsLease(declared, tenants)) {
       this.failures = [];
       return;
@@ -224,4 +236,4 @@ class ScheduleReconciler {
   }
 }
 
-module.exports = { ScheduleReconciler };
+module.exports = { hasEnded, INTERVAL_MS, LEASE, MAX_REPORTED, ScheduleReconciler };

@@ -3,6 +3,8 @@
 
 const { AgentLink } = require('./agent.cjs');
 const { attempt, giveUp, log, messageOf, missing, reportMissing } = require('./hooks.cjs');
+const { OwnJobs } = require('./own-jobs.cjs');
+const { ScheduleWriter } = require('./schedule-writer.cjs');
 const { ScheduleReconciler } = require('./schedules.cjs');
 const { collectQueueNames } = require('./workers.cjs');
 
@@ -22,12 +24,16 @@ const START_TIMEOUT_MS = 30000;
  * @property {() => boolean} isUp Whether the startups of the whole app are done.
  * @property {() => string[]} mainTenants Tenants of which one must start before the process serves.
  * @property {(tenant: string) => Promise<boolean>} start Resolves to false if the tenant is unknown or disabled.
+ * @property {string} scheduleStartup Name of the startup with which the framework writes its schedules.
  * @property {() => import('./schedules.cjs').Declared[]} declared Schedules that the app adds for each tenant.
+ * @property {(tenant: string) => Promise<unknown>} [checkSchedules] Resolves to the error with which that startup would fail.
+ * @property {() => Promise<string[]>} [listTenants] Tenants that get schedules even if they do not start.
  * @property {() => any} queues The framework's client for queues.
  * @property {() => any} redis Client of role `queue`.
  * @property {number} [workers] Number of worker processes, if the framework does not replace one that dies.
  * @property {(job: any) => string | undefined} scheduleOf Returns `<module>.<name>` for a job of a schedule.
- * @property {(job: any) => 'retired' | 'skipped' | undefined} skipOf Returns why the app has not run such a job.
+ * @property {(job: any) => Promise<boolean>} accept Lets the framework run such a job, whatever its timetable. Resolves
+ *   to false if this code has no use for the job, so that the framework would delete its schedule.
  */
 
 /** @type {(error: any) => string} */
@@ -49,9 +55,12 @@ class Startups {
     this.skipped = new Map();
     /** @type {Map<string, {at: number, delay: number}>} */
     this.retries = new Map();
+    this.wasReady = false;
     this.queueNames = collectQueueNames();
+    this.ownJobs = new OwnJobs(() => !this.hasBeenReady() && (this.link.awaitsOrders() || Boolean(this.link.orders.watches)));
+    this.writer = new ScheduleWriter(this);
     this.schedules = new ScheduleReconciler(this);
-    this.link = new AgentLink(() => this.report());
+    this.link = new AgentLink(() => this.report(), () => this.writer.wake());
     this.scheduleRound();
   }
 
@@ -64,11 +73,11 @@ class Startups {
   async ofStartup(startup, tenant, run) {
     const id = JSON.stringify([startup, tenant]);
     try {
-      const result = await run();
+      const result = await (startup === this.adapter.scheduleStartup ? this.writer.defer(tenant, run) : run());
       this.skipped.delete(id);
       return result;
     } catch (error) {
-      while (this.link.awaitsOrders()) await new Promise(resolve => setTimeout(resolve, INTERVAL_MS));
+      await this.link.firstOrders();
       if ((this.link.orders.optionalStartups || []).includes(startup)) {
         log(`optional startup ${startup} failed: ${stackOf(error)}`);
         this.skipped.set(id, { startup, message: messageOf(error) });
@@ -124,18 +133,45 @@ class Startups {
     return !tenant || this.awaited().includes(tenant);
   }
 
+  /** @returns {boolean} Whether this process can serve. */
+  hasStarted() {
+    return missing.has('startups') || (this.adapter.isUp() && this.awaited().length === 0);
+  }
+
+  /** @returns {boolean} Whether the pod has been ready since this process has started. */
+  hasBeenReady() {
+    // The first orders may be older than the agent's knowledge of this process.
+    if (!this.wasReady && this.link.orders.ready && this.hasStarted()) {
+      this.wasReady = true;
+      this.ownJobs.ids.clear();
+    }
+    return this.wasReady;
+  }
+
   /**
    * @param {string} queue Name of a queue in BullMQ.
-   * @returns {boolean} Whether its workers must take no job now.
+   * @returns {boolean} Whether its workers must take no job now, except the allowed ones.
    */
   holds(queue) {
     const { watches, ready } = this.link.orders;
     const hasTicks = queue.endsWith(this.adapter.scheduleQueue);
     if (!watches) return this.link.awaitsOrders();
+    // The database may lack what the jobs of this release need.
+    if (!this.hasBeenReady() && !missing.has('held jobs')) return true;
     // A startup may wait for a job that it has added.
     if (!hasTicks && this.starting.size > 0) return false;
     const own = queue.split('||')[0];
     return (hasTicks && !ready) || [...this.failures.keys()].some(tenant => tenant === own || this.blocks(tenant));
+  }
+
+  /**
+   * @param {string} queue Name of a queue in BullMQ.
+   * @param {boolean} isDraining Whether the pod shuts down.
+   * @returns {string[]} Its jobs that run although the queue is held.
+   */
+  allowedJobs(queue, isDraining) {
+    const awaited = this.awaitedJobs(queue);
+    return isDraining ? awaited : [...new Set([...awaited, ...this.ownJobs.of(queue)])];
   }
 
   /**
@@ -154,7 +190,7 @@ class Startups {
   report() {
     return {
       app: this.adapter.name,
-      started: missing.has('startups') || (this.adapter.isUp() && this.awaited().length === 0),
+      started: this.hasStarted(),
       failures: [
         ...[...this.failures].map(([tenant, failure]) => ({ ...failure, tenant, blocks: this.blocks(tenant) })),
         ...[...this.skipped.values()].map(failure => ({ ...failure, blocks: false, optional: true })),
@@ -163,6 +199,7 @@ class Startups {
       workers: this.adapter.workers,
       queues: this.queueNames(),
       ...reportMissing(),
+      ...this.writer.report(),
       ...this.schedules.report(),
     };
   }

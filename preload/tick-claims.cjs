@@ -29,21 +29,39 @@ function useLeaderFile(file) {
   leaderFile = file;
 }
 
+/** @type {(job: any) => number} */
+const dueOf = job => Number(job.id.split(':').pop());
+
 /**
  * @param {any} job
  * @returns {number} What the two jobs of a tick have in common. Each server starts an interval at another time.
  */
 function slotOf(job) {
-  const due = Number(job.id.split(':').pop());
+  const due = dueOf(job);
   const every = Number(job.opts.repeat.every);
   return every > 0 ? Math.floor(due / every) : due;
+}
+
+/**
+ * A new server may have old ticks: those of a backup, or those that an earlier move has left there.
+ * @param {any} oldServer
+ * @param {any} job A tick.
+ * @returns {Promise<boolean>} Whether it was due before this process started, and the old server is past it.
+ */
+async function isStale(oldServer, job) {
+  const due = dueOf(job);
+  const key = job.repeatJobKey || job.opts.repeatJobKey;
+  if (!key || due >= Date.now() - process.uptime() * 1000) return false;
+  // If the job is locked there, this process has taken it from the old server itself.
+  if (await oldServer.exists(job.queue.toKey(`${job.id}:lock`))) return false;
+  return Number(await oldServer.zscore(job.queue.toKey('repeat'), key)) > due;
 }
 
 /**
  * A tick that runs twice is better than one that is lost. So it runs if the old server does not answer.
  * @param {any} job A tick.
  * @param {string} schedule
- * @returns {Promise<boolean>} Whether a pod on the other server has claimed this tick.
+ * @returns {Promise<boolean>} Whether a pod on the other server has claimed or run this tick.
  */
 async function isDuplicate(job, schedule) {
   const move = leaderFile && leaderFile.read().moves.find(({ data, unused }) => data.jobs && !unused);
@@ -62,6 +80,7 @@ async function isDuplicate(job, schedule) {
     const key = `${move.data.jobs.prefix}:cabloy-agent:tick:${job.queue.name}:${schedule}:${slot}`;
     // The command fails with the same error.
     connection = duplicate(client, { ...leaderFile.optionsOf({ client: move.from }), ...OPTIONS }, () => {});
+    if (await isStale(connection, job)) return true;
     return await connection.eval(CLAIM, 1, key, ownServer, CLAIM_TTL_MS) !== ownServer;
   } catch (error) {
     log(`warning: ticks may run twice, because the old server of role queue fails: ${error}`);

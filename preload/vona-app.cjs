@@ -1,18 +1,44 @@
 // Adapter for a Vona app: its startups, tenants and schedules.
 'use strict';
 
-const { redisOf } = require('./bullmq.cjs');
-const { attempt, patch } = require('./hooks.cjs');
+const { isDeepStrictEqual } = require('util');
+const { findTickError, keepDueTick, redisOf } = require('./bullmq.cjs');
+const { attempt, messageOf, patch } = require('./hooks.cjs');
 const { Startups } = require('./startups.cjs');
 
-/** @type {WeakSet<object>} Jobs that Vona has refused to run. */
-const refused = new WeakSet();
+const SCHEDULE_STARTUP = 'a-schedule:loadSchedules';
 
 /** @type {(app: any, name: string) => any} */
 const service = (app, name) => app.bean._getBean(`a-${name}.service.${name}`);
 
+/** @type {(value: unknown) => boolean} */
+const isObject = value => Object.prototype.toString.call(value) === '[object Object]';
+
+/**
+ * Merges options as Vona does.
+ * @param {any} base
+ * @param {any} over
+ * @returns {any}
+ */
+function merged(base, over) {
+  if (!isObject(base) || !isObject(over)) return over === undefined ? base : over;
+  return Object.fromEntries(Object.keys({ ...base, ...over }).map(name => [name, merged(base[name], over[name])]));
+}
+
+/**
+ * @param {any} queue
+ * @param {any} [repeat]
+ * @returns {Promise<unknown>} The error with which BullMQ would refuse these repeat options.
+ */
+async function findRepeatError(queue, repeat = {}) {
+  if (Boolean(repeat.pattern) === Boolean(repeat.every)) return new Error('repeat must have either pattern or every');
+  if (repeat.immediately && repeat.startDate) return new Error('repeat must not have both immediately and startDate');
+  return repeat.pattern ? findTickError(await queue.jobScheduler, repeat) : undefined;
+}
+
 /**
  * Lists a lost schedule again if its next job is still there. Only then does BullMQ replace that job with the schedule.
+ * A job that is due must run, and is left alone.
  * @param {any} queue
  * @param {string} key
  */
@@ -20,7 +46,10 @@ async function adoptNextJob(queue, key) {
   const redis = await redisOf(queue);
   const prefix = `repeat:${key}:`;
   for await (const found of redis.zscanStream(queue.toKey('delayed'), { match: `${prefix}*`, count: 1000 })) {
-    if (found.length > 0) await redis.zadd(queue.toKey('repeat'), 'NX', found[0].slice(prefix.length), key);
+    /** @type {string[]} The reply has each ID with its score. */
+    const ticks = found.filter((/** @type {string} */ item) => item.startsWith(prefix)).map((/** @type {string} */ id) => id.slice(prefix.length));
+    const next = ticks.find(tick => Number(tick) > Date.now());
+    if (next) await redis.zadd(queue.toKey('repeat'), 'NX', next, key);
   }
 }
 
@@ -34,19 +63,34 @@ function adapterOf(app) {
   /** @type {() => {name: string, beanOptions: any}[]} */
   const declared = () => app.bean.onion.schedule.getOnionsEnabledCached();
   /** @type {(name: string, options: any, tenant: string) => import('./schedules.cjs').Stored} */
-  function stored(name, { queue: queueName, repeat }, tenant) {
-    const queue = service(app, 'queue').getQueue(queueName || 'a-schedule:schedule', tenant);
+  function stored(name, { queue: ownQueue, repeat, templateOptions, dbInfo }, tenant) {
+    const queueName = ownQueue || 'a-schedule:schedule';
+    const queue = service(app, 'queue').getQueue(queueName, tenant);
     const key = service(app, 'schedule').getScheduleKey(tenant, name);
+    const write = () => withContext(tenant, () => service(app, 'schedule').addSchedule(name, tenant));
+    /** @type {(template: any) => unknown} The parts of a schedule's jobs that the app declares, as Redis has them. */
+    const declaredParts = ({ data: { options }, opts = {} }) => JSON.parse(JSON.stringify([options.jobOptions.repeat, options.dbInfo.clientName, opts]));
     return {
       queue,
       key,
       jobId: tick => `repeat:${key}:${tick}`,
+      async compare(listed) {
+        if (!listed.includes(key)) return 'missing';
+        const { template } = await queue.getJobScheduler(key) || {};
+        if (!template || !template.data) return 'different';
+        const data = await withContext(tenant, () => service(app, 'queue').prepareJobInfo(queueName, {}, { dbInfo, jobOptions: { repeat } }));
+        // These options include `nativeScheduleHistory`.
+        const opts = { ...queue.jobsOpts, ...merged(service(app, 'schedule').scope.config.schedule.templateOptions, templateOptions) };
+        return isDeepStrictEqual(declaredParts(template), declaredParts({ data, opts })) ? 'same' : 'different';
+      },
+      validate: () => findRepeatError(queue, repeat),
       async add(exists) {
         // Vona deletes a schedule before it adds it. One whose last tick is over would vanish instead of having ended.
         if (exists && repeat.endDate) return queue.upsertJobScheduler(key, repeat, (await queue.getJobScheduler(key)).template);
         if (!exists) await adoptNextJob(queue, key);
-        return withContext(tenant, () => service(app, 'schedule').addSchedule(name, tenant));
+        return write();
       },
+      removeOthers: () => keepDueTick(queue, key).then(() => queue.removeJobScheduler(key)),
     };
   }
   return {
@@ -68,10 +112,19 @@ function adapterOf(app) {
       else await service(app, 'instance').instanceStartupIsolate(tenant, options);
       return true;
     },
+    scheduleStartup: SCHEDULE_STARTUP,
+    // Vona decides in the context of the first tenant which schedules are enabled.
+    checkSchedules: tenant => withContext(tenant, async () => {
+      for (const { name, beanOptions } of declared()) {
+        const error = await stored(name, beanOptions.options, tenant).validate();
+        if (error) return new Error(`schedule ${name} is invalid: ${messageOf(error)}`);
+      }
+      return undefined;
+    }),
     declared() {
       /** @type {{name: string}[]} */
       const startups = app.bean.onion.startup.getOnionsEnabledCached();
-      if (!startups.some(({ name }) => name === 'a-schedule:loadSchedules')) return [];
+      if (!startups.some(({ name }) => name === SCHEDULE_STARTUP)) return [];
       return declared().map(({ name, beanOptions: { options } }) => ({
         name: name.replace(':', '.'), repeat: options.repeat, of: tenant => stored(name, options, tenant),
       }));
@@ -83,9 +136,10 @@ function adapterOf(app) {
       const name = job.data && job.data.data && job.data.data.scheduleName;
       return typeof name === 'string' && job.name.endsWith(name.replace(':', '.schedule.')) ? name.replace(':', '.') : undefined;
     },
-    skipOf(job) {
-      if (!refused.has(job)) return undefined;
-      return declared().some(({ name }) => name === job.data.data.scheduleName) ? 'skipped' : 'retired';
+    async accept({ data }) {
+      const own = declared().find(({ name }) => name === data.data.scheduleName);
+      if (own) data.options.jobOptions.repeat = own.beanOptions.options.repeat;
+      return Boolean(own);
     },
   };
 }
@@ -110,11 +164,6 @@ function watch(app) {
       if (startups.link.orders.watches) await attempt('startups with debounce', forget);
       throw error;
     }
-  });
-  patch('skipped ticks', methodsOf('schedule'), 'checkScheduleValid', async (check, [job]) => {
-    const isValid = await check();
-    if (!isValid) refused.add(job);
-    return isValid;
   });
   return startups;
 }

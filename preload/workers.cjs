@@ -1,9 +1,9 @@
-// Stops suspended ticks, and marks those that the app has skipped.
+// Decides which ticks run, and marks those that do not.
 'use strict';
 
 const os = require('os');
 const { redisOf } = require('./bullmq.cjs');
-const { attempt, log, onNew, patch } = require('./hooks.cjs');
+const { attempt, giveUp, log, onNew, patch } = require('./hooks.cjs');
 const { isDuplicate } = require('./tick-claims.cjs');
 
 /** Maximum number of queues in a report. If a process has more, the agents scan Redis for them. */
@@ -30,11 +30,16 @@ async function runJob({ adapter, link }, job, run) {
   if (!schedule) return run();
   if (job.opts.repeat && suspended.some(name => name === 'app/*' || name === `app/${schedule}`)) return 'cabloy:suspended';
   if (job.opts.repeat && await isDuplicate(job, schedule)) return 'cabloy:duplicate';
+  const isAccepted = await adapter.accept(job).catch(error => {
+    if (error instanceof TypeError) giveUp(['skipped ticks'], error);
+    else log(`warning: the app may skip a tick of ${schedule} unnoticed: ${error}`);
+    return true;
+  });
+  // Old code does not decide which schedules have retired.
+  if (!isAccepted && outdated) return 'cabloy:skipped';
   announce(job).catch(error => log(`warning: the history will not name the pod of a run of ${schedule}: ${error}`));
   const result = await run();
-  const skip = attempt('skipped ticks', () => adapter.skipOf(job));
-  // Old code does not decide which schedules have retired.
-  return skip ? `cabloy:${outdated ? 'skipped' : skip}` : result;
+  return isAccepted ? result : 'cabloy:retired';
 }
 
 /**

@@ -26,7 +26,7 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 28] = scripts!(
+pub const PRELOAD: [(&str, &str); 31] = scripts!(
     "preload.cjs",
     "agent.cjs",
     "blocking-read.cjs",
@@ -44,8 +44,11 @@ pub const PRELOAD: [(&str, &str); 28] = scripts!(
     "master-timeout.cjs",
     "member.cjs",
     "old-connection.cjs",
+    "old-pods.cjs",
+    "own-jobs.cjs",
     "redis-options.cjs",
     "report.lua",
+    "schedule-writer.cjs",
     "schedules.cjs",
     "startups.cjs",
     "switchover.cjs",

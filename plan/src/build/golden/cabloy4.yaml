@@ -781,6 +781,10 @@ data:
     the preload script
   old-connection.cjs: |
     the preload script
+  old-pods.cjs: |
+    the preload script
+  own-jobs.cjs: |
+    the preload script
   preload.cjs: |
     the preload script
   queue.json: |
@@ -817,6 +821,8 @@ data:
       }
     ]
   report.lua: |
+    the preload script
+  schedule-writer.cjs: |
     the preload script
   schedules.cjs: |
     the preload script

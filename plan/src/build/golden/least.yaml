@@ -464,6 +464,10 @@ data:
     the preload script
   old-connection.cjs: |
     the preload script
+  old-pods.cjs: |
+    the preload script
+  own-jobs.cjs: |
+    the preload script
   preload.cjs: |
     the preload script
   queue.json: |
@@ -483,6 +487,8 @@ data:
       }
     ]
   report.lua: |
+    the preload script
+  schedule-writer.cjs: |
     the preload script
   schedules.cjs: |
     the preload script

@@ -278,6 +278,10 @@ data:
     the preload script
   old-connection.cjs: |
     the preload script
+  old-pods.cjs: |
+    the preload script
+  own-jobs.cjs: |
+    the preload script
   preload.cjs: |
     the preload script
   queue.json: |
@@ -289,6 +293,8 @@ data:
   redis-options.cjs: |
     the preload script
   report.lua: |
+    the preload script
+  schedule-writer.cjs: |
     the preload script
   schedules.cjs: |
     the preload script

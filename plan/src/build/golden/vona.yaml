@@ -334,6 +334,10 @@ data:
     the preload script
   old-connection.cjs: |
     the preload script
+  old-pods.cjs: |
+    the preload script
+  own-jobs.cjs: |
+    the preload script
   preload.cjs: |
     the preload script
   redis-options.cjs: |
@@ -347,6 +351,8 @@ data:
       }
     ]
   report.lua: |
+    the preload script
+  schedule-writer.cjs: |
     the preload script
   schedules.cjs: |
     the preload script
