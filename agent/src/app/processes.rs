@@ -88,6 +88,12 @@ pub(crate) struct ProcessReport {
     /// Names of those schedules.
     pub restored: BTreeSet<ForeignText>,
     pub missing_schedules: Vec<MissingSchedule>,
+    /// Whether the preload writes the schedules when the pod is ready. Preloads up to 0.3.0 leave that to the framework.
+    writes_schedules: bool,
+    /// Names of all schedules of the app, if the preload writes them.
+    pub schedules: Option<BTreeSet<String>>,
+    /// New schedules that start when the old pods are gone.
+    pub waiting_schedules: BTreeSet<ForeignText>,
     /// Names of the queues that it has opened. Empty if it has too many, or a preload up to 0.2.0.
     queues: Vec<String>,
 }
@@ -117,6 +123,18 @@ pub struct Processes {
 impl Processes {
     pub(crate) fn have_started(&self) -> bool {
         self.reports.values().any(|report| report.started)
+    }
+
+    /// Returns whether the preload protects the schedules in a rollout, so that the guard need not. `None` until a
+    /// process has reported.
+    pub(crate) fn protect_schedules(&self) -> Option<bool> {
+        let mut reports = self
+            .reports
+            .values()
+            .filter(|report| report.app.is_some())
+            .peekable();
+        reports.peek()?;
+        Some(reports.all(|report| report.writes_schedules && report.unsupported.is_empty()))
     }
 
     /// Returns the queues that any process has opened.

@@ -285,8 +285,8 @@ async fn rolling_updates(rounds: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn no_schedule_is_lost_in_rolling_updates() {
+#[ignore = "nightly"]
+async fn nightly_no_schedule_is_lost_in_rolling_updates() {
     require!(cabloy::available());
     rolling_updates(rounds()).await;
 }

@@ -15,6 +15,7 @@ mod config;
 mod crashes;
 mod cron_parser;
 mod debug_log;
+mod deploys;
 mod election;
 mod election_harness;
 mod evidence;

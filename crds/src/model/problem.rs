@@ -383,7 +383,8 @@ problems! {
         /// All attempts of a startup task failed.
         ///
         /// If the code was wrong, deploy a fixed image with a new tag. Otherwise repair the cause, and run
-        /// `kubectl rollout restart`. See `docs/guides/migrations.md#if-the-migration-fails`.
+        /// `kubectl rollout restart`. With `retry.limit: 0`, run `cabloy run startup/NAME` instead. See
+        /// `docs/guides/migrations.md#if-the-migration-fails`.
         StartupFailed: Error, App, Agent, ClusterNotReady, RunLog, [Blocks];
         /// The agent that runs a startup task has stopped sending heartbeats. Its pod hangs, or its node is lost.
         ///
@@ -392,13 +393,14 @@ problems! {
         StartupSilent: Warning, App, Agent, WorkAtRisk, None;
         /// A pod runs a new build under an old image tag, so a startup task has not run for it.
         ///
-        /// Run `cabloy run startup/NAME`, and give each build its own tag. See `docs/guides/migrations.md#image-tags`.
+        /// Run `kubectl rollout restart`, so that all pods have the new build, and then `cabloy run startup/NAME`. Give
+        /// each build its own tag. See `docs/guides/migrations.md#image-tags`.
         ImageChanged: Warning, App, Operator, WorkAtRisk, None;
         /// A startup that the app itself declares has failed. The message says whether the pod is unready, takes no
         /// jobs of a tenant, or works without that startup because of `app.optionalStartups`.
         ///
-        /// Fix the startup, or undo the rollout. If the app can work without it, list it in `app.optionalStartups`. See
-        /// `docs/guides/native-schedules.md#startups-and-tenants` and
+        /// Deploy a release in which the startup succeeds. If it is one of your own, and the app can work without it,
+        /// list it in `app.optionalStartups`. See `docs/guides/native-schedules.md#startups-and-tenants` and
         /// `docs/guides/native-schedules.md#let-a-startup-fail`.
         NativeStartupFailed: Warning, App, Leader, WorkAtRisk, None, [Urgent];
     }
@@ -712,6 +714,10 @@ problems! {
         /// If a lost tick matters, start a run with `cabloy run`. The message names the schedules. See
         /// `docs/guides/native-schedules.md#if-redis-loses-a-schedule`.
         SchedulesRestored: Warning, Schedules, Leader, WorkAtRisk, None, [Urgent];
+        /// A release adds a native schedule, which the old pods cannot run. It starts when the last of them has ended.
+        ///
+        /// Wait for the end of the rollout. See `docs/guides/native-schedules.md#during-a-deploy`.
+        ScheduleWaiting: Hint, Schedules, Leader, None, None;
         /// Redis lacks a native schedule, and the app cannot add it. Or the app cannot compare its schedules with those
         /// in Redis. It tries again each minute. A schedule that it cannot add holds back no other one.
         ///

@@ -102,6 +102,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::NativeStartupFailed => "应用自带的启动项失败",
         ProblemKind::JobsFailing => "作业持续失败",
         ProblemKind::NotWatched => "部分应用自带的任务未受监控",
+        ProblemKind::ScheduleWaiting => "新增的应用自带任务在等待旧 Pod 结束",
         ProblemKind::SchedulesRestored => "应用自带的任务已恢复",
         ProblemKind::NotGuarded => "应用自带的任务未受守护",
         ProblemKind::NotTakenOver => "应用自带的任务仍在执行",
@@ -188,10 +189,14 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::RolloutPending => "把 rollout.onRedisChange 设为 Restart 即可重启 Pod。",
         Kind::MovingData => "迁移结束之前，请不要删除旧服务器。",
         Kind::DataNotMoved => "请排除故障，或者用提示中的命令确认或放弃迁移。不要删除旧服务器。",
-        Kind::StartupFailed => "请排除故障后重新发布，或者回滚。新建的 Pod 会重新尝试该启动任务。",
-        Kind::ImageChanged => "请重新执行该启动任务，并为每次构建使用不同的镜像标签。",
+        Kind::StartupFailed => {
+            "请排除故障后重新发布，或者回滚。除非 retry.limit 为 0，新建的 Pod 会重新尝试该启动任务。"
+        }
+        Kind::ImageChanged => {
+            "请先重启所有 Pod，再重新执行该启动任务，并为每次构建使用不同的镜像标签。"
+        }
         Kind::NativeStartupFailed => {
-            "请修复该启动项，或者回滚发布。如果应用没有它也能工作，请把它加入 app.optionalStartups。"
+            "请发布一个能正常启动的版本。如果这是你自己的启动项，且应用没有它也能工作，请把它加入 app.optionalStartups。"
         }
         Kind::Unreachable | Kind::RoleUnreachable | Kind::MastersMissing => {
             "请检查服务器是否在运行，以及主机、端口和网络策略。"
@@ -251,6 +256,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::InstanceLocked => "请在应用中启用或配置该租户。",
         Kind::NotGuarded | Kind::NotTakenOver => "请检查 app.name 和 Redis 用户的权限。",
         Kind::NotWatched => "本页不显示这些任务，暂停对它们也无效。",
+        Kind::ScheduleWaiting => "旧 Pod 无法执行这个任务。最后一个旧 Pod 结束后，它会自动开始。",
         Kind::SchedulesRestored => "Redis 丢失过这些任务。请检查这段时间的任务是否需要补执行。",
         Kind::OperatorDown => "应用和任务照常运行，但修改和手动请求要等 operator 恢复。",
         Kind::TicksNotRepeated | Kind::Other => "",

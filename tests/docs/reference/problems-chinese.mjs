@@ -11,8 +11,8 @@ export const LONGER_ADVICE = {
     '发布时不要使用 `kubectl replace`、`helm --force`、Argo CD 的 `Replace=true`，也不要写 `initContainers:` 这样的空键。然后编辑一次资源。',
   WorkloadRefused:
     '某个策略、webhook 或配额拒绝了这次修改，或者将会拒绝新的 Pod。请放行 agent 的容器，或者设置 `agent.resources`。提示信息会指出原因。Operator 每分钟重试一次。',
-  StartupFailed: '如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 `kubectl rollout restart`。',
-  ImageChanged: '请运行 `cabloy run startup/NAME`，并给每次构建单独的标签。',
+  StartupFailed: '如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 `kubectl rollout restart`。如果写了 `retry.limit: 0`，请改为运行 `cabloy run startup/NAME`。',
+  ImageChanged: '请先运行 `kubectl rollout restart`，让所有 Pod 使用新的构建，再运行 `cabloy run startup/NAME`。请给每次构建单独的标签。',
   Unreachable: `${NO_READY_POD}否则请检查主机、端口和网络策略。`,
   Timeout:
     '某个主节点卡顿，或距离太远。如果提示信息给出了往返时间，请写 `agent.election.ttl: 10s`，或改用更近的服务器。否则请检查 Redis 的负载和域名解析。',

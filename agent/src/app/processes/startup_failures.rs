@@ -26,14 +26,16 @@ pub(crate) struct StartupFailure {
 }
 
 impl StartupFailure {
-    /// Returns advice for the end of a message: how pods can work without this startup. There is none if a tenant has
-    /// failed outside its startups. Then `startup` is only a module, without a colon.
+    /// Returns advice for the end of a message: how pods can work without this startup.
+    ///
+    /// There is none for the modules of the framework, whose names begin with `a-`: their startups include its own
+    /// migration. Nor is there any if a tenant has failed outside its startups, which names the module `a-instance`.
     pub(crate) fn remedy(&self) -> String {
         let startup = &self.startup;
-        if startup.contains(':') {
-            format!("; if the app works without it, add {startup} to app.optionalStartups")
-        } else {
+        if startup.starts_with("a-") {
             String::new()
+        } else {
+            format!("; if the app works without it, add {startup} to app.optionalStartups")
         }
     }
 }

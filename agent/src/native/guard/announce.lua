@@ -2,12 +2,13 @@
 -- apps are in their startups, the number of queues that the registry lacked, and the lengths of the registry and of the
 -- leader's list of queues.
 --   KEYS  the pods, first heartbeat of each revision, the pods whose apps are starting, the reports of the pods, the
---         registry of queues, the leader's list of queues, the stream that wakes the guard
+--         registry of queues, the leader's list of queues, the stream that wakes the guard, the revisions whose preload
+--         protects the schedules
 --   ARGV  the pod's revision, the pod, 1 if its app is starting, time in ms to remember pods, and starting pods, time in
---         ms to date the heartbeat ahead, the pod's report or nothing, time in ms to keep the registry or 0, and the
---         queues to register
-local pods, since, starting, reports, registry, queues, stream = unpack(KEYS)
-local hash, pod, starts, remembered, fresh, ahead, report, registry_ttl = unpack(ARGV, 1, 8)
+--         ms to date the heartbeat ahead, the pod's report or nothing, time in ms to keep the registry or 0, 1 or 0
+--         if the pod has found out whether its preload protects the schedules, and the queues to register
+local pods, since, starting, reports, registry, queues, stream, protected = unpack(KEYS)
+local hash, pod, starts, remembered, fresh, ahead, report, registry_ttl, protects = unpack(ARGV, 1, 9)
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 redis.call('ZREMRANGEBYSCORE', pods, '-inf', '(' .. now - remembered)
@@ -19,6 +20,11 @@ local others = redis.call('ZCARD', starting)
 if starts == '1' then
   redis.call('ZADD', starting, now, pod)
 end
+if protects == '1' then
+  redis.call('HSET', protected, hash, 1)
+elseif protects == '0' then
+  redis.call('HDEL', protected, hash)
+end
 
 if report ~= (redis.call('HGET', reports, pod) or '') then
   changes = changes + 1
@@ -29,7 +35,7 @@ if report ~= (redis.call('HGET', reports, pod) or '') then
   end
 end
 local added = 0
-for index = 9, #ARGV do
+for index = 10, #ARGV do
   added = added + redis.call('HSET', registry, ARGV[index], '')
 end
 

@@ -118,6 +118,7 @@ fn announcement(pod: &Pod, guard: &GuardConfig) -> Announcement {
             String::new()
         },
         queues: processes.queues(),
+        protects_schedules: processes.protect_schedules(),
     }
 }
 

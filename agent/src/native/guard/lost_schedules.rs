@@ -1,5 +1,8 @@
 //! Decides which native schedules a rollout has lost. No I/O.
 //!
+//! The preload keeps old pods from deleting schedules, and writes them when a pod is ready. So the guard restores only
+//! beside pods that have no preload, one of release 0.3.0 or earlier, or one that lacks a private interface.
+//!
 //! The guard must know which schedules the newest code wants. Only the app knows its configuration, but the guard can
 //! observe its pods. A pod that starts adds the schedules of its code. A pod that takes a tick of a schedule that its
 //! code does not contain deletes this schedule. A revision *declares* a schedule if its code adds it; the guard only
@@ -19,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::{
     Added, GuardState, Missing, POD_TIMEOUT_MS, QueueSnapshot, QueueState, RevisionPhase,
-    Revisions, Snapshot,
+    Revisions, SeenTicks, Snapshot,
 };
 use crate::bullmq::schedule::split_id;
 use crate::bullmq::version::name_of;
@@ -45,13 +48,14 @@ impl GuardState {
         for (name, observed) in &snapshot.queues {
             self.record_jobs_and_declarations(name, observed, snapshot);
         }
-        let missing = self.missing(snapshot, revisions);
+        let mut running = snapshot.running_revisions();
+        let missing = if running.all(|hash| snapshot.protected.contains(hash)) {
+            Vec::new()
+        } else {
+            self.missing(snapshot, revisions)
+        };
 
-        let has_old_pods = snapshot
-            .last_heartbeats
-            .keys()
-            .any(|hash| !revisions.newest.contains(hash) && snapshot.is_alive(hash, snapshot.now));
-        if !has_old_pods {
+        if !snapshot.has_old_pods(revisions) {
             // The guard restores nothing for a settled revision. So a revision settles only after the guard has found
             // all queues and no schedule is missing. The guard must also have read all jobs that were added since
             // the rollout started, and the rollout must have lasted `POD_TIMEOUT_MS`; the call below checks those two.
@@ -139,7 +143,7 @@ impl GuardState {
         }
     }
 
-    fn are_settled(&self, hashes: &BTreeSet<String>) -> bool {
+    pub(super) fn are_settled(&self, hashes: &BTreeSet<String>) -> bool {
         hashes
             .iter()
             .all(|hash| self.revisions.get(hash) == Some(&RevisionPhase::Settled))
@@ -242,7 +246,7 @@ impl GuardState {
                     || observed.is_some_and(|observed| observed.schedules.contains_key(key))
             };
             queue.templates.retain(|key, _| is_needed(key));
-            queue.last.retain(|key, _| is_needed(key));
+            queue.seen.retain(|key, _| is_needed(key));
         }
 
         self.queues.retain(|name, queue| {
@@ -266,9 +270,14 @@ impl QueueState {
     }
 
     fn record_last_tick(&mut self, key: &str, tick: i64) {
-        match self.last.get_mut(key) {
-            Some(last) => *last = tick.max(*last),
-            None => _ = self.last.insert(key.to_owned(), tick),
+        if let Some(seen) = self.seen.get_mut(key) {
+            seen.last = seen.last.max(tick);
+        } else {
+            let seen = SeenTicks {
+                first: tick,
+                last: tick,
+            };
+            self.seen.insert(key.to_owned(), seen);
         }
     }
 

@@ -37,6 +37,9 @@ pub(crate) struct PodReport {
     restored: bool,
     /// Names of those schedules. Agents up to 0.2.0 leave them out.
     restored_schedules: BTreeSet<String>,
+    /// New schedules that start when the old pods are gone.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    waiting_schedules: BTreeSet<String>,
     /// Further problems of the processes. The leader reports them, so that they reach the receivers too.
     problems: Vec<Problem>,
 }
@@ -74,6 +77,10 @@ impl PodReport {
             restored: restorers().next().is_some(),
             restored_schedules: restored
                 .take(MAX_NAMED + 1)
+                .map(|name| native_name(name))
+                .collect(),
+            waiting_schedules: reports()
+                .flat_map(|report| &report.waiting_schedules)
                 .map(|name| native_name(name))
                 .collect(),
             problems: Vec::new(),
@@ -128,6 +135,7 @@ impl PodReport {
         self.suspended.is_empty()
             && self.failures.is_empty()
             && !self.restored
+            && self.waiting_schedules.is_empty()
             && self.problems.is_empty()
     }
 }
@@ -216,6 +224,8 @@ impl PodReports {
             });
         }
 
+        problems.extend(self.waiting_schedules());
+
         // All pods of a release have the same problem, so the first one stands for the others.
         let mut seen = BTreeSet::new();
         let others = self.0.iter().flat_map(|report| &report.problems);
@@ -225,6 +235,22 @@ impl PodReports {
                 .cloned(),
         );
         problems
+    }
+
+    fn waiting_schedules(&self) -> Option<Problem> {
+        let names = self.0.iter().flat_map(|report| &report.waiting_schedules);
+        let names: BTreeSet<_> = names.collect();
+        if names.is_empty() {
+            return None;
+        }
+        Some(Problem {
+            reason: ProblemKind::ScheduleWaiting,
+            message: format!(
+                "the old pods lack {}, which will start when the last of them has ended",
+                list(names)
+            ),
+            path: None,
+        })
     }
 }
 
@@ -246,7 +272,7 @@ impl FailedStartup<'_> {
         let message = if failure.optional {
             format!("{failure}; pod {pod} works without it, because it is in app.optionalStartups")
         } else if failure.blocks {
-            format!("{failure}; pod {pod} is not ready: fix the app, or undo the rollout{remedy}")
+            format!("{failure}; pod {pod} is not ready: deploy a release that starts{remedy}")
         } else {
             let tenants = list_tenants(tenants);
             format!("{failure}; pod {pod} takes no jobs of tenant {tenants}{remedy}")
@@ -315,6 +341,38 @@ mod tests {
                 .message
                 .starts_with("pod web-0 has only 1 of 2 worker processes")
         );
+    }
+
+    #[test]
+    fn a_new_schedule_that_waits_is_a_hint() {
+        let report = json!({"waitingSchedules": ["shop.bill"]});
+        let [problem] = &problems(&[report], Duration::ZERO)[..] else {
+            panic!("one pod stands for both");
+        };
+        assert_eq!(problem.reason, ProblemKind::ScheduleWaiting);
+        assert!(problem.message.contains("lack app/shop.bill,"));
+    }
+
+    #[test]
+    fn only_a_startup_of_the_app_itself_may_become_optional() {
+        for (startup, is_advised) in [
+            ("shop-mail:connect", true),
+            ("a-version:databaseInit", false),
+        ] {
+            let mut processes = Processes::default();
+            processes.are_watched = true;
+            let report =
+                json!({"failures": [{"startup": startup, "message": "no", "blocks": true}]});
+            processes.record_report(0, serde_json::from_value(report).unwrap());
+            let report = PodReport::new("web-0", &processes, BTreeSet::new(), true);
+            let message = &PodReports(vec![report]).problems()[0].message;
+            assert_eq!(
+                message.contains("optionalStartups"),
+                is_advised,
+                "{message}"
+            );
+            assert!(!message.contains("undo"), "{message}");
+        }
     }
 
     #[test]

@@ -73,7 +73,11 @@ impl GuardSession {
         revisions: &Revisions,
     ) -> RedisResult<Snapshot> {
         let since = self.state.rolling_since(revisions);
-        self.store.observe(connection, &self.state, since).await
+        let mut snapshot = self.store.observe(connection, &self.state, since).await?;
+        if !self.state.are_settled(&revisions.newest) {
+            snapshot.protected = self.store.protected_revisions(connection).await?;
+        }
+        Ok(snapshot)
     }
 
     /// Restores a schedule with its next job. Returns the token of another leader if it is higher.
@@ -97,7 +101,7 @@ impl GuardSession {
             return Ok(None);
         };
 
-        let mut tick = match known.last.get(key).copied() {
+        let mut tick = match known.seen.get(key).map(|seen| seen.last) {
             // The app had already set the next tick.
             Some(last) if last > now => Some(last),
             last => template.next_after(now, last),
@@ -163,7 +167,7 @@ impl GuardSession {
         self.store.save(connection, &self.state, &self.log).await
     }
 
-    /// Deletes the first heartbeats of revisions that have left the configuration and have no pods.
+    /// Deletes the records of revisions that have left the configuration and have no pods.
     pub(super) async fn delete_ended_revisions(
         &self,
         connection: &mut Connection,
@@ -178,7 +182,7 @@ impl GuardSession {
         if ended.is_empty() {
             return Ok(());
         }
-        self.store.delete_first_heartbeats(connection, &ended).await
+        self.store.delete_revisions(connection, &ended).await
     }
 
     /// Removes the finished jobs beyond `history`, at most once in [`TRIM_INTERVAL`].

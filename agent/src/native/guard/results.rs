@@ -13,9 +13,10 @@ mod next_jobs;
 mod next_ticks;
 mod overdue;
 mod schedule_state;
+mod tenant_ticks;
 mod wake_worker;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{Problem, ScheduleStatus};
@@ -81,6 +82,12 @@ impl PollContext<'_> {
                 state: self.state.queues.get(name)?,
             })
         })
+    }
+
+    /// Returns the names of the schedules that the app in the leader's pod declares, if its preload reports them.
+    fn declared(&self) -> Option<BTreeSet<String>> {
+        let names = self.process.as_ref()?.schedules.as_ref()?;
+        Some(names.iter().map(|name| native_name(name)).collect())
     }
 }
 
@@ -159,8 +166,9 @@ impl ResultWatch {
                 self.records.remove(&name);
             }
         }
+        self.drop_removed_schedules(context, &mut observations);
         self.add_and_remove_records(&observations, now);
-        self.record_finished_jobs(finished);
+        self.record_finished_jobs(finished, &observations);
         let schedules = self.update_records(context, &observations, &pod_reports, now);
 
         let mut problems = pod_reports.problems();
@@ -218,6 +226,27 @@ impl ResultWatch {
         Ok((observations, finished))
     }
 
+    /// Drops the schedules that a release has removed. Redis keeps each of them until its next tick.
+    fn drop_removed_schedules(
+        &mut self,
+        context: &PollContext<'_>,
+        observations: &mut BTreeMap<String, Observed>,
+    ) {
+        let Some(declared) = context.declared() else {
+            return;
+        };
+        // Another workload may have other code.
+        if context.revisions.newest.len() == 1 {
+            let has_old_pods = context.snapshot.has_old_pods(context.revisions);
+            observations.retain(|name, _| {
+                let still_runs = has_old_pods && self.records.contains_key(name);
+                declared.contains(name) || still_runs
+            });
+        }
+        self.records
+            .retain(|name, _| declared.contains(name) || observations.contains_key(name));
+    }
+
     fn add_and_remove_records(
         &mut self,
         observations: &BTreeMap<String, Observed>,
@@ -232,7 +261,12 @@ impl ResultWatch {
         }
     }
 
-    fn record_finished_jobs(&mut self, mut finished: Vec<FinishedJob>) {
+    fn record_finished_jobs(
+        &mut self,
+        mut finished: Vec<FinishedJob>,
+        observations: &BTreeMap<String, Observed>,
+    ) {
+        let absent = Observed::default();
         // The jobs were read queue by queue, but a record combines the queues of all tenants.
         finished.sort_by_key(|finished| finished.at);
         for FinishedJob { job, outcome, at } in finished {
@@ -243,7 +277,8 @@ impl ResultWatch {
                     outcome = outcome.name(),
                     "a job of a native schedule has finished"
                 );
-                record.finish(job, outcome, at);
+                let observed = observations.get(&job.schedule).unwrap_or(&absent);
+                record.finish(job, outcome, at, observed);
             }
         }
     }

@@ -32,9 +32,18 @@ pub struct QueueState {
     /// Schedules that each revision declares: hash of the revision, then name of the schedule, then key of the
     /// schedule.
     pub declared: BTreeMap<String, BTreeMap<String, String>>,
-    /// Last observed tick of each schedule. The next tick is computed from it, as the app does.
+    /// Ticks of each schedule that this leader has observed.
     #[serde(skip)]
-    pub last: BTreeMap<String, i64>,
+    pub seen: BTreeMap<String, SeenTicks>,
+}
+
+/// Range of the observed ticks of a schedule, in milliseconds since the Unix epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SeenTicks {
+    /// No earlier tick needs a result, because the schedule may not have existed then.
+    pub first: i64,
+    /// The next tick is computed from it, as the app does.
+    pub last: i64,
 }
 
 /// What the guard remembers between polls. It is saved in Redis for the next leader.
@@ -67,6 +76,8 @@ pub struct Snapshot {
     pub last_heartbeats: BTreeMap<String, i64>,
     /// First heartbeat of each revision.
     pub first_heartbeats: BTreeMap<String, i64>,
+    /// Revisions whose preload protects the schedules. They are read only during a rollout.
+    pub protected: BTreeSet<String>,
     /// Queues by name.
     pub queues: BTreeMap<String, QueueSnapshot>,
     /// Whether all queues are known. The search takes some time.
@@ -82,6 +93,19 @@ impl Snapshot {
             queue.found = Vec::new();
             queue.added = Vec::new();
         }
+    }
+
+    /// Returns the revisions whose pods run now.
+    pub fn running_revisions(&self) -> impl Iterator<Item = &String> {
+        let revisions = self.last_heartbeats.keys();
+        revisions.filter(|hash| self.is_alive(hash, self.now))
+    }
+
+    /// Returns whether pods of a revision that is not a newest one run now.
+    #[must_use]
+    pub fn has_old_pods(&self, revisions: &Revisions) -> bool {
+        self.running_revisions()
+            .any(|hash| !revisions.newest.contains(hash))
     }
 
     /// Returns whether pods of a revision ran at the time `at`. This time must not be before their first start.

@@ -278,6 +278,7 @@ impl Store {
             now,
             last_heartbeats,
             first_heartbeats,
+            protected: BTreeSet::new(),
             queues,
             is_complete: self.queues.is_complete(),
             read_since: since,
@@ -520,16 +521,33 @@ impl Store {
         Ok(removed)
     }
 
-    /// Deletes the first heartbeats of revisions that no longer have pods.
+    /// Returns the revisions whose preload protects the schedules.
     ///
     /// # Errors
     /// Returns an error if the Redis server does not answer, or answers with an error.
-    pub async fn delete_first_heartbeats(
+    pub async fn protected_revisions(
+        &self,
+        connection: &mut Connection,
+    ) -> RedisResult<BTreeSet<String>> {
+        let fields: BTreeMap<String, u8> =
+            connection.hgetall(self.keys.agent_key("protected")).await?;
+        Ok(fields.into_keys().collect())
+    }
+
+    /// Deletes what the heartbeats have recorded about revisions that no longer have pods.
+    ///
+    /// # Errors
+    /// Returns an error if the Redis server does not answer, or answers with an error.
+    pub async fn delete_revisions(
         &self,
         connection: &mut Connection,
         hashes: &[&String],
     ) -> RedisResult<()> {
-        connection.hdel(self.keys.agent_key("since"), hashes).await
+        redis::pipe()
+            .hdel(self.keys.agent_key("protected"), hashes)
+            .hdel(self.keys.agent_key("since"), hashes)
+            .exec_async(connection)
+            .await
     }
 }
 

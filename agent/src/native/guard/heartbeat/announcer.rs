@@ -41,6 +41,8 @@ pub(super) struct Announcement {
     pub report: String,
     /// Queues that the app's processes have opened.
     pub queues: BTreeSet<String>,
+    /// Whether the preload protects the schedules in a rollout. `None` while that is unknown.
+    pub protects_schedules: Option<bool>,
 }
 
 /// Reply to a heartbeat.
@@ -108,7 +110,8 @@ impl Announcer {
 
         let last = self.last.take();
         let unchanged = last.as_ref().filter(|last| last.says(&announcement));
-        let interval = next_interval(unchanged.map(|last| last.interval), &announcement);
+        let unchanged_interval = unchanged.map(|last| last.interval);
+        let interval = next_interval(unchanged_interval, &announcement);
         let registers = last.as_ref().is_none_or(|last| {
             last.must_register || last.announcement.queues != announcement.queues
         });
@@ -126,6 +129,7 @@ impl Announcer {
             announcement: &announcement,
             interval,
             registers,
+            is_repeated: unchanged_interval.is_some(),
         };
         let reply = heartbeat.write(&mut client, pod, loaded, guard).await?;
         // The registry shrinks only if Redis loses it. But a leader's scan may have filled it again since.
@@ -158,6 +162,8 @@ struct Heartbeat<'a> {
     interval: Duration,
     /// Whether it carries the names of all queues. Otherwise it has the first one, as a sample.
     registers: bool,
+    /// Whether the last heartbeat said the same.
+    is_repeated: bool,
 }
 
 impl Heartbeat<'_> {
@@ -172,6 +178,7 @@ impl Heartbeat<'_> {
             is_starting,
             report,
             queues,
+            protects_schedules,
             ..
         } = self.announcement;
         let keys = Keys::new(guard, loaded.file.app.framework);
@@ -184,11 +191,18 @@ impl Heartbeat<'_> {
             registry::RETENTION_MS
         };
 
+        let protection = match protects_schedules {
+            Some(true) if !self.is_repeated => "1",
+            Some(false) if !self.is_repeated => "0",
+            _ => "",
+        };
+
         let mut call = SCRIPT.prepare_invoke();
         call.key(&["pods", "since", "starting", "notes"].map(|name| keys.agent_key(name)))
             .key(keys.registry_key())
             .key(list)
-            .key(keys.agent_key("changes"));
+            .key(keys.agent_key("changes"))
+            .key(keys.agent_key("protected"));
         call.arg(pod.identity.environment.hash())
             .arg(&pod.identity.uid)
             .arg(u8::from(*is_starting))
@@ -196,7 +210,8 @@ impl Heartbeat<'_> {
             .arg(STARTING_TIMEOUT_MS)
             .arg(ahead.as_millis().to_string())
             .arg(report)
-            .arg(registry_ttl);
+            .arg(registry_ttl)
+            .arg(protection);
         if self.registers {
             call.arg(queues);
         } else {

@@ -83,6 +83,8 @@ struct World {
     /// End of the last pod of each revision.
     ended: BTreeMap<String, i64>,
     since: BTreeMap<String, i64>,
+    /// Revisions whose preload protects the schedules.
+    protected: BTreeSet<String>,
     /// Time up to which the leader has read added jobs.
     read: i64,
 }
@@ -173,6 +175,7 @@ impl World {
             now,
             last_heartbeats,
             first_heartbeats: self.since.clone(),
+            protected: self.protected.clone(),
             queues,
             is_complete: true,
             read_since,
@@ -431,5 +434,26 @@ proptest! {
         }
         prop_assert_eq!(world.poll_twice(), Vec::<String>::new());
         prop_assert_eq!(world.existing().into_iter().map(str::to_owned).collect::<BTreeSet<_>>(), new);
+    }
+}
+
+#[test]
+fn an_undo_restores_nothing_if_each_preload_protects_the_schedules() {
+    let [old, new] = [key("old", 1_000), key("new", 1_000)];
+    for (protected, expected) in [
+        (vec!["a", "b"], vec![]),
+        (vec!["a"], vec![old.clone()]),
+        (vec!["b"], vec![old.clone()]),
+    ] {
+        let mut world = World::new(&[("a", &[&old]), ("b", &[&new])]);
+        world.protected = protected.into_iter().map(str::to_owned).collect();
+        world.roll("a");
+        world.poll_twice();
+        world.roll("b");
+        world.tick(&old, "b");
+        assert_eq!(world.poll_twice(), [""; 0]);
+
+        world.revisions.newest = BTreeSet::from(["a".to_owned()]);
+        assert_eq!(world.poll_twice(), expected);
     }
 }

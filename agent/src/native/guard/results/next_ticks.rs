@@ -10,6 +10,7 @@ use cabloy_crds::task_id::native_name;
 use jiff::Timestamp;
 
 use super::schedule_state::{NativeJob, Observed};
+use super::tenant_ticks::TenantTicks;
 use crate::bullmq::schedule::JobTemplate;
 use crate::bullmq::version::{BullMqVersion, name_of};
 use crate::native::guard::state::QueueState;
@@ -78,16 +79,27 @@ impl<'a> TenantQueue<'a> {
         active: &[NativeJob],
         now: i64,
     ) {
-        observed.timetable.get_or_insert_with(|| timetable(key));
-        observed.tenants.insert(self.tenant.to_owned());
+        let timetable = timetable(key);
+        if *observed.timetable.get_or_insert_with(|| timetable.clone()) != timetable {
+            observed.has_mixed_timetables = true;
+        }
         let jobs_of_schedule = active.iter().filter(|job| job.schedule == name);
         observed.active.extend(jobs_of_schedule.cloned());
         if next_job == NextJob::Ended {
+            observed.tenants.insert(self.tenant.to_owned(), None);
             return;
         }
 
-        // The schedule's next tick is the earliest of all tenants.
         let next = time(self.ticks[key]);
+        let first = self
+            .state
+            .seen
+            .get(key)
+            .map_or(next, |seen| time(seen.first));
+        let ticks = TenantTicks { first, next };
+        observed.tenants.insert(self.tenant.to_owned(), Some(ticks));
+
+        // The schedule's next tick is the earliest of all tenants.
         if observed.next.is_none_or(|earliest| next < earliest) {
             observed.next = Some(next);
         }

@@ -1,7 +1,8 @@
 //! Combines the results of all tenants into those of one schedule. No I/O.
 //!
 //! Each tenant runs a native schedule in its own queue, but the status shows one state. So the jobs are grouped into
-//! runs, with at most one job of each tenant. A run has failed if the last job of any tenant has.
+//! runs, with at most one job of each tenant. A run has failed if the last job of any tenant has. Its result is unknown
+//! if it lacks the job of a tenant that was due.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +15,7 @@ use cabloy_crds::history::Row;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::tenant_ticks::TenantTicks;
 use crate::native::guard::pod_reports::list_tenants;
 
 /// Time without an event after which a run is complete, or a tick has no result.
@@ -21,6 +23,8 @@ const GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(1);
 
 /// Time for which a schedule that Redis lacks keeps its record. The preload adds a lost one again before that.
 const MISSING_FOR: SignedDuration = SignedDuration::from_mins(3);
+
+const NO_RESULT: &str = "NoResult";
 
 /// How a job has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,7 +76,10 @@ pub(super) struct NativeJob {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Observed {
     pub timetable: Option<NativeTimetable>,
-    pub tenants: BTreeSet<String>,
+    /// Whether the tenants have different timetables, because a pod is writing a new one.
+    pub has_mixed_timetables: bool,
+    /// Ticks of each tenant. Absent if the schedule has ended for it.
+    pub tenants: BTreeMap<String, Option<TenantTicks>>,
     /// Earliest tick that no worker has taken. Absent if the schedule has ended for all its tenants.
     pub next: Option<Timestamp>,
     /// Jobs that workers have taken.
@@ -85,6 +92,34 @@ impl Observed {
     fn is_idle_since(&self, since: Timestamp, now: Timestamp) -> bool {
         self.active.is_empty() && now.duration_since(since) > GRACE_PERIOD
     }
+
+    fn ticks_of(&self, tenant: &str) -> Option<TenantTicks> {
+        *self.tenants.get(tenant)?
+    }
+
+    /// Returns the tenants that must have a result in the run of `tick`.
+    fn tenants_due_in(&self, tick: Timestamp, closed: Option<Timestamp>) -> BTreeSet<String> {
+        if self.has_mixed_timetables {
+            return BTreeSet::new();
+        }
+        let due = self.tenants.iter().filter(|(_, ticks)| {
+            ticks.is_some_and(|ticks| ticks.is_due_in(tick, self.timetable.as_ref(), closed))
+        });
+        due.map(|(tenant, _)| tenant.clone()).collect()
+    }
+
+    /// Returns whether the job of a tenant that `run` awaits is active, or waits for a worker.
+    fn has_pending_job(&self, run: &OpenRun) -> bool {
+        let is_active = self
+            .active
+            .iter()
+            .any(|job| run.awaited.contains(&job.tenant));
+        let mut ticks = run
+            .awaited
+            .iter()
+            .filter_map(|tenant| self.ticks_of(tenant));
+        is_active || ticks.any(|ticks| ticks.waits_in(run.tick, self.timetable.as_ref()))
+    }
 }
 
 /// Run for which some tenants have no result yet.
@@ -93,6 +128,9 @@ impl Observed {
 struct OpenRun {
     tick: Timestamp,
     start: Option<Timestamp>,
+    /// End of the first job.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_end: Option<Timestamp>,
     end: Timestamp,
     attempts: u32,
     /// Pod of the last failed job, or else of the first job.
@@ -100,6 +138,9 @@ struct OpenRun {
     pod: Option<String>,
     /// Tenants that are done.
     tenants: BTreeSet<String>,
+    /// Tenants that were due, and have no result yet.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    awaited: BTreeSet<String>,
 }
 
 /// Saved state of a schedule.
@@ -115,6 +156,9 @@ pub(super) struct ScheduleRecord {
     finished_triggers: BTreeSet<String>,
     /// Tenants whose last job failed.
     failing: BTreeSet<String>,
+    /// Tenants whose last tick was not wanted. No run waits for them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    excused: BTreeSet<String>,
     /// Reason and message of the last failure.
     error: (String, String),
     /// Number of tenants that have the schedule.
@@ -122,6 +166,9 @@ pub(super) struct ScheduleRecord {
     /// Tick that must be followed by a result.
     #[serde(rename = "awaited")]
     awaited_tick: Option<Timestamp>,
+    /// Latest tick that has a result for any tenant.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    latest_tick: Option<Timestamp>,
     suspended_at: Option<Timestamp>,
     missing_since: Option<Timestamp>,
     /// Rows that the history does not have yet.
@@ -186,21 +233,41 @@ impl ScheduleRecord {
     }
 
     /// Records the end of a job.
-    pub(super) fn finish(&mut self, job: NativeJob, outcome: JobOutcome, at: Timestamp) {
+    pub(super) fn finish(
+        &mut self,
+        job: NativeJob,
+        outcome: JobOutcome,
+        at: Timestamp,
+        observed: &Observed,
+    ) {
         let run = if let Some(tick) = job.tick {
             self.awaited_tick
                 .take_if(|awaited| *awaited <= at.max(tick));
             if outcome == JobOutcome::NotWanted {
+                if let Some(run) = &mut self.run {
+                    run.awaited.remove(&job.tenant);
+                }
+                self.excused.insert(job.tenant);
                 return;
             }
+            self.excused.remove(&job.tenant);
             // A pod has not skipped this tick, so the schedule is not suspended everywhere.
             self.suspended_at.take_if(|since| tick > *since);
-            // A second job of a tenant starts the next run.
-            if let Some(run) = self.run.take_if(|run| run.tenants.contains(&job.tenant)) {
+            // A second job of a tenant starts the next run, unless this one waits for a slower tenant.
+            let is_over = |run: &mut OpenRun| {
+                let waits = !run.awaited.is_empty() && run.tenants.is_disjoint(&self.failing);
+                run.tenants.contains(&job.tenant) && !waits
+            };
+            if let Some(run) = self.run.take_if(is_over) {
                 self.close(&run, None);
             }
+            // A tick after `at` comes from a clock that was ahead.
+            let closed = self.latest_tick.filter(|latest| *latest <= at);
+            self.latest_tick = closed.max(Some(tick));
             self.run.get_or_insert_with(|| OpenRun {
                 tick,
+                first_end: Some(at),
+                awaited: &observed.tenants_due_in(tick, closed) - &self.excused,
                 ..OpenRun::default()
             })
         } else if let Some(trigger) = &job.trigger
@@ -216,6 +283,7 @@ impl ScheduleRecord {
             run.pod = job.pod;
         }
         run.attempts = run.attempts.max(job.attempts);
+        run.awaited.remove(&job.tenant);
         run.tenants.insert(job.tenant.clone());
 
         match outcome {
@@ -238,8 +306,8 @@ impl ScheduleRecord {
         self.failing.insert(tenant);
     }
 
-    /// Records that Redis lacks the schedule, and returns whether it is still shown. A starting pod removes it for a
-    /// moment.
+    /// Records that Redis lacks the schedule, and returns whether it is still shown. A pod that writes it removes it
+    /// for a moment.
     pub(super) fn in_grace_period(&mut self, now: Timestamp) -> bool {
         now.duration_since(*self.missing_since.get_or_insert(now)) < MISSING_FOR
     }
@@ -249,11 +317,18 @@ impl ScheduleRecord {
         self.missing_since = None;
         self.tenants = observed.tenants.len();
         self.failing
-            .retain(|tenant| observed.tenants.contains(tenant));
-
-        self.close_complete_runs(observed, now);
+            .retain(|tenant| observed.tenants.contains_key(tenant));
+        self.excused
+            .retain(|tenant| observed.tenants.contains_key(tenant));
 
         let timetable_changed = self.status.timetable != observed.timetable;
+        if let Some(run) = &mut self.run {
+            let is_changing = timetable_changed || observed.has_mixed_timetables;
+            run.awaited
+                .retain(|tenant| !is_changing && observed.ticks_of(tenant).is_some());
+        }
+        self.close_complete_runs(observed, now);
+
         self.status.timetable.clone_from(&observed.timetable);
         // A tick in the future is read again below. One of an old timetable or of a suspended schedule needs no result.
         self.awaited_tick
@@ -268,7 +343,14 @@ impl ScheduleRecord {
 
     fn close_complete_runs(&mut self, observed: &Observed, now: Timestamp) {
         let is_complete = |run: &mut OpenRun| {
-            run.tenants.is_superset(&observed.tenants) || observed.is_idle_since(run.end, now)
+            if run.awaited.is_empty() {
+                let mut tenants = observed.tenants.keys();
+                tenants.all(|tenant| run.tenants.contains(tenant))
+                    || observed.is_idle_since(run.end, now)
+            } else {
+                let age = now.duration_since(run.first_end.unwrap_or(run.end));
+                age > GRACE_PERIOD && !observed.has_pending_job(run)
+            }
         };
         if let Some(run) = self.run.take_if(is_complete) {
             self.close(&run, None);
@@ -277,7 +359,8 @@ impl ScheduleRecord {
         // A manual run waits for each tenant that got a job and still has the schedule.
         let complete = self.manual_runs.extract_if(.., |_, (run, expected)| {
             expected
-                .intersection(&observed.tenants)
+                .iter()
+                .filter(|tenant| observed.tenants.contains_key(*tenant))
                 .all(|tenant| run.tenants.contains(tenant))
         });
         for (id, (run, _)) in complete.collect::<Vec<_>>() {
@@ -295,7 +378,7 @@ impl ScheduleRecord {
             let result = FinishedRun {
                 tick,
                 verdict: Verdict::Unknown,
-                reason: "NoResult".to_owned(),
+                reason: NO_RESULT.to_owned(),
                 message: "the tick has left the queue without a result".to_owned(),
                 attempts: 0,
                 ..FinishedRun::done(now)
@@ -313,7 +396,20 @@ impl ScheduleRecord {
         };
         let (reason, error) = self.error.clone();
         let message = match (self.failing.len(), self.tenants) {
-            (0, _) => return done,
+            (0, _) if run.awaited.is_empty() => return done,
+            (0, all) => {
+                let message = format!(
+                    "{} of {all} tenants have no result ({})",
+                    run.awaited.len(),
+                    list_tenants(&run.awaited)
+                );
+                return FinishedRun {
+                    verdict: Verdict::Unknown,
+                    reason: NO_RESULT.to_owned(),
+                    message,
+                    ..done
+                };
+            }
             // The app has only the default tenant.
             (1, 1) if self.failing.contains("") => error,
             (failed, all) => format!(
@@ -408,87 +504,4 @@ fn count_result(status: &mut ScheduleStatus, result: FinishedRun) {
 }
 
 #[cfg(test)]
-mod tests {
-    use cabloy_crds::schedule_state::{Evaluation, Health, evaluate_report};
-
-    use super::*;
-
-    fn at(second: i64) -> Timestamp {
-        Timestamp::from_second(second).unwrap()
-    }
-
-    fn finish(record: &mut ScheduleRecord, tenant: &str, outcome: JobOutcome, second: i64) {
-        record.finish(
-            NativeJob {
-                tenant: tenant.into(),
-                tick: Some(at(second)),
-                ..NativeJob::default()
-            },
-            outcome,
-            at(second),
-        );
-    }
-
-    /// Evaluates the record as a new leader does.
-    fn evaluated(record: &mut ScheduleRecord, now: i64, next: i64) -> Evaluation {
-        *record = serde_json::from_value(serde_json::json!(record)).unwrap();
-        let observed = Observed {
-            tenants: ["", "acme"].map(String::from).into(),
-            next: Some(at(next)),
-            ..Observed::default()
-        };
-        record.observe(&observed, at(now));
-        evaluate_report(&record.status(&observed, at(now)), at(now))
-    }
-
-    #[test]
-    fn a_success_of_one_tenant_hides_no_failure_of_another() {
-        let mut record = ScheduleRecord::new("app/shop.bill", 2, at(0));
-        finish(&mut record, "acme", JobOutcome::Failed("no ink".into()), 10);
-        assert!(
-            evaluated(&mut record, 11, 500)
-                .message
-                .ends_with("1 of 2 tenants failed (acme): no ink")
-        );
-        evaluated(&mut record, 100, 500);
-        finish(&mut record, "", JobOutcome::Done, 500);
-        assert_eq!(evaluated(&mut record, 600, 900).health, Health::Failed);
-        finish(&mut record, "acme", JobOutcome::Done, 900);
-        finish(&mut record, "", JobOutcome::Done, 900);
-        assert_eq!(evaluated(&mut record, 901, 2_000).health, Health::Ok);
-    }
-
-    #[test]
-    fn neither_silence_nor_a_skipped_tick_is_a_success() {
-        for (outcome, health) in [
-            (None, Health::Unknown),
-            (Some(JobOutcome::Skipped), Health::Failed),
-            (Some(JobOutcome::NotWanted), Health::NotRunYet),
-        ] {
-            let mut record = ScheduleRecord::new("app/shop.bill", 2, at(0));
-            evaluated(&mut record, 0, 100);
-            if let Some(outcome) = outcome {
-                finish(&mut record, "", outcome, 100);
-            }
-            assert_eq!(evaluated(&mut record, 200, 900).health, health);
-        }
-    }
-
-    #[test]
-    fn a_schedule_is_suspended_only_while_no_pod_runs_it() {
-        let mut record = ScheduleRecord::new("app/shop.bill", 2, at(0));
-        for (suspension, is_suspended) in [
-            (Suspension::Requested, false),
-            (Suspension::Acknowledged, true),
-            (Suspension::Requested, true),
-        ] {
-            record.apply_requests(None, suspension, at(1));
-            assert_eq!(
-                evaluated(&mut record, 1, 5).health == Health::Suspended,
-                is_suspended
-            );
-        }
-        finish(&mut record, "", JobOutcome::Done, 5);
-        assert_ne!(evaluated(&mut record, 6, 10).health, Health::Suspended);
-    }
-}
+mod tests;
