@@ -9,7 +9,8 @@
 //! * [`second_node`] drains the leader's node, switches it off, or cuts it off from the API server.
 //! * [`wrong_edit`] makes mistakes that must do no harm, and nothing may touch the [`neighbour`].
 //! * [`real_app`] replaces the stand-in. [`probes`] then checks the app's own data while the [`placement`] of its roles
-//!   changes, and [`messages`] checks its notifications. [`redis_move`] leaves a server that fails.
+//!   changes, and [`messages`] checks its notifications. [`redis_move`] leaves a server that fails. Its [`releases`]
+//!   change schedules and the database.
 
 mod checks;
 mod harm;
@@ -21,6 +22,7 @@ mod placement;
 mod probes;
 mod real_app;
 mod redis_move;
+mod releases;
 mod second_node;
 mod setup;
 mod truth;
@@ -452,13 +454,15 @@ impl World {
                 .map_err(|error| error.to_string())?;
         checks::status(&shop, &self.stage.agents().await)?;
         let calls = self.stage.calls().await;
+        let version = now["template"]["spec"]["containers"][0]["env"][0]["value"].as_str();
         if self.app.is_some() {
+            releases::no_job_fails(&calls)?;
             checks::native_ticks(&calls, until, &self.steps)?;
+            releases::ticks(&calls, version.unwrap_or_default(), until, &self.steps)?;
         } else {
             checks::ticks(&calls, until, &self.steps)?;
             checks::shards(&calls, until, &self.steps)?;
             checks::jobs(&calls, until, &self.steps)?;
-            let version = now["template"]["spec"]["containers"][0]["env"][0]["value"].as_str();
             checks::startups(&calls, version.unwrap_or_default(), &self.steps)?;
             checks::migrations_in_turn(&calls)?;
         }

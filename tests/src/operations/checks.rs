@@ -122,18 +122,6 @@ pub fn shards(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> 
 
 /// Checks the same for the native schedule `report`. The app catches no tick up.
 pub fn native_ticks(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), String> {
-    let rule = Rule {
-        every: REPORT_EVERY,
-        delay: 0,
-        may_be_lost: |step| {
-            step.kind.stops_reports()
-                || step.kind.cuts_requests()
-                || matches!(step.kind, Kind::RestartRedis | Kind::FailOver)
-        },
-        may_be_repeated: |step| {
-            step.kind == Kind::KillLeader || step.kind.harms_old_server() || step.loses_jobs()
-        },
-    };
     // Each start counts as an attempt of its own.
     let numbered = calls.iter().zip(1..).map(|(call, number)| Call {
         attempt: Some(number),
@@ -144,7 +132,7 @@ pub fn native_ticks(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), St
         "/report",
         until,
         steps,
-        &rule,
+        &NATIVE_TICKS,
     )
 }
 
@@ -191,13 +179,13 @@ pub fn later_jobs(calls: &[Call], until: i64, steps: &[Step]) -> Result<(), Stri
 }
 
 /// Operations that may harm a run.
-struct Rule {
+pub struct Rule {
     /// Interval between two runs, in seconds.
     every: i64,
     /// Time in seconds for which the run waits.
     delay: i64,
-    may_be_lost: fn(&Operation) -> bool,
-    may_be_repeated: fn(&Operation) -> bool,
+    pub may_be_lost: fn(&Operation) -> bool,
+    pub may_be_repeated: fn(&Operation) -> bool,
 }
 
 /// Rule for schedules that call the app.
@@ -208,16 +196,33 @@ const TICKS: Rule = Rule {
     may_be_repeated: |operation| operation.kind.cuts_calls() || operation.kind.cuts_locks(),
 };
 
+/// Rule for native schedules.
+pub const NATIVE_TICKS: Rule = Rule {
+    every: REPORT_EVERY,
+    delay: 0,
+    may_be_lost: |step| {
+        step.kind.stops_reports()
+            || step.kind.cuts_requests()
+            || matches!(step.kind, Kind::RestartRedis | Kind::FailOver)
+    },
+    may_be_repeated: |step| {
+        step.kind == Kind::KillLeader || step.kind.harms_old_server() || step.loses_jobs()
+    },
+};
+
 impl Rule {
+    /// Returns whether an operation for which `excuse` holds may have harmed the run of a second.
+    pub fn is_excused(&self, excuse: fn(&Operation) -> bool, second: i64, steps: &[Step]) -> bool {
+        steps.iter().any(|step| {
+            // A run may start some seconds after it is due.
+            let latest = second + self.delay + 10;
+            step.operations.iter().any(excuse) && second <= step.end && latest >= step.begin
+        })
+    }
+
     /// Returns what is wrong with the run of a second.
     fn check(&self, path: &str, second: i64, run: &[&Call], steps: &[Step]) -> Option<String> {
-        let excused = |excuse: fn(&Operation) -> bool| {
-            steps.iter().any(|step| {
-                // A run may start some seconds after it is due.
-                let latest = second + self.delay + 10;
-                step.operations.iter().any(excuse) && second <= step.end && latest >= step.begin
-            })
-        };
+        let excused = |excuse| self.is_excused(excuse, second, steps);
         let starts: Vec<_> = run.iter().filter(|call| call.event == "start").collect();
         let attempts: BTreeSet<_> = starts.iter().map(|call| call.attempt).collect();
         let is_lost = !run.iter().any(|call| call.event == "end");

@@ -297,7 +297,7 @@ impl Operation {
         self.kind.is_harm()
             || self.kind.cuts_calls()
             || self.kind.cuts_requests()
-            || self.kind == Kind::RestartRedis
+            || matches!(self.kind, Kind::RestartRedis | Kind::FailingMigration)
     }
 
     /// Returns an operation without commands.

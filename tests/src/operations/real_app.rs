@@ -1,5 +1,5 @@
-//! Real apps in place of the stand-in. They declare all their work in code, and their resource names only Redis and
-//! a receiver.
+//! Real apps in place of the stand-in. They declare all their work in code, and their resource names only Redis, a
+//! migration and a receiver.
 
 use cabloy_testkit::{cabloy, mariadb, vona};
 use clap::ValueEnum;
@@ -25,8 +25,11 @@ pub enum RealApp {
 
 impl RealApp {
     /// Operations that need neither schedules of the resource nor the roles of the stand-in.
-    pub const KINDS: [Kind; 23] = [
+    pub const KINDS: [Kind; 26] = [
         Kind::Deploy,
+        Kind::SlowMigration,
+        Kind::FailingMigration,
+        Kind::DeployDuringMigration,
         Kind::RollBack,
         Kind::Restart,
         Kind::Scale,
@@ -180,7 +183,10 @@ impl RealApp {
         redis["roles"]["redlock"]["connections"] = json!(masters);
         let shop = json!({
             "apiVersion": "cabloy.io/v1alpha1", "kind": "CabloyCluster", "metadata": {"name": "shop"},
-            "spec": {"app": app, "workloads": [{"name": "shop-web"}], "redis": redis, "notifications": night::notifications()},
+            "spec": {
+                "app": app, "workloads": [{"name": "shop-web"}], "redis": redis, "notifications": night::notifications(),
+                "startups": [{"name": "migrate", "target": {"http": {"path": "/api/shop/jobs/data/migrate"}}}],
+            },
         });
         [shop, code, web].map(|object| object.to_string())
     }
