@@ -8,7 +8,7 @@ const { AsyncResource } = require('async_hooks');
 const crypto = require('crypto');
 const { giveUp, log, missing } = require('./hooks.cjs');
 const { OldPods } = require('./old-pods.cjs');
-const { hasEnded, INTERVAL_MS, LEASE, MAX_REPORTED } = require('./schedules.cjs');
+const { findGap, hasEnded, INTERVAL_MS, LEASE, MAX_REPORTED } = require('./schedules.cjs');
 
 /** Interval between two searches for a tenant that needs its schedules. */
 const POLL_MS = 1000;
@@ -33,8 +33,22 @@ const UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', 
  * @typedef {object} Change A schedule that Redis does not have as the code declares it.
  * @property {string} name
  * @property {import('./schedules.cjs').Stored} stored
- * @property {boolean} isWanted Whether it has further ticks.
+ * @property {() => Promise<unknown>} write
  */
+
+/**
+ * A server that role `queue` has left keeps its schedules, but maybe not their jobs. The role may return there.
+ * @param {any} redis
+ * @param {Declared} schedule
+ * @param {string} tenant
+ * @returns {Promise<boolean>} Whether Redis lists the schedule, and lacks its next job.
+ */
+async function lacksJob(redis, schedule, tenant) {
+  const gap = await findGap(redis, schedule, tenant);
+  // A worker lists the next tick before it finishes a job, so a gap that it has caused is closed by now.
+  const again = gap && await findGap(redis, schedule, tenant);
+  return Boolean(gap && again && again.tick === gap.tick);
+}
 
 class ScheduleWriter {
   /** @param {import('./startups.cjs').Startups} startups */
@@ -210,18 +224,26 @@ class ScheduleWriter {
     const redis = this.startups.adapter.redis();
     /** @type {Map<unknown, string[]>} */
     const listedByQueue = new Map();
+    /** @type {Change[]} */
     const changes = [];
     let hasAny = false;
-    for (const { name, repeat, of } of wanted) {
-      const stored = of(tenant);
+    for (const schedule of wanted) {
+      const { name, repeat } = schedule;
+      const stored = schedule.of(tenant);
       const listed = listedByQueue.get(stored.queue) || await redis.zrange(stored.queue.toKey('repeat'), 0, -1);
       listedByQueue.set(stored.queue, listed);
       const state = await stored.compare(listed);
-      const isWanted = !hasEnded(repeat);
       if (state !== 'missing') hasAny = true;
-      if (state === 'same' || (state === 'missing' && !isWanted)) continue;
-      if (state === 'missing' && this.mustWait(name)) this.waiting.add(name);
-      else changes.push({ name, stored, isWanted });
+
+      if (state === 'same') {
+        if (await lacksJob(redis, schedule, tenant)) changes.push({ name, stored, write: () => stored.add(true) });
+      } else if (hasEnded(repeat)) {
+        if (state === 'different') changes.push({ name, stored, write: () => stored.removeOthers() });
+      } else if (state === 'missing' && this.mustWait(name)) {
+        this.waiting.add(name);
+      } else {
+        changes.push({ name, stored, write: () => stored.removeOthers().then(() => stored.add(false)) });
+      }
     }
     // Old code writes only for a tenant without schedules, because a newer pod may never be ready.
     return this.wasOutdated && hasAny ? [] : changes;
@@ -241,7 +263,7 @@ class ScheduleWriter {
 
     const redis = this.startups.adapter.redis();
     if (await redis.eval(LEASE, 1, lock, this.id, LOCK_MS) !== this.id) return Date.now();
-    for (const { name, stored, isWanted } of await this.findChanges(wanted, tenant)) {
+    for (const { name, stored, write } of await this.findChanges(wanted, tenant)) {
       const subject = `schedule ${name}${tenant && ` of tenant ${tenant}`}`;
       const invalid = await stored.validate();
       if (invalid) {
@@ -250,8 +272,7 @@ class ScheduleWriter {
         continue;
       }
       try {
-        await stored.removeOthers();
-        if (isWanted) await stored.add(false);
+        await write();
       } catch (error) {
         if (error instanceof TypeError) throw error;
         log(`warning: ${subject} cannot be written: ${error}`);

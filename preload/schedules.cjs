@@ -236,4 +236,4 @@ class ScheduleReconciler {
   }
 }
 
-module.exports = { hasEnded, INTERVAL_MS, LEASE, MAX_REPORTED, ScheduleReconciler };
+module.exports = { findGap, hasEnded, INTERVAL_MS, LEASE, MAX_REPORTED, ScheduleReconciler };

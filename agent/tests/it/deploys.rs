@@ -155,7 +155,7 @@ impl World {
     /// Starts a release after a time without pods. It changes one schedule, and leaves another as it is.
     async fn a_start_keeps_the_due_ticks(&mut self) -> Member {
         let redis = &self.stage.redis[0];
-        let due = until("ticks to be due", BOOT, async || {
+        let mut due = until("ticks to be due", BOOT, async || {
             let mut due = Vec::new();
             for (tenant, queue) in [("", "-"), ("north", "north")] {
                 let keys: Vec<String> =
@@ -171,6 +171,20 @@ impl World {
             Some(due)
         })
         .await;
+
+        // A server that role `queue` has left lists schedules without a job.
+        let delayed: Vec<String> = redis.run(&["KEYS", "*:queue:north||*schedule:delayed"]);
+        let ids: Vec<String> = redis.run(&["ZRANGE", &delayed[0], "0", "-1"]);
+        let jobs = ids.iter().map(|id| (id, delayed[0].replace("delayed", id)));
+        for (id, key) in jobs.filter(|(_, key)| {
+            redis
+                .run::<String>(&["HGET", key, "name"])
+                .contains("extra")
+        }) {
+            let _: u32 = redis.run(&["ZREM", &delayed[0], id]);
+            let _: u32 = redis.run(&["DEL", &key]);
+        }
+        due.retain(|(name, tenant, _)| (*name, *tenant) != ("extra", "north"));
 
         let member = self.deploy("r3", &json!({"stock": EVEN, "extra": EVEN}));
         self.runs_on("stock", "r3", EVEN).await;
@@ -215,6 +229,8 @@ impl World {
         let state = dir.join(format!("state-{release}"));
         let env = vec![
             ("CABLOY_STATE_DIR", state.display().to_string()),
+            // The comparison with Redis must not repair what a start has overlooked.
+            ("CABLOY_RECONCILE_MS", "3600000".to_owned()),
             ("FX_SHARED", dir.display().to_string()),
             ("FX_RELEASE", release.to_owned()),
             ("FX_SCHEDULES", schedules.to_string()),

@@ -194,5 +194,8 @@ fn a_late_result_does_not_miss_the_tenants_that_were_in_time() {
         record.observe(&observed, at(end + 100));
     }
     let verdicts = record.status.results.iter().map(|run| run.verdict);
-    assert_eq!(Vec::from_iter(verdicts), [Verdict::Done, Verdict::Unknown]);
+    assert_eq!(
+        verdicts.collect::<Vec<_>>(),
+        [Verdict::Done, Verdict::Unknown]
+    );
 }
