@@ -192,6 +192,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
             )?;
             world.stage.keep();
             world.neighbour.stage.keep();
+            println!("\n{}", world.shell("cabloy status").await.stdout);
             // The error comes last, because logs of CI are read from their end.
             println!(
                 "\nNamespace {} is as it was. These commands repeat it:\n\n{}\n{error:#}",

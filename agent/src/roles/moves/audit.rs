@@ -27,7 +27,7 @@ const MAX_KEY_LENGTH: usize = 100;
 
 /// Keys of a queue that hold no work, with their types. A name that ends with a colon is a prefix. The jobs in
 /// `delayed` are classified by their own keys.
-const BOOKKEEPING: [(&str, &str); 17] = [
+const BOOKKEEPING: [(&str, &str); 16] = [
     ("id", "string"),
     ("pc", "string"),
     ("meta", "hash"),
@@ -38,7 +38,6 @@ const BOOKKEEPING: [(&str, &str); 17] = [
     ("completed", "zset"),
     ("delayed", "zset"),
     ("stalled", "set"),
-    ("stalled-check", "string"),
     ("limiter", "string"),
     ("limiter:", "string"),
     ("limiter:", "hash"),
@@ -235,7 +234,26 @@ async fn classify_queue_key(
             return Ok(class);
         }
     }
+    if is_left_by_worker(server, key, &key_type).await? {
+        return Ok(KeyClass::Ignorable);
+    }
     Ok(KeyClass::Unknown)
+}
+
+/// Returns whether a worker has written this key without a job, maybe after its whole queue was deleted.
+async fn is_left_by_worker(server: &OpenServer, key: &[u8], key_type: &str) -> Result<bool, Error> {
+    match key_type {
+        "string" => Ok(key.ends_with(b":stalled-check")),
+        "hash" => {
+            let mut read = redis::pipe();
+            read.hlen(key)
+                .hexists(key, "failedReason")
+                .hexists(key, "stacktrace");
+            // `BullMQ` 2 stores these two fields for a job that was deleted while it ran.
+            Ok(server.query_all::<(u64, bool, bool)>(&read).await? == (2, true, true))
+        }
+        _ => Ok(false),
+    }
 }
 
 /// Reads a key as part of a queue.

@@ -301,6 +301,29 @@ async fn unknown_keys_and_lost_jobs_keep_the_move_open() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
+async fn what_workers_write_after_a_loss_of_data_keeps_no_move_open() {
+    let world = filled(100, Redis::start()).await;
+    for queue in [QUEUE.to_owned(), format!("{QUEUE}-emptied")] {
+        let job = format!("{queue}:deleted");
+        let _: i64 = world.old.run(&[
+            "HSET",
+            &job,
+            "failedReason",
+            "Missing key for job",
+            "stacktrace",
+            "[]",
+        ]);
+        let () = world
+            .old
+            .run(&["SET", &format!("{queue}:stalled-check"), "1"]);
+    }
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    assert_eq!(world.done(&agent).await.moved, 100);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_pause_through_an_old_pod_during_the_rollout_follows() {
     let world = filled(100, Redis::start()).await;
     let mut before = App::start("vona", &world.old).await;
