@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_config::{self, AgentFile, Revision, RevisionPosition};
-use cabloy_crds::agent_status::FinishedRun;
+use cabloy_crds::agent_status::{FinishedRun, StartupState};
 use cabloy_engine::core::{CallRequest, Kind};
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::ClaimData;
@@ -213,7 +213,7 @@ impl Simulation {
     }
 
     /// After the last fault, the pipeline deploys the current release again, and then a new one. Both must succeed
-    /// without any help.
+    /// without any help, unless a task of the current one has used up its only attempt.
     pub(super) fn releases_settle(&mut self, ttl: Time) -> Result<(), Violation> {
         // Failures from before a clock was set back would seem newer than the next pods.
         let latest = self.run_oracle.high().as_nanosecond() + self.slack();
@@ -223,11 +223,15 @@ impl Simulation {
         // An attempt that hangs takes three times its timeout.
         self.until(10 * ttl, |_| false)?;
         self.roll_out(ttl)?;
+        if !self.has_failed_for_good() {
+            self.gates_are_open()?;
+        }
 
         self.revision += 1;
         self.releases.missing_routes.clear();
         self.deploy(self.revision);
         self.roll_out(ttl)?;
+        self.gates_are_open()?;
         let mut missing_routes = self.releases.missing_routes.iter();
         match missing_routes.find(|(_, count)| **count > 1) {
             Some((id, count)) => broken(
@@ -247,9 +251,27 @@ impl Simulation {
             self.until(2 * ttl, |_| false)?;
         }
 
-        let closed = |world: &Self| world.hosts.iter().position(|host| !host.gate.is_open());
-        self.until(OPENS_WITHIN * ttl, |world| closed(world).is_none())?;
-        match closed(self) {
+        self.until(OPENS_WITHIN * ttl, |world| world.closed_gate().is_none())?;
+        Ok(())
+    }
+
+    fn closed_gate(&self) -> Option<PodId> {
+        self.hosts.iter().position(|host| !host.gate.is_open())
+    }
+
+    /// Returns whether a pod reports the failure of a task without retries, which only a person can repeat.
+    fn has_failed_for_good(&self) -> bool {
+        let has_one_attempt = |name: &str| {
+            let mut tasks = self.file.startups.iter();
+            tasks.any(|task| task.name == name && task.retry.limit == 0)
+        };
+        let hosts = self.hosts.iter().enumerate();
+        let mut tasks = hosts.flat_map(|(pod, host)| host.gate.tasks(self.time_by_masters(pod)));
+        tasks.any(|task| task.state == StartupState::Failed && has_one_attempt(&task.name))
+    }
+
+    fn gates_are_open(&self) -> Result<(), Violation> {
+        match self.closed_gate() {
             Some(pod) => {
                 let tasks = self.hosts[pod].gate.tasks(self.time_by_masters(pod));
                 let what = format!("the gate of pod {pod} stays closed: {tasks:?}");
@@ -302,13 +324,18 @@ impl Simulation {
         }
     }
 
-    /// Checks that only the creation of a pod gives a task further attempts.
+    /// Checks that only the creation of a pod gives a task further attempts, and only if it has retries.
     pub(super) fn count_startup_call(&mut self, start: &CallRequest) -> Result<(), Violation> {
         let mut tasks = self.file.startups.iter();
         let task = tasks.find(|task| *task.name == *start.name);
         let round = task.map_or(0, |task| task.retry.limit + 1);
         let pods = self.releases.pods.get(&start.run).copied();
-        let allowed = round * (1 + pods.unwrap_or_default());
+        let further_rounds = if round > 1 {
+            pods.unwrap_or_default()
+        } else {
+            0
+        };
+        let allowed = round * (1 + further_rounds);
 
         let calls = self.releases.calls.entry(start.id.clone()).or_default();
         *calls += 1;
