@@ -40,6 +40,9 @@ impl App {
 
     fn warnings(&self) -> Vec<String> {
         let changed = changed_images(&sound(&self.spec), &self.observed);
+        for ChangedImage { task, image, .. } in &changed {
+            assert_eq!((&**task, &**image), ("migrate", "shop:staging"));
+        }
         changed.into_iter().map(|changed| changed.pod).collect()
     }
 

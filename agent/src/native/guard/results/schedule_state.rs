@@ -1,8 +1,8 @@
 //! Combines the results of all tenants into those of one schedule. No I/O.
 //!
 //! Each tenant runs a native schedule in its own queue, but the status shows one state. So the jobs are grouped into
-//! runs, with at most one job of each tenant. A run has failed if the last job of any tenant has. Its result is unknown
-//! if it lacks the job of a tenant that was due.
+//! runs. A run usually has one job of each tenant, and more of the fast ones while it waits for a slow one. It has
+//! failed if the last job of any tenant has. Its result is unknown if it lacks the job of a tenant that was due.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -54,7 +54,7 @@ impl TenantTicks {
             .is_some_and(|own| self.first <= own && Some(own) > closed)
     }
 
-    /// Returns whether that job still waits for a worker.
+    /// Returns whether the job of this tenant in the run of `tick` still waits for a worker.
     pub(super) fn waits_in(self, tick: Timestamp, timetable: Option<&NativeTimetable>) -> bool {
         self.tick_in_run(tick, timetable)
             .is_some_and(|own| self.next <= own)
