@@ -219,8 +219,7 @@ impl Guard {
 
         Ok(Report {
             next: next_poll(&status),
-            problems: Vec::new(),
-            more_problems: results.problems,
+            problems: results.problems,
             findings: GuardFindings {
                 status: Some(status),
                 schedules: Some(results.schedules.into()),
@@ -356,7 +355,7 @@ async fn poll_and_save_results(
 
 fn guarded_by_partner(partner: &str) -> Report<GuardFindings> {
     Report {
-        more_problems: vec![Problem {
+        problems: vec![Problem {
             reason: ProblemKind::NotWatched,
             message: format!(
                 "CabloyCluster {partner} guards the native schedules, which both share"

@@ -68,9 +68,7 @@ pub(crate) enum Next {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report<Findings = ()> {
     pub next: Next,
-    /// Problems of kinds that operators of 0.1.0-alpha.2 know.
     pub problems: Vec<Problem>,
-    pub more_problems: Vec<Problem>,
     pub findings: Findings,
 }
 
@@ -156,7 +154,7 @@ impl LeadershipView {
             };
             tracing::debug!(
                 next = ?report.next,
-                problems = report.problems.len() + report.more_problems.len(),
+                problems = report.problems.len(),
                 "round finished"
             );
             last_report.set(report);

@@ -138,7 +138,7 @@ impl Duty for Notifier {
 
         let receivers: Vec<_> = deliveries.values().map(Delivery::status).collect();
         Report {
-            more_problems: receivers.iter().filter_map(undelivered).collect(),
+            problems: receivers.iter().filter_map(undelivered).collect(),
             findings: receivers,
             ..Report::default()
         }

@@ -13,7 +13,7 @@ use cabloy_engine::startup::RuntimeEnvironment;
 use crate::config::files::LoadedConfig;
 use crate::native::Native;
 use crate::pod::Pod;
-use crate::pod::duty::{LastReport, Report};
+use crate::pod::duty::LastReport;
 use crate::roles::Roles;
 use crate::runs::Runs;
 
@@ -24,20 +24,6 @@ pub(crate) struct Overview {
     pub(super) native: Arc<Native>,
     pub(super) roles: Arc<Roles>,
     pub notifications: LastReport<Vec<ReceiverStatus>>,
-}
-
-/// Problems that the duties of the leader have found, in the two lists of `/status`.
-#[derive(Default)]
-pub(super) struct DutyProblems {
-    pub problems: Vec<Problem>,
-    pub more_problems: Vec<Problem>,
-}
-
-impl DutyProblems {
-    fn add<Findings>(&mut self, report: Report<Findings>) {
-        self.problems.extend(report.problems);
-        self.more_problems.extend(report.more_problems);
-    }
 }
 
 impl Overview {
@@ -51,15 +37,16 @@ impl Overview {
         }
     }
 
-    pub(super) fn duty_problems(&self) -> DutyProblems {
-        let mut all = DutyProblems::default();
-        all.add(self.native.guard.get());
-        all.add(self.roles.keyspaces.get());
-        all.add(self.notifications.get());
-        all.add(self.native.queues.get());
-        all.add(self.roles.redis_load.get());
-        all.add(self.native.takeover.get());
-        all
+    pub(super) fn duty_problems(&self) -> Vec<Problem> {
+        [
+            self.native.guard.get().problems,
+            self.roles.keyspaces.get().problems,
+            self.notifications.get().problems,
+            self.native.queues.get().problems,
+            self.roles.redis_load.get().problems,
+            self.native.takeover.get().problems,
+        ]
+        .concat()
     }
 
     /// Returns where the commands in this agent's advice act.

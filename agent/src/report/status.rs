@@ -31,7 +31,8 @@ impl Overview {
             .map(|elector| self.election_status(&elector));
         let guard = self.native.guard.get().findings;
         let queues = self.native.queues.get().findings;
-        let duties = self.duty_problems();
+        let (duty_problems, more_duty_problems) =
+            crate::former::split_duty_problems(self.duty_problems());
         let place = self.place(config.loaded.as_deref());
         let (schedules, schedule_problems) = self.schedules(place);
 
@@ -56,7 +57,7 @@ impl Overview {
             problems.extend(state_problems(&elector.status()));
         }
         problems.extend(schedule_problems);
-        problems.extend(duties.problems);
+        problems.extend(duty_problems);
         if self.runs.traces.settings().is_some() {
             problems.extend(self.runs.traces.problem());
         }
@@ -84,7 +85,7 @@ impl Overview {
             problems,
             more_problems: [
                 self.more_problems(&config),
-                duties.more_problems,
+                more_duty_problems,
                 silent_startups(&board.startups, place),
             ]
             .concat(),

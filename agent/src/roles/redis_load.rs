@@ -95,7 +95,7 @@ impl Duty for LoadWatch {
             let (load, warnings) = watched.update(reading, settings, &app, now).await;
             self.known.insert(key, watched);
             report.findings.push(load);
-            report.more_problems.extend(warnings);
+            report.problems.extend(warnings);
         }
         report
     }

@@ -84,7 +84,7 @@ impl Duty for OwnerWatch {
                 path: Some(server),
             });
         Report {
-            more_problems: problems.collect(),
+            problems: problems.collect(),
             ..Report::default()
         }
     }

@@ -90,7 +90,7 @@ impl Duty for QueueWatch {
                 // A single error may be a failover, or an edit of the role.
                 if last_round_failed {
                     let problem = queue_problem(round.loaded, "counted", &error);
-                    report.more_problems.push(problem);
+                    report.problems.push(problem);
                 } else {
                     tracing::debug!(%error, "cannot count the jobs; a second failure is reported");
                 }
@@ -149,7 +149,7 @@ async fn poll(
             counts: Some(totals.into()),
             finished_retries: state.finished_retries.clone(),
         },
-        more_problems: problems,
+        problems,
         ..Report::default()
     })
 }
