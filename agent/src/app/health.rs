@@ -46,6 +46,7 @@ fn next_status(
         Ok(()) => (
             AppStatus {
                 healthy: true,
+                was_healthy: true,
                 ..AppStatus::default()
             },
             0,
@@ -60,6 +61,7 @@ fn next_status(
                     healthy,
                     message: Some(message),
                     failure: Some(failure),
+                    was_healthy: status.was_healthy,
                     port: None,
                 },
                 failures,
@@ -110,6 +112,7 @@ pub async fn watch_app(
                         healthy: false,
                         message: blocker.clone(),
                         failure: next.failure.or(Some(AppFailure::BadAnswer)),
+                        was_healthy: before.was_healthy,
                         port: None,
                     };
                 }

@@ -5,7 +5,7 @@
 
 use std::sync::atomic::AtomicU64;
 
-use cabloy_crds::problem::Source;
+use cabloy_crds::problem::{ProblemKind, Source};
 use cabloy_crds::queue_report::QueueCounts;
 use cabloy_crds::redis_load::ServerLoad;
 use prometheus_client::metrics::family::Family;
@@ -32,9 +32,13 @@ impl Overview {
         let status = self.status();
         let problems = status.problems.iter().chain(&status.more_problems);
         let reasons = problems.map(|problem| problem.reason);
-        let reasons: Vec<_> = reasons
+        let mut reasons: Vec<_> = reasons
             .filter(|reason| reason.source() != Source::Schedule)
             .collect();
+        // An alert on this metric must not fire at each deploy of a slow app.
+        if self.app_is_starting(&status.app) {
+            reasons.retain(|reason| *reason != ProblemKind::AppUnhealthy);
+        }
         for reason in &reasons {
             let count = reasons.iter().filter(|other| *other == reason).count();
             problem_count([reason.as_str()], count as u64);

@@ -270,6 +270,9 @@ pub struct AppStatus {
     pub failure: Option<AppFailure>,
     /// Port of the app, if the last check succeeded. Agents up to 0.3.0 leave it out.
     pub port: Option<u16>,
+    /// Whether the app has passed a check since the agent started.
+    #[serde(skip)]
+    pub was_healthy: bool,
 }
 
 /// Kind of a failed health check.

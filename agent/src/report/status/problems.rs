@@ -31,6 +31,9 @@ const STATE_LOSS_GRACE: Duration = Duration::from_mins(2);
 /// Time in which an app normally starts to listen. Until then, the agent does not report it.
 const APP_START: Duration = Duration::from_secs(30);
 
+/// Time after which a start counts as failed. It is the default of a Deployment's `progressDeadlineSeconds`.
+const START_DEADLINE: Duration = Duration::from_mins(10);
+
 /// Time for which the status shows a loss of state.
 const STATE_LOST_SHOWN_FOR: Duration = Duration::from_hours(1);
 
@@ -66,6 +69,12 @@ impl Overview {
                 .flat_map(|loaded| failed_tests(loaded, &tests)),
         );
         problems
+    }
+
+    /// Returns whether nothing is known against the app, except that its start has not finished.
+    pub(in crate::report) fn app_is_starting(&self, app: &AppStatus) -> bool {
+        let age = SystemClock.now().since(self.pod.started);
+        may_be_starting(app, age) && self.pod.processes.borrow().blocker().is_none()
     }
 
     pub(super) fn app_problem(&self, app: &AppStatus) -> Option<Problem> {
@@ -193,9 +202,22 @@ fn is_unhealthy(app: &AppStatus, age: Duration) -> bool {
     !app.healthy && !is_starting
 }
 
+fn may_be_starting(app: &AppStatus, age: Duration) -> bool {
+    !app.was_healthy && age < START_DEADLINE
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_start_ends_with_the_first_good_check_or_at_its_deadline() {
+        let mut app = AppStatus::default();
+        assert!(may_be_starting(&app, 2 * APP_START));
+        assert!(!may_be_starting(&app, START_DEADLINE));
+        app.was_healthy = true;
+        assert!(!may_be_starting(&app, APP_START));
+    }
 
     #[test]
     fn an_app_that_starts_is_no_problem() {
