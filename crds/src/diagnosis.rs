@@ -105,7 +105,7 @@ pub fn log_arguments(task: &str) -> String {
 
 /// Returns the findings in the order in which a person should read them, each symptom marked with its cause.
 ///
-/// `agents` are those that have answered, and `schedules` is the number of schedules that should run. Without an
+/// `agents` are those that have answered, and `schedules` is the number of schedules that need a leader. Without an
 /// answer, the causes that the findings already name stay.
 #[must_use]
 pub fn diagnose(

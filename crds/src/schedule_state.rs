@@ -251,6 +251,10 @@ fn evaluate_stored(name: &str, stored: Stored, now: Timestamp) -> Evaluation {
     if let Some(next) = stored.next
         && stored.overdue_in(now).is_none()
     {
+        // The app runs a native schedule also without a leader.
+        if is_native(name) {
+            return not_reported(name);
+        }
         return overdue(name, next, "no leader has reported a run");
     }
 

@@ -10,6 +10,7 @@ use cabloy_crds::problem::{ConditionType, ProblemKind, Source, Trait};
 use cabloy_crds::resource::RequestStatus;
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::ScheduleView;
+use cabloy_crds::task_id::is_native;
 use cabloy_crds::texts::{EN, fill};
 
 use crate::model::schedule::Schedule;
@@ -59,8 +60,8 @@ impl Observations<'_> {
         let wanted = views
             .iter()
             .filter(|view| !view.shards.iter().all(is_suspended));
-        let wanted = wanted.count();
-        if wanted == 0 && !views.is_empty() {
+        let wanted: Vec<_> = wanted.map(|view| &view.worst.name).collect();
+        if wanted.is_empty() && !views.is_empty() {
             let message = "no schedule runs, because all are suspended";
             findings.push(Finding::new(ProblemKind::AllSuspended, message));
         }
@@ -69,7 +70,8 @@ impl Observations<'_> {
         findings.extend(not_watched.map(|hint| Finding::new(ProblemKind::NotWatched, hint)));
         let abandoned = self.status.requests.iter().filter_map(RequestStatus::hint);
         findings.extend(abandoned.map(|hint| Finding::new(ProblemKind::RequestAbandoned, hint)));
-        diagnose(findings, self.agents, wanted)
+        let need_leader = wanted.iter().filter(|name| !is_native(name));
+        diagnose(findings, self.agents, need_leader.count())
     }
 
     fn relies_on_agents(&self, kind: ProblemKind) -> bool {

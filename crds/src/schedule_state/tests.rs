@@ -268,3 +268,18 @@ fn a_schedule_that_has_ended_needs_no_attention() {
     let evaluation = evaluate(evidence(Some(&report)), at(30 * DAY));
     assert_eq!(evaluation, Evaluation::plain(Health::Ended));
 }
+
+#[test]
+fn without_a_report_only_a_schedule_of_the_resource_becomes_overdue() {
+    for (name, expected) in [
+        ("nightly", Health::Overdue),
+        ("app/shop.nightly", Health::Unknown),
+    ] {
+        let evidence = Evidence {
+            name,
+            stored: Some(stored(Health::Ok)),
+            ..evidence(None)
+        };
+        assert_eq!(evaluate(evidence, at(2 * DAY)).health, expected);
+    }
+}

@@ -31,7 +31,7 @@ use cabloy_crds::{
     problem::{ConditionType, ProblemKind, Severity, Trait},
     resource::RoleStatus,
     schedule_state::Health,
-    task_id::TaskId,
+    task_id::{TaskId, is_native},
 };
 use cabloy_plan::{ClusterRef, ObservedState, ValidatedCluster, ValidationError};
 use jiff::Timestamp;
@@ -120,6 +120,7 @@ fn stored_problems(
     let schedules = status.schedules.iter();
     let wanted = schedules.filter(|schedule| schedule.state.as_deref() != suspended);
     let mut names: Vec<_> = wanted
+        .filter(|schedule| !is_native(&schedule.name))
         .map(|schedule| TaskId::parse(&schedule.name).whole())
         .collect();
     names.dedup();
@@ -434,7 +435,7 @@ fn lack_of_evidence(
         )),
         ConditionType::SchedulesHealthy if has_no_leader => Some((
             ProblemKind::NoLeader.as_str(),
-            "no schedule runs while no pod leads",
+            "no schedule of the resource runs while no pod leads",
         )),
         ConditionType::RedisHealthy if !agents::know_masters(observed) => {
             Some((not_reported, "no agent has tried the masters yet"))

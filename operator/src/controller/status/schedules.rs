@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::native_requests::suspends;
 use cabloy_crds::schedule_view::{Evaluated, ScheduleView};
-use cabloy_crds::task_id::TaskId;
+use cabloy_crds::task_id::{TaskId, is_native};
 use cabloy_crds::{
     CabloyClusterStatus,
     agent_config::Schedule,
@@ -76,13 +76,17 @@ pub(super) fn update(
             .as_ref()
             .and_then(|reports| reports.get(name.as_str()));
         let stored = before.get(name).copied();
-        let evidence = Evidence {
+        let mut evidence = Evidence {
             name,
             is_suspended,
             has_pod,
             report,
             stored: stored.and_then(ScheduleStatus::stored),
         };
+        // The app keeps running its own schedules, so any stored state may be outdated.
+        if observed.leader.is_none() && is_native(name) {
+            evidence.stored = None;
+        }
         let evaluation = evaluate(evidence, now);
         let mut facts = match (report, stored) {
             (Some(report), _) => from_report(report),
