@@ -10,6 +10,10 @@ use crate::model::app::App;
 
 /// Returns the command that shows more about a problem, after its purpose.
 pub fn next_command(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Option<String> {
+    // The description of a pod ends with the command that suits its fault.
+    if finding.pod.is_some() {
+        return None;
+    }
     let pods = app.pods.iter().filter(|pod| !pod.draining);
     // `false` sorts first.
     let pod = pods.min_by_key(|pod| (pod.app_error.is_none(), pod.ready));

@@ -27,6 +27,8 @@ pub struct Finding {
     pub message: String,
     /// Schedule or startup task that has the problem.
     pub task: Option<String>,
+    /// Pod whose status in Kubernetes the message quotes.
+    pub pod: Option<String>,
     /// Reason of the problem that causes this one.
     pub caused_by: Option<String>,
     /// Number of schedules that cannot run because of this problem.
@@ -61,6 +63,12 @@ impl Finding {
     #[must_use]
     pub fn is_hint(&self) -> bool {
         self.kind().severity() == Severity::Hint
+    }
+
+    /// Returns whether it is a step that needs no action. A rollout with a pod that does not work is none.
+    #[must_use]
+    pub fn is_progress(&self) -> bool {
+        self.kind().has(Trait::Progress) && self.pod.is_none()
     }
 
     /// Returns the message, with the symptoms that it stands for.
@@ -126,10 +134,14 @@ pub fn diagnose(
     findings.sort_by_key(|finding| {
         let kind = finding.kind();
         let severity = Reverse(kind.severity());
-        let is_progress = kind.has(Trait::Progress);
         // `false` sorts first.
-        let rank = (finding.is_hint(), is_progress, kind.layer());
-        (rank, !kind.has(Trait::Blocks), severity)
+        let rank = (finding.is_hint(), finding.is_progress(), kind.layer());
+        (
+            rank,
+            !kind.has(Trait::Blocks),
+            severity,
+            finding.pod.is_none(),
+        )
     });
 
     if !agents.is_empty() {

@@ -20,6 +20,7 @@ mod secret_names;
 mod startup_images;
 mod startup_revisions;
 mod switchovers;
+mod workload_problems;
 mod workload_revisions;
 
 use std::collections::{BTreeMap, BTreeSet};

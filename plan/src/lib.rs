@@ -18,6 +18,7 @@ mod limits;
 mod named_clients;
 mod observed;
 mod pod;
+pub mod pod_fault;
 mod read;
 mod redis_edit;
 mod request_receipts;

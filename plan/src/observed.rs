@@ -5,6 +5,7 @@ use std::{
     sync::Arc,
 };
 
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::redis_edit::RoleConnection;
 use cabloy_crds::termination::Termination;
 use cabloy_crds::{agent_config::AgentFile, agent_status::AgentStatus};
@@ -109,6 +110,34 @@ impl ObservedState {
     pub(crate) fn used_clients(&self) -> Vec<BootClients> {
         let read = |(boot, was_ready)| BootClients::read(self.config_maps.get(boot)?, was_ready);
         self.used_boots().into_iter().filter_map(read).collect()
+    }
+
+    /// Returns the pods of a workload that are not terminating, newest first.
+    #[must_use]
+    pub fn pods_of(&self, live: &LiveWorkload) -> Vec<&AgentPod> {
+        let revisions = self
+            .revisions
+            .iter()
+            .filter(|revision| revision.owner == live.uid());
+        let hashes: BTreeSet<_> = revisions.map(|revision| &revision.hash).collect();
+        let mut pods: Vec<_> = self
+            .pods
+            .iter()
+            .filter(|pod| !pod.terminating && hashes.contains(&pod.revision))
+            .collect();
+        pods.sort_by_key(|pod| std::cmp::Reverse(pod.created));
+        pods
+    }
+
+    /// Returns the error of the app's health check, if the pod's agent reports it as a problem.
+    #[must_use]
+    pub fn app_problem(&self, pod: &AgentPod) -> Option<&str> {
+        if !pod.agent_runs {
+            return None;
+        }
+        let mut problems = self.reports.get(&pod.uid)?.status()?.problems.iter();
+        let problem = problems.find(|problem| problem.reason == ProblemKind::AppUnhealthy)?;
+        Some(&problem.message)
     }
 
     /// Returns the workload, if it exists.

@@ -17,6 +17,8 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
 use kube_core::ResourceExt as _;
 
+use crate::pod_fault::{describe, last_end};
+
 /// Delay after which a pod that has not terminated in time counts as lost.
 const LOST_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
@@ -61,8 +63,8 @@ pub struct AgentPod {
     pub was_ready: bool,
     /// Image of the agent, if the pod has one.
     pub agent_image: Option<String>,
-    /// Whether kubelet cannot get that image.
-    pub lacks_agent_image: bool,
+    /// Why the pod does not work, if Kubernetes knows that.
+    pub fault: Option<String>,
     /// Whether the agent's container runs.
     pub agent_runs: bool,
     /// Whether the agent's container has ended and restarts. It then uses the pod's files, which may be old.
@@ -114,10 +116,6 @@ impl AgentPod {
         let agent_runs = agent_state
             .and_then(|agent| agent.state.as_ref())
             .is_some_and(|state| state.running.is_some());
-        let has_ended = |container: &ContainerStatus| {
-            let mut current_and_last = container.state.iter().chain(&container.last_state);
-            current_and_last.any(|state| state.terminated.is_some())
-        };
         let containers = status
             .and_then(|status| status.container_statuses.as_ref())
             .into_iter()
@@ -142,12 +140,9 @@ impl AgentPod {
             }),
             was_ready: status.is_some_and(was_ready),
             agent_image: agent.and_then(|agent| agent.image.clone()),
-            lacks_agent_image: agent_state
-                .and_then(|agent| agent.state.as_ref()?.waiting.as_ref()?.reason.as_ref())
-                // ErrImagePull, ImagePullBackOff, ErrImageNeverPull and InvalidImageName.
-                .is_some_and(|reason| reason.contains("Image")),
+            fault: describe(pod, now),
             agent_runs,
-            agent_restarts: !agent_runs && agent_state.is_some_and(has_ended),
+            agent_restarts: !agent_runs && agent_state.and_then(last_end).is_some(),
             synced_config_hash: pod.annotations().get(CONFIG_SYNCED).cloned(),
             secrets_changed_at: pod.annotations().get(SECRETS_CHANGED_AT).cloned(),
             restarted_at: pod
@@ -211,7 +206,7 @@ fn image_digest(container: &ContainerStatus) -> Option<String> {
 /// Returns whether a pod is or was ready.
 ///
 /// Kubelet sets the condition to False when the pod starts. Any later change means that it was True.
-fn was_ready(status: &PodStatus) -> bool {
+pub(crate) fn was_ready(status: &PodStatus) -> bool {
     let mut conditions = status.conditions.iter().flatten();
     let started = status.start_time.as_ref();
     conditions.any(|condition| {

@@ -1,4 +1,4 @@
-//! Reads from a pod why its app has ended: it was `OOMKilled`, it was `Evicted`, or its node is lost.
+//! Reads from a pod why its app has ended: its container has ended, it was `Evicted`, or its node is lost.
 //!
 //! Only Kubernetes knows that, and only as long as the pod exists. So the agents' file keeps the last ends, with which
 //! agents [explain their runs](cabloy_crds::termination).
@@ -7,19 +7,21 @@ use std::collections::BTreeSet;
 
 use cabloy_crds::object_names::BOOT_VOLUME;
 use cabloy_crds::termination::Termination;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
     Container, ContainerStateTerminated, ContainerStatus, Pod, PodCondition,
 };
 use kube_core::ResourceExt as _;
 
 use crate::pod::is_overdue;
+use crate::pod_fault::{self, describe_command, describe_end, is_oom_kill, last_end};
 
 /// Number of ends that the file keeps.
 const MAX_KEPT: usize = 20;
 
-/// Maximum length of kubelet's message, in characters.
-const MAX_MESSAGE: usize = 200;
+/// A container is in a crash loop if it has more restarts than these, and ends within this time.
+const CRASH_LOOP_RESTARTS: i32 = 3;
+const CRASH_LOOP_LIFETIME: SignedDuration = SignedDuration::from_mins(1);
 
 /// Returns the container of the app: the first one that has the boot files.
 #[must_use]
@@ -28,14 +30,6 @@ pub fn app_container(pod: &Pod) -> Option<&Container> {
         let mut mounts = container.volume_mounts.iter().flatten();
         mounts.any(|mount| mount.name == BOOT_VOLUME)
     })
-}
-
-/// Returns the last end of a container, if it was for lack of memory.
-#[must_use]
-pub fn oom_kill(container: &ContainerStatus) -> Option<&ContainerStateTerminated> {
-    let mut states = container.state.iter().chain(&container.last_state);
-    let end = states.find_map(|state| state.terminated.as_ref())?;
-    (end.reason.as_deref() == Some("OOMKilled")).then_some(end)
 }
 
 /// Returns whether the condition says that Kubernetes evicts the pod for a taint, such as that of a lost node.
@@ -49,7 +43,7 @@ pub fn is_taint_eviction(condition: &PodCondition) -> bool {
 pub fn termination_of(pod: &Pod, now: Timestamp) -> Option<Termination> {
     let (at, message) = lost_node(pod, now)
         .or_else(|| eviction(pod))
-        .or_else(|| out_of_memory(pod))?;
+        .or_else(|| container_end(pod))?;
     Some(Termination {
         at,
         pod: pod.name_any(),
@@ -71,34 +65,43 @@ fn lost_node(pod: &Pod, now: Timestamp) -> Option<(Timestamp, String)> {
 
 fn eviction(pod: &Pod) -> Option<(Timestamp, String)> {
     let status = pod.status.as_ref()?;
-    if status.reason.as_deref() != Some("Evicted") {
-        return None;
-    }
+    let cause = pod_fault::eviction(pod)?;
     // Kubelet may have removed the containers before it could record their end.
     let mut conditions = status.conditions.iter().flatten();
     let ready = conditions.find(|condition| condition.type_ == "Ready")?;
     let at = ready.last_transition_time.as_ref()?.0;
-    let why = status.message.as_deref().unwrap_or_default().trim();
-    let why: String = why.chars().take(MAX_MESSAGE).collect();
-    Some((
-        at,
-        format!("the pod was Evicted: {}", why.trim_end_matches('.')),
-    ))
+    Some((at, cause))
 }
 
-fn out_of_memory(pod: &Pod) -> Option<(Timestamp, String)> {
+fn container_end(pod: &Pod) -> Option<(Timestamp, String)> {
     let app = app_container(pod)?;
-    let mut containers = pod.status.as_ref()?.container_statuses.iter().flatten();
-    let end = oom_kill(containers.find(|container| container.name == app.name)?)?;
-    let limits = app.resources.as_ref().and_then(|all| all.limits.as_ref());
-    let message = match limits.and_then(|limits| limits.get("memory")) {
-        Some(limit) => format!(
-            "the app was OOMKilled: raise its memory limit of {}, or let it use less",
-            limit.0
-        ),
-        None => "the app was OOMKilled: it has no memory limit, so its node was full".to_owned(),
-    };
-    Some((end.finished_at.as_ref()?.0, message))
+    let status = pod.status.as_ref()?;
+    let mut containers = status.container_statuses.iter().flatten();
+    let container = containers.find(|container| container.name == app.name)?;
+    let end = last_end(container)?;
+    let at = end.finished_at.as_ref()?.0;
+    let cause = describe_end(pod, container, end);
+    if is_oom_kill(end) {
+        return Some((at, cause));
+    }
+
+    // Deploys, Jobs and crash loops would soon push the ends that explain a run out of the file.
+    let is_planned =
+        pod.metadata.deletion_timestamp.is_some() || status.phase.as_deref() == Some("Succeeded");
+    if is_planned || is_crash_loop(container, end, at) {
+        return None;
+    }
+    Some((at, format!("{cause} [{}]", describe_command(pod))))
+}
+
+fn is_crash_loop(
+    container: &ContainerStatus,
+    end: &ContainerStateTerminated,
+    at: Timestamp,
+) -> bool {
+    let started = end.started_at.as_ref();
+    container.restart_count > CRASH_LOOP_RESTARTS
+        && started.is_none_or(|started| at.duration_since(started.0) < CRASH_LOOP_LIFETIME)
 }
 
 /// Returns the last ends of both lists, oldest first.

@@ -314,7 +314,7 @@ pub fn app_with(
     let newest = newest_revisions(status, pods);
     let pods = pods
         .iter()
-        .filter_map(|resource| pod(resource, agents, &newest));
+        .filter_map(|resource| pod(resource, agents, &newest, now));
     let pods: Vec<_> = pods.collect();
     let has_pod = if is_read {
         pods.iter().any(|pod| !pod.draining)
@@ -537,7 +537,12 @@ pub fn pod_problems(agent: &AgentStatus) -> Vec<String> {
     tasks.chain(problems.map(message)).collect()
 }
 
-fn pod(pod: &core::Pod, agents: &BTreeMap<String, AgentStatus>, newest: &[&str]) -> Option<Pod> {
+fn pod(
+    pod: &core::Pod,
+    agents: &BTreeMap<String, AgentStatus>,
+    newest: &[&str],
+    now: Timestamp,
+) -> Option<Pod> {
     let status = pod.status.as_ref();
     let phase = status.and_then(|status| status.phase.as_deref());
     if matches!(phase, Some("Succeeded" | "Failed")) {
@@ -546,6 +551,8 @@ fn pod(pod: &core::Pod, agents: &BTreeMap<String, AgentStatus>, newest: &[&str])
     let name = pod.name_any();
     let agent = agents.get(&name);
     let revision = revision(pod);
+    let mut problems = Vec::from_iter(cabloy_plan::pod_fault::describe(pod, now));
+    problems.extend(agent.into_iter().flat_map(pod_problems));
     Some(Pod {
         ready: status
             .iter()
@@ -560,7 +567,7 @@ fn pod(pod: &core::Pod, agents: &BTreeMap<String, AgentStatus>, newest: &[&str])
         app_error: agent
             .filter(|agent| !agent.app.healthy)
             .map(|agent| agent.app.message.clone().unwrap_or_default()),
-        problems: agent.map(pod_problems).unwrap_or_default(),
+        problems,
         agent_version: agent.map(|agent| agent.version.clone()),
         container: app_container(pod).map(str::to_owned),
         agent_release: agent.map(|agent| cabloy_crds::former::release_of(agent).to_owned()),

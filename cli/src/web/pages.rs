@@ -457,13 +457,17 @@ fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
     let mut listed = BTreeSet::new();
     for finding in shown(&app.diagnosis) {
         let kind = finding.kind();
-        let is_fault = !finding.is_hint() && !kind.has(Trait::Progress);
+        let is_fault = !finding.is_hint() && !finding.is_progress();
         let mut problem = Problem {
             class: if is_fault { "failed" } else { "none" },
             title: w.reason(&finding.reason).to_owned(),
             link: None,
             message: w.advised(&finding.reason, &in_zone(&finding.text(w), zone)),
         };
+        // The usual advice would contradict the cause that Kubernetes names.
+        if finding.pod.is_some() {
+            problem.message = finding.text(w);
+        }
         match finding
             .task
             .as_deref()

@@ -40,6 +40,7 @@ pub use crate::model::retry::Retry;
 use crate::model::role_move::FormerServer;
 use crate::model::role_move::RoleMove;
 use crate::model::switchover::{Borrowing, SwitchoverState};
+use crate::reports::agent_status::Problem;
 use crate::reports::termination::Termination;
 use crate::syntax::is_default;
 use crate::syntax::workdays::Workdays;
@@ -327,6 +328,9 @@ pub struct OperatorState {
     /// Last ends of apps that Kubernetes knows the cause of, oldest first.
     #[serde(default, skip_serializing_if = "is_default")]
     pub terminations: Vec<Termination>,
+    /// Workloads whose pods do not work, for the leader's messages.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub workload_problems: Vec<Problem>,
 }
 
 /// Guard of the native schedules, which `BullMQ` repeats.

@@ -110,7 +110,7 @@ impl Problems {
 /// Returns the problems that need an alert of their own, by key. Hints need none, and the problems of schedules and of
 /// tasks that run once per revision have their own subjects.
 fn current_problems<'a>(
-    file: &AgentFile,
+    file: &'a AgentFile,
     status: &'a AgentStatus,
 ) -> BTreeMap<String, &'a Problem> {
     let has_subject = |path: &str| {
@@ -121,7 +121,8 @@ fn current_problems<'a>(
     };
 
     let mut current = BTreeMap::new();
-    for problem in status.problems.iter().chain(&status.more_problems) {
+    let own = status.problems.iter().chain(&status.more_problems);
+    for problem in own.chain(&file.operator_state.workload_problems) {
         let path = problem.path.as_deref().unwrap_or_default();
         if problem.reason.severity() > Severity::Hint
             && problem.reason.source() != Source::Schedule

@@ -274,7 +274,7 @@ fn record_applied(
         findings.push(Finding::new(ProblemKind::AcceptedWithWarnings, warning));
     }
     findings.extend(redis_edit::test_finding(validated, now));
-    findings.extend(workloads::findings(applied, &observed.pods));
+    findings.extend(workloads::findings(applied, observed));
 
     if validated.agent.is_none() {
         // Without agents there are no schedules, startup tasks or leader.

@@ -1,20 +1,18 @@
 //! Removes the fields of watched objects that reconciliations do not need.
 
+mod pod;
+
 use super::parse::{Watched, or_empty};
-use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::object_names::{
-    BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RELOADER_IGNORE, RESTARTED_AT,
-    WORKLOAD_INPUTS, boot_prefix, prefix,
+    BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RELOADER_IGNORE, WORKLOAD_INPUTS,
+    boot_prefix, prefix,
 };
 use cabloy_plan::items_of;
-use cabloy_plan::terminations::{app_container, is_taint_eviction, oom_kill};
 use cabloy_plan::{StoredCluster, emptied_list};
 use k8s_openapi::{
     api::{
         apps::v1::{ControllerRevision, ReplicaSet},
-        core::v1::{
-            ConfigMap, Container, ContainerState, ContainerStatus, Pod, PodSpec, PodStatus,
-        },
+        core::v1::{ConfigMap, Container, PodSpec},
     },
     apimachinery::pkg::runtime::RawExtension,
 };
@@ -141,142 +139,5 @@ impl Watched for ConfigMap {
         self.annotations_mut().retain(|name, _| {
             [REDIS_INPUTS, RELOADER_IGNORE, WORKLOAD_INPUTS].contains(&name.as_str())
         });
-    }
-}
-
-impl Watched for Pod {
-    fn prune(&mut self) {
-        let prefix = prefix();
-        self.annotations_mut()
-            .retain(|name, _| name.starts_with(&prefix) || name == RESTARTED_AT);
-        // Only the message about a lack of memory needs the app's container, for its limit.
-        let mut statuses = self
-            .status
-            .iter()
-            .flat_map(|status| &status.container_statuses)
-            .flatten();
-        let was_killed = statuses.any(|container| oom_kill(container).is_some());
-        let app = app_container(self)
-            .filter(|_| was_killed)
-            .map(|app| Container {
-                name: app.name.clone(),
-                resources: app.resources.clone(),
-                volume_mounts: app.volume_mounts.clone(),
-                ..Container::default()
-            });
-        if let Some(spec) = &mut self.spec {
-            let agent = spec
-                .init_containers
-                .take()
-                .into_iter()
-                .flatten()
-                .find(|container| container.name == AGENT_CONTAINER)
-                .map(|container| Container {
-                    name: container.name,
-                    image: container.image,
-                    ..Container::default()
-                });
-            let node_name = spec.node_name.take();
-            *spec = PodSpec {
-                node_name,
-                containers: Vec::from_iter(app),
-                init_containers: agent.map(|agent| vec![agent]),
-                ..PodSpec::default()
-            };
-        }
-        if let Some(status) = self.status.take() {
-            self.status = Some(PodStatus {
-                phase: status.phase,
-                reason: status.reason,
-                message: status.message,
-                pod_ip: status.pod_ip,
-                start_time: status.start_time,
-                conditions: status.conditions.map(|mut conditions| {
-                    conditions.retain(|condition| {
-                        condition.type_ == "Ready" || is_taint_eviction(condition)
-                    });
-                    conditions
-                }),
-                init_container_statuses: status.init_container_statuses.map(|mut statuses| {
-                    statuses.retain(|container| container.name == AGENT_CONTAINER);
-                    statuses
-                }),
-                container_statuses: status.container_statuses.map(|statuses| {
-                    let running = |state: ContainerState| ContainerState {
-                        running: state.running,
-                        ..ContainerState::default()
-                    };
-                    let pruned = statuses.into_iter().map(|container| ContainerStatus {
-                        last_state: oom_kill(&container).map(|end| ContainerState {
-                            terminated: Some(end.clone()),
-                            ..ContainerState::default()
-                        }),
-                        name: container.name,
-                        ready: container.ready,
-                        image_id: container.image_id,
-                        state: container.state.map(running),
-                        ..ContainerStatus::default()
-                    });
-                    pruned.collect()
-                }),
-                ..PodStatus::default()
-            });
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use cabloy_plan::terminations::termination_of;
-    use serde_json::Value;
-
-    use super::*;
-
-    const END: &str = "2026-01-01T00:00:00Z";
-
-    /// Returns the cause that the operator reads from a stored pod, a minute after its end.
-    fn cause(metadata: &Value, status: &Value) -> Option<String> {
-        let boot = json!([{"name": "cabloy-boot", "mountPath": "/boot"}]);
-        let app = json!({"name": "app", "volumeMounts": boot, "resources": {"limits": {"memory": "200Mi"}}});
-        let spec = json!({"nodeName": "n2", "containers": [{"name": "nginx"}, app]});
-        let pod = json!({"metadata": metadata, "spec": spec, "status": status});
-        let mut pod: Pod = serde_json::from_value(pod).unwrap();
-        pod.prune();
-        let end = termination_of(&pod, "2026-01-01T00:01:00Z".parse().unwrap())?;
-        assert_eq!(end.at.to_string(), END);
-        Some(end.message)
-    }
-
-    #[test]
-    fn a_stored_pod_still_says_why_its_app_has_ended() {
-        let ended = |name: &str, state: &str, reason: &str| {
-            let end = json!({"terminated": {"exitCode": 137, "reason": reason, "finishedAt": END}});
-            let container = json!({"name": name, "image": "", "imageID": "", "ready": false, "restartCount": 1, state: end});
-            cause(&json!({}), &json!({"containerStatuses": [container]}))
-        };
-        let killed = "the app was OOMKilled: raise its memory limit of 200Mi, or let it use less";
-        assert_eq!(ended("app", "state", "OOMKilled").unwrap(), killed);
-        assert_eq!(ended("app", "lastState", "OOMKilled").unwrap(), killed);
-        assert_eq!(ended("app", "lastState", "Error"), None);
-        assert_eq!(ended("nginx", "lastState", "OOMKilled"), None);
-
-        let ready = json!({"type": "Ready", "status": "False", "lastTransitionTime": END});
-        let evicted =
-            json!({"reason": "Evicted", "message": "The disk is full. ", "conditions": [ready]});
-        assert_eq!(
-            cause(&json!({}), &evicted).unwrap(),
-            "the pod was Evicted: The disk is full"
-        );
-
-        let tainted = json!({"conditions": [
-            {"type": "DisruptionTarget", "status": "True", "reason": "DeletionByTaintManager", "lastTransitionTime": END},
-        ]});
-        let deleted = |at: &str| cause(&json!({"deletionTimestamp": at}), &tainted);
-        assert_eq!(deleted("2026-01-01T00:00:30Z").unwrap(), "node n2 was lost");
-        assert_eq!(
-            deleted("2026-01-01T00:05:00Z"),
-            None,
-            "kubelet may still end it"
-        );
     }
 }

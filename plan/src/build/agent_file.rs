@@ -16,6 +16,7 @@ use super::role_moves::RoleMoves;
 use super::secret_names::SecretNames;
 use super::startup_images;
 use super::startup_revisions::{finished_startups, succeeded_pod_startups, task_revisions};
+use super::workload_problems::workload_problems;
 use super::workload_revisions::{is_newest, owner, position};
 use crate::request_receipts::settle_requests;
 use crate::terminations::most_recent;
@@ -93,6 +94,10 @@ pub(super) fn agent_file(
             answered_ports: answered_ports(&state_before, observed),
             config_version: state_before.config_version,
             terminations: most_recent(&state_before.terminations, &observed.terminations),
+            workload_problems: match validated.notifications {
+                Some(_) => workload_problems(observed),
+                None => Vec::new(),
+            },
         },
         schedules: validated.schedules.clone(),
         startups: validated.startups.clone(),

@@ -24,6 +24,9 @@ const LAST_LINE_BYTES: usize = 40;
 /// Maximum length of a message of the app or of Redis, in characters. So the first line always fits.
 const MAX_MESSAGE: usize = 200;
 
+/// The same for a problem, whose cause is followed by advice or a command.
+const MAX_PROBLEM: usize = 500;
+
 /// Maximum size of the names that share a line, in bytes.
 const MAX_NAMES: usize = 400;
 /// Maximum number of commands under a line.
@@ -270,9 +273,14 @@ impl Style<'_> {
             _ = write!(line, "{comma}{attempts} {}", texts.attempts_made);
         }
 
+        let max_length = if *kind == Kind::Problem {
+            MAX_PROBLEM
+        } else {
+            MAX_MESSAGE
+        };
         let message: String = cabloy_crds::one_line::one_line(message)
             .chars()
-            .take(MAX_MESSAGE + 1)
+            .take(max_length + 1)
             .collect();
         for part in [reason, &message]
             .into_iter()

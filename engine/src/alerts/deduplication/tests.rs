@@ -435,3 +435,16 @@ fn the_alert_about_a_silent_run_has_the_command_that_deletes_its_pod() {
         "kubectl delete pod web-0 --force --namespace prod"
     );
 }
+
+#[test]
+fn a_release_that_stays_broken_is_reported_once_although_its_symptoms_change() {
+    let mut world = World::new(0);
+    let mut sent = Vec::new();
+    for second in (0..900).step_by(5) {
+        let problems =
+            json!([{"reason": "RolloutFailed", "path": "web", "message": second.to_string()}]);
+        world.file.operator_state.workload_problems = serde_json::from_value(problems).unwrap();
+        sent.extend(world.lines(second).into_iter().map(|line| (second, line)));
+    }
+    assert_eq!(sent, [(300, "Warning RolloutFailed web".to_owned())]);
+}

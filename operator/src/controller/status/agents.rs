@@ -9,7 +9,7 @@ use cabloy_crds::{
     problem::{ProblemKind, Source},
     resource::{LeaderStatus, StartupStatus},
     task_id::TaskId,
-    termination::Termination,
+    termination::{Termination, may_cause},
 };
 use cabloy_plan::{
     AgentPod, ChangedImage, LiveWorkload, ObservedState, PollResult, ValidatedCluster,
@@ -73,7 +73,7 @@ pub(super) fn awaits_leader(observed: &ObservedState) -> bool {
 pub(super) fn findings(observed: &ObservedState, needs_leader: bool) -> Vec<Finding> {
     let mut superseded = None;
     // Many pods report the same problem. The status shows it once.
-    let mut problems: BTreeMap<&Problem, Vec<&str>> = BTreeMap::new();
+    let mut problems: BTreeMap<&Problem, Vec<&AgentPod>> = BTreeMap::new();
     for (pod, status) in answers(observed) {
         // During a move, agents still use the former masters. They report problems of the new ones only in `next`.
         let next = status.election.iter().flat_map(|election| &election.next);
@@ -114,7 +114,7 @@ pub(super) fn findings(observed: &ObservedState, needs_leader: bool) -> Vec<Find
             let is_expected =
                 problem.reason == ProblemKind::MissingSecret && is_outdated(observed, pod);
             if !is_expected {
-                problems.entry(problem).or_default().push(&pod.name);
+                problems.entry(problem).or_default().push(pod);
             }
         }
     }
@@ -176,7 +176,7 @@ pub(super) fn add_secret_advice(findings: &mut [Finding], validated: &ValidatedC
     }
 }
 
-fn from_problem(problem: &Problem, pods: &[&str], observed: &ObservedState) -> Finding {
+fn from_problem(problem: &Problem, pods: &[&AgentPod], observed: &ObservedState) -> Finding {
     // Such a problem is not about the pod that reports it.
     if problem.reason.source() == Source::Leader {
         return problem.into();
@@ -186,7 +186,22 @@ fn from_problem(problem: &Problem, pods: &[&str], observed: &ObservedState) -> F
     } else {
         String::new()
     };
-    let pod = pods.first().copied().unwrap_or_default();
+    if problem.reason == ProblemKind::AppUnhealthy
+        && let Some((pod, fault)) = pods
+            .iter()
+            .find_map(|pod| Some((&pod.name, pod.fault.as_ref()?)))
+    {
+        // The agent may know more, such as the startup whose failure has ended the app.
+        let symptom = &problem.message;
+        return Finding {
+            pod: Some(pod.clone()),
+            ..Finding::new(
+                problem.reason,
+                format!("{fault}; {symptom} (pod {pod}{others})"),
+            )
+        };
+    }
+    let pod = pods.first().map_or("", |pod| &pod.name);
     let cause = recent_end(problem, pods, observed).map(|end| format!("{}; ", end.message));
     let cause = cause.unwrap_or_default();
     Finding::from(&Problem {
@@ -198,19 +213,22 @@ fn from_problem(problem: &Problem, pods: &[&str], observed: &ObservedState) -> F
 /// Returns the end of an app that may have caused a problem of these pods.
 fn recent_end<'a>(
     problem: &Problem,
-    pods: &[&str],
+    pods: &[&AgentPod],
     observed: &'a ObservedState,
 ) -> Option<&'a Termination> {
     let mut ends = observed
         .terminations
         .iter()
-        .filter(|end| pods.contains(&&*end.pod));
+        .filter(|end| pods.iter().any(|pod| pod.name == end.pod));
     match problem.reason {
         ProblemKind::AppUnhealthy => {
             ends.find(|end| observed.at.duration_since(end.at) < MAX_BACKOFF)
         }
-        // The task belongs to the start of the pod, so any end since then may have interrupted it.
-        ProblemKind::StartupFailed => ends.next(),
+        // The task belongs to the start of the pod, so any end since then may have interrupted it. Agents write its
+        // failure as "task: reason: message".
+        ProblemKind::StartupFailed if problem.message.split(": ").nth(1).is_some_and(may_cause) => {
+            ends.next()
+        }
         _ => None,
     }
 }

@@ -1,4 +1,5 @@
 mod lost_pods;
+mod pod_faults;
 mod switchovers;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

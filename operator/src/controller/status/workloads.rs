@@ -6,7 +6,7 @@ use cabloy_crds::{
     resource::{WorkloadKind, WorkloadStatus},
 };
 use cabloy_plan::ClusterRef;
-use cabloy_plan::{AgentPod, LiveWorkload, WorkloadNotice, WorkloadRef, refusal_hint};
+use cabloy_plan::{LiveWorkload, ObservedState, WorkloadNotice, WorkloadRef, refusal_hint};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::controller::apply::{Applied, WorkloadOutcome};
@@ -57,7 +57,7 @@ pub(super) fn only_grow(
 }
 
 /// Returns the problems of all workloads.
-pub(super) fn findings(applied: &Applied, pods: &[AgentPod]) -> Vec<Finding> {
+pub(super) fn findings(applied: &Applied, observed: &ObservedState) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (reference, outcome) in &applied.workloads {
         match outcome {
@@ -76,7 +76,8 @@ pub(super) fn findings(applied: &Applied, pods: &[AgentPod]) -> Vec<Finding> {
                 // The pods run an older configuration on purpose. So the rollout is not reported until somebody starts
                 // it.
                 if !notes.contains(&WorkloadNotice::RolloutPending) {
-                    findings.extend(rollout(reference, live, pods));
+                    let progress = rollout(reference, live);
+                    findings.extend(progress.map(|finding| with_fault(finding, live, observed)));
                 }
             }
         }
@@ -176,7 +177,7 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
     Some(Finding::new(kind, message))
 }
 
-fn rollout(reference: &WorkloadRef, live: &LiveWorkload, pods: &[AgentPod]) -> Option<Finding> {
+fn rollout(reference: &WorkloadRef, live: &LiveWorkload) -> Option<Finding> {
     let wanted = live.replicas(reference.kind);
     let progress = live.progress(reference.kind);
     // Without pods there is nothing to wait for. Only the controller of a DaemonSet knows how many it wants.
@@ -185,8 +186,8 @@ fn rollout(reference: &WorkloadRef, live: &LiveWorkload, pods: &[AgentPod]) -> O
     if has_no_pods || live.is_rolled_out(reference.kind) {
         return None;
     }
-    let obstacle = obstacle(reference, live, pods)
-        .map_or_else(String::new, |obstacle| format!("; {obstacle}"));
+    let obstacle =
+        obstacle(reference, live).map_or_else(String::new, |obstacle| format!("; {obstacle}"));
     // Until the controller has seen the newest template, a failure is that of an earlier rollout.
     if live.is_observed()
         && let Some(failure) = live.rollout_failure()
@@ -216,19 +217,23 @@ fn rollout(reference: &WorkloadRef, live: &LiveWorkload, pods: &[AgentPod]) -> O
     Some(Finding::new(ProblemKind::RollingOut, message))
 }
 
-/// Returns why a rollout may never end by itself, and what to do.
-fn obstacle(reference: &WorkloadRef, live: &LiveWorkload, pods: &[AgentPod]) -> Option<String> {
-    let mut newest = pods
-        .iter()
-        .filter(|pod| pod.boot_config_map.as_deref() == live.boot());
-    if let Some(pod) = newest.find(|pod| pod.lacks_agent_image) {
-        return Some(format!(
-            "pod {} cannot pull the agent's image {}: push it to that registry, or add \
-             imagePullSecrets to the pods",
-            pod.name,
-            pod.agent_image.as_deref().unwrap_or_default()
-        ));
+/// Puts the fault of the newest pod that has one before the state of a rollout.
+fn with_fault(mut finding: Finding, live: &LiveWorkload, observed: &ObservedState) -> Finding {
+    for pod in observed.pods_of(live) {
+        // `AppUnhealthy` quotes the fault of its own pod.
+        if let Some(fault) = &pod.fault
+            && observed.app_problem(pod).is_none()
+        {
+            finding.message = format!("{fault}; {}", finding.message);
+            finding.pod = Some(pod.name.clone());
+            break;
+        }
     }
+    finding
+}
+
+/// Returns why a rollout may never end by itself, and what to do.
+fn obstacle(reference: &WorkloadRef, live: &LiveWorkload) -> Option<String> {
     if !live.is_rolling(reference.kind) {
         return None;
     }
@@ -295,44 +300,24 @@ fn status(reference: &WorkloadRef, outcome: &WorkloadOutcome) -> WorkloadStatus 
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::names::AGENT_CONTAINER;
     use serde_json::{Value, json};
 
     use super::*;
 
     #[test]
     fn a_rollout_that_cannot_end_names_the_way_out() {
-        let message_of = |kind, live: Value, pods: &[AgentPod]| {
+        let message_of = |kind, live: Value| {
             let name = "web".to_owned();
-            let finding = rollout(&WorkloadRef { kind, name }, &LiveWorkload(live), pods);
+            let finding = rollout(&WorkloadRef { kind, name }, &LiveWorkload(live));
             finding.unwrap().message
         };
         let set = WorkloadKind::StatefulSet;
         let unready = json!({ "status": { "replicas": 1 } });
-        assert!(message_of(set, unready.clone(), &[]).ends_with("delete pod web-0"));
-        assert!(
-            message_of(WorkloadKind::Deployment, unready.clone(), &[]).ends_with("0 are ready")
-        );
+        assert!(message_of(set, unready.clone()).ends_with("delete pod web-0"));
+        assert!(message_of(WorkloadKind::Deployment, unready).ends_with("0 are ready"));
         let mut ready = json!({ "status": { "replicas": 1, "readyReplicas": 1 } });
-        assert!(message_of(set, ready.clone(), &[]).ends_with("1 are ready"));
+        assert!(message_of(set, ready.clone()).ends_with("1 are ready"));
         ready["spec"]["updateStrategy"]["type"] = "OnDelete".into();
-        assert!(message_of(set, ready, &[]).ends_with("OnDelete: delete the old pods"));
-
-        let pod = json!({
-            "metadata": { "name": "web-0" },
-            "spec": { "containers": [], "initContainers": [{ "name": AGENT_CONTAINER, "image": "agent:2" }] },
-            "status": { "initContainerStatuses": [
-                { "name": AGENT_CONTAINER, "state": { "waiting": { "reason": "ImagePullBackOff" } } },
-            ] },
-        });
-        let pod = AgentPod::of(
-            &serde_json::from_value(pod).unwrap(),
-            jiff::Timestamp::UNIX_EPOCH,
-        );
-        let message = message_of(set, unready, &[pod.unwrap()]);
-        assert!(
-            message.contains("pod web-0 cannot pull the agent's image agent:2"),
-            "{message}"
-        );
+        assert!(message_of(set, ready).ends_with("OnDelete: delete the old pods"));
     }
 }

@@ -1,0 +1,35 @@
+use cabloy_plan::ObservedRevision;
+
+use super::*;
+
+#[test]
+fn the_fault_of_a_pod_comes_first_and_once_with_or_without_a_problem_of_its_agent() {
+    let fault = "pod web-1: ImagePullBackOff";
+    let unhealthy = Problem {
+        reason: ProblemKind::AppUnhealthy,
+        message: "connection refused".into(),
+        path: None,
+    };
+    for (problems, reason) in [(vec![], "RollingOut"), (vec![unhealthy], "AppUnhealthy")] {
+        // No pod leads, which is a problem too.
+        let mut observed = observed(vec![AgentStatus {
+            problems,
+            ..agent("web-1")
+        }]);
+        observed.pods[0].fault = Some(fault.into());
+        observed.revisions = vec![ObservedRevision {
+            owner: "w".into(),
+            ..ObservedRevision::default()
+        }];
+        let rolling = applied(WorkloadOutcome::Applied {
+            live: live(1),
+            notes: Vec::new(),
+        });
+        let status = status_of(&json!({}), &observed, &rolling);
+
+        assert_eq!(status.problems[0].reason, reason);
+        assert!(status.problems[0].message.starts_with(fault));
+        let ready = message(&status, "Ready");
+        assert_eq!(ready.rfind(fault), Some(0), "{ready}");
+    }
+}

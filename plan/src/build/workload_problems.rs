@@ -1,0 +1,139 @@
+//! Tells the leader about workloads whose pods do not work.
+//!
+//! The leader sends the messages, but it is usually an old, healthy pod, which sees nothing of a broken release. It
+//! reports these problems like its own ones, when they have lasted five minutes.
+
+use cabloy_crds::agent_status::Problem;
+use cabloy_crds::problem::ProblemKind;
+use jiff::SignedDuration;
+
+use crate::{AgentPod, LiveWorkload, ObservedState};
+
+/// Time in which most pods start. Reporting them earlier would change the agents' file for each pod of a deploy.
+const USUAL_START: SignedDuration = SignedDuration::from_mins(1);
+
+/// Returns at most one problem for each workload. Its kind is always the same, so that a crash loop, whose symptoms
+/// alternate, is one lasting problem.
+pub(super) fn workload_problems(observed: &ObservedState) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for reference in &observed.claimed {
+        if let Some(live) = observed.live(reference)
+            && !live.is_rolled_out(reference.kind)
+            && let Some(message) = cause(live, observed)
+        {
+            problems.push(Problem {
+                reason: ProblemKind::RolloutFailed,
+                message,
+                path: Some(reference.to_string()),
+            });
+        }
+    }
+    problems
+}
+
+fn cause(live: &LiveWorkload, observed: &ObservedState) -> Option<String> {
+    let pods = observed.pods_of(live);
+    if let Some(fault) = pods.iter().find_map(|pod| pod.fault.clone()) {
+        return Some(fault);
+    }
+    if let Some(symptom) = pods.iter().find_map(|pod| symptom(pod, observed)) {
+        return Some(symptom);
+    }
+    // Until the controller has seen the newest template, a failure is that of an earlier rollout.
+    if !live.is_observed() {
+        return None;
+    }
+    live.rollout_failure().map(str::to_owned)
+}
+
+/// Describes a pod whose containers run, but which does not serve. Startup tasks have their own messages.
+fn symptom(pod: &AgentPod, observed: &ObservedState) -> Option<String> {
+    if observed.at.duration_since(pod.created) < USUAL_START {
+        return None;
+    }
+    let AgentPod {
+        name, namespace, ..
+    } = pod;
+    let symptom = match observed.app_problem(pod) {
+        Some(error) => error,
+        None if !pod.was_ready && observed.reports.get(&pod.uid)?.status()?.ready => {
+            "its agent is ready, but the pod is not"
+        }
+        None => return None,
+    };
+    Some(format!(
+        "pod {name}: {symptom}; more: kubectl describe pod {name} --namespace {namespace}"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use cabloy_crds::agent_status::AgentStatus;
+    use cabloy_crds::resource::WorkloadKind;
+    use serde_json::json;
+
+    use super::*;
+    use crate::{ObservedRevision, PollResult, WorkloadRef};
+
+    /// Returns a workload with one new pod that is not ready.
+    fn rolling_out() -> ObservedState {
+        let web = WorkloadRef {
+            kind: WorkloadKind::Deployment,
+            name: "web".into(),
+        };
+        let live = LiveWorkload(json!({"metadata": {"uid": "w"}, "spec": {"replicas": 1}}));
+        ObservedState {
+            claimed: [web.clone()].into(),
+            workloads: [(web, Some(live))].into(),
+            revisions: vec![ObservedRevision {
+                owner: "w".into(),
+                ..ObservedRevision::default()
+            }],
+            pods: vec![AgentPod {
+                name: "web-0".into(),
+                agent_runs: true,
+                ..AgentPod::default()
+            }],
+            ..ObservedState::default()
+        }
+    }
+
+    #[test]
+    fn a_fault_belongs_only_to_the_workload_of_its_pod() {
+        let mut observed = rolling_out();
+        assert_eq!(workload_problems(&observed), []);
+        observed.pods[0].fault = Some("Unschedulable".into());
+        assert_eq!(workload_problems(&observed)[0].message, "Unschedulable");
+        observed.revisions[0].owner = "worker".into();
+        assert_eq!(workload_problems(&observed), []);
+    }
+
+    #[test]
+    fn a_pod_that_runs_counts_after_the_usual_start_unless_it_only_waits_for_a_task() {
+        let unhealthy = Problem {
+            reason: ProblemKind::AppUnhealthy,
+            message: "refused".into(),
+            path: None,
+        };
+        for (ready, problems, expected) in [
+            (false, vec![unhealthy], 1),
+            (true, vec![], 1),
+            (false, vec![], 0),
+        ] {
+            let mut observed = rolling_out();
+            let status = AgentStatus {
+                ready,
+                problems,
+                ..AgentStatus::default()
+            };
+            observed
+                .reports
+                .insert(String::new(), PollResult::Answered(Arc::new(status)));
+            assert_eq!(workload_problems(&observed), []);
+            observed.at += USUAL_START;
+            assert_eq!(workload_problems(&observed).len(), expected);
+        }
+    }
+}

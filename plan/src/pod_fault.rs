@@ -1,0 +1,256 @@
+//! Says from the status of a pod why it does not work, in the words of Kubernetes.
+//!
+//! An agent sees only that its app does not answer, and a pod that cannot start has no agent at all. So the status of
+//! the resource, `cabloy` and the leader's messages all quote [`describe`].
+
+use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::names::AGENT_CONTAINER;
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::core::v1::{
+    ContainerStateTerminated, ContainerStateWaiting, ContainerStatus, Pod, PodCondition, Volume,
+};
+use kube_core::ResourceExt as _;
+
+use crate::pod::was_ready;
+use crate::terminations::app_container;
+
+/// Time in which kubelet normally mounts the volumes of a pod, and gives it a network.
+const SANDBOX_TIME: SignedDuration = SignedDuration::from_mins(1);
+
+/// Reasons for which each container waits in a normal start.
+const NORMAL_WAITS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
+
+/// A runtime reports the end by a signal as this exit code plus the signal's number.
+const SIGNAL_BASE: i32 = 128;
+
+/// Returns why a pod does not work, with the command that shows more. `None` if it works, starts or ends normally.
+#[must_use]
+pub fn describe(pod: &Pod, now: Timestamp) -> Option<String> {
+    if pod.metadata.deletion_timestamp.is_some() {
+        return None;
+    }
+    let status = pod.status.as_ref()?;
+    let init_containers = status.init_container_statuses.iter();
+    let mut containers = init_containers.chain(&status.container_statuses).flatten();
+    let fault = eviction(pod)
+        .or_else(|| unschedulable(pod))
+        .or_else(|| containers.find_map(|container| container_fault(pod, container)))
+        .or_else(|| missing_sandbox(pod, now))?;
+    Some(format!("pod {}: {fault}", pod.name_any()))
+}
+
+/// Describes the eviction of a pod by its kubelet.
+pub(crate) fn eviction(pod: &Pod) -> Option<String> {
+    let status = pod.status.as_ref()?;
+    if status.reason.as_deref() != Some("Evicted") {
+        return None;
+    }
+    let cause = quote(status.reason.as_deref(), status.message.as_deref());
+    Some(format!("the pod was {cause}"))
+}
+
+fn unschedulable(pod: &Pod) -> Option<String> {
+    let scheduled = false_condition(pod, "PodScheduled")?;
+    let cause = quote(scheduled.reason.as_deref(), scheduled.message.as_deref());
+    Some(format!("{cause}; {}", describe_command(pod)))
+}
+
+/// Kubelet names a volume that it cannot mount only in an Event. So this lists those that can be missing.
+fn missing_sandbox(pod: &Pod, now: Timestamp) -> Option<String> {
+    let sandbox = false_condition(pod, "PodReadyToStartContainers")?;
+    let is_pending = pod.status.as_ref()?.phase.as_deref() == Some("Pending");
+    if !is_pending || now.duration_since(sandbox.last_transition_time.as_ref()?.0) < SANDBOX_TIME {
+        return None;
+    }
+    let volumes = pod.spec.as_ref()?.volumes.iter().flatten();
+    let sources: Vec<_> = volumes.flat_map(required_sources).collect();
+    let volume = if sources.is_empty() {
+        "a volume".to_owned()
+    } else {
+        format!("a volume ({})", sources.join(", "))
+    };
+    Some(format!(
+        "no container has started, because kubelet waits for {volume}, the network or an image; {}",
+        describe_command(pod)
+    ))
+}
+
+/// Returns the user's objects without which kubelet cannot mount a volume.
+fn required_sources(volume: &Volume) -> Vec<String> {
+    let mut sources = Vec::new();
+    // The operator and Kubernetes provide the sources of the volumes that they add.
+    if volume.name.starts_with("cabloy-") || volume.name.starts_with("kube-api-access-") {
+        return sources;
+    }
+    let mut add = |kind: &str, name: &str, optional: Option<bool>| {
+        if optional != Some(true) {
+            sources.push(format!("{kind} {name}"));
+        }
+    };
+    if let Some(secret) = &volume.secret
+        && let Some(name) = &secret.secret_name
+    {
+        add("Secret", name, secret.optional);
+    }
+    if let Some(map) = &volume.config_map {
+        add("ConfigMap", &map.name, map.optional);
+    }
+    if let Some(claim) = &volume.persistent_volume_claim {
+        add("PersistentVolumeClaim", &claim.claim_name, None);
+    }
+    for projection in volume
+        .projected
+        .iter()
+        .flat_map(|projected| &projected.sources)
+        .flatten()
+    {
+        if let Some(secret) = &projection.secret {
+            add("Secret", &secret.name, secret.optional);
+        }
+        if let Some(map) = &projection.config_map {
+            add("ConfigMap", &map.name, map.optional);
+        }
+    }
+    sources
+}
+
+fn container_fault(pod: &Pod, container: &ContainerStatus) -> Option<String> {
+    // An init container that has completed is ready too.
+    if container.ready {
+        return None;
+    }
+    let state = container.state.as_ref()?;
+    if let Some(waiting) = &state.waiting {
+        match waiting.reason.as_deref()? {
+            "CrashLoopBackOff" => {}
+            reason if NORMAL_WAITS.contains(&reason) => return None,
+            _ => return Some(cannot_start(pod, container, waiting)),
+        }
+    }
+
+    let end = last_end(container)?;
+    let is_running = state.running.is_some();
+    let is_looping = state.waiting.is_some() || container.restart_count > 1;
+    // A container in a crash loop runs for a moment after each pause. Any other one has recovered.
+    let has_recovered = is_running && (!is_looping || was_ready(pod.status.as_ref()?));
+    let has_completed = end.exit_code == 0 && !is_looping;
+    if has_recovered || has_completed {
+        return None;
+    }
+
+    let prefix = if state.waiting.is_some() {
+        "CrashLoopBackOff: "
+    } else {
+        ""
+    };
+    let command = if is_sigkill(end) {
+        describe_command(pod)
+    } else {
+        // While a container does not run, kubelet serves its last log.
+        let previous = if is_running { " --previous" } else { "" };
+        format!(
+            "its log: kubectl logs {} --container {}{previous} --namespace {}",
+            pod.name_any(),
+            container.name,
+            pod.namespace().unwrap_or_default()
+        )
+    };
+    Some(format!(
+        "{prefix}{}; {command}",
+        describe_end(pod, container, end)
+    ))
+}
+
+fn cannot_start(pod: &Pod, container: &ContainerStatus, waiting: &ContainerStateWaiting) -> String {
+    format!(
+        "{} cannot start: {}; {}",
+        subject(pod, container),
+        quote(waiting.reason.as_deref(), waiting.message.as_deref()),
+        describe_command(pod)
+    )
+}
+
+/// Returns the last end of a container.
+#[must_use]
+pub fn last_end(container: &ContainerStatus) -> Option<&ContainerStateTerminated> {
+    let mut states = container.state.iter().chain(&container.last_state);
+    states.find_map(|state| state.terminated.as_ref())
+}
+
+pub(crate) fn is_oom_kill(end: &ContainerStateTerminated) -> bool {
+    end.reason.as_deref() == Some("OOMKilled")
+}
+
+/// Returns whether the container could not log its end. Only the Events of its pod say that a probe has failed.
+fn is_sigkill(end: &ContainerStateTerminated) -> bool {
+    end.exit_code == SIGNAL_BASE + 9
+}
+
+/// Describes how a container has ended.
+pub(crate) fn describe_end(
+    pod: &Pod,
+    container: &ContainerStatus,
+    end: &ContainerStateTerminated,
+) -> String {
+    let subject = subject(pod, container);
+    let code = end.exit_code;
+    if is_oom_kill(end) {
+        return format!("{subject} was OOMKilled: {}", memory_advice(pod, container));
+    }
+    // Any other message is text of the app, which may have secrets.
+    if end.reason.as_deref() == Some("StartError") {
+        let cause = quote(end.reason.as_deref(), end.message.as_deref());
+        return format!("{subject} cannot start: {cause}");
+    }
+    match code.saturating_sub(SIGNAL_BASE) {
+        signal @ 1..32 => format!("{subject} was killed by signal {signal} (exit code {code})"),
+        _ => format!("{subject} exited with code {code}"),
+    }
+}
+
+fn memory_advice(pod: &Pod, container: &ContainerStatus) -> String {
+    if container.name == AGENT_CONTAINER {
+        return "raise agent.resources.limits.memory".to_owned();
+    }
+    let Some(app) = app_container(pod).filter(|app| app.name == container.name) else {
+        return "give it more memory".to_owned();
+    };
+    let limits = app.resources.as_ref().and_then(|all| all.limits.as_ref());
+    match limits.and_then(|limits| limits.get("memory")) {
+        Some(limit) => format!("raise its memory limit of {}, or let it use less", limit.0),
+        None => "it has no memory limit, so its node was full".to_owned(),
+    }
+}
+
+fn subject(pod: &Pod, container: &ContainerStatus) -> String {
+    if app_container(pod).is_some_and(|app| app.name == container.name) {
+        "the app".to_owned()
+    } else {
+        format!("container {}", container.name)
+    }
+}
+
+pub(crate) fn describe_command(pod: &Pod) -> String {
+    let namespace = pod.namespace().unwrap_or_default();
+    format!(
+        "more: kubectl describe pod {} --namespace {namespace}",
+        pod.name_any()
+    )
+}
+
+fn false_condition<'a>(pod: &'a Pod, type_: &str) -> Option<&'a PodCondition> {
+    let mut conditions = pod.status.as_ref()?.conditions.iter().flatten();
+    conditions.find(|condition| condition.type_ == type_ && condition.status == "False")
+}
+
+fn quote(reason: Option<&str>, message: Option<&str>) -> String {
+    let message = message.map(ForeignText::<300>::line);
+    let message = message
+        .as_deref()
+        .map(|text| text.trim().trim_end_matches('.'));
+    reason
+        .into_iter()
+        .chain(message)
+        .collect::<Vec<_>>()
+        .join(": ")
+}
