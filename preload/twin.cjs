@@ -73,7 +73,7 @@ class Twin {
     this.transaction = undefined;
     /** @type {any} The open WATCH. */
     this.watch = undefined;
-    /** The first hold that has waited for a WATCH. */
+    /** The hold that waits for a WATCH, or the first one that has waited in vain. */
     this.watchedHold = '';
     this.hasQuit = false;
     this.member = borrower.switchover.member(client);
@@ -149,7 +149,7 @@ class Twin {
 
   /**
    * A hold waits for the end of a transaction, because the new server would not know its start. But a WATCH may be
-   * forgotten, or its owner may wait for another client. So only one hold waits for that, and `guardOf` keeps it safe.
+   * forgotten, or its owner may wait for another client. So only one hold waits in vain, and `guardOf` keeps it safe.
    * @returns {boolean}
    */
   delaysHold() {
@@ -424,6 +424,8 @@ class Twin {
   async drain() {
     const { connection, current } = this;
     if (!connection || !connection.isWritable() || this.delaysHold()) return false;
+    // The WATCH has ended in time. If this hold fails for another reason, the next one can wait again.
+    if (this.watchedHold === this.member.hold) this.watchedHold = '';
     try {
       // Redis answers in order.
       await connection.redis.ping();
