@@ -7,6 +7,7 @@ pub mod foreign_text;
 pub mod json_text;
 pub mod one_line;
 mod password_redaction;
+mod query_redaction;
 pub mod request_path;
 pub mod shell;
 pub mod workdays;

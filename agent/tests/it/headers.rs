@@ -121,7 +121,11 @@ async fn an_old_pod_without_the_secret_leaves_the_run_to_a_new_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_secret_in_the_location_of_an_accepted_run_is_not_shown() {
-    for location in ["/jobs?key=a%2Bs3cret-t0ken", "urn:a+s3cret-t0ken"] {
+    for (location, hidden) in [
+        ("/jobs?key=a%2Bs3cret-t0ken", "/jobs?key=***"),
+        ("/jobs?a%2Bs3cret-t0ken", "[secret]"),
+        ("urn:a+s3cret-t0ken", "[secret]"),
+    ] {
         let stage = Stage::new(1);
         let secret = stage.dir().join("token");
         std::fs::write(&secret, "a+s3cret-t0ken").unwrap();
@@ -140,7 +144,7 @@ async fn a_secret_in_the_location_of_an_accepted_run_is_not_shown() {
         });
         let shown = format!("{:?} {}", status.await, agent.log());
         assert!(
-            shown.contains("[secret]") && !shown.contains("s3cret"),
+            shown.contains(hidden) && !shown.contains("s3cret"),
             "{shown}"
         );
     }

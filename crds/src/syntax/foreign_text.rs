@@ -10,11 +10,13 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::one_line::one_line;
 use super::password_redaction::hide_logins;
+use super::query_redaction::hide_values;
 
 /// Maximum number of bytes of a text that the filter reads.
 const MAX_INPUT: usize = 8 << 10;
 
-/// Text without the login of any URL, and with at most `MAX` characters. An ellipsis follows if it was cut.
+/// Text without the login and the parameter values of any URL, and with at most `MAX` characters. An ellipsis
+/// follows if it was cut.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(transparent)]
 pub struct ForeignText<const MAX: usize = 200>(String);
@@ -23,7 +25,7 @@ impl<const MAX: usize> ForeignText<MAX> {
     /// Filters a text, and keeps its lines.
     #[must_use]
     pub fn new(text: &str) -> Self {
-        let mut text = hide_logins(start_of(text));
+        let mut text = hide_values(&hide_logins(start_of(text)));
         if let Some((end, _)) = text.char_indices().nth(MAX) {
             text.truncate(end);
             text.push('…');
@@ -125,7 +127,46 @@ mod tests {
             ),
             (
                 "jdbc:mysql://db/x?user=a&Password=s3cret&ssl=1 fails",
-                "jdbc:mysql://db/x?user=a&Password=***&ssl=1 fails",
+                "jdbc:mysql://db/x?user=***&Password=***&ssl=*** fails",
+            ),
+        ] {
+            assert_eq!(filtered(text), shown);
+            assert_eq!(filtered(shown), shown);
+        }
+    }
+
+    #[test]
+    fn each_value_of_a_parameter_of_a_url_is_hidden() {
+        for (text, shown) in [
+            (
+                "GET https://api/token?appid=wx1&secret=s3cret -1",
+                "GET https://api/token?appid=***&secret=*** -1",
+            ),
+            (
+                "http://api:8080/users?mail=ann@shop",
+                "http://api:8080/users?mail=***",
+            ),
+            (
+                "https://s3/a?Signature=s3;c?r==&b",
+                "https://s3/a?Signature=***&b",
+            ),
+            (
+                "https://a?to=https://b/s3cret&c=密码\u{3000}错",
+                "https://a?to=***&c=***\u{3000}错",
+            ),
+            (
+                "https://a/#access_token=s3cret",
+                "https://a/#access_token=***",
+            ),
+            ("302: to /login?ticket=s3cret", "302: to /login?ticket=***"),
+            (
+                "url=sqlserver://db;user=a;pwd=s3\"c#ret",
+                "url=sqlserver://db;user=***;pwd=***",
+            ),
+            ("redis://db,password=s3cret", "redis://db,password=***"),
+            (
+                r#"{"url":"https:\/\/a?b=1\u0026c=s3cret","sql":"id=7"}"#,
+                r#"{"url":"https:\/\/a?b=***","sql":"id=7"}"#,
             ),
         ] {
             assert_eq!(filtered(text), shown);
@@ -138,7 +179,8 @@ mod tests {
         for text in [
             "no stock at redis://redis:6379, ask ann@shop",
             "at file:///app/node_modules/@cabloy/cli/index.js:7:1",
-            "GET http://api:8080/users?mail=ann@shop",
+            "GET http://api:8080/users/ann@shop gives code=7",
+            "where id=? and price=total/2",
             "http://api: timeout",
             "redis://[fd00::a]:6379",
             "mongodb://one:27017,two:27017/shop",

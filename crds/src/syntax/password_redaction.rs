@@ -1,17 +1,17 @@
 //! Hides the logins and passwords in URLs. Errors of clients often quote the URL of their server, and such errors reach
 //! conditions, Events, logs and chat. `foreign_text` applies this filter, and has its tests.
 
-/// Replacement of a login.
-const HIDDEN: &str = "***";
+/// Replacement of a secret.
+pub(super) const HIDDEN: &str = "***";
 
 /// Ends of a URL's scheme. Some encoders of JSON escape each slash.
-const SEPARATORS: [&str; 2] = ["://", r":\/\/"];
+pub(super) const SEPARATORS: [&str; 2] = ["://", r":\/\/"];
 
 /// Schemes whose paths often have an `@`, as in `file:///app/node_modules/@cabloy/cli`.
 const WITH_PATHS: [&str; 3] = ["http", "https", "file"];
 
-/// Ends of the names of query parameters with a password, as JDBC and some Redis clients have them.
-const PASSWORD_PARAMETERS: [&str; 3] = ["password=", "pass=", "pwd="];
+/// End of a string in JSON. A quote alone may be a part of a password.
+pub(super) const JSON_STRING_END: &str = "\",";
 
 /// Maximum distance in bytes at which an `@` still ends a password that has a space.
 const MAX_PASSWORD: usize = 128;
@@ -29,7 +29,7 @@ pub(super) fn hide_logins(text: &str) -> String {
             shown.push_str(HIDDEN);
         }
         let address = url_at_start(&after[login..]);
-        shown.push_str(&hide_password_parameters(address));
+        shown.push_str(address);
         rest = &after[login + address.len()..];
     }
     shown + rest
@@ -48,7 +48,7 @@ fn split_at_scheme(text: &str) -> Option<(&str, &str, &str)> {
 fn url_at_start(text: &str) -> &str {
     let text = split_at_scheme(text).map_or(text, |(before, ..)| before);
     let word = text.split(char::is_whitespace).next().unwrap_or_default();
-    word.split("\",").next().unwrap_or_default()
+    word.split(JSON_STRING_END).next().unwrap_or_default()
 }
 
 /// Returns the number of bytes that the login has at the start of `text`, without its `@`.
@@ -73,18 +73,4 @@ fn has_password(authority: &str) -> bool {
     let is_ipv6 = authority.starts_with('[');
     let mut ports = authority.split(',').filter_map(|host| host.split_once(':'));
     !is_ipv6 && ports.any(|(_, port)| port.contains(char::is_alphabetic))
-}
-
-fn hide_password_parameters(address: &str) -> String {
-    let parts = address.split_inclusive(['?', '&', ';']).map(|part| {
-        let name = part.split_inclusive('=').next().unwrap_or_default();
-        let lower = name.to_ascii_lowercase();
-        if PASSWORD_PARAMETERS.iter().any(|end| lower.ends_with(end)) {
-            let delimiter = &part[part.trim_end_matches(['?', '&', ';']).len()..];
-            [name, HIDDEN, delimiter].concat()
-        } else {
-            part.to_owned()
-        }
-    });
-    parts.collect()
 }
