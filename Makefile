@@ -230,6 +230,7 @@ measured-node = cabloy-agent cabloy-bench-elector
 measured-ticks = cabloy-agent cabloy-bench-elector
 measured-idle = cabloy-agent
 measured-everyday = cabloy-agent
+measured-history = cabloy-agent
 measured-move = cabloy-agent
 measured-switchover = cabloy-agent
 measured-preload = cabloy-agent

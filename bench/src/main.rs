@@ -6,6 +6,7 @@ mod chart;
 mod election;
 mod everyday;
 mod fleet;
+mod history;
 mod idle_app;
 mod load;
 mod machine;
@@ -80,6 +81,8 @@ enum Part {
     Spread,
     /// The cost of the native schedules of 200 tenants
     Native,
+    /// Bytes and round trips for the list of all runs
+    History,
 }
 
 /// Settings that all parts share.
@@ -124,6 +127,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Fleet => vec![fleet::run(&settings).await?],
             Part::Everyday => vec![everyday::run(&settings).await?],
             Part::Native => vec![native::run(&settings).await?],
+            Part::History => vec![history::run(&settings).await?],
             Part::Move => vec![moves::run(&settings).await?],
             Part::Switchover => vec![switchover::run(&settings).await?],
             Part::Preload => vec![preload::run(&settings).await?],

@@ -2,12 +2,13 @@
 //!
 //! Each master has a copy, in capped [`lists`]. A reader combines the copies, so one master is enough. `append` writes
 //! rows in batches, and `repair` fills the lists of a master that is new or has lost its data. `retention` decides
-//! which rows stay, and `trim` removes the others.
+//! which rows stay, and `trim` removes the others. `select` reads the newest runs of many histories at once.
 
 mod append;
 pub mod lists;
 mod repair;
 mod retention;
+mod select;
 mod trim;
 
 use std::cmp::Reverse;
@@ -15,14 +16,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::activity::{Activity, Query};
+use cabloy_crds::activity::{Activity, MAX_ROWS, Query};
 use cabloy_crds::agent_config::{AgentFile, RunHistory};
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::history::{History, Row};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::task_id::TaskId;
 use cabloy_redlock::ErrorKind;
-use futures::StreamExt as _;
 use futures::future::join_all;
 use jiff::Timestamp;
 use parking_lot::Mutex;
@@ -31,6 +31,7 @@ use tokio::sync::Notify;
 pub(crate) use self::append::keep_history;
 use self::lists::{Batch, Lists};
 use self::retention::{LAST_ROWS, Memory, Retention};
+use self::select::Selection;
 use crate::config::files::LoadedConfig;
 use crate::log::OrLog as _;
 use crate::masters::memory::{MemoryLists, MemoryMaster};
@@ -47,8 +48,7 @@ const SKIP_AFTER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which a master still counts as short of memory. Otherwise the history would refill what it has just freed.
 const MEMORY_BACKOFF: Duration = Duration::from_mins(10);
 
-/// Number of histories that are read at a time. Each may have as many rows as `history.runs` allows.
-const PARALLEL_READS: usize = 4;
+const SWITCHED_OFF: &str = "the history is switched off, because history.runs is 0";
 
 /// History of this agent's app.
 #[derive(Debug, Default)]
@@ -177,9 +177,7 @@ impl HistoryLog {
         name: Arc<str>,
         now: Timestamp,
     ) -> Result<History, String> {
-        let mut history = self
-            .read_one(loaded, name.clone(), Timestamp::MIN, now)
-            .await?;
+        let mut history = self.read_one(loaded, &name, now).await?;
 
         let current = self.names(&loaded.file);
         let mut former = BTreeSet::new();
@@ -200,7 +198,7 @@ impl HistoryLog {
 
         for shard in former {
             if shard != name && TaskId::parse(&name).includes(&shard) && !current.contains(&shard) {
-                let read = self.read_one(loaded, shard.clone(), Timestamp::MIN, now);
+                let read = self.read_one(loaded, &shard, now);
                 history.add_shard(&shard, read.await?);
                 cap(&mut history.rows, loaded.file.history);
             }
@@ -220,75 +218,106 @@ impl HistoryLog {
     ) -> Result<Activity, String> {
         let mut names = self.names(&loaded.file);
         names.retain(|name| query.matches(name));
-        let mut reads = futures::stream::iter(names)
-            .map(|name: Arc<str>| async move {
-                let read = self.read_one(loaded, name.clone(), query.since, now).await;
-                (name, read)
-            })
-            .buffered(PARALLEL_READS);
-
+        let limits = loaded.file.history;
         let mut activity = Activity::default();
-        while let Some((name, read)) = reads.next().await {
-            let history = read?;
-            activity.add(query, &name, history.rows);
-            activity.problem = activity.problem.take().or(history.problem);
-            // Without Redis no read waits, and the agent's other tasks must not.
+        if names.is_empty() {
+            return Ok(activity);
+        }
+        if limits.runs == 0 {
+            activity.problem = Some(SWITCHED_OFF.to_owned());
+            return Ok(activity);
+        }
+
+        // A row that is written during the read must be in one of the two.
+        let pending = self.state.lock().pending.clone();
+        let mut selections: Vec<Selection> = Vec::new();
+        if self.memory.is_none() {
+            let masters = masters(loaded);
+            let reads = masters.iter().map(async |master| {
+                let lists = self.lists_to_read(loaded, master).await?;
+                select::select(lists, &names, query, now).await
+            });
+            let reads = join_all(reads).await;
+            (selections, activity.problem) = self.answers(&masters, reads)?;
+        }
+
+        for name in &names {
+            let mut texts = self.local_rows(&pending, name);
+            texts.retain(|text| !lists::ends_before(text, query.since));
+            for selection in &mut selections {
+                texts.extend(selection.rows.remove(name).unwrap_or_default());
+                if let Some(lane) = selection.lanes.remove(name) {
+                    activity.add_lane(name, lane);
+                }
+            }
+            activity.add(query, name, combine(texts, limits, now));
+            // Nothing else in this loop waits, and the agent's other tasks must not.
             tokio::task::yield_now().await;
+        }
+        for selection in selections {
+            let omitted = selection.total.saturating_sub(MAX_ROWS);
+            activity.omitted = activity.omitted.max(omitted);
         }
         Ok(activity)
     }
 
-    /// Returns the rows that are stored under exactly this name, and have ended at `since` or later.
+    /// Returns the rows that are stored under exactly this name.
     async fn read_one(
         &self,
         loaded: &LoadedConfig,
-        name: Arc<str>,
-        since: Timestamp,
+        name: &Arc<str>,
         now: Timestamp,
     ) -> Result<History, String> {
         let limits = loaded.file.history;
+        let mut history = History::default();
         if limits.runs == 0 {
-            let problem = Some("the history is switched off, because history.runs is 0".to_owned());
-            return Ok(History {
-                rows: Vec::new(),
-                problem,
-            });
+            history.problem = Some(SWITCHED_OFF.to_owned());
+            return Ok(history);
         }
 
-        let is_wanted = |text: &String| !lists::ends_before(text, since);
-        let rows_in = |batch: &Batch| {
-            let lists = [false, true]
-                .map(|is_failure| batch.get(&(Arc::clone(&name), is_failure)).cloned());
-            lists.into_iter().flatten().flatten().filter(is_wanted)
-        };
-        if let Some(memory) = &self.memory {
-            let rows = combine(rows_in(&memory.lock()).collect(), limits, now);
-            return Ok(History {
-                rows,
-                problem: None,
+        let mut texts = self.local_rows(&self.state.lock().pending, name);
+        if self.memory.is_none() {
+            let masters = masters(loaded);
+            let reads = masters.iter().map(async |master| {
+                let mut lists = self.lists_to_read(loaded, master).await?;
+                lists.read(std::slice::from_ref(name)).await
             });
+            let reads = join_all(reads).await;
+            let (batches, problem) = self.answers(&masters, reads)?;
+            texts.extend(batches.into_iter().flat_map(Batch::into_values).flatten());
+            history.problem = problem;
         }
+        history.rows = combine(texts, limits, now);
+        Ok(history)
+    }
 
-        let masters = masters(loaded);
-        let reads = masters.iter().map(async |master| {
-            if self.state.lock().has_timed_out(master) {
-                return Err(classify_io(&std::io::ErrorKind::TimedOut.into()));
-            }
-            self.lists(loaded, master)
-                .await?
-                .read(std::slice::from_ref(&name))
-                .await
-        });
-        let mut texts = rows_in(&self.state.lock().pending).collect::<BTreeSet<_>>();
+    /// Returns the rows of a history that are not in Redis.
+    fn local_rows(&self, pending: &Batch, name: &Arc<str>) -> BTreeSet<String> {
+        let memory = self.memory.as_ref().map(|memory| memory.lock());
+        let batch: &Batch = memory.as_deref().unwrap_or(pending);
+        let mut texts = BTreeSet::new();
+        for id in lists::both_lists(name) {
+            texts.extend(batch.get(&id).into_iter().flatten().cloned());
+        }
+        texts
+    }
+
+    /// Returns the answers of the masters, and why rows may be missing. Fails if no master has answered.
+    fn answers<T>(
+        &self,
+        masters: &[Server],
+        reads: Vec<Result<T, NodeError>>,
+    ) -> Result<(Vec<T>, Option<String>), String> {
+        let mut answers = Vec::new();
         let mut errors = Vec::new();
-        for (master, read) in masters.iter().zip(join_all(reads).await) {
+        for (master, read) in masters.iter().zip(reads) {
             match read {
-                Ok(batch) => texts.extend(batch.into_values().flatten().filter(is_wanted)),
+                Ok(answer) => answers.push(answer),
                 Err(error) => errors.push(format!("{}: {}", master.address(), explain(&error))),
             }
         }
 
-        if errors.len() == masters.len() {
+        if answers.is_empty() {
             return Err(format!(
                 "no master gives the history: {}",
                 errors.join("; ")
@@ -299,10 +328,7 @@ impl HistoryLog {
                 format!("{}: {}", problem.path.unwrap_or_default(), problem.message)
             }));
         }
-        Ok(History {
-            rows: combine(texts, limits, now),
-            problem: (!errors.is_empty()).then(|| errors.join("; ")),
-        })
+        Ok((answers, (!errors.is_empty()).then(|| errors.join("; "))))
     }
 
     /// Returns a hint for each master that refuses rows. The election reports masters that do not answer.
@@ -352,6 +378,18 @@ impl HistoryLog {
             limits: loaded.file.history,
             memory: Memory::Unknown,
         })
+    }
+
+    /// Returns the lists of a master, unless it has just timed out.
+    async fn lists_to_read(
+        &self,
+        loaded: &LoadedConfig,
+        master: &Server,
+    ) -> Result<Lists, NodeError> {
+        if self.state.lock().has_timed_out(master) {
+            return Err(classify_io(&std::io::ErrorKind::TimedOut.into()));
+        }
+        self.lists(loaded, master).await
     }
 
     /// Returns the lists of a master for writing.
@@ -412,7 +450,7 @@ fn explain(error: &NodeError) -> String {
     }
 }
 
-/// Returns the rows within the limits, the newest first, and each run once.
+/// Returns the rows within the limits, the newest first, and each run once. `select.lua` has the same rules.
 fn combine(texts: BTreeSet<String>, limits: RunHistory, now: Timestamp) -> Vec<Row> {
     let mut rows: Vec<_> = texts
         .into_iter()

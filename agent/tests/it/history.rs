@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use cabloy_crds::activity::Activity;
+use cabloy_crds::activity::{Activity, Query};
 use cabloy_crds::history::{History, Row, Verdict};
 use cabloy_crds::problem::ProblemKind;
-use cabloy_testkit::redis::Redis;
-use cabloy_testkit::wait;
+use cabloy_testkit::redis::{Redis, Version};
+use cabloy_testkit::{require, wait};
+use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use crate::harness::{Agent, Answer, RARELY_MS, SOON, Stage, TTL_MS, leader, schedule, startup};
@@ -305,7 +306,7 @@ fn with_rows(is_weekly: bool) -> Stage {
     let stage = Stage::new(1);
     let step = if is_weekly { 7 * 86_400 } else { 1 };
     for age in (1..=40).rev() {
-        let end = jiff::Timestamp::now() - jiff::SignedDuration::from_secs(age * step);
+        let end = Timestamp::now() - SignedDuration::from_secs(age * step);
         let row = Row {
             tick: Some(end),
             output: Some("x".repeat(20_000)),
@@ -478,5 +479,142 @@ async fn readers_do_not_wait_in_turn_for_a_silent_master() {
                 .unwrap()
                 .contains(&stage.redis[2].addr().to_string())
         );
+    }
+}
+
+/// Returns a run that has ended `age` seconds before `now`.
+fn past_run(result: Verdict, now: Timestamp, age: i64) -> Row {
+    let end = now - SignedDuration::from_secs(age);
+    Row {
+        tick: Some(end),
+        start: Some(end),
+        ..Row::new(result, end)
+    }
+}
+
+/// Writes rows to a history, in this order.
+fn store(redis: &Redis, name: &str, rows: &[Row]) {
+    for (list, of_failures) in [(RUNS, false), (FAILURES, true)] {
+        let key = list.replace("report", name);
+        let texts: Vec<_> = rows
+            .iter()
+            .filter(|row| row.result.is_failure() == of_failures)
+            .map(|row| format!("{} {}", row.end.as_millisecond(), json!(row)))
+            .collect();
+        if !texts.is_empty() {
+            let mut command = vec!["LPUSH", key.as_str()];
+            command.extend(texts.iter().map(String::as_str));
+            let () = redis.run(&command);
+        }
+    }
+}
+
+/// Starts an agent that knows these schedules, and neither runs them nor repairs their histories.
+async fn reader(stage: &Stage, names: &[String]) -> Agent {
+    let schedules: Vec<_> = names.iter().map(|name| schedule(name, RARELY_MS)).collect();
+    stage
+        .files
+        .edit(|file| file["schedules"] = json!(schedules));
+    let agent = stage.agent("a").elect(false).start();
+    history(&agent, &names[0], |rows| !rows.is_empty()).await;
+    agent
+}
+
+async fn activity(agent: &Agent, query: &Query) -> Activity {
+    let path = format!(
+        "/history?since={}&until={}&failed={}",
+        query.since, query.until, query.only_failed
+    );
+    let (_, text) = agent.get(&path).await;
+    serde_json::from_str(&text).expect(&text)
+}
+
+fn period(since: Timestamp, until: Timestamp) -> Query {
+    Query {
+        since,
+        until,
+        only_failed: false,
+        name: String::new(),
+    }
+}
+
+/// Compares the list of all runs with the one that results from each whole history.
+async fn selection_equals_a_whole_read(stage: Stage) {
+    let now = Timestamp::now();
+    let names: Vec<_> = (0..8).map(|index| format!("job-{index}")).collect();
+    for (offset, name) in (0..).zip(&names) {
+        let run = |result, minutes: i64| past_run(result, now, minutes * 60 + offset);
+        let mut rows = vec![run(Verdict::Failed, 60_000)];
+        rows.extend((10..190).rev().map(|age| run(Verdict::Done, age)));
+        rows.extend([run(Verdict::Failed, 5), run(Verdict::Cancelled, 4)]);
+        // A second leader writes a run again, and other rows arrive late.
+        rows.push(Row {
+            end: now,
+            ..run(Verdict::Unknown, 10)
+        });
+        rows.push(run(Verdict::Done, 200));
+        rows.extend((300..330).map(|age| run(Verdict::Missed, age)));
+        store(&stage.redis[0], name, &rows);
+        for behind in &stage.redis[1..] {
+            store(behind, name, &rows[..100]);
+        }
+    }
+
+    let agent = reader(&stage, &names).await;
+    for hours in [1, 6, 9_000] {
+        for only_failed in [false, true] {
+            let query = Query {
+                only_failed,
+                ..period(now - SignedDuration::from_hours(hours), now)
+            };
+            let mut expected = Activity::default();
+            for name in &names {
+                expected.add(&query, name, history(&agent, name, |_| true).await.rows);
+            }
+            assert_eq!(activity(&agent, &query).await, expected, "{query:?}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_list_of_all_runs_is_exact_with_late_double_and_expired_rows() {
+    selection_equals_a_whole_read(Stage::new(3)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn redis_5_gives_the_same_list_of_all_runs() {
+    let redis = Redis::builder().binary(require!(Version::V5_0.program()));
+    selection_equals_a_whole_read(Stage::with(vec![redis.start()])).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_list_of_all_runs_reads_only_its_rows_and_in_few_calls() {
+    let stage = Stage::new(1);
+    let redis = &stage.redis[0];
+    let now = Timestamp::now();
+    let names: Vec<_> = (0..200).map(|index| format!("job-{index}")).collect();
+    for (offset, name) in (0..).zip(&names) {
+        let run = |hours: i64| past_run(Verdict::Done, now, hours * 3_600 + offset);
+        let rows: Vec<_> = (2..102).rev().map(run).collect();
+        store(redis, name, &rows);
+    }
+    store(redis, "job-199", &[past_run(Verdict::Done, now, 0)]);
+
+    let agent = reader(&stage, &names).await;
+    // The lists have 3 MB.
+    for (since, rows, omitted, max_bytes) in [
+        (now - SignedDuration::from_hours(1), 1, 0, 50_000),
+        (Timestamp::UNIX_EPOCH, 1_000, 19_001, 400_000),
+    ] {
+        let () = redis.run(&["CONFIG", "RESETSTAT"]);
+        let read = activity(&agent, &period(since, now)).await;
+        assert_eq!((read.rows.len(), read.omitted), (rows, omitted));
+        let info: redis::InfoDict = redis.run(&["INFO", "all"]);
+        let bytes: u64 = info.get("total_net_output_bytes").unwrap();
+        assert!(bytes < max_bytes, "{bytes} bytes for {rows} rows");
+        let scripts: String = info.get("cmdstat_evalsha").unwrap();
+        let calls: u64 = scripts.split(['=', ',']).nth(1).unwrap().parse().unwrap();
+        assert!(calls < 50, "{scripts}");
     }
 }

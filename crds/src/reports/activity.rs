@@ -41,8 +41,9 @@ impl Query {
     /// Returns the slot of a time.
     #[must_use]
     pub fn slot(&self, time: Timestamp) -> u8 {
-        let period = self.until.duration_since(self.since).as_millis().max(1);
-        let slot = time.duration_since(self.since).as_millis() * i128::from(SLOTS) / period;
+        // Whole milliseconds give the same slots as the agent's script in Redis.
+        let offset = |time: Timestamp| time.as_millisecond() - self.since.as_millisecond();
+        let slot = offset(time) * i64::from(SLOTS) / offset(self.until).max(1);
         u8::try_from(slot.max(0)).unwrap_or(u8::MAX).min(SLOTS - 1)
     }
 }
@@ -86,7 +87,7 @@ impl Activity {
     pub fn add(&mut self, query: &Query, name: &str, rows: Vec<Row>) {
         for row in rows.into_iter().filter(|row| row.end >= query.since) {
             let lane = self.lanes.entry(name.to_owned()).or_default();
-            lane.add(query.slot(row.end), &row);
+            lane.add(query.slot(row.end), row.result, row.end);
             if row.result.is_failure() || !query.only_failed {
                 self.rows.push(NamedRow {
                     name: name.to_owned(),
@@ -102,6 +103,15 @@ impl Activity {
         self.truncate(MAX_ROWS);
     }
 
+    /// Adds a timeline whose rows may be left out. A run that is added twice shows once.
+    pub fn add_lane(&mut self, name: &str, other: Lane) {
+        let lane = self.lanes.entry(name.to_owned()).or_default();
+        lane.succeeded |= other.succeeded;
+        for (slot, (result, end)) in other.others {
+            lane.add(slot, result, end);
+        }
+    }
+
     /// Keeps the newest rows, and counts the others.
     pub fn truncate(&mut self, limit: usize) {
         self.omitted += self.rows.len().saturating_sub(limit);
@@ -110,15 +120,15 @@ impl Activity {
 }
 
 impl Lane {
-    fn add(&mut self, slot: u8, row: &Row) {
-        if row.result == Verdict::Done {
+    fn add(&mut self, slot: u8, result: Verdict, end: Timestamp) {
+        if result == Verdict::Done {
             self.succeeded |= 1 << slot;
             return;
         }
-        let (result, end) = self.others.entry(slot).or_insert((row.result, row.end));
-        if (row.result.is_failure(), row.end) > (result.is_failure(), *end) {
-            *result = row.result;
-            *end = row.end;
+        let (shown_result, shown_end) = self.others.entry(slot).or_insert((result, end));
+        if (result.is_failure(), end) > (shown_result.is_failure(), *shown_end) {
+            *shown_result = result;
+            *shown_end = end;
         }
     }
 }
@@ -160,6 +170,21 @@ mod tests {
             BTreeMap::from([(1, (Verdict::Failed, at(1_110)))])
         );
         assert_eq!(activity.lanes["restock"].succeeded, 0x7ff << 37);
+    }
+
+    #[test]
+    fn the_timelines_of_two_masters_complete_each_other() {
+        let lane = |succeeded, result, end| Lane {
+            succeeded,
+            others: BTreeMap::from([(1, (result, at(end)))]),
+        };
+        let mut activity = Activity::default();
+        activity.add_lane("report", lane(0b011, Verdict::Failed, 1_110));
+        activity.add_lane("report", lane(0b110, Verdict::Cancelled, 1_120));
+        assert_eq!(
+            activity.lanes["report"],
+            lane(0b111, Verdict::Failed, 1_110)
+        );
     }
 
     #[test]

@@ -66,7 +66,7 @@ pub(super) fn decode(text: &str) -> Option<Row> {
 }
 
 /// Returns the IDs of a history's list of other runs, and of its list of failures.
-fn both_lists(name: &Arc<str>) -> [ListId; 2] {
+pub(super) fn both_lists(name: &Arc<str>) -> [ListId; 2] {
     [false, true].map(|of_failures| (Arc::clone(name), of_failures))
 }
 
@@ -159,7 +159,7 @@ impl Lists {
         format!("{}::runs", self.root)
     }
 
-    fn key(&self, name: &str, of_failures: bool) -> String {
+    pub(super) fn key(&self, name: &str, of_failures: bool) -> String {
         let list = if of_failures { "failures" } else { "runs" };
         [&self.root, ":", name, ":", list].concat()
     }
