@@ -23,7 +23,7 @@ use crate::redis::error::classify;
 const NAME_BYTES: usize = 256;
 
 /// Maximum length of a queue's name, in bytes. A longer one is a part of another key.
-const MAX_NAME: usize = 1_024;
+pub(crate) const MAX_NAME: usize = 1_024;
 
 /// A queue has at least one of these keys after its first job.
 const PARTS: [&str; 5] = ["events", "wait", "paused", "delayed", "repeat"];
@@ -141,6 +141,33 @@ impl QueueFinder {
             }
         }
         Ok(())
+    }
+
+    /// Returns those of `names` that a scan would find now.
+    pub(crate) async fn existing(
+        &self,
+        connection: &mut Connection,
+        names: Vec<String>,
+    ) -> RedisResult<Vec<String>> {
+        if names.is_empty() {
+            return Ok(names);
+        }
+        let mut checks = redis::pipe();
+        for name in &names {
+            checks.cmd("EXISTS");
+            for suffix in self.filter.suffixes {
+                checks.arg(format!("{}{name}{suffix}", self.filter.root));
+            }
+        }
+        let key_counts: Vec<usize> = checks.query_async(connection).await?;
+
+        let mut existing = Vec::new();
+        for (name, keys) in names.into_iter().zip(key_counts) {
+            if keys > 0 && (!name.contains(':') || self.is_queue(connection, &name).await?) {
+                existing.push(name);
+            }
+        }
+        Ok(existing)
     }
 
     /// Adds the queues that the registry lacks. A full server takes no names, and then the next leader scans again.

@@ -3,8 +3,10 @@
 //! `BullMQ` has no list of its queues. So the leader searches for them (`watch`), and keeps their names in a hash
 //! beside them (`store`). Any agent counts the queues in that hash, up to the `count_limit` of 2,000, and answers
 //! `/queues` (`endpoint`). `backlog` decides what the numbers mean, and [`list_and_retry`] has the failed jobs.
+//! A request that names a queue does not wait for the search: the agent checks the keys of its `candidates`.
 
 mod backlog;
+mod candidates;
 mod count_limit;
 mod endpoint;
 mod job_retention;

@@ -219,6 +219,7 @@ async fn queues(
     let counted = overview.native.queue_cache.count(
         &overview.pod.connections,
         overview.pod.loaded(),
+        &names,
         overview.pod.time(),
     );
     match report(counted.await, &names, by_tenant) {

@@ -1,7 +1,7 @@
 //! Real agents count the queues of the real `BullMQ` of `CabloyJS` 4 and Vona.
 
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::{QueueCounts, QueueReport};
+use cabloy_crds::queue_report::{FailedJobs, QueueCounts, QueueReport};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::{npm, require, wait};
 use serde_json::{Value, json};
@@ -338,6 +338,10 @@ async fn counts_are_exact_up_to_2000_queues_and_say_so_beyond() {
         (2000, 2000, None)
     );
 
+    for name in ["q1:de", "other:mail"] {
+        assert_eq!(agent.get(&format!("/queues?name={name}")).await.0, 404);
+    }
+
     add_job(&server, "one-more");
     agent
         .until("a warning", |status| {
@@ -422,4 +426,39 @@ async fn a_finished_retry_is_not_repeated_for_the_jobs_of_an_older_snapshot() {
             .await;
     }
     assert!(server.run::<bool>(&["EXISTS", &failed]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_named_queue_is_counted_listed_and_retried_without_a_scan() {
+    for (framework, queue) in FRAMEWORKS {
+        let server = Redis::builder().without(&["SCAN"]).start();
+        let of_tenant = queue.replacen('-', "acme", 1);
+        let listed = of_tenant.replace("render", "mail");
+        add_job(&server, &listed);
+        let () = server.run(&["HSET", HASH, ":searched", "{}", &listed, "{}"]);
+        let stage = watching(framework, &server);
+        let agent = stage.agent("a").hasten("queues").start();
+        refused(&agent, 404, "the known ones are: shop-report.mail").await;
+
+        add_job(&server, queue);
+        add_job(&server, &of_tenant);
+        let failed = format!("bull_shop:queue:{of_tenant}:failed");
+        let () = server.run(&["ZADD", &failed, "1000", "7"]);
+        let (_, text) = agent.get(RENDER).await;
+        let report: QueueReport = serde_json::from_str(&text).expect(&text);
+        assert_eq!(report.backlog, 2);
+        let (_, text) = agent.get("/queues/failed?name=shop-report.render").await;
+        let jobs: FailedJobs = serde_json::from_str(&text).expect(&text);
+        assert_eq!(jobs.total, 1);
+
+        let request =
+            json!({"jobs": {"queue": "shop-report.render"}, "until": "2026-01-01T00:00:00Z"});
+        stage
+            .files
+            .edit(|file| file["queues"]["retries"] = json!([request]));
+        agent
+            .until("the retry", |status| status.finished_retries.len() == 1)
+            .await;
+        assert!(!server.run::<bool>(&["EXISTS", &failed]));
+    }
 }

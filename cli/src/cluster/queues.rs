@@ -28,6 +28,14 @@ pub async fn read(
             app.name
         )));
     }
+    // With the name, an agent also finds a queue that is not in its list yet. If it fails, the list explains why.
+    if let Some(name) = name {
+        let encoded: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
+        let endpoint = format!("queues?tenants={by_tenant}&name={encoded}");
+        if let Ok(report) = cluster.query_any_agent(app, &endpoint).await {
+            return Ok(report);
+        }
+    }
     let report = cluster.queues(app, by_tenant).await;
     let report =
         report.map_err(|why| Failure::Cluster(format!("the queues cannot be read: {why}")))?;

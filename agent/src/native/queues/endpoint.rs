@@ -3,7 +3,7 @@
 //! Autoscalers poll it, and remove all workers if it shows no backlog. So the answer is an error if a 0 may be wrong.
 //! All requests share one count for a few seconds, so that they cannot overload Redis.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,8 +14,9 @@ use jiff::Timestamp;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use super::CountError;
+use super::backlog::{self, Queue, split_name};
 use super::store::{EventsOf, QueueStore};
-use super::{CountError, backlog};
 use crate::config::files::LoadedConfig;
 use crate::redis::role_connections::RoleConnections;
 
@@ -31,32 +32,84 @@ pub(crate) struct AllCounts {
     problem: Option<String>,
 }
 
+/// What requests have read from Redis since the last count of all listed queues.
+#[derive(Debug)]
+struct Snapshot {
+    is_truncated: bool,
+    problem: Option<String>,
+    listed: Vec<Queue>,
+    /// Queues that the leader's search has not reached, by the name in a request.
+    unlisted: BTreeMap<String, Vec<Queue>>,
+}
+
 /// Result of one count. All requests share it, also an error.
-type CountResult = Result<Arc<AllCounts>, CountError>;
+type CountResult = Result<Snapshot, CountError>;
 
 /// Last counts of this agent.
 #[derive(Debug, Default)]
 pub(crate) struct QueueCache(Mutex<Option<(Instant, CountResult)>>);
 
 impl QueueCache {
-    /// Counts the jobs, unless that was done a moment ago.
+    /// Counts the jobs of the listed queues and of those with these names, unless that was done a moment ago.
     pub(crate) async fn count(
         &self,
         connections: &RoleConnections,
         loaded: Option<Arc<LoadedConfig>>,
+        names: &[String],
         now: Timestamp,
-    ) -> CountResult {
+    ) -> Result<AllCounts, CountError> {
         let mut cache = self.0.lock().await;
         let loaded = loaded.ok_or(CountError::NotWatched)?;
-        if let Some((counted_at, counts)) = &*cache
-            && counted_at.elapsed() < CACHE_TTL
-        {
-            return counts.clone();
-        }
+        let entry = match cache.take() {
+            Some((counted_at, counts)) if counted_at.elapsed() < CACHE_TTL => (counted_at, counts),
+            _ => {
+                let counts = count_listed(connections, &loaded).await;
+                (Instant::now(), counts)
+            }
+        };
+        let snapshot = match &mut cache.insert(entry).1 {
+            Ok(snapshot) => snapshot,
+            Err(error) => return Err(error.clone()),
+        };
+        snapshot.look_up(connections, &loaded, names).await?;
 
-        let counts = count_all(connections, &loaded, now).await.map(Arc::new);
-        *cache = Some((Instant::now(), counts.clone()));
-        counts
+        let mut queues = snapshot.listed.clone();
+        for (name, unlisted) in &snapshot.unlisted {
+            if names.contains(name) {
+                queues.extend_from_slice(unlisted);
+            }
+        }
+        Ok(AllCounts {
+            is_truncated: snapshot.is_truncated,
+            queues: backlog::evaluate(&queues, loaded.file.app.framework, now),
+            problem: snapshot.problem.clone(),
+        })
+    }
+}
+
+impl Snapshot {
+    /// Adds the unlisted queues with these names. A listed name may have some too, in other tenants.
+    async fn look_up(
+        &mut self,
+        connections: &RoleConnections,
+        loaded: &LoadedConfig,
+        names: &[String],
+    ) -> Result<(), CountError> {
+        let framework = loaded.file.app.framework;
+        for name in names {
+            if self.unlisted.contains_key(name) {
+                continue;
+            }
+            let mut store = QueueStore::open(connections, loaded).await?;
+            let found = store.count_unlisted(name, &self.listed).await?;
+            let has_name = |queue: &Queue| split_name(&queue.name, framework).1 == *name;
+            // One unknown name fails the request. It is not cached, because a client can send any number of them.
+            if found.is_empty() && !self.listed.iter().any(has_name) {
+                break;
+            }
+            self.unlisted.insert(name.clone(), found);
+        }
+        Ok(())
     }
 }
 
@@ -65,7 +118,7 @@ impl QueueCache {
 /// # Errors
 /// Returns a status and a message if the backlog is unknown. A false 0 would make an autoscaler remove all workers.
 pub(crate) fn report(
-    counts: CountResult,
+    counts: Result<AllCounts, CountError>,
     names: &[String],
     by_tenant: bool,
 ) -> Result<QueueReport, (StatusCode, String)> {
@@ -97,13 +150,9 @@ pub(crate) fn report(
     }
 }
 
-async fn count_all(
-    connections: &RoleConnections,
-    loaded: &LoadedConfig,
-    now: Timestamp,
-) -> Result<AllCounts, CountError> {
+async fn count_listed(connections: &RoleConnections, loaded: &LoadedConfig) -> CountResult {
     let mut store = QueueStore::open(connections, loaded).await?;
-    let (queues, is_truncated) = store.count(EventsOf::AllQueues).await?;
+    let (listed, is_truncated) = store.count(EventsOf::AllQueues).await?;
 
     let is_moving = loaded.file.moves.iter().any(|role_move| {
         matches!(&role_move.data, MovedData::Jobs { prefix } if *prefix == store.config.prefix)
@@ -115,9 +164,10 @@ async fn count_all(
     } else {
         None
     };
-    Ok(AllCounts {
+    Ok(Snapshot {
         is_truncated,
-        queues: backlog::evaluate(&queues, loaded.file.app.framework, now),
         problem,
+        listed,
+        unlisted: BTreeMap::new(),
     })
 }

@@ -48,12 +48,10 @@ pub(crate) async fn list(
 ) -> Result<FailedJobs, CountError> {
     let mut store = QueueStore::open(connections, loaded).await?;
     let framework = loaded.file.app.framework;
-    let names: Vec<_> = store
-        .entries()
-        .await?
-        .into_keys()
-        .filter(|queue| selects(jobs, queue, framework))
-        .collect();
+    let mut names: Vec<_> = store.entries().await?.into_keys().collect();
+    let unlisted = store.find_unlisted(&jobs.queue, &names).await?;
+    names.extend(unlisted);
+    names.retain(|queue| selects(jobs, queue, framework));
     let read = read_failed_jobs(&mut store, &names, jobs.id.as_deref(), framework).await;
     read.map_err(|error| store.error(&error))
 }
@@ -146,12 +144,18 @@ pub(super) async fn retry(
             continue;
         }
 
-        let selected = queues
+        let unlisted = store.count_unlisted(&request.jobs.queue, queues).await?;
+        let selected: Vec<_> = queues
             .iter()
-            .filter(|queue| selects(&request.jobs, &queue.name, framework));
-        // Without a selected queue, the request stays open: the search may not have found the queue yet.
-        let mut is_complete = selected.clone().next().is_some();
-        for queue in selected.filter(|queue| queue.counted.counts.failed > 0) {
+            .chain(&unlisted)
+            .filter(|queue| selects(&request.jobs, &queue.name, framework))
+            .collect();
+        // Without a selected queue, the request stays open: the search may not have found its tenant yet.
+        let mut is_complete = !selected.is_empty();
+        for queue in selected {
+            if queue.counted.counts.failed == 0 {
+                continue;
+            }
             let retried = retry_in(store, &queue.name, request, framework).await;
             is_complete &= retried.map_err(|error| store.error(&error))?;
         }

@@ -6,11 +6,14 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::agent_config::{Guard, History, Queues};
+use cabloy_crds::enums::Framework;
 use redis::{AsyncCommands as _, Pipeline, RedisError};
 
 use super::CountError;
 use super::backlog::{Conditions, Queue};
+use super::candidates::candidates;
 use super::count_limit::MAX_COUNTED_QUEUES;
+use crate::bullmq::finder::{MAX_NAME, QueueFinder};
 use crate::bullmq::queue_state;
 use crate::config::files::LoadedConfig;
 use crate::log::OrLog as _;
@@ -39,6 +42,7 @@ pub(super) struct QueueStore<'a> {
     pub config: &'a Queues,
     pub client: RoleClient<'a>,
     guard: Option<&'a Guard>,
+    framework: Framework,
 }
 
 impl<'a> QueueStore<'a> {
@@ -52,6 +56,7 @@ impl<'a> QueueStore<'a> {
             config,
             client: client.map_err(CountError::Role)?,
             guard: loaded.file.guard.as_ref(),
+            framework: loaded.file.app.framework,
         })
     }
 
@@ -101,7 +106,44 @@ impl<'a> QueueStore<'a> {
         let mut entries = self.entries().await?;
         entries.remove(SEARCHED).ok_or(CountError::NotSearched)?;
         let is_truncated = entries.len() > MAX_COUNTED_QUEUES;
+        Ok((self.count_entries(entries, events).await?, is_truncated))
+    }
 
+    /// Returns the queues that people know under `name`, and that exist although they are not `listed`.
+    pub(super) async fn find_unlisted(
+        &mut self,
+        name: &str,
+        listed: &[String],
+    ) -> Result<Vec<String>, CountError> {
+        if name.len() > MAX_NAME {
+            return Ok(Vec::new());
+        }
+        let names = candidates(name, listed, self.framework);
+        let finder = QueueFinder::of_all(&self.config.prefix, None);
+        let found = finder.existing(&mut self.client.connection, names).await;
+        found.map_err(|error| self.error(&error))
+    }
+
+    /// Counts the jobs of the queues that [`Self::find_unlisted`] returns.
+    pub(super) async fn count_unlisted(
+        &mut self,
+        name: &str,
+        listed: &[Queue],
+    ) -> Result<Vec<Queue>, CountError> {
+        let listed: Vec<_> = listed.iter().map(|queue| queue.name.clone()).collect();
+        let found = self.find_unlisted(name, &listed).await?;
+        let entries = found
+            .into_iter()
+            .map(|queue| (queue, "{}".to_owned()))
+            .collect();
+        self.count_entries(entries, EventsOf::AllQueues).await
+    }
+
+    async fn count_entries(
+        &mut self,
+        entries: BTreeMap<String, String>,
+        events: EventsOf,
+    ) -> Result<Vec<Queue>, CountError> {
         let names: Vec<_> = entries
             .keys()
             .take(MAX_COUNTED_QUEUES)
@@ -129,6 +171,6 @@ impl<'a> QueueStore<'a> {
                 kept_failures: history.and_then(|history| history.failed),
             });
         }
-        Ok((queues, is_truncated))
+        Ok(queues)
     }
 }

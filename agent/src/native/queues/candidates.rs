@@ -1,0 +1,60 @@
+//! Derives the names that a queue may have in `BullMQ` from the name that people know. No I/O.
+//!
+//! The leader's scan may take hours to reach a new queue. With these names, any agent can check its keys directly.
+
+use std::collections::BTreeSet;
+
+use cabloy_crds::enums::Framework;
+
+use super::backlog::split_name;
+
+/// Returns the possible names that are not `listed`. They cover the default tenant, none, and each listed tenant.
+pub(super) fn candidates(name: &str, listed: &[String], framework: Framework) -> Vec<String> {
+    let mut names = BTreeSet::from([name.to_owned()]);
+    let separator = match framework {
+        Framework::Cabloy4 => Some("||"),
+        Framework::Vona => Some(".queue."),
+        Framework::Generic => None,
+    };
+    if let Some(separator) = separator {
+        let rest = name.replacen('.', separator, 1);
+        let tenants = listed
+            .iter()
+            .filter_map(|queue| split_name(queue, framework).0);
+        for tenant in tenants.chain(["-", "~"]) {
+            names.insert(format!("{tenant}||{rest}"));
+        }
+    }
+    for queue in listed {
+        names.remove(queue);
+    }
+    names.retain(|queue| split_name(queue, framework).1 == name);
+    names.into_iter().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_known_tenant_may_have_the_queue_unless_it_is_listed() {
+        let listed = ["-||shop||mail", "acme||shop||render"].map(str::to_owned);
+        assert_eq!(
+            candidates("shop.mail", &listed, Framework::Cabloy4),
+            ["acme||shop||mail", "shop.mail", "~||shop||mail"]
+        );
+        assert_eq!(
+            candidates("shop.mail", &[], Framework::Vona),
+            ["-||shop.queue.mail", "shop.mail", "~||shop.queue.mail"]
+        );
+        assert_eq!(
+            candidates("shop.mail", &listed, Framework::Generic),
+            ["shop.mail"]
+        );
+    }
+
+    #[test]
+    fn a_name_that_no_report_shows_has_no_candidate() {
+        assert!(candidates("-||shop||mail", &[], Framework::Cabloy4).is_empty());
+    }
+}
