@@ -53,7 +53,7 @@ const AGENT_TIMEOUT: Duration = Duration::from_secs(5);
 const REDIS_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Maximum number of agents that are asked for their problems.
-const MAX_AGENTS: usize = 20;
+pub const MAX_AGENTS: usize = 20;
 
 /// Maximum number of agents that are tried for one answer from Redis.
 const MAX_QUERIED_PODS: usize = 3;

@@ -17,6 +17,9 @@ pub const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum time until a leader has acted. Kubelet may take a minute to update its files.
 pub const MAX_WAIT: Duration = Duration::from_secs(90);
 
+/// Time for which reads may fail. Until then, another pod may lead.
+pub const MAX_READ_OUTAGE: Duration = Duration::from_secs(30);
+
 /// Waits before the next read of a result. Quick results show at once, and long runs cost the API server little.
 pub async fn wait_before_poll(requested_at: std::time::Instant) {
     tokio::time::sleep((requested_at.elapsed() / 25).clamp(MIN_POLL_INTERVAL, POLL_INTERVAL)).await;

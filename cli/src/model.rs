@@ -4,10 +4,13 @@
 pub mod app;
 pub mod failed_ticks;
 pub mod history;
+pub mod log_cursor;
+pub mod open_log;
 pub mod open_runs;
 pub mod problems;
 pub mod queue_cells;
 pub mod redis_load;
 pub mod run_log;
 pub mod schedule;
+pub mod startup_reports;
 pub mod versions;

@@ -241,9 +241,10 @@ texts! {
         "应用的日志在启动它的终端里。";
     log_of_all_pods: "the pod of this run is not known, so these are the lines of all pods",
         "不知道这次执行在哪个 Pod，因此列出所有 Pod 的日志";
-    empty_log: "The app wrote no line to its output during this run. CabloyJS 4 logs only to \
-                files, unless logger.disableConsoleAfterReady is false.",
-        "这次执行期间应用没有输出日志。CabloyJS 4 默认只写日志文件，除非把 logger.disableConsoleAfterReady 设为 false。";
+    empty_log: "The app wrote no line to its output during this run.", "这次执行期间应用没有输出日志。";
+    logs_to_files: "CabloyJS 4 logs only to files, unless logger.disableConsoleAfterReady is \
+                    false.",
+        "CabloyJS 4 默认只写日志文件，除非把 logger.disableConsoleAfterReady 设为 false。";
     log_too_long: "The rest of the log did not arrive in time.", "日志的其余部分未能及时读取。";
     earlier_lines: "{0} earlier lines are left out.", "省略了前面的 {0} 行。";
     run_not_found: "The history no longer has this run.", "历史记录中已没有这次执行。";

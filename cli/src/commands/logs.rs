@@ -1,25 +1,28 @@
 //! `cabloy logs`: prints the app's log for the time of a run.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod printer;
+
+use std::time::Instant;
 
 use anyhow::anyhow;
-use cabloy_crds::agent_status::{RunStatus, StartupState};
+use cabloy_crds::CabloyCluster;
 use cabloy_crds::history::{Row, Verdict};
+use cabloy_crds::object_names::CLUSTER_LABEL;
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::EN;
 use clap::Args;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::cluster::logs::Entry;
-use crate::cluster::{Cluster, ClusterArgs};
+use self::printer::Printer;
+use crate::cluster::{Cluster, ClusterArgs, MAX_AGENTS};
 use crate::exit_code::Failure;
-use crate::format::{self, in_zone, zoned};
-use crate::leader_wait::POLL_INTERVAL;
+use crate::format::{self, zoned};
+use crate::leader_wait::{MAX_READ_OUTAGE, POLL_INTERVAL};
 use crate::model::app::App;
+use crate::model::open_log::{RunKey, RunState, open_attempt, run_state};
 use crate::model::run_log::Excerpt;
-use crate::terminal::{self, quoted, sanitize};
+use crate::terminal::{self, quoted};
 
 /// Options of `cabloy logs`.
 #[derive(Debug, Args)]
@@ -35,6 +38,10 @@ pub struct LogsArgs {
     /// Print new lines until the open run has ended
     #[arg(short, long, conflicts_with = "failed")]
     follow: bool,
+    /// Print only this many of the last lines. Default: all, as with -1
+    #[arg(long, value_name = "LINES", allow_negative_numbers = true)]
+    #[arg(value_parser = clap::value_parser!(i64).range(-1..))]
+    tail: Option<i64>,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
@@ -56,20 +63,23 @@ pub async fn run(args: LogsArgs) -> Result<(), Failure> {
     }
 
     let cluster = args.cluster.connect().await?;
-    let resource = cluster.resource().await?;
-    let app = cluster.read(&resource, 1).await?;
-    let mut printer = Printer::new(app.zone_of(&args.name, &local));
+    let (resource, app) = read(&cluster, &args.name).await?;
+    let tail = args.tail.and_then(|lines| usize::try_from(lines).ok());
+    let mut printer = Printer::new(app.zone_of(&args.name, &local), tail);
+    let wanted = tick.map(RunKey::Tick);
 
     if !args.failed
-        && let Some((tick, excerpt)) = open_run(&app, &args.name, tick)
+        && let Some((key, excerpt)) = open_attempt(&app, &args.name, wanted.as_ref())
     {
         printer.remark(&format!("{} runs now", args.name));
         printer.print(&cluster, &app.name, &excerpt).await?;
         if args.follow {
-            follow(&cluster, &args.name, (tick, excerpt), &mut printer).await?;
+            follow(&cluster, &args.name, &key, excerpt, &mut printer).await?;
         }
     } else {
-        let mut history = cluster.whole_history(&resource, &app, &args.name).await?;
+        let history = cluster.whole_history(&resource, &app, &args.name).await;
+        let mut history =
+            history.map_err(|failure| suggest_kubectl(failure, &app, &args.cluster))?;
         if args.failed {
             history.rows.retain(|row| row.result.is_failure());
         }
@@ -94,48 +104,29 @@ pub async fn run(args: LogsArgs) -> Result<(), Failure> {
             .print(&cluster, &app.name, &Excerpt::of_row(row))
             .await?;
     }
-    if printer.printed_until.is_empty() {
-        printer.remark(EN.empty_log);
-    }
-    Ok(())
+    printer.finish(&app)
 }
 
-/// Returns the newest open run, or that of a tick, with its tick. A startup task has none.
-fn open_run(
-    app: &App,
-    name: &str,
-    tick: Option<Timestamp>,
-) -> Option<(Option<Timestamp>, Excerpt)> {
-    if let TaskId::Startup(name) = TaskId::parse(name) {
-        let mut tasks = app.startups.iter();
-        tasks.find(|task| task.name == name && task.state == StartupState::Running)?;
-        // The pods that wait for the task have only just started, so all their lines belong to it.
-        let waiting: Vec<_> = app
-            .pods
-            .iter()
-            .filter(|pod| !pod.ready && !pod.draining)
-            .collect();
-        let excerpt = Excerpt {
-            pod: match waiting[..] {
-                [only] => Some(only.name.clone()),
-                _ => None,
-            },
-            from: app
-                .changes
-                .last()
-                .and_then(|change| change.time.parse().ok())
-                .unwrap_or(app.read_at),
-            to: None,
-        };
-        return Some((None, excerpt));
-    }
+async fn read(cluster: &Cluster, name: &str) -> Result<(CabloyCluster, App), Failure> {
+    // Each agent reports the startup tasks of its own revision, so the leader may not know the open one.
+    let is_startup = matches!(TaskId::parse(name), TaskId::Startup(_));
+    let agents = if is_startup { MAX_AGENTS } else { 1 };
+    let resource = cluster.resource().await?;
+    let app = cluster.read(&resource, agents).await?;
+    Ok((resource, app))
+}
 
-    let shards = app.shards(name).ok()?;
-    let runs = shards.iter().flat_map(|shard| &shard.runs);
-    let is_wanted = |run: &&RunStatus| tick.is_none_or(|tick| run.tick == tick);
-    let run = runs.filter(is_wanted).max_by_key(|run| run.start)?;
-    let leader = app.leader.as_ref().map(|leader| leader.pod.as_str());
-    Some((Some(run.tick), Excerpt::of_open(run, leader)))
+/// Only agents know pod and time of a run. A user who cannot reach them may still read the whole log.
+fn suggest_kubectl(failure: Failure, app: &App, cluster: &ClusterArgs) -> Failure {
+    match failure {
+        Failure::Cluster(why) if !app.pods.is_empty() => Failure::Cluster(format!(
+            "{why}\nTo read the whole log of each pod: kubectl logs --selector \
+             {CLUSTER_LABEL}={} --prefix --timestamps --tail=-1{}",
+            app.name,
+            cluster.kubectl_options()
+        )),
+        other => other,
+    }
 }
 
 /// Returns the newest row, or that of a tick. A missed tick has no log, so it counts only if the user has named it.
@@ -180,81 +171,62 @@ fn headline(name: &str, row: &Row, zone: &TimeZone) -> String {
 async fn follow(
     cluster: &Cluster,
     name: &str,
-    (tick, mut excerpt): (Option<Timestamp>, Excerpt),
+    key: &RunKey,
+    mut excerpt: Excerpt,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
-    loop {
+    let mut last_read = Instant::now();
+    let (resource, app) = loop {
         tokio::time::sleep(POLL_INTERVAL).await;
-        let app = cluster.read(&cluster.resource().await?, 1).await?;
-        let open = open_run(&app, name, tick);
-        let shards = app.shards(name).unwrap_or_default();
-        let awaits_retry = shards.iter().any(|shard| shard.retry.is_some());
-        let has_ended = open.is_none() && !awaits_retry;
-        if let Some((_, current)) = open.filter(|(_, current)| current.pod != excerpt.pod) {
-            excerpt = current;
-        }
-        if let Some(last) = excerpt
-            .pod
-            .as_ref()
-            .and_then(|pod| printer.printed_until.get(pod))
-        {
-            excerpt.from = excerpt.from.max(*last);
-        }
-        printer.print(cluster, &app.name, &excerpt).await?;
-        if has_ended {
-            printer.remark("the run has ended");
-            return Ok(());
-        }
-    }
-}
-
-/// Prints each line and each remark once. Remarks go to the standard error, so that a pipe gets only the log.
-struct Printer {
-    zone: TimeZone,
-    /// Time of the last line of each pod.
-    printed_until: BTreeMap<String, Timestamp>,
-    remarks: BTreeSet<String>,
-}
-
-impl Printer {
-    fn new(zone: TimeZone) -> Self {
-        Self {
-            zone,
-            printed_until: BTreeMap::new(),
-            remarks: BTreeSet::new(),
-        }
-    }
-
-    fn remark(&mut self, text: &str) {
-        if self.remarks.insert(text.to_owned()) {
-            eprintln!("# {}", sanitize(&in_zone(text, &self.zone)));
-        }
-    }
-
-    async fn print(
-        &mut self,
-        cluster: &Cluster,
-        app: &str,
-        excerpt: &Excerpt,
-    ) -> Result<(), Failure> {
-        let known = self.printed_until.clone();
-        let mut take = |entry| match entry {
-            Entry::Remark(text) => self.remark(&text),
-            Entry::Line { pod, at, .. } if known.get(&pod).is_some_and(|last| at <= *last) => {}
-            Entry::Line { pod, at, text } => {
-                let text = sanitize(&text.replace('\t', "    "));
-                match excerpt.pod {
-                    Some(_) => terminal::print_plain(&text),
-                    None => terminal::print_plain(&format!("[{pod}] {text}")),
-                }
-                self.printed_until.insert(pod, at);
-            }
+        let (resource, app) = match read(cluster, name).await {
+            Ok(state) => state,
+            Err(_) if last_read.elapsed() < MAX_READ_OUTAGE => continue,
+            Err(failure) => return Err(failure),
         };
-        let read = cluster.logs(app, excerpt, &mut take).await;
-        read.map_err(|failure| match failure {
-            Failure::No(error) => anyhow!(in_zone(&error.to_string(), &self.zone)).into(),
-            other => other,
-        })
+        last_read = Instant::now();
+        let state = run_state(&app, name, key);
+        if state == RunState::Ended {
+            break (resource, app);
+        }
+
+        // The node of this attempt may be lost, while the next attempt runs on another one.
+        if let Err(failure) = printer.print(cluster, &app.name, &excerpt).await {
+            printer.remark(&failure.to_string());
+        }
+        match state {
+            RunState::Running(next) if next.pod != excerpt.pod => {
+                remark_on_pod(&next, printer);
+                excerpt = next;
+            }
+            RunState::Waiting => printer.remark("waits for the next attempt, or for the result"),
+            RunState::Running(_) | RunState::Ended => {}
+        }
+    };
+
+    let mut outcome = printer.print(cluster, &app.name, &excerpt).await;
+    // A short last attempt can start and end between two polls.
+    match cluster.whole_history(&resource, &app, name).await {
+        Ok(history) => {
+            let row = history.rows.iter().find(|row| key.matches(row));
+            if let Some(row) = row
+                && row.end > excerpt.from
+                && row.pod.is_some()
+                && row.pod != excerpt.pod
+            {
+                let last = Excerpt::of_row(row);
+                remark_on_pod(&last, printer);
+                outcome = printer.print(cluster, &app.name, &last).await;
+            }
+        }
+        Err(failure) => printer.remark(&failure.to_string()),
+    }
+    printer.remark("the run has ended");
+    outcome
+}
+
+fn remark_on_pod(attempt: &Excerpt, printer: &mut Printer) {
+    if let Some(pod) = &attempt.pod {
+        printer.remark(&format!("the run continues in pod {pod}"));
     }
 }
 

@@ -18,7 +18,7 @@ use self::progress::{Progress, ProgressTracker};
 use crate::cluster::{Cluster, ClusterArgs};
 use crate::exit_code::{Failure, needs_takeover};
 use crate::format;
-use crate::leader_wait::{check_operator, wait_before_poll, warn_of};
+use crate::leader_wait::{MAX_READ_OUTAGE, check_operator, wait_before_poll, warn_of};
 use crate::model::app::App;
 use crate::model::failed_ticks::Repair;
 use crate::model::schedule::Schedule;
@@ -27,9 +27,6 @@ use crate::user_request::{self, UserRequest};
 
 /// Time after which the command says why the run has not started.
 const EXPLAIN_AFTER: Duration = Duration::from_secs(15);
-
-/// Time for which reads may fail. Until then, another pod may lead.
-const MAX_READ_OUTAGE: Duration = Duration::from_secs(30);
 
 /// Options of `cabloy run`.
 #[derive(Debug, Args)]

@@ -9,6 +9,7 @@ use cabloy_crds::{
         StartupState,
     },
     diagnosis::Finding,
+    enums::Framework,
     former,
     problem::{ConditionType, ProblemKind, Source},
     redis_edit::EditStep,
@@ -33,6 +34,7 @@ use crate::lookup::{find, select};
 use crate::model::problems::{Observations, Operator};
 use crate::model::run_log::app_container;
 use crate::model::schedule::{Schedule, Sources};
+use crate::model::startup_reports::StartupReport;
 
 /// Time for which the views mention a finished switchover.
 const SWITCHOVER_SHOWN_FOR: SignedDuration = SignedDuration::from_hours(24);
@@ -60,6 +62,11 @@ pub struct App {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub requests: Vec<RequestStatus>,
     pub startups: Vec<StartupStatus>,
+    /// Startup tasks as each queried agent sees them.
+    #[serde(skip)]
+    pub startup_reports: Vec<StartupReport>,
+    #[serde(skip)]
+    pub framework: Framework,
     pub pods: Vec<Pod>,
     pub roles: Vec<RoleStatus>,
     /// Step of an edit of Redis that is under way.
@@ -372,6 +379,8 @@ pub fn app_with(
         redis_servers: leading.map_or_else(Vec::new, |(agent, _)| agent.redis_servers.clone()),
         schedules,
         startups: status.startups.clone(),
+        startup_reports: StartupReport::all(agents, validated.as_ref()),
+        framework: cluster.spec.app.framework,
         requests: status.requests.clone(),
         removed_runs: leading.map_or_else(Vec::new, |(agent, _)| agent.removed_runs.clone()),
         pods,
@@ -434,7 +443,7 @@ pub fn may_have_unlisted_native(cluster: &CabloyCluster) -> bool {
                 .as_ref()
                 .is_some_and(|guard| guard.schedules == 0)
     };
-    cluster.spec.app.framework != cabloy_crds::enums::Framework::Generic
+    cluster.spec.app.framework != Framework::Generic
         && !cluster.status.as_ref().is_some_and(is_listed)
 }
 

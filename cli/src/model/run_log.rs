@@ -4,10 +4,14 @@
 //! line. The history has the pod and the time of a run, and that is enough to find its lines.
 
 use cabloy_crds::agent_status::RunStatus;
+use cabloy_crds::enums::Framework;
 use cabloy_crds::history::Row;
 use cabloy_crds::object_names::BOOT_VOLUME;
+use cabloy_crds::texts::Texts;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{Container, ContainerState, Pod};
+
+use crate::model::startup_reports::StartupReport;
 
 /// Time before and after a run whose lines are included. The clocks of Redis and the node differ, and an app may log an
 /// error after it has answered.
@@ -38,6 +42,30 @@ pub enum Instance {
     Current,
 }
 
+/// How much of an excerpt Kubernetes has shown, from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Coverage {
+    Complete,
+    /// Lines may be missing. A rotated log looks like that of an app that has written nothing before.
+    Uncertain,
+    /// Kubernetes has no log of that time, for at least one container.
+    Missing,
+}
+
+impl Coverage {
+    /// Returns what to say about an excerpt without lines. Only a complete log proves silence.
+    pub fn explain_no_lines(self, framework: Framework, texts: &Texts) -> Vec<&'static str> {
+        let mut remarks = Vec::new();
+        if self == Self::Complete {
+            remarks.push(texts.empty_log);
+        }
+        if self != Self::Missing && framework == Framework::Cabloy4 {
+            remarks.push(texts.logs_to_files);
+        }
+        remarks
+    }
+}
+
 impl Excerpt {
     /// Returns the lines of a finished run, in the pod of its last attempt.
     pub fn of_row(row: &Row) -> Self {
@@ -64,6 +92,32 @@ impl Excerpt {
             pod: run.pod.as_deref().or(caller).map(str::to_owned),
             from: shifted(run.start.unwrap_or(run.tick), -MARGIN),
             to: None,
+        }
+    }
+
+    /// Returns the lines of the open attempt of a startup task.
+    pub fn of_startup(report: &StartupReport, now: Timestamp) -> Self {
+        let start = report.start.unwrap_or(shifted(now, -ASSUMED_DURATION));
+        Self {
+            pod: report.pod.clone(),
+            from: shifted(start, -MARGIN),
+            to: None,
+        }
+    }
+
+    /// Evaluates a log by the time of its `first` line. `known` is the newest line of earlier reads.
+    ///
+    /// Kubelet serves only the current file of a log, and does not say whether there were others.
+    pub fn coverage(&self, first: Option<Timestamp>, known: Option<Timestamp>) -> Coverage {
+        let Some(first) = first else {
+            return Coverage::Uncertain;
+        };
+        if first <= shifted(self.from, MARGIN) || known.is_some_and(|known| first <= known) {
+            Coverage::Complete
+        } else if self.to.is_some_and(|to| first > to) {
+            Coverage::Missing
+        } else {
+            Coverage::Uncertain
         }
     }
 
@@ -215,5 +269,36 @@ mod tests {
     fn a_later_pod_with_the_same_name_does_not_have_the_lines() {
         assert!(excerpt().is_in(&pod(0, 0, None, Some(0))));
         assert!(!excerpt().is_in(&pod(200, 0, None, Some(200))));
+    }
+
+    #[test]
+    fn only_a_log_that_begins_before_the_run_is_complete() {
+        for (first, known, expected) in [
+            (Some(50), None, Coverage::Complete),
+            (Some(105), None, Coverage::Uncertain),
+            (None, None, Coverage::Uncertain),
+            (Some(200), None, Coverage::Missing),
+            (Some(105), Some(105), Coverage::Complete),
+            (Some(106), Some(105), Coverage::Uncertain),
+        ] {
+            let found = excerpt().coverage(first.map(at), known.map(at));
+            assert_eq!(found, expected, "{first:?} {known:?}");
+        }
+    }
+
+    #[test]
+    fn silence_needs_a_complete_log_and_only_cabloy_4_gets_its_hint() {
+        let texts = &cabloy_crds::texts::EN;
+        for (coverage, framework, expected) in [
+            (Coverage::Complete, Framework::Vona, vec![texts.empty_log]),
+            (
+                Coverage::Uncertain,
+                Framework::Cabloy4,
+                vec![texts.logs_to_files],
+            ),
+            (Coverage::Missing, Framework::Cabloy4, vec![]),
+        ] {
+            assert_eq!(coverage.explain_no_lines(framework, texts), expected);
+        }
     }
 }

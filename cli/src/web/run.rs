@@ -16,7 +16,7 @@ use super::widgets::path_of;
 use crate::cluster::logs::Entry;
 use crate::format::zone_name;
 use crate::model::app::App;
-use crate::model::run_log::Excerpt;
+use crate::model::run_log::{Coverage, Excerpt};
 use crate::user_request::ONE_TICK;
 
 /// Maximum number of lines on the page. The error is usually among the last ones.
@@ -51,7 +51,7 @@ impl Log {
         match entry {
             Entry::Remark(text) => self.remarks.push(text),
             Entry::Line { text, .. } if excerpt.pod.is_some() => self.lines.push_back(text),
-            Entry::Line { pod, text, .. } => self.lines.push_back(format!("[{pod}] {text}")),
+            Entry::Line { pod, text } => self.lines.push_back(format!("[{pod}] {text}")),
         }
         if self.lines.len() > MAX_LINES {
             self.lines.pop_front();
@@ -60,11 +60,12 @@ impl Log {
     }
 
     /// Says what is missing, after the last entry.
-    pub fn finish(&mut self, w: &Words) {
+    pub fn finish(&mut self, w: &Words, app: &App, coverage: Coverage) {
         if self.omitted > 0 {
             self.remarks.push(fill(w.earlier_lines, &[&self.omitted]));
         } else if self.lines.is_empty() {
-            self.remarks.push(w.empty_log.to_owned());
+            let remarks = coverage.explain_no_lines(app.framework, w);
+            self.remarks.extend(remarks.into_iter().map(str::to_owned));
         }
     }
 }
@@ -172,12 +173,11 @@ mod tests {
                 &Excerpt::of_row(row),
                 Entry::Line {
                     pod: String::new(),
-                    at: row.end,
                     text,
                 },
             );
         }
-        log.finish(page().w);
+        log.finish(page().w, &app, Coverage::Complete);
         let page = Page {
             title: "nightly-report".to_owned(),
             ..page()

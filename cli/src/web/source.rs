@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::language::Words;
 use super::permissions;
 use super::run::Log;
+use crate::cluster::logs::Cursors;
 use crate::cluster::{Cluster, ClusterArgs, activity_path, history_path};
 use crate::exit_code::Failure;
 use crate::format::{in_zone, local_zone};
@@ -225,14 +226,16 @@ impl Source {
         let excerpt = Excerpt::of_row(row);
         let cluster = self.locate(cluster, &self.key(app));
         let mut take = |entry| log.add(&excerpt, entry);
-        let read = cluster.logs(&app.name, &excerpt, &mut take);
+        let mut cursors = Cursors::new();
+        let read = cluster.logs(&app.name, &excerpt, &mut cursors, &mut take);
         match tokio::time::timeout(LONG_TIMEOUT, read).await {
-            Ok(Ok(())) => log.finish(w),
-            Ok(Err(failure)) => {
-                let zone = app.zone_of(name, &local_zone());
-                log.remarks.push(in_zone(&failure.to_string(), &zone));
-            }
+            Ok(Ok(coverage)) => log.finish(w, app, coverage),
+            Ok(Err(failure)) => log.remarks.push(failure.to_string()),
             Err(_) => log.remarks.push(w.log_too_long.to_owned()),
+        }
+        let zone = app.zone_of(name, &local_zone());
+        for remark in &mut log.remarks {
+            *remark = in_zone(remark, &zone);
         }
         let tick = row.tick.map(|tick| format!(" --tick {tick:.0}"));
         let failed = if row.result.is_failure() {

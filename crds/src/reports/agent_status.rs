@@ -585,6 +585,9 @@ pub struct StartupStatus {
     /// Pod of that attempt. Agents up to 0.3.0 leave it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<String>,
+    /// Start of that attempt, while it runs. Agents up to 0.3.0 leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start: Option<Timestamp>,
     /// Deadline of the running attempt. No other attempt starts earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Timestamp>,

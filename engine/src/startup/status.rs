@@ -23,6 +23,7 @@ impl Task {
             delegated: false,
             attempt: run.attempt().map_or(0, |attempt| attempt.number),
             pod: run.origin().map(|(_, pod)| pod.to_owned()),
+            start: None,
             deadline: None,
             message: String::new(),
         }
@@ -61,6 +62,7 @@ impl Task {
             silent,
             lost_pod: if silent { awaited.lost_pod() } else { None },
             delegated: matches!(step, TaskStep::Delegated(_)),
+            start: run.running().and(run.origin()).map(|(at, _)| at),
             deadline: awaited.running().map(|attempt| attempt.deadline),
             message,
             ..self.done_status(run)

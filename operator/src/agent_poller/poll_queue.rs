@@ -364,6 +364,7 @@ fn significant_part(status: &AgentStatus) -> AgentStatus {
         progress.copied = 0;
     }
     for task in &mut part.startups {
+        task.start = None;
         task.deadline = None;
     }
     part

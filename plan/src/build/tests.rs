@@ -317,6 +317,7 @@ fn done_startup_tasks_are_mirrored_and_stay() {
         state,
         attempt: 1,
         pod: None,
+        start: None,
         deadline: None,
         message: String::new(),
     };
@@ -426,6 +427,7 @@ fn a_rerun_task_stays_done_after_its_request_is_removed() {
         state: StartupState::Done,
         attempt: 1,
         pod: None,
+        start: None,
         deadline: None,
         message: String::new(),
     };

@@ -65,6 +65,12 @@ async fn nightly_the_log_of_a_run_is_found_until_its_pod_is_gone() {
     let log = mei.expect(&failed, 0, "start of /refuse").await;
     assert!(!log.contains("/slow"), "{log}");
 
+    let tail = mei
+        .expect(&["logs", "slow", "--tail=0"], 0, "slow at ")
+        .await;
+    assert!(!tail.contains("of /slow"), "{tail}");
+    assert!(!tail.contains("wrote no line"), "{tail}");
+
     assert_all_views_lead_to_the_run(&stage, &mei).await;
 
     mei.expect(&["run", "crash", "--no-wait"], 0, "asked for")

@@ -120,6 +120,7 @@ fn warm() -> agent_status::StartupStatus {
         state: StartupState::Done,
         attempt: 1,
         pod: None,
+        start: None,
         deadline: None,
         message: String::new(),
     }

@@ -124,6 +124,7 @@ fn a_task_that_a_pod_has_left_to_another_workload_is_no_success_of_its_own() {
             state: StartupState::Done,
             attempt: 1,
             pod: None,
+            start: None,
             deadline: None,
             silent: false,
             lost_pod: None,
