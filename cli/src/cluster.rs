@@ -11,6 +11,7 @@ pub mod operator;
 mod proxy_or_port_forward;
 pub mod queues;
 mod services;
+mod suspensions;
 
 use std::sync::{Arc, atomic::AtomicBool};
 use std::{collections::BTreeMap, time::Duration};

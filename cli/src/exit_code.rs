@@ -17,6 +17,9 @@ pub enum Failure {
     /// The cluster does not answer, or the user lacks a right.
     #[error("{0}")]
     Cluster(String),
+    /// A run was requested, and has no result yet. A script must not repeat the command.
+    #[error("{0}")]
+    Pending(String),
 }
 
 impl Failure {
@@ -25,6 +28,7 @@ impl Failure {
             Self::No(_) | Self::Shown => 1,
             Self::Usage(_) => 2,
             Self::Cluster(_) => 3,
+            Self::Pending(_) => 4,
         })
     }
 }

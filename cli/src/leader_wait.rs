@@ -2,11 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::anyhow;
-
 use crate::cluster::Cluster;
-use crate::cluster::operator::Outage;
-use crate::exit_code::Failure;
 use crate::terminal;
 
 /// Minimum interval between two reads of the result of a request.
@@ -25,25 +21,11 @@ pub async fn wait_before_poll(requested_at: std::time::Instant) {
     tokio::time::sleep((requested_at.elapsed() / 25).clamp(MIN_POLL_INTERVAL, POLL_INTERVAL)).await;
 }
 
-/// Checks the operator before a command waits for it. Only the operator hands a request to the agents.
+/// Says why a request has no effect yet. Only the operator hands it to the agents.
 ///
-/// # Errors
-/// The operator is down, and will not be back soon.
-pub async fn check_operator(cluster: &Cluster) -> Result<(), Failure> {
-    match cluster.operator_outage().await {
-        None => Ok(()),
-        Some(outage) if outage.may_end_soon => {
-            warn_of(&outage);
-            Ok(())
-        }
-        Some(outage) => Err(Failure::No(anyhow!(
-            "{}\nThe request is stored, and takes effect when the operator is back.",
-            outage.message
-        ))),
+/// An outage is no failure: the request stays, so a script that repeats the command would make a second one.
+pub async fn warn_if_operator_is_down(cluster: &Cluster) {
+    if let Some(outage) = cluster.operator_outage().await {
+        eprintln!("warning: {}", terminal::sanitize(&outage.message));
     }
-}
-
-/// Says why a request has no effect yet.
-pub fn warn_of(outage: &Outage) {
-    eprintln!("warning: {}", terminal::sanitize(&outage.message));
 }

@@ -6,14 +6,15 @@ use anyhow::anyhow;
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::schedule_state::{Evaluation, Health};
-use cabloy_crds::task_id::TaskId;
+use cabloy_crds::suspension::covers;
+use cabloy_crds::task_id::{TaskId, is_native};
 use clap::Args;
 use jiff::Timestamp;
 use tokio::time::Instant;
 
 use crate::cluster::{Cluster, ClusterArgs};
 use crate::exit_code::Failure;
-use crate::leader_wait::{MAX_WAIT, check_operator, wait_before_poll};
+use crate::leader_wait::{MAX_WAIT, wait_before_poll, warn_if_operator_is_down};
 use crate::terminal;
 use crate::user_request::{self, Names};
 
@@ -59,7 +60,23 @@ pub enum Action {
     Resume,
 }
 
-/// Waits until the leader has suspended or resumed the schedules, unless there is none.
+impl Action {
+    /// Returns whether the `suspended` names and wildcards have this effect on all of `names`.
+    fn is_applied(self, names: &[String], suspended: &[String]) -> bool {
+        names.iter().all(|name| {
+            let is_suspended = suspended.iter().any(|part| covers(part, name));
+            is_suspended == (self == Self::Suspend)
+        })
+    }
+
+    /// Returns whether ticks go on until a leader acts. The app runs its native schedules itself.
+    fn needs_leader(self, names: &[String]) -> bool {
+        self == Self::Suspend && names.iter().any(|name| is_native(name))
+    }
+}
+
+/// Waits until the leader has suspended or resumed the schedules. If nothing can run them, it is enough that the
+/// operator has written the request for the next leader.
 pub async fn await_leader(
     cluster: &Cluster,
     args: &SuspendArgs,
@@ -72,6 +89,9 @@ pub async fn await_leader(
         let resource = cluster.resource().await?;
         // If the user may not read pods or agents, the command relies on the status that the operator writes.
         let app = cluster.read(&resource, 1).await.ok();
+        let may_app_run = app
+            .as_ref()
+            .is_none_or(|app| app.pods.iter().any(|pod| pod.ready));
         let app = app.filter(|app| app.summary_only.is_none());
         let status = resource.status.clone().unwrap_or_default();
         let has_no_pod = match &app {
@@ -84,20 +104,12 @@ pub async fn await_leader(
                         .all(|workload| workload.replicas == Some(0))
             }
         };
-        if has_no_pod {
-            terminal::print("No pod runs, so the request is stored. When one starts: ");
-            return Ok(());
-        }
         let has_leader = match &app {
             Some(app) => app.pods.iter().any(|pod| pod.leading),
             None => status.leader.is_some(),
         };
         if has_leader {
             last_leader_at = Instant::now();
-        } else if last_leader_at.elapsed() >= HANDOVER_TIMEOUT {
-            // A script suspends the schedules before it deploys the repair of an app that is down.
-            terminal::print("No agent leads, so the request is stored. When one does: ");
-            return Ok(());
         }
         let evaluation_of = |name: &String| {
             if let Some(schedule) = app.as_ref().and_then(|app| app.schedule(name).ok()) {
@@ -119,15 +131,28 @@ pub async fn await_leader(
             is_suspended == (action == Action::Suspend)
                 && evaluation.problem != Some(ProblemKind::NotReported)
         };
-        if names
+        let is_leaderless = !has_leader && last_leader_at.elapsed() >= HANDOVER_TIMEOUT;
+        let ticks_go_on = may_app_run && action.needs_leader(&names);
+        // A script suspends the schedules before it deploys the repair of an app that is down.
+        if has_no_pod || (is_leaderless && !ticks_go_on) {
+            let suspended = cluster.applied_suspensions(&resource).await;
+            if suspended.is_some_and(|suspended| action.is_applied(&names, &suspended)) {
+                terminal::print(if has_no_pod {
+                    "No pod runs, so the request is stored. When one starts: "
+                } else {
+                    "No agent leads, so the request is stored. When one does: "
+                });
+                return Ok(());
+            }
+        } else if names
             .iter()
             .all(|name| evaluation_of(name).is_some_and(has_acted))
         {
             return Ok(());
         }
-        if has_leader && !has_checked_operator {
+        if !has_checked_operator {
             has_checked_operator = true;
-            check_operator(cluster).await?;
+            warn_if_operator_is_down(cluster).await;
         }
         wait_before_poll(started.into_std()).await;
     }
@@ -163,4 +188,27 @@ pub fn suspended_by_manifest<'a>(resource: &'a CabloyCluster, names: &Names) -> 
         })
         .map(|schedule| schedule.name.as_str())
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_is_applied_only_if_it_has_reached_each_schedule() {
+        let names = ["bill.0of2", "app/shop.mail"].map(String::from);
+        let suspended = ["bill", "app/*"].map(String::from);
+        assert!(Action::Suspend.is_applied(&names, &suspended));
+        assert!(!Action::Suspend.is_applied(&names, &suspended[..1]));
+        assert!(!Action::Resume.is_applied(&names, &suspended[..1]));
+        assert!(Action::Resume.is_applied(&names, &[]));
+    }
+
+    #[test]
+    fn only_a_leader_stops_a_native_schedule() {
+        let names = ["bill", "app/shop.mail"].map(String::from);
+        assert!(Action::Suspend.needs_leader(&names));
+        assert!(!Action::Suspend.needs_leader(&names[..1]));
+        assert!(!Action::Resume.needs_leader(&names));
+    }
 }

@@ -13,6 +13,7 @@ mod language;
 pub mod pages;
 mod permissions;
 mod queues;
+mod receipt;
 mod request_guard;
 mod routes;
 mod run;

@@ -248,8 +248,11 @@ texts! {
     log_too_long: "The rest of the log did not arrive in time.", "日志的其余部分未能及时读取。";
     earlier_lines: "{0} earlier lines are left out.", "省略了前面的 {0} 行。";
     run_not_found: "The history no longer has this run.", "历史记录中已没有这次执行。";
-    accepted: "The request was accepted. Its effect shows here in a moment.",
-        "请求已受理，稍后即可在这里看到结果。";
+    accepted: "The request was accepted. It has taken effect when this page shows the change.",
+        "请求已受理。本页显示出变化时，才表示它已生效。";
+    request_waits: "The request is stored, but it waits for the operator or for a leader. Do not \
+                    repeat it.",
+        "请求已保存，但还在等待 Operator 或 leader。请不要重复提交。";
 
     // Sentences of the dashboard. A pair has the forms for one and for several.
     space: " ", "";

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 
 use crate::cluster::ClusterArgs;
 use crate::exit_code::Failure;
-use crate::leader_wait::{MAX_WAIT, check_operator, wait_before_poll};
+use crate::leader_wait::{MAX_WAIT, wait_before_poll, warn_if_operator_is_down};
 use crate::model::app::App;
 use crate::model::open_runs::open_until;
 use crate::model::schedule::Schedule;
@@ -54,7 +54,7 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
     before.retain(|shard| shard.is_open());
     let request = user_request::cancel(&name, at, &cluster.user().await);
     cluster.request(&request).await?;
-    check_operator(&cluster).await?;
+    warn_if_operator_is_down(&cluster).await;
     let requested_at = std::time::Instant::now();
 
     while requested_at.elapsed() < MAX_WAIT {

@@ -11,7 +11,7 @@ use clap::Args;
 
 use crate::cluster::ClusterArgs;
 use crate::exit_code::{Failure, needs_takeover};
-use crate::leader_wait::{MAX_WAIT, check_operator, wait_before_poll};
+use crate::leader_wait::{MAX_WAIT, wait_before_poll, warn_if_operator_is_down};
 use crate::model::failed_ticks::Repair;
 use crate::user_request::UserRequest;
 use crate::{format, terminal};
@@ -53,7 +53,7 @@ pub async fn run(args: DismissArgs) -> Result<(), Failure> {
     let request = Request::Dismiss(name.clone(), until);
     cluster.request(&UserRequest::Add(request)).await?;
 
-    check_operator(&cluster).await?;
+    warn_if_operator_is_down(&cluster).await;
     let requested_at = Instant::now();
     while requested_at.elapsed() < MAX_WAIT {
         wait_before_poll(requested_at).await;

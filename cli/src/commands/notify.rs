@@ -10,7 +10,7 @@ use jiff::Timestamp;
 
 use crate::cluster::ClusterArgs;
 use crate::exit_code::Failure;
-use crate::leader_wait::{MAX_WAIT, check_operator, wait_before_poll};
+use crate::leader_wait::{MAX_WAIT, wait_before_poll, warn_if_operator_is_down};
 use crate::terminal;
 use crate::user_request::UserRequest;
 
@@ -48,7 +48,7 @@ pub async fn run(
         return Err(anyhow!(warning).into());
     }
     let at = Timestamp::now();
-    check_operator(&cluster).await?;
+    warn_if_operator_is_down(&cluster).await;
     let requested_at = Instant::now();
     cluster
         .request(&UserRequest::Add(Request::TestNotifications(at)))

@@ -10,7 +10,7 @@ use clap::Args;
 use crate::cluster::{ClusterArgs, queues};
 use crate::exit_code::Failure;
 use crate::format;
-use crate::leader_wait::{MAX_WAIT, POLL_INTERVAL, check_operator};
+use crate::leader_wait::{MAX_WAIT, POLL_INTERVAL, warn_if_operator_is_down};
 use crate::terminal;
 use crate::user_request::UserRequest;
 
@@ -73,7 +73,7 @@ pub async fn run(args: RetryArgs) -> Result<(), Failure> {
             until,
         })))
         .await?;
-    check_operator(&cluster).await?;
+    warn_if_operator_is_down(&cluster).await;
     let requested_at = Instant::now();
 
     while requested_at.elapsed() < MAX_WAIT {

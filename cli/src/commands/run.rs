@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::anyhow;
 use cabloy_crds::diagnosis::log_arguments;
+use cabloy_crds::duration::{self, InvalidDuration};
 use cabloy_crds::request::{Request, new_id, unused_id};
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::EN;
@@ -18,7 +19,7 @@ use self::progress::{Progress, ProgressTracker};
 use crate::cluster::{Cluster, ClusterArgs};
 use crate::exit_code::{Failure, needs_takeover};
 use crate::format;
-use crate::leader_wait::{MAX_READ_OUTAGE, check_operator, wait_before_poll, warn_of};
+use crate::leader_wait::{MAX_READ_OUTAGE, wait_before_poll, warn_if_operator_is_down};
 use crate::model::app::App;
 use crate::model::failed_ticks::Repair;
 use crate::model::schedule::Schedule;
@@ -55,11 +56,22 @@ pub struct RunArgs {
     /// Do not wait for the result
     #[arg(long)]
     no_wait: bool,
+    /// Stop waiting after this time, such as 10m, with exit code 4. The run continues. Default: no limit, as with 0
+    #[arg(long, value_name = "DURATION", value_parser = parse_timeout, conflicts_with = "no_wait")]
+    timeout: Option<Duration>,
     #[command(flatten)]
     cluster: ClusterArgs,
     /// Print only the result. Later versions only add fields
     #[arg(short, long)]
     output: Option<Output>,
+}
+
+fn parse_timeout(text: &str) -> Result<Duration, InvalidDuration> {
+    // kubectl takes zero without a unit.
+    if text == "0" {
+        return Ok(Duration::ZERO);
+    }
+    text.parse::<duration::Duration>().map(Duration::from)
 }
 
 impl RunArgs {
@@ -149,20 +161,39 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
         })
         .await?;
     args.print(&format!("asked for, as {id}"));
+    warn_if_operator_is_down(&cluster).await;
     if args.no_wait {
-        if let Some(outage) = cluster.operator_outage().await {
-            warn_of(&outage);
-        }
         return args.print_result(&id, "Requested", "");
     }
-    check_operator(&cluster).await?;
-    follow(
-        &args,
-        &cluster,
-        &request,
-        ProgressTracker::new(&request, &resource)?.expecting(runs),
-    )
-    .await
+    let result = Box::pin(async {
+        let tracker = ProgressTracker::new(&request, &resource)?.expecting(runs);
+        follow(&args, &cluster, &request, tracker).await
+    });
+    await_result(&args, &id, result).await
+}
+
+/// Waits for the result of a stored request. Only a run that has failed ends with the code of a failure.
+async fn await_result(
+    args: &RunArgs,
+    id: &str,
+    result: impl Future<Output = Result<(), Failure>>,
+) -> Result<(), Failure> {
+    let result = match args.timeout {
+        Some(limit) if !limit.is_zero() => tokio::time::timeout(limit, result).await,
+        _ => Ok(result.await),
+    };
+    let history = args
+        .cluster
+        .command(&format!("history {}", quoted(&args.name)));
+    let advice = format!("The request stays, so do not repeat it: `{history}` shows its result");
+    let why = match result {
+        Err(_) => "the run has no result within the timeout".to_owned(),
+        Ok(Err(Failure::No(error))) => format!("{error:#}"),
+        Ok(Err(Failure::Cluster(why))) => return Err(Failure::Cluster(format!("{why}\n{advice}"))),
+        Ok(ended) => return ended,
+    };
+    args.print_result(id, "Requested", &why)?;
+    Err(Failure::Pending(format!("{why}\n{advice}")))
 }
 
 /// Prints the progress of a request until its end.

@@ -3,6 +3,7 @@
 use super::cache::{Shared, Snapshot};
 use super::language::{EN, Words};
 use super::pages::{MessagePage, Page, Tab};
+use super::receipt::Receipt;
 use super::request_guard::cookies;
 use crate::exit_code::Failure;
 use crate::format::{local_zone, zone_name};
@@ -128,7 +129,7 @@ impl PageContext {
             language_link: format!("{}{}", self.path, query(&fields)),
             tabs: Vec::new(),
             every: None,
-            has_receipt: false,
+            receipt: None,
             may_act: self.shared.source.may_act(),
             updated: None,
             error: None,
@@ -178,7 +179,10 @@ impl PageContext {
                 zone_name(updated.time_zone())
             )),
             error: snapshot.error.clone(),
-            has_receipt: self.shared.has_receipt(&self.shared.source.key(app)),
+            receipt: self
+                .shared
+                .has_receipt(&self.shared.source.key(app))
+                .then(|| Receipt::new(self.w, app)),
             ..self.page(title, Some(app))
         }
     }

@@ -16,6 +16,7 @@ use jiff::tz::TimeZone;
 
 use super::history::PastRuns;
 use super::language::Words;
+use super::receipt::Receipt;
 use super::widgets::{Choice, path_of, result_style, started_by, times};
 use crate::format::{in_zone, zone_name, zoned};
 use crate::model::app::{App, AppState, MoveBar};
@@ -46,8 +47,8 @@ pub struct Page {
     /// Interval in seconds at which the page fetches itself.
     pub every: Option<u64>,
     pub may_act: bool,
-    /// Whether a request has just been accepted.
-    pub has_receipt: bool,
+    /// Answer to a request that has just been stored.
+    pub receipt: Option<Receipt>,
     /// Time of day at which the state was read.
     pub updated: Option<String>,
     /// Reason why the state is old.
@@ -737,7 +738,7 @@ pub mod tests {
             tabs: Vec::new(),
             every: None,
             may_act: true,
-            has_receipt: false,
+            receipt: None,
             updated: None,
             error: None,
         }

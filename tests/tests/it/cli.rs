@@ -112,18 +112,7 @@ async fn commands_say_what_a_cluster_or_its_user_lacks() {
     };
     let (first, second, third) = tokio::join!(run(), run(), run());
     assert_eq!(BTreeSet::from([first, second, third]).len(), 3);
-    admin
-        .expect(
-            &["suspend", "tick", "--reason=new disk"],
-            0,
-            "the request is stored. When one starts: tick is suspended",
-        )
-        .await;
-    let parts = ["SUSPENDED", "suspended by ", ": new disk"];
-    admin.await_answer(&["status"], 0, &parts).await;
-    admin
-        .expect(&["resume", "--all"], 0, "no longer suspended")
-        .await;
+    assert_suspends_without_pods(cluster, &admin).await;
     fs::write(file, manifest.replace("every", "evry")).unwrap();
     admin.expect(&["plan", file], 1, "evry").await;
 
@@ -161,10 +150,44 @@ async fn commands_say_what_a_cluster_or_its_user_lacks() {
     kubectl(&["label", name, "app.kubernetes.io/name=cabloy-operator"]).await;
     admin.expect(&["status"], 0, "OperatorDown").await;
     admin
-        .expect(&["run", "tick"], 1, "the operator is down")
+        .expect(&["run", "tick", "--timeout=1s"], 4, "the operator is down")
         .await;
     admin
         .expect(&["version"], 0, "operator unknown, image none")
+        .await;
+}
+
+/// Writes the status as an operator does that has handed these requests to the agents.
+async fn accept(cluster: &Cluster, user: &User<'_>, requests: &[&str]) {
+    let status = json!({"status": {"acceptedRequests": requests}}).to_string();
+    let patch = [
+        "--namespace",
+        user.namespace,
+        "patch",
+        "cabloycluster/shop",
+        "--subresource=status",
+        "--type=merge",
+        "--patch",
+        &status,
+    ];
+    _ = cluster.kubectl(&patch).await.success();
+}
+
+async fn assert_suspends_without_pods(cluster: &Cluster, admin: &User<'_>) {
+    let suspend = ["suspend", "tick", "--reason=new disk"];
+    let stored = "the request is stored. When one starts: tick is suspended";
+    let mut command = Box::pin(admin.expect(&suspend, 0, stored));
+    let parts = ["SUSPENDED", "suspended by ", ": new disk"];
+    tokio::select! {
+        said = &mut command => panic!("it has not waited for the operator: {said}"),
+        () = admin.await_answer(&["status"], 0, &parts) => {}
+    }
+    accept(cluster, admin, &["cabloy.io/suspend=tick"]).await;
+    command.await;
+
+    accept(cluster, admin, &[]).await;
+    admin
+        .expect(&["resume", "--all"], 0, "no longer suspended")
         .await;
 }
 
@@ -217,6 +240,7 @@ async fn nightly_a_suspension_fails_only_if_a_leader_does_not_confirm_it() {
         kubeconfig: &kubeconfig,
         namespace: &namespace,
     };
+    accept(cluster, &mei, &["cabloy.io/suspend=tick"]).await;
     mei.expect(&["suspend", "tick"], 0, "No agent leads").await;
 
     let leader = json!({"status": {"leader": {"pod": "shop-web-1", "token": 1, "since": "2026-01-01T00:00:00Z"}}});

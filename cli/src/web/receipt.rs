@@ -1,0 +1,49 @@
+//! What a page says after a button has stored a request. This module does no I/O.
+
+use cabloy_crds::problem::ProblemKind;
+
+use super::language::Words;
+use crate::model::app::App;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Receipt {
+    pub class: &'static str,
+    pub text: &'static str,
+}
+
+impl Receipt {
+    pub fn new(w: &Words, app: &App) -> Self {
+        let mut findings = app.diagnosis.iter();
+        let lacks_operator = findings.any(|finding| finding.kind() == ProblemKind::OperatorDown);
+        if lacks_operator || app.leader.is_none() {
+            Self {
+                class: "warn",
+                text: w.request_waits,
+            }
+        } else {
+            Self {
+                class: "done",
+                text: w.accepted,
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cabloy_crds::diagnosis::Finding;
+    use serde_json::json;
+
+    use super::*;
+    use crate::fixtures::state;
+    use crate::web::language::EN;
+
+    #[test]
+    fn a_request_is_said_to_wait_while_the_operator_is_down() {
+        let mut app = state(&json!({}));
+        assert_eq!(Receipt::new(&EN, &app).text, EN.accepted);
+        app.diagnosis
+            .push(Finding::new(ProblemKind::OperatorDown, "down"));
+        assert_eq!(Receipt::new(&EN, &app).text, EN.request_waits);
+    }
+}
