@@ -18,6 +18,10 @@ const EXAMPLES: &[(&str, &str)] = &[
         "status --namespace shop",
         "Show what is wrong with the app, the cause first",
     ),
+    (
+        "status --all-namespaces --short",
+        "List all apps, one in each row",
+    ),
     ("status nightly-report --watch", "Watch one schedule"),
     (
         "history --since 12h --failed",

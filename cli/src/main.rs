@@ -202,4 +202,23 @@ mod tests {
             .unwrap_err();
         assert!(with_suggestion(error).to_string().contains("'suspend'"));
     }
+
+    #[test]
+    fn the_habits_of_kubectl_are_accepted() {
+        for (line, is_valid) in [
+            ("cabloy plan -f shop.yaml", true),
+            ("cabloy plan --filename -", true),
+            ("cabloy plan", false),
+            ("cabloy plan a.yaml -f b.yaml", false),
+            ("cabloy run report --timeout 1m30s", true),
+            ("cabloy run report --timeout 0", true),
+            ("cabloy run report --timeout soon", false),
+            ("cabloy logs report -f --tail 20", true),
+            ("cabloy logs report --tail -1", true),
+            ("cabloy logs report --tail -2", false),
+        ] {
+            let parsed = command_line().try_get_matches_from(line.split(' '));
+            assert_eq!(parsed.is_ok(), is_valid, "{line}");
+        }
+    }
 }

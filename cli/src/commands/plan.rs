@@ -4,6 +4,7 @@
 
 mod moves;
 mod schedule_advice;
+mod unused_roles;
 
 use std::collections::BTreeMap;
 use std::{
@@ -51,7 +52,11 @@ const NEXT_TICKS: usize = 3;
 #[derive(Debug, Args)]
 pub struct PlanArgs {
     /// File with the app's resource. `-` is the standard input
-    file: PathBuf,
+    #[arg(required_unless_present = "filename")]
+    file: Option<PathBuf>,
+    /// The same file, as kubectl takes it
+    #[arg(short, long, value_name = "FILE", conflicts_with = "file")]
+    filename: Option<PathBuf>,
     /// Check the file without a cluster
     #[arg(long)]
     offline: bool,
@@ -60,6 +65,14 @@ pub struct PlanArgs {
     output: Option<Output>,
     #[command(flatten)]
     cluster: ClusterArgs,
+}
+
+impl PlanArgs {
+    fn path(&self) -> &Path {
+        // The parser requires one of the two.
+        let given = self.file.as_deref().or(self.filename.as_deref());
+        given.unwrap_or(Path::new("-"))
+    }
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -72,18 +85,18 @@ enum Output {
 
 pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     let now = Timestamp::now();
-    let file = args.file.display();
-    let text = manifest::text(&args.file)
+    let file = args.path().display();
+    let text = manifest::text(args.path())
         .map_err(|error| Failure::Usage(format!("{file} cannot be read: {error}")))?;
     let manifest = Manifest::find(
-        &args.file,
+        args.path(),
         &text,
         args.cluster.app.as_deref(),
         manifest::Grammar::Kubectl,
     )
-    .map_err(|error| error.in_file(&args.file))?;
+    .map_err(|error| error.in_file(args.path()))?;
     let input = Input {
-        path: &args.file,
+        path: args.path(),
         manifest,
         now,
     };
@@ -296,11 +309,12 @@ fn effects(
     rows
 }
 
-/// Returns what the status would show as hints, and the requests that would be ignored.
+/// Returns what the status would show as hints, and the requests and roles that would be ignored.
 fn warnings(planned: &ValidatedCluster, manifest: &Manifest) -> Vec<Row> {
     let requests = planned.requests.refusals.iter().map(ToString::to_string);
     let warnings = planned.warnings.iter().cloned().chain(requests);
     warnings
+        .chain(unused_roles::warnings(planned))
         .map(|warning| {
             [
                 "Warnings".into(),
@@ -453,7 +467,7 @@ fn show(
     let target = format!(
         "{} --filename {}",
         args.cluster.kubectl_options(),
-        terminal::quoted(&args.file.to_string_lossy())
+        terminal::quoted(&args.path().to_string_lossy())
     );
     terminal::print(&render_rows(planned, cluster, rows, &target));
     Ok(())

@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use anyhow::anyhow;
 use cabloy_crds::native_requests::{JobRetry, JobSelector};
+use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{agent_status::WATCHES_NATIVE, request::Request};
 use clap::Args;
 
@@ -11,6 +12,7 @@ use crate::cluster::{ClusterArgs, queues};
 use crate::exit_code::Failure;
 use crate::format;
 use crate::leader_wait::{MAX_WAIT, POLL_INTERVAL, warn_if_operator_is_down};
+use crate::model::history::check_name;
 use crate::terminal;
 use crate::user_request::UserRequest;
 
@@ -20,7 +22,6 @@ pub struct RetryArgs {
     /// Name of a queue
     queue: String,
     /// Id of a failed job
-    #[arg(required_unless_present = "all")]
     job: Option<String>,
     /// All failed jobs of the queue that Redis keeps
     #[arg(long, conflicts_with = "job")]
@@ -41,12 +42,28 @@ pub async fn run(args: RetryArgs) -> Result<(), Failure> {
         cluster: cluster_args,
     } = args;
 
+    let repeat = cluster_args.command(&run_arguments(&queue));
+    if id.is_none() && !all {
+        return Err(Failure::Usage(format!(
+            "retry is for the jobs of a queue: write the id of a job, or --all. If {queue} is a \
+             schedule or a startup task, run `{repeat}`"
+        )));
+    }
+
     let cluster = cluster_args.connect().await?;
-    let app = cluster.read(&cluster.resource().await?, 1).await?;
+    let resource = cluster.resource().await?;
+    let app = cluster.read(&resource, 1).await?;
     if let Some(warning) = app.warning_if_unsupported(WATCHES_NATIVE) {
         return Err(anyhow!(warning).into());
     }
-    queues::check_exists(&cluster, &app, &queue).await?;
+    match queues::check_exists(&cluster, &app, &queue).await {
+        Err(Failure::Usage(_)) if check_name(&resource, &app, &queue).is_ok() => {
+            return Err(Failure::Usage(format!(
+                "{queue} is no queue: to repeat its work, run `{repeat}`"
+            )));
+        }
+        checked => checked?,
+    }
     let list = format!(
         "{} {} --failed",
         cluster_args.command("queues"),
@@ -96,4 +113,13 @@ pub async fn run(args: RetryArgs) -> Result<(), Failure> {
          `{doctor}` checks both"
     )
     .into())
+}
+
+/// Returns the command that repeats the failed work of a schedule or startup task.
+fn run_arguments(name: &str) -> String {
+    let quoted = terminal::quoted(name);
+    match TaskId::parse(name) {
+        TaskId::Schedule(_) | TaskId::Shard(..) => format!("run {quoted} --failed"),
+        TaskId::Native(_) | TaskId::Startup(_) => format!("run {quoted}"),
+    }
 }

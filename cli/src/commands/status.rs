@@ -1,6 +1,7 @@
 //! `cabloy status`: shows which schedule failed, why, and when the next one runs.
 
 mod render;
+mod short;
 
 use std::io::{IsTerminal as _, Write as _};
 use std::time::Duration;
@@ -32,6 +33,9 @@ pub struct StatusArgs {
     /// Show the apps of all namespaces
     #[arg(short = 'A', long, conflicts_with = "name")]
     all_namespaces: bool,
+    /// Show one row for each app, with its first problem
+    #[arg(long, conflicts_with_all = ["name", "output"])]
+    short: bool,
     /// Show the state again every two seconds, until Ctrl-C
     #[arg(short, long)]
     watch: bool,
@@ -122,7 +126,11 @@ async fn read(cluster: &Cluster, args: &StatusArgs) -> Result<Report, Failure> {
         apps.push(app);
     }
     Ok(Report {
-        text: texts.join("\n\n"),
+        text: if args.short {
+            short::table(&apps)
+        } else {
+            texts.join("\n\n")
+        },
         value: match &apps[..] {
             [app] if !args.all_namespaces => json!(app),
             apps => json!({ "apps": apps }),

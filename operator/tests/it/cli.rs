@@ -135,6 +135,9 @@ async fn the_command_shows_and_controls_schedules() {
             schedule["suspend"] == true
         })
         .await;
+    let retry = stage.cabloy(&["retry", "nightly"]).await;
+    assert_eq!(retry.code, Some(2), "{retry:?}");
+    assert!(retry.error.contains("run nightly --failed"), "{retry:?}");
     let unknown = stage.cabloy(&["suspend", "daily"]).await;
     assert_eq!(unknown.code, Some(2), "{unknown:?}");
     assert!(

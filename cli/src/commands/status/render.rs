@@ -269,12 +269,16 @@ fn move_row(bar: &MoveBar, now: Timestamp) -> Vec<String> {
     ]
 }
 
-fn headline(app: &App) -> String {
-    let state = match app.state {
+pub fn app_state(app: &App) -> String {
+    match app.state {
         AppState::Ok => word(EN.ok, Emphasis::Plain),
         AppState::Attention => word(EN.attention, Emphasis::Alarm),
         AppState::NotReady => word(EN.not_ready, Emphasis::Alarm),
-    };
+    }
+}
+
+fn headline(app: &App) -> String {
+    let state = app_state(app);
     let ready = app.pods.iter().filter(|pod| pod.ready).count();
     let leader = match &app.leader {
         None => "no leader".to_owned(),

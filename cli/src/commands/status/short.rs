@@ -1,0 +1,54 @@
+//! Renders `cabloy status --short`: one row for each app. This module does no I/O.
+
+use cabloy_crds::one_line::one_line;
+use cabloy_crds::texts::EN;
+
+use super::render::app_state;
+use crate::model::app::{App, AppState};
+use crate::terminal;
+
+pub fn table(apps: &[App]) -> String {
+    let titles = ["NAMESPACE", "NAME", "STATE", "READY", "PROBLEM"];
+    let mut rows = vec![titles.map(str::to_owned).to_vec()];
+    rows.extend(apps.iter().map(row));
+    terminal::table(&rows)
+}
+
+fn row(app: &App) -> Vec<String> {
+    let ready = app.pods.iter().filter(|pod| pod.ready).count();
+    let problem = match app.diagnosis.iter().find(|finding| !finding.is_hint()) {
+        Some(finding) => format!("{}: {}", finding.reason, finding.text(&EN)),
+        None if app.state == AppState::NotReady => app.message.clone(),
+        None => "-".to_owned(),
+    };
+    vec![
+        app.namespace.clone(),
+        app.name.clone(),
+        app_state(app),
+        format!("{ready}/{}", app.pods.len()),
+        one_line(&problem),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::fixtures::state;
+
+    #[test]
+    fn each_app_has_one_row_with_its_first_problem() {
+        let failing = state(&json!({}));
+        let start = format!("shop shop ATTENTION 1/2 {}: ", failing.diagnosis[0].reason);
+        let healthy = App {
+            state: AppState::Ok,
+            diagnosis: Vec::new(),
+            ..failing.clone()
+        };
+        let rows: Vec<_> = table(&[failing, healthy]).lines().map(one_line).collect();
+        assert_eq!(rows.len(), 3);
+        assert!(rows[1].starts_with(&start), "{rows:?}");
+        assert_eq!(rows[2], "shop shop ok 1/2 -");
+    }
+}
