@@ -7,7 +7,7 @@ use cabloy_crds::CabloyCluster;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::schedule_state::{Evaluation, Health};
 use cabloy_crds::suspension::covers;
-use cabloy_crds::task_id::{TaskId, is_native};
+use cabloy_crds::task_id::TaskId;
 use clap::Args;
 use jiff::Timestamp;
 use tokio::time::Instant;
@@ -68,15 +68,10 @@ impl Action {
             is_suspended == (self == Self::Suspend)
         })
     }
-
-    /// Returns whether ticks go on until a leader acts. The app runs its native schedules itself.
-    fn needs_leader(self, names: &[String]) -> bool {
-        self == Self::Suspend && names.iter().any(|name| is_native(name))
-    }
 }
 
-/// Waits until the leader has suspended or resumed the schedules. If nothing can run them, it is enough that the
-/// operator has written the request for the next leader.
+/// Waits until the leader has suspended or resumed the schedules. Without a leader, it is enough that the operator
+/// has written the request into the agents' file. Each pod stops its native schedules by itself.
 pub async fn await_leader(
     cluster: &Cluster,
     args: &SuspendArgs,
@@ -89,9 +84,6 @@ pub async fn await_leader(
         let resource = cluster.resource().await?;
         // If the user may not read pods or agents, the command relies on the status that the operator writes.
         let app = cluster.read(&resource, 1).await.ok();
-        let may_app_run = app
-            .as_ref()
-            .is_none_or(|app| app.pods.iter().any(|pod| pod.ready));
         let app = app.filter(|app| app.summary_only.is_none());
         let status = resource.status.clone().unwrap_or_default();
         let has_no_pod = match &app {
@@ -132,9 +124,8 @@ pub async fn await_leader(
                 && evaluation.problem != Some(ProblemKind::NotReported)
         };
         let is_leaderless = !has_leader && last_leader_at.elapsed() >= HANDOVER_TIMEOUT;
-        let ticks_go_on = may_app_run && action.needs_leader(&names);
         // A script suspends the schedules before it deploys the repair of an app that is down.
-        if has_no_pod || (is_leaderless && !ticks_go_on) {
+        if has_no_pod || is_leaderless {
             let suspended = cluster.applied_suspensions(&resource).await;
             if suspended.is_some_and(|suspended| action.is_applied(&names, &suspended)) {
                 terminal::print(if has_no_pod {
@@ -202,13 +193,5 @@ mod tests {
         assert!(!Action::Suspend.is_applied(&names, &suspended[..1]));
         assert!(!Action::Resume.is_applied(&names, &suspended[..1]));
         assert!(Action::Resume.is_applied(&names, &[]));
-    }
-
-    #[test]
-    fn only_a_leader_stops_a_native_schedule() {
-        let names = ["bill", "app/shop.mail"].map(String::from);
-        assert!(Action::Suspend.needs_leader(&names));
-        assert!(!Action::Suspend.needs_leader(&names[..1]));
-        assert!(!Action::Resume.needs_leader(&names));
     }
 }
