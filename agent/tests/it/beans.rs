@@ -77,7 +77,11 @@ impl App {
     async fn of_vona(key_file: &Path) -> Self {
         let project = full_app::Project::new(&json!({
             "instance": {"instances": {"north": {}, "west": false}},
-            "modules": {"cabloy-agent": {"keyFile": key_file, "concurrency": 2}},
+            "modules": {
+                "cabloy-agent": {"keyFile": key_file, "concurrency": 2},
+                // Otherwise Vona empties its cache of tenants again 3 s after one was added. The last check needs it.
+                "a-orm": {"sharding": {"cache": {"doubleDelete": false}}},
+            },
         }));
         project.add_agent_module();
         let database = full_app::database();
