@@ -158,6 +158,15 @@ mod tests {
                 "https://a/#access_token=s3cret",
                 "https://a/#access_token=***",
             ),
+            (
+                "https://a?q=red shoes&key=s3cret",
+                "https://a?q=*** shoes&key=***",
+            ),
+            (
+                r#"/a?ids=["1","2"]&key=s3cret"#,
+                r#"/a?ids=***","2"]&key=***"#,
+            ),
+            ("api.example?key=s3cret", "api.example?key=***"),
             ("302: to /login?ticket=s3cret", "302: to /login?ticket=***"),
             (
                 "url=sqlserver://db;user=a;pwd=s3\"c#ret",

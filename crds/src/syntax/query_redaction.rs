@@ -24,11 +24,9 @@ pub(super) fn hide_values(text: &str) -> String {
 /// Returns the position from which a word may have parameters, if it has a URL.
 ///
 /// A connection string needs no `?`, as in `sqlserver://db;password=x`. A redirect needs no scheme, as in
-/// `/login?ticket=x`.
+/// `/login?ticket=x`. Clients quote a URL before they encode its spaces, so a word may also be the rest of a query.
 fn parameters_start(word: &str) -> Option<usize> {
-    let query = word
-        .find('/')
-        .and_then(|path| Some(path + word[path..].find('?')?));
+    let query = word.find(['?', '&']);
     let schemes = SEPARATORS
         .into_iter()
         .filter_map(|separator| word.find(separator));
@@ -40,7 +38,7 @@ fn push_without_values(shown: &mut String, url: &str) {
     let mut rest = url;
     while let Some((name, value)) = rest.split_once('=') {
         shown.extend([name, "=", HIDDEN]);
-        is_in_query |= name.contains('?');
+        is_in_query |= name.contains(['?', '&']);
         // A value in a query may be a whole URL.
         let end = if is_in_query {
             value.find('&')
