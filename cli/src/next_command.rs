@@ -45,3 +45,13 @@ pub fn next_command(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Opti
         Advice::Load => format!("the load of all servers: {}", cluster.command("redis")),
     })
 }
+
+/// Returns the text of a problem. The command in the description of a pod gets the user's context.
+pub fn text_of(finding: &Finding, cluster: &ClusterArgs) -> String {
+    let text = finding.text(&EN);
+    if finding.pod.is_none() {
+        return text;
+    }
+    let options = cluster.connection_options();
+    text.replacen(" --namespace ", &format!("{options} --namespace "), 1)
+}

@@ -63,6 +63,8 @@ pub struct ObservedState {
     pub at: Timestamp,
     /// Pods of the resource.
     pub pods: Vec<AgentPod>,
+    /// Pods that their kubelet has just evicted. They are not in `pods`.
+    pub evicted_pods: Vec<AgentPod>,
     /// Last results of the polled agents, by UID of the pod.
     pub reports: BTreeMap<String, PollResult>,
     /// Last answer of the agent that leads.
@@ -112,7 +114,7 @@ impl ObservedState {
         self.used_boots().into_iter().filter_map(read).collect()
     }
 
-    /// Returns the pods of a workload that are not terminating, newest first.
+    /// Returns the pods of a workload that are not terminating, newest first, and then the evicted ones.
     #[must_use]
     pub fn pods_of(&self, live: &LiveWorkload) -> Vec<&AgentPod> {
         let revisions = self
@@ -123,6 +125,7 @@ impl ObservedState {
         let mut pods: Vec<_> = self
             .pods
             .iter()
+            .chain(&self.evicted_pods)
             .filter(|pod| !pod.terminating && hashes.contains(&pod.revision))
             .collect();
         pods.sort_by_key(|pod| std::cmp::Reverse(pod.created));

@@ -28,6 +28,9 @@ const KILL_DELAY: SignedDuration = SignedDuration::from_secs(10);
 /// Maximum time in which kubelet writes the first status of a pod. No container becomes ready so soon.
 const FIRST_STATUS_DELAY: SignedDuration = SignedDuration::from_secs(1);
 
+/// Time in which a new pod normally takes the place of an evicted one.
+const REPLACEMENT_TIME: SignedDuration = SignedDuration::from_mins(2);
+
 /// Labels in which controllers name the revision of a pod.
 const REVISION_LABELS: [&str; 3] = [
     ROLLOUT_HASH,
@@ -150,10 +153,7 @@ impl AgentPod {
                 .get(RESTARTED_AT)
                 .and_then(|time| time.parse().ok()),
             created: pod.creation_timestamp().map(|at| at.0).unwrap_or_default(),
-            revision: REVISION_LABELS
-                .iter()
-                .find_map(|label| pod.labels().get(*label).cloned())
-                .unwrap_or_default(),
+            revision: revision(pod),
             image_digests: containers
                 .clone()
                 .filter_map(|container| Some((container.name.clone(), image_digest(container)?)))
@@ -162,6 +162,20 @@ impl AgentPod {
                 .filter_map(|container| Some((container.name.clone(), started_at(container)?)))
                 .collect(),
             boot_config_map: pod.annotations().get(BOOT_CONFIG_MAP).cloned(),
+        })
+    }
+
+    /// Reads name, revision and fault of a pod whose eviction explains why its workload lacks one.
+    #[must_use]
+    pub fn recently_evicted(pod: &Pod, now: Timestamp) -> Option<Self> {
+        let (at, _) = crate::terminations::eviction(pod)?;
+        (now.duration_since(at) < REPLACEMENT_TIME).then(|| Self {
+            name: pod.name_any(),
+            revision: revision(pod),
+            // Its replacement may become ready too, which is no sign that the evictions have ended.
+            was_ready: true,
+            fault: describe(pod, now),
+            ..Self::default()
         })
     }
 
@@ -189,6 +203,13 @@ impl AgentPod {
         }
         Some(SocketAddr::new(self.ip?, AGENT_PORT))
     }
+}
+
+fn revision(pod: &Pod) -> String {
+    let hash = REVISION_LABELS
+        .iter()
+        .find_map(|label| pod.labels().get(*label));
+    hash.cloned().unwrap_or_default()
 }
 
 /// Returns whether kubelet should have removed the pod by now.

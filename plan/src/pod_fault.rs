@@ -5,6 +5,7 @@
 
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::names::AGENT_CONTAINER;
+use cabloy_crds::object_names::{BOOT_VOLUME, CONFIG_VOLUME};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
     ContainerStateTerminated, ContainerStateWaiting, ContainerStatus, Pod, PodCondition, Volume,
@@ -16,6 +17,9 @@ use crate::terminations::app_container;
 
 /// Time in which kubelet normally mounts the volumes of a pod, and gives it a network.
 const SANDBOX_TIME: SignedDuration = SignedDuration::from_mins(1);
+
+/// Time in which the scheduler normally finds a node, also if an old pod must leave it first.
+const SCHEDULING_TIME: SignedDuration = SignedDuration::from_secs(15);
 
 /// Reasons for which each container waits in a normal start.
 const NORMAL_WAITS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
@@ -33,7 +37,8 @@ pub fn describe(pod: &Pod, now: Timestamp) -> Option<String> {
     let init_containers = status.init_container_statuses.iter();
     let mut containers = init_containers.chain(&status.container_statuses).flatten();
     let fault = eviction(pod)
-        .or_else(|| unschedulable(pod))
+        .map(|cause| format!("{cause}; {}", describe_command(pod)))
+        .or_else(|| unschedulable(pod, now))
         .or_else(|| containers.find_map(|container| container_fault(pod, container)))
         .or_else(|| missing_sandbox(pod, now))?;
     Some(format!("pod {}: {fault}", pod.name_any()))
@@ -49,8 +54,14 @@ pub(crate) fn eviction(pod: &Pod) -> Option<String> {
     Some(format!("the pod was {cause}"))
 }
 
-fn unschedulable(pod: &Pod) -> Option<String> {
+fn unschedulable(pod: &Pod, now: Timestamp) -> Option<String> {
     let scheduled = false_condition(pod, "PodScheduled")?;
+    // A gate holds a pod back on purpose.
+    if scheduled.reason.as_deref() == Some("SchedulingGated")
+        || now.duration_since(scheduled.last_transition_time.as_ref()?.0) < SCHEDULING_TIME
+    {
+        return None;
+    }
     let cause = quote(scheduled.reason.as_deref(), scheduled.message.as_deref());
     Some(format!("{cause}; {}", describe_command(pod)))
 }
@@ -78,8 +89,10 @@ fn missing_sandbox(pod: &Pod, now: Timestamp) -> Option<String> {
 /// Returns the user's objects without which kubelet cannot mount a volume.
 fn required_sources(volume: &Volume) -> Vec<String> {
     let mut sources = Vec::new();
-    // The operator and Kubernetes provide the sources of the volumes that they add.
-    if volume.name.starts_with("cabloy-") || volume.name.starts_with("kube-api-access-") {
+    // The operator and Kubernetes provide the sources of these volumes.
+    if [BOOT_VOLUME, CONFIG_VOLUME].contains(&&*volume.name)
+        || volume.name.starts_with("kube-api-access-")
+    {
         return sources;
     }
     let mut add = |kind: &str, name: &str, optional: Option<bool>| {
@@ -162,8 +175,18 @@ fn container_fault(pod: &Pod, container: &ContainerStatus) -> Option<String> {
 }
 
 fn cannot_start(pod: &Pod, container: &ContainerStatus, waiting: &ContainerStateWaiting) -> String {
+    // ErrImagePull, ImagePullBackOff, ErrImageNeverPull and InvalidImageName.
+    let lacks_image = waiting
+        .reason
+        .as_ref()
+        .is_some_and(|reason| reason.contains("Image"));
+    let advice = if lacks_image && container.name == AGENT_CONTAINER {
+        "; push the agent's image to that registry, or add imagePullSecrets to the pods"
+    } else {
+        ""
+    };
     format!(
-        "{} cannot start: {}; {}",
+        "{} cannot start: {}{advice}; {}",
         subject(pod, container),
         quote(waiting.reason.as_deref(), waiting.message.as_deref()),
         describe_command(pod)
@@ -201,6 +224,12 @@ pub(crate) fn describe_end(
     if end.reason.as_deref() == Some("StartError") {
         let cause = quote(end.reason.as_deref(), end.message.as_deref());
         return format!("{subject} cannot start: {cause}");
+    }
+    // Kubelet and the runtime invent a code for a container that they have lost.
+    if let Some(reason) = end.reason.as_deref()
+        && !matches!(reason, "Error" | "Completed")
+    {
+        return format!("{subject} has ended: {reason}");
     }
     match code.saturating_sub(SIGNAL_BASE) {
         signal @ 1..32 => format!("{subject} was killed by signal {signal} (exit code {code})"),

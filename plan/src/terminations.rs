@@ -63,7 +63,7 @@ fn lost_node(pod: &Pod, now: Timestamp) -> Option<(Timestamp, String)> {
     Some((at, format!("node {node} was lost")))
 }
 
-fn eviction(pod: &Pod) -> Option<(Timestamp, String)> {
+pub(crate) fn eviction(pod: &Pod) -> Option<(Timestamp, String)> {
     let status = pod.status.as_ref()?;
     let cause = pod_fault::eviction(pod)?;
     // Kubelet may have removed the containers before it could record their end.

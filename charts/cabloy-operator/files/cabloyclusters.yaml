@@ -2244,6 +2244,10 @@ spec:
                     message:
                       description: Description of the problem.
                       type: string
+                    pod:
+                      description: Pod whose status in Kubernetes the message quotes.
+                      nullable: true
+                      type: string
                     reason:
                       description: Kind of the problem, such as `AppUnhealthy`.
                       type: string

@@ -5,10 +5,9 @@ use std::fmt::Write as _;
 use cabloy_crds::{
     CabloyCluster,
     diagnosis::Finding,
-    problem::{Advice, ConditionType, ProblemKind, Trait},
+    problem::{Advice, ConditionType, ProblemKind},
     redis_load::BEFORE_EDIT,
     schedule_state::{Health, Place},
-    texts::EN,
 };
 use k8s_openapi::{
     api::{
@@ -30,7 +29,7 @@ use crate::cluster::{Cluster, ClusterArgs, failure};
 use crate::exit_code::Failure;
 use crate::model::app::App;
 use crate::model::versions;
-use crate::next_command::next_command;
+use crate::next_command::{next_command, text_of};
 use crate::terminal::{self, Output};
 
 /// Minor version of Kubernetes 1 that the operator needs.
@@ -365,7 +364,7 @@ fn finding_check(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Check {
             let place = Place::App(&app.namespace, &app.name);
             schedule.evaluation.advice(&schedule.name, place)
         }
-        _ => finding.text(&EN),
+        _ => text_of(finding, cluster),
     };
     let mut text = match kind.advice() {
         Advice::Load => format!("{kind}: {}", message.replacen(BEFORE_EDIT, ". Write:\n", 1)),
@@ -374,7 +373,7 @@ fn finding_check(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Check {
     if let Some(command) = next_command(app, finding, cluster) {
         _ = write!(text, "\n{command}");
     }
-    if finding.is_hint() || kind.has(Trait::Progress) || kind == ProblemKind::NotReported {
+    if finding.is_hint() || finding.is_progress() || kind == ProblemKind::NotReported {
         Check::Warn(text)
     } else {
         Check::Fail(text)

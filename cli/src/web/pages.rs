@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use askama::Template;
 use cabloy_crds::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
-use cabloy_crds::diagnosis::shown;
-use cabloy_crds::problem::{Advice, ProblemKind, Source, Trait};
+use cabloy_crds::diagnosis::{Finding, shown};
+use cabloy_crds::problem::{Advice, ProblemKind, Source};
 use cabloy_crds::resource::StartupStatus;
 use cabloy_crds::schedule_state::{Health, Place};
 use cabloy_crds::schedule_view::ScheduleView;
@@ -410,8 +410,7 @@ pub fn past_ticks(w: &'static Words, schedule: &Schedule, zone: &TimeZone) -> Ve
 /// Returns the class and the word for the state of an app.
 fn app_state(w: &'static Words, app: &App) -> (&'static str, &'static str) {
     let mut problems = app.problems.iter();
-    let is_deploying =
-        !app.problems.is_empty() && problems.all(|entry| entry.kind().has(Trait::Progress));
+    let is_deploying = !app.problems.is_empty() && problems.all(Finding::is_progress);
     match app.state {
         AppState::Ok => ("done", w.ok),
         AppState::Attention => ("warn", w.attention),

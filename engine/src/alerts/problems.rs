@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AgentStatus, Problem};
 use cabloy_crds::enums::StartupRun;
-use cabloy_crds::problem::{Severity, Source, Trait};
+use cabloy_crds::problem::{ProblemKind, Severity, Source, Trait};
 use cabloy_crds::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -16,6 +16,9 @@ use super::subjects::{Item, Kind, PROBLEM_PREFIX, SETTLE_TIME, State, Subject, n
 
 /// Maximum time in which a new leader finds the problems of the former one again.
 const REDISCOVERY: SignedDuration = SignedDuration::from_secs(90);
+
+/// Maximum time for which a pod may work between two crashes of one crash loop.
+const MAX_UPTIME: SignedDuration = SignedDuration::from_mins(2);
 
 /// Start of each recent problem, and its end. The ledger stores them, so that a new leader restarts no waiting time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,12 +96,17 @@ impl Problems {
             now.duration_since(ended_at).abs() < 2 * SETTLE_TIME
         });
 
-        for key in current.keys() {
+        for (key, problem) in current {
             let (start, end) = seen.entry(key.clone()).or_insert((now, None));
             // A new leader needs a moment to find the problems again. Such a gap does not restart the waiting time.
             let is_rediscovered =
                 |ended_at| ended_at == self.since && now.duration_since(ended_at) < REDISCOVERY;
-            let has_returned = end.is_some_and(|ended_at| !is_rediscovered(ended_at));
+            let is_crash_loop = |ended_at| {
+                problem.reason == ProblemKind::RolloutFailed
+                    && now.duration_since(ended_at) < MAX_UPTIME
+            };
+            let has_returned =
+                end.is_some_and(|ended_at| !is_rediscovered(ended_at) && !is_crash_loop(ended_at));
             *end = None;
             if has_returned || *start > now {
                 *start = now;

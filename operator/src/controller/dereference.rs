@@ -173,6 +173,7 @@ pub async fn dereference(
         reports,
         leader,
         ended,
+        evicted_pods: evicted_pods(stores, identity),
         terminations: terminations(stores, identity),
         pods,
         workloads,
@@ -424,6 +425,17 @@ pub fn pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
         .collect();
     pods.sort_by(|one, other| one.name.cmp(&other.name));
     pods
+}
+
+fn evicted_pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
+    let now = Timestamp::now();
+    let pods = stores.pods.state_filter(|pod| belongs(pod, identity));
+    let mut evicted: Vec<_> = pods
+        .iter()
+        .filter_map(|pod| AgentPod::recently_evicted(pod, now))
+        .collect();
+    evicted.sort_by(|one, other| one.name.cmp(&other.name));
+    evicted
 }
 
 /// Returns why the apps in the pods of a resource have ended. This includes pods that have failed.

@@ -3,6 +3,8 @@
 //! The leader sends the messages, but it is usually an old, healthy pod, which sees nothing of a broken release. It
 //! reports these problems like its own ones, when they have lasted five minutes.
 
+use std::collections::BTreeSet;
+
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::problem::ProblemKind;
 use jiff::SignedDuration;
@@ -11,6 +13,9 @@ use crate::{AgentPod, LiveWorkload, ObservedState};
 
 /// Time in which most pods start. Reporting them earlier would change the agents' file for each pod of a deploy.
 const USUAL_START: SignedDuration = SignedDuration::from_mins(1);
+
+/// Maximum age of a ready pod which shows that the rollout of its revision advances.
+const PROGRESS_TIME: SignedDuration = SignedDuration::from_mins(10);
 
 /// Returns at most one problem for each workload. Its kind is always the same, so that a crash loop, whose symptoms
 /// alternate, is one lasting problem.
@@ -32,7 +37,15 @@ pub(super) fn workload_problems(observed: &ObservedState) -> Vec<Problem> {
 }
 
 fn cause(live: &LiveWorkload, observed: &ObservedState) -> Option<String> {
-    let pods = observed.pods_of(live);
+    let mut pods = observed.pods_of(live);
+    // In a long rollout, some pod always starts or waits for a node. These short waits must not add up.
+    let advancing: BTreeSet<_> = pods
+        .iter()
+        .filter(|pod| pod.was_ready && observed.at.duration_since(pod.created) < PROGRESS_TIME)
+        .map(|pod| &pod.revision)
+        .collect();
+    pods.retain(|pod| pod.was_ready || !advancing.contains(&pod.revision));
+
     if let Some(fault) = pods.iter().find_map(|pod| pod.fault.clone()) {
         return Some(fault);
     }
@@ -98,6 +111,19 @@ mod tests {
             }],
             ..ObservedState::default()
         }
+    }
+
+    #[test]
+    fn a_waiting_pod_is_no_problem_while_others_of_its_revision_become_ready() {
+        let mut observed = rolling_out();
+        observed.pods[0].fault = Some("Unschedulable".into());
+        observed.pods.push(AgentPod {
+            was_ready: true,
+            ..AgentPod::default()
+        });
+        assert_eq!(workload_problems(&observed), []);
+        observed.at += PROGRESS_TIME;
+        assert_eq!(workload_problems(&observed).len(), 1);
     }
 
     #[test]

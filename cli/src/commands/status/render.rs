@@ -17,7 +17,7 @@ use crate::cluster::ClusterArgs;
 use crate::format::{self, in_zone, span, zoned};
 use crate::model::app::{App, AppState, MoveBar};
 use crate::model::schedule::{Past, Schedule};
-use crate::next_command::next_command;
+use crate::next_command::{next_command, text_of};
 use crate::terminal::{self, Emphasis, quoted, table, word};
 
 /// Returns the output of `cabloy status`. `command` returns another command for the same app.
@@ -78,7 +78,7 @@ fn app_problems(app: &App, cluster: &ClusterArgs) -> String {
     }
     let mut rows = Vec::new();
     for finding in shown(&app.diagnosis).filter(|finding| is_of_app(app, finding)) {
-        rows.push(vec![finding.reason.clone(), finding.text(&EN)]);
+        rows.push(vec![finding.reason.clone(), text_of(finding, cluster)]);
         rows.extend(
             next_command(app, finding, cluster).map(|command| vec![String::new(), command]),
         );

@@ -444,6 +444,10 @@ fn a_release_that_stays_broken_is_reported_once_although_its_symptoms_change() {
         let problems =
             json!([{"reason": "RolloutFailed", "path": "web", "message": second.to_string()}]);
         world.file.operator_state.workload_problems = serde_json::from_value(problems).unwrap();
+        // The app works for a while after each restart.
+        if second % 100 >= 50 {
+            world.file.operator_state.workload_problems.clear();
+        }
         sent.extend(world.lines(second).into_iter().map(|line| (second, line)));
     }
     assert_eq!(sent, [(300, "Warning RolloutFailed web".to_owned())]);

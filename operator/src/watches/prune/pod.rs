@@ -143,6 +143,11 @@ mod tests {
             ended("app", "lastState", "Error").unwrap(),
             format!("the app was killed by signal 9 (exit code 137) [{MORE}]")
         );
+        assert!(
+            ended("app", "state", "Unknown")
+                .unwrap()
+                .starts_with("the app has ended: Unknown")
+        );
         assert_eq!(ended("nginx", "lastState", "OOMKilled"), None);
 
         let ready = json!({"type": "Ready", "status": "False", "lastTransitionTime": END});
@@ -152,6 +157,14 @@ mod tests {
             cause(&json!({}), &evicted).unwrap(),
             "the pod was Evicted: The disk is full"
         );
+        let evicted = stored(&json!({}), &evicted);
+        let at =
+            |time: &str| cabloy_plan::AgentPod::recently_evicted(&evicted, time.parse().unwrap());
+        assert_eq!(
+            at(NOW).unwrap().fault.unwrap(),
+            format!("pod web-0: the pod was Evicted: The disk is full; {MORE}")
+        );
+        assert_eq!(at("2026-01-01T01:00:00Z"), None);
 
         let tainted = json!({"conditions": [
             {"type": "DisruptionTarget", "status": "True", "reason": "DeletionByTaintManager", "lastTransitionTime": END},
@@ -221,7 +234,8 @@ mod tests {
             ),
             (
                 init(AGENT_CONTAINER, waiting("ErrImagePull")),
-                "container cabloy-agent cannot start: ErrImagePull: Its message",
+                "container cabloy-agent cannot start: ErrImagePull: Its message; push the \
+                 agent's image to that registry, or add imagePullSecrets to the pods",
                 MORE,
             ),
             (
@@ -251,6 +265,7 @@ mod tests {
             app(&json!({"running": {}}), &exit(1), 1),
             app(&exit(0), &json!({}), 0),
             unmet("PodReadyToStartContainers", NOW),
+            unmet("PodScheduled", NOW),
         ] {
             assert_eq!(fault(&status), None, "{status}");
         }
