@@ -178,7 +178,7 @@ async fn force(prefixes: &Prefixes, register: &Register) -> Result<(), Error> {
     Ok(())
 }
 
-/// Copies and commits. Returns the markers of the copied keys, if there are any.
+/// Copies and commits. Returns the markers of the copied keys, if a revert may take their originals for outdated.
 async fn switch(
     pod: &Pod,
     spec: &Switchover,
@@ -205,6 +205,10 @@ async fn switch(
     hold_and_commit(&mut copy, from, register).await?;
     let copied = copy.result.copied;
     tracing::info!(copied, "switched the app to another server");
+    if !copy.result.incomplete.is_empty() {
+        tracing::info!("does not mark the old server as left, because only it has some keys whole");
+        return Ok(None);
+    }
     Ok(lineage)
 }
 

@@ -116,4 +116,7 @@ async fn fields_keep_their_expiry_and_a_key_that_an_older_server_cannot_take_is_
     ] {
         assert!(has_event(&shop, "SwitchedOver", text), "{:?}", shop.events);
     }
+
+    switch_idle_app(&mut shop, at(&new)).await.unwrap();
+    assert_eq!(new.run::<u8>(&["XLEN", "default_shop:stream"]), 1);
 }
