@@ -25,6 +25,9 @@ const TYPES = [
 /** Settings that outlast their command. The new server needs them after the switchover. */
 const LASTING = /^(select|client (setname|no-evict|no-touch)|config set|script (load|flush)|function (load|delete|flush|restore))\b/;
 
+/** Commands that remove their keys, whatever these hold. */
+const DELETIONS = new Set(['del', 'unlink', 'getdel']);
+
 /** Position of the number of keys, in the commands that ioredis 4 does not know. */
 const KEY_COUNTS = new Map([['lmpop', 0], ['zmpop', 0], ['blmpop', 1], ['bzmpop', 1], ['fcall', 1]]);
 
@@ -48,6 +51,9 @@ function kindOf(command) {
   }
   return kind;
 }
+
+/** @type {(command: any) => boolean} */
+const isDeletion = command => DELETIONS.has(kindOf(command).name);
 
 /** @type {(command: any) => boolean} */
 const isLasting = command => LASTING.test(`${command.name} ${command.args[0]}`.toLowerCase());
@@ -125,4 +131,4 @@ class Cursors {
   }
 }
 
-module.exports = { Cursors, isLasting, keysOf, kindOf };
+module.exports = { Cursors, isDeletion, isLasting, keysOf, kindOf };

@@ -38,6 +38,9 @@ const CONTROL = {
 /** @returns {string} The pod comes first, because the status names the one that is late. */
 const newId = () => `${os.hostname()} ${process.pid} ${crypto.randomBytes(8).toString('hex')}`;
 
+/** @type {(register: string) => string[]} */
+const registerKeys = register => [register, `${register}:changed`, `${register}:deleted`];
+
 const readScript = () => fs.readFileSync(path.join(__dirname, 'report.lua'), 'utf8');
 
 class Member {
@@ -53,6 +56,8 @@ class Member {
     this.twins = new Set();
     /** @type {Map<string, Set<string | Buffer>>} Keys that no report has named yet, by the name of the client. */
     this.changed = new Map();
+    /** @type {Set<string | Buffer>} Those of them that the app has deleted. */
+    this.deleted = new Set();
     this.leaseEnd = 0;
     /** ID of the current hold, or empty. */
     this.hold = '';
@@ -90,6 +95,11 @@ class Member {
       if (!all) this.changed.set(client, all = new Set());
       all.add(key);
     }
+  }
+
+  /** @param {Iterable<string | Buffer>} keys */
+  addDeleted(keys) {
+    for (const key of keys) this.deleted.add(key);
   }
 
   /** @param {Twin} twin */
@@ -143,16 +153,18 @@ class Member {
   async report(script, step) {
     const { register, to, prefixes } = this.switchover;
     this.twins.forEach(twin => twin.collectChanges());
-    const { changed } = this;
+    const { changed, deleted } = this;
+    this.deleted = new Set();
     this.changed = new Map();
     const keys = [...changed].flatMap(([client, all]) => [client, all.size, ...all]);
     const sentAt = performance.now();
     let answer;
     try {
-      const args = [this.id, step, this.confirmed, JSON.stringify([...prefixes]), keys];
-      answer = await this.control.eval(script, 2, register, `${register}:changed`, ...args);
+      const args = [this.id, step, this.confirmed, JSON.stringify([...prefixes]), deleted.size, [...deleted], keys];
+      answer = await this.control.eval(script, 3, registerKeys(register), ...args);
     } catch (error) {
       changed.forEach((all, client) => this.addChanged(client, all));
+      this.addDeleted(deleted);
       this.warn(to, error);
       this.onJoined();
       return this.flush();
@@ -214,7 +226,7 @@ async function reportBypass({ register, to, toOptions, hasEnded }, client) {
   /** @param {Error} error */
   const warn = error => log(`warning: ${to.server} fails: ${error.message}`);
   const control = duplicate(client, { ...CONTROL, maxRetriesPerRequest: null, db: toOptions.db }, warn);
-  await control.eval(readScript(), 2, register, `${register}:changed`, newId(), 'bypass', '', '[]').catch(warn);
+  await control.eval(readScript(), 3, registerKeys(register), newId(), 'bypass', '', '[]', 0).catch(warn);
   control.disconnect();
 }
 

@@ -1,9 +1,11 @@
 -- Records the report of a process that borrows another server. Returns "committed", the ID of the current hold, or an
 -- empty text. agent/src/roles/switchover/register.lua has the steps of the agents.
---   KEYS  the register, the changed keys
+--   KEYS  the register, the changed keys, the deleted keys
 --   ARGV  the member, the step (report, leave or bypass), the hold that the member confirms, its prefixes as a JSON
---         array of "<client> <prefix>", and for each client its name, the number of its changed keys, and these keys
-local register, changed = KEYS[1], KEYS[2]
+--         array of "<client> <prefix>", the number of deleted keys, these keys, and for each client its name, the
+--         number of its changed keys, and these keys
+local register, changed, deleted = KEYS[1], KEYS[2], KEYS[3]
+local RETENTION_MS = 7 * 24 * 3600 * 1000
 local member, step, confirmed = 'member:' .. ARGV[1], ARGV[2], ARGV[3]
 local state = redis.call('HMGET', register, 'committed', 'tracked', 'hold', 'holdEnd')
 local committed, tracked, hold, hold_end = unpack(state)
@@ -21,7 +23,7 @@ elseif step == 'bypass' then
   redis.call('HSET', register, 'bypassedBy', string.match(ARGV[1], '^%S*'))
 end
 if redis.call('PTTL', register) == -1 then
-  redis.call('PEXPIRE', register, 7 * 24 * 3600 * 1000)
+  redis.call('PEXPIRE', register, RETENTION_MS)
 end
 
 for _, prefix in ipairs(cjson.decode(ARGV[4])) do
@@ -32,7 +34,16 @@ for _, prefix in ipairs(cjson.decode(ARGV[4])) do
   end
 end
 
-local index = 5
+-- This server may have a key from a backup or as a former replica. A user who signs out must not get it back.
+local index = 6 + (tonumber(ARGV[5]) or 0)
+for i = 6, index - 1 do
+  -- The user may lack the right to this key here.
+  if redis.pcall('EXISTS', ARGV[i]) == 1 then
+    redis.call('HSET', deleted, ARGV[i], 1)
+    redis.call('PEXPIRE', deleted, RETENTION_MS)
+  end
+end
+
 while index < #ARGV do
   local client, count = ARGV[index], tonumber(ARGV[index + 1]) or 0
   -- Without a mover, no client is tracked. The next one copies all keys anyway.

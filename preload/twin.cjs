@@ -8,7 +8,7 @@
 
 const { AsyncResource } = require('async_hooks');
 const { BlockingRead } = require('./blocking-read.cjs');
-const { isLasting, keysOf, kindOf } = require('./commands.cjs');
+const { isDeletion, isLasting, keysOf, kindOf } = require('./commands.cjs');
 const { log } = require('./hooks.cjs');
 const { quietly } = require('./leader-file.cjs');
 const { OldConnection } = require('./old-connection.cjs');
@@ -368,8 +368,13 @@ class Twin {
     const { writes } = this;
     this.writes = [];
     for (const write of writes) {
-      if (unanswered.has(write.end)) this.writes.push(write);
-      else this.member.addChanged(this.borrower.name, keysOf(this.client, write.command));
+      if (unanswered.has(write.end)) {
+        this.writes.push(write);
+        continue;
+      }
+      const keys = keysOf(this.client, write.command);
+      this.member.addChanged(this.borrower.name, keys);
+      if (isDeletion(write.command) && !databases.has(write.command)) this.member.addDeleted(keys);
     }
   }
 

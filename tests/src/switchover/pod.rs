@@ -30,7 +30,7 @@ pub enum AppMode {
     /// It keeps a `MULTI` open until the list `io_shop:unblock` has an element.
     Blocked,
     /// It has a forgotten `WATCH` and a client with the prefix `cart:`, and takes from the list `default_shop:mails` in
-    /// a loop of `BLPOP`.
+    /// a loop of `BLPOP`. It deletes `cart:bob` at its start.
     Waiting,
     /// Its clients lack the preload's marks.
     Unmarked,

@@ -1,7 +1,8 @@
 //! Copies the keys of the switching clients to the new server.
 //!
 //! A key that only the new server has may be the only copy, for example after a restore from a backup. So it is deleted
-//! only if it is a cache of the database, if an attempt has copied it, or if [`Lineage`] shows that it is outdated.
+//! only if it is a cache of the database, if an attempt has copied it, if the app has deleted it, or if [`Lineage`]
+//! shows that it is outdated.
 
 use cabloy_crds::switchover::Commit;
 

@@ -1,8 +1,8 @@
 -- Carries out one step of an agent on the register of a switchover. preload/report.lua is the step of a
 -- process. docs/internals/switchover.md lists the fields. Returns an outcome and a list of texts.
---   KEYS  the register, the changed keys, the copied keys
+--   KEYS  the register, the changed keys, the copied keys, the keys that the app has deleted
 --   ARGV  the step, the caller's token, time to keep the register in ms, and the arguments of the step
-local register, changed, copies = KEYS[1], KEYS[2], KEYS[3]
+local register, changed, copies, deleted = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local step, token, retention = ARGV[1], ARGV[2], ARGV[3]
 local now = clock()
 local state = by_name(redis.call('HGETALL', register))
@@ -85,17 +85,18 @@ end
 -- Records that the key is about to become a copy.
 ---@param key string
 local function record_copy(key)
+  redis.call('HDEL', deleted, key)
   if redis.call('HEXISTS', copies, key) == 0 then
     redis.call('HSET', copies, key, redis.call('EXISTS', key))
   end
 end
 
 -- Deletes a key that the old server lacks, unless its origin is unknown. Processes also report a key that they have
--- only looked for, so a report does not prove that the app has deleted it.
+-- only looked for, so `changed` does not prove that the app has deleted it.
 ---@param key string
 ---@param is_outdated boolean
 local function remove(key, is_outdated)
-  if redis.call('HDEL', copies, key) == 1 then
+  if redis.call('HDEL', copies, key) + redis.call('HDEL', deleted, key) > 0 then
     redis.call('UNLINK', key)
   elseif is_outdated then
     redis.call('HINCRBY', register, 'deleted', redis.call('UNLINK', key))
@@ -131,7 +132,7 @@ end
 ---@param result table<string, string|number>
 ---@return table
 local function commit(result)
-  redis.call('UNLINK', register, changed, copies)
+  redis.call('UNLINK', register, changed, copies, deleted)
   set(result)
   set({committed = 1, deleted = state.deleted, emptied = state.emptied})
   redis.call('PEXPIRE', register, retention)

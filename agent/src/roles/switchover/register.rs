@@ -55,7 +55,7 @@ pub(super) enum Outcome {
 /// Register of a switchover, with the token of one attempt.
 pub(super) struct Register {
     pub server: OpenServer,
-    keys: [String; 3],
+    keys: [String; 4],
     token: String,
 }
 
@@ -68,6 +68,7 @@ impl Register {
                 format!("{}:changed", spec.register),
                 // A later switchover to this server has another register, but finds the same copies.
                 format!("{}{AGENT_INFIX}copies", prefix(spec)),
+                format!("{}:deleted", spec.register),
             ],
             token: uuid::Uuid::new_v4().simple().to_string(),
         }

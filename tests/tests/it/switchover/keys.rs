@@ -67,6 +67,10 @@ async fn a_client_with_its_own_prefix_keeps_its_keys_and_neither_blpop_nor_watch
 -> Result<()> {
     let (old, new) = (Redis::start(), Redis::start());
     set(&old, "cart:ann", "3 books");
+    for server in [&old, &new] {
+        set(server, "cart:bob", "replicated");
+    }
+    set(&new, "cart:eve", "restored");
     let mut shop = Shop::new(&at(&old))?;
     shop.add_pod(AppMode::Idle).await?;
     shop.spec["redis"] = at(&new);
@@ -81,6 +85,8 @@ async fn a_client_with_its_own_prefix_keeps_its_keys_and_neither_blpop_nor_watch
     shop.until("the mail", |shop| !shop.mails().is_empty())
         .await?;
     assert_eq!(shop.mails(), ["invoice for 3 books"]);
+    assert_eq!(get(&new, "cart:bob"), None, "the app has deleted it");
+    assert!(get(&new, "cart:eve").is_some());
     Ok(())
 }
 
