@@ -12,7 +12,7 @@ mod dns;
 pub mod error;
 pub(crate) mod info;
 pub(crate) mod keyspace_owners;
-mod reply_limit;
+pub(crate) mod reply_limit;
 pub mod role_connections;
 mod self_signed;
 pub(crate) mod server_requirements;

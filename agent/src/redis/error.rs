@@ -233,6 +233,10 @@ pub(crate) fn classify(error: &RedisError) -> NodeError {
     if let Some(error) = source.and_then(|source| source.downcast_ref::<io::Error>()) {
         return classify_io(error);
     }
+    // The error of a pipeline has no code of its own.
+    let errors = error.clone().into_server_errors();
+    let first = errors.and_then(|errors| Some(RedisError::from(errors.first()?.1.clone())));
+    let error = first.as_ref().unwrap_or(error);
     if is_of_cluster(error) {
         return NodeError {
             kind: ErrorKind::Protocol,

@@ -14,7 +14,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use crate::limits;
 
 /// Memory that a parsed reply needs for each of its lines. A list of short texts needs far more than its bytes.
-const LINE_COST: usize = 24;
+pub(crate) const LINE_COST: usize = 24;
 
 /// Upper bound of the cost of a Pub/Sub message, without its channel and payload.
 const MESSAGE_COST: usize = 10 * LINE_COST;

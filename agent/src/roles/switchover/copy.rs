@@ -8,7 +8,10 @@ use cabloy_crds::switchover::Commit;
 
 use super::lineage::{Lineage, Origin};
 use super::register::{Register, printable};
+use crate::limits;
+use crate::log::OrLog as _;
 use crate::pod::Pod;
+use crate::redis::reply_limit::LINE_COST;
 use crate::roles::transfer::big_keys::Reader;
 use crate::roles::transfer::checks::Capacity;
 use crate::roles::transfer::keys::{Keys, is_agents};
@@ -38,6 +41,8 @@ pub(super) struct KeyCopy<'a> {
     register: &'a Register,
     /// Absent if no client has keys to copy.
     lineage: Option<&'a Lineage>,
+    /// Free memory that the new server must keep. With less, it would evict keys, or refuse the app's writes.
+    reserve: Option<u64>,
     /// Result so far. The register counts the deleted keys, and measures the pause.
     pub result: Commit,
     /// Changed key that needed the most commands, with their number. It is the likely cause if no hold succeeds.
@@ -56,6 +61,7 @@ impl<'a> KeyCopy<'a> {
             from,
             register,
             lineage,
+            reserve: None,
             result: Commit::default(),
             biggest_key: None,
         }
@@ -82,13 +88,13 @@ impl<'a> KeyCopy<'a> {
         // The app's queues may be on the new server already, and must not find it full. A server that evicts any key is
         // always full, and the test of an edit allows it only for caches.
         let Capacity { info, .. } = Capacity::read(&self.register.server).await?;
-        let reserve = if info.evicting_policy().is_some() {
+        self.reserve = if info.evicting_policy().is_some() {
             None
         } else {
             info.free_memory.map(|free| free / 5)
         };
         for prefix in prefixes {
-            self.copy_prefix(prefix, reserve, prefixes).await?;
+            self.copy_prefix(prefix, prefixes).await?;
         }
         Ok(())
     }
@@ -133,14 +139,23 @@ impl<'a> KeyCopy<'a> {
         Ok(())
     }
 
-    /// Fails if the new server has less free memory than `reserve`. It would evict keys, or refuse the app's writes. So
-    /// the copies of `all` prefixes are deleted then.
-    async fn copy_prefix(
-        &mut self,
-        prefix: &str,
-        reserve: Option<u64>,
-        all: &[String],
-    ) -> Result<(), Error> {
+    /// Returns an error if the copy has reached the reserve.
+    async fn lack_of_memory(&self) -> Result<Option<Error>, Error> {
+        let Some(reserve) = self.reserve else {
+            return Ok(None);
+        };
+        let Capacity { address, info } = Capacity::read(&self.register.server).await?;
+        let is_full = info.free_memory.is_some_and(|free| free <= reserve);
+        Ok(is_full.then(|| {
+            Error::CheckFailed(format!(
+                "{address} is nearly full after {} keys: raise its maxmemory",
+                self.result.copied
+            ))
+        }))
+    }
+
+    /// Deletes the copies of `all` prefixes if they reach the reserve.
+    async fn copy_prefix(&mut self, prefix: &str, all: &[String]) -> Result<(), Error> {
         let mut found = Keys::new(self.from, prefix);
         while let Some(keys) = found.next().await? {
             for keys in keys.chunks(BATCH) {
@@ -148,14 +163,9 @@ impl<'a> KeyCopy<'a> {
                 self.copy(keys).await?;
                 self.pod.metrics.moved.inc_by(keys.len() as u64);
 
-                let Some(reserve) = reserve else { continue };
-                let Capacity { address, info } = Capacity::read(&self.register.server).await?;
-                if info.free_memory.is_some_and(|free| free <= reserve) {
+                if let Some(error) = self.lack_of_memory().await? {
                     self.discard(all).await?;
-                    return Err(Error::CheckFailed(format!(
-                        "{address} is nearly full after {} keys: raise its maxmemory",
-                        self.result.copied
-                    )));
+                    return Err(error);
                 }
             }
         }
@@ -178,7 +188,9 @@ impl<'a> KeyCopy<'a> {
         };
         while !keys.is_empty() {
             let mut read = redis::pipe();
-            read.add_command(script(include_str!("snapshot.lua"), keys));
+            read.add_command(script(include_str!("snapshot.lua"), keys))
+                .arg(limits::reply_bytes())
+                .arg(LINE_COST);
             read.cmd("GET").arg(&lineage.main.key);
             let (snapshots, id): (Vec<Vec<u8>>, Option<String>) =
                 self.from.query_all(&read).await?;
@@ -196,20 +208,29 @@ impl<'a> KeyCopy<'a> {
                 self.record_incomplete(&key, &reason);
             }
             for (key, ..) in big {
-                self.copy_big(key, lineage).await?;
+                let copy = self.register.own_key("piece");
+                if let Err(error) = self.copy_big(key, &copy, lineage).await {
+                    // The next attempt has another token, and needs this memory.
+                    let unlink = command("UNLINK", &copy);
+                    let removed = self.register.server.query::<()>(&unlink).await;
+                    removed.or_log("delete the unfinished copy of a key");
+                    return Err(error);
+                }
             }
         }
         Ok(())
     }
 
     /// A process that changes the key meanwhile reports it, so a torn copy is replaced before the commit.
-    async fn copy_big(&mut self, key: &[u8], lineage: &Lineage) -> Result<(), Error> {
-        let copy = self.register.own_key("piece");
+    async fn copy_big(&mut self, key: &[u8], copy: &str, lineage: &Lineage) -> Result<(), Error> {
         let mut pieces = 0;
         if let Some(mut reader) = Reader::open(self.from, key).await? {
             let to = &self.register.server;
             while reader.copy_piece(to, copy.as_bytes()).await? {
                 pieces += 1;
+                if let Some(error) = self.lack_of_memory().await? {
+                    return Err(error);
+                }
             }
             if reader.has_lost_ttl {
                 self.record_incomplete(key, "its fields no longer expire");
@@ -219,7 +240,7 @@ impl<'a> KeyCopy<'a> {
         read.cmd("PTTL").arg(key).cmd("GET").arg(&lineage.main.key);
         let (ttl, id): (i64, Option<String>) = self.from.query_all(&read).await?;
         lineage.check(id.as_deref(), self.from)?;
-        self.register.rename(key, &copy, ttl).await?;
+        self.register.rename(key, copy, ttl).await?;
         if self
             .biggest_key
             .as_ref()

@@ -44,6 +44,9 @@ const RETRY_DELAY: Duration = Duration::from_secs(15);
 /// Time without a successful hold after which a person should know.
 const STUCK_AFTER: Duration = Duration::from_secs(30);
 
+/// Number of failed attempts of one agent that a restart or a failover can explain.
+const MAX_QUIET_FAILURES: u32 = 3;
+
 /// Makes attempts as long as the operator permits a commit, and restarts whenever it changes the switchover.
 pub(super) async fn move_when_permitted(pod: &Pod, mut specs: watch::Receiver<Switchover>) {
     let connections = RoleConnections::default();
@@ -65,7 +68,10 @@ pub(super) async fn move_when_permitted(pod: &Pod, mut specs: watch::Receiver<Sw
 async fn keep_trying(pod: &Pod, connections: &RoleConnections, spec: &Switchover) {
     if let Stage::Permitted(permit) | Stage::Forced(permit) = &spec.stage {
         let mut last_reason = None;
-        while let Err(error) = Box::pin(attempt(pod, connections, spec, permit)).await {
+        let mut failures = 0;
+        while let Err(error) =
+            Box::pin(attempt(pod, connections, spec, permit, &mut failures)).await
+        {
             let reason = error.wait_reason();
             if last_reason.as_ref() != Some(&reason) {
                 tracing::debug!(%reason, "the switchover waits");
@@ -82,6 +88,7 @@ async fn attempt(
     connections: &RoleConnections,
     spec: &Switchover,
     permit: &str,
+    failures: &mut u32,
 ) -> Result<(), Error> {
     let _running = pod.breakers.start(OptionalTask::Moves).await;
     let to = connect(pod, connections, &spec.to).await?;
@@ -117,7 +124,8 @@ async fn attempt(
             None => force(&prefixes, &register).await.map(|()| None),
         };
         if let Err(error) = &switched {
-            give_up(&register, error).await;
+            *failures += 1;
+            give_up(&register, error, *failures).await;
         }
         switched
     };
@@ -151,14 +159,20 @@ async fn keep_renewing(register: &Register) -> Result<Infallible, Error> {
 }
 
 /// Stores the error for the status, and lets the next attempt start.
-async fn give_up(register: &Register, error: &Error) {
+async fn give_up(register: &Register, error: &Error, failures: u32) {
     let message = error.to_string();
     let delay = match error {
         Error::LeaseTaken | Error::Unable(_) => return,
         Error::OwnershipUnclear(_) => Delay::OwnershipUnclear(message),
         // The watcher reports a server that stays away.
-        Error::NoConnection(..) | Error::Unconfirmed(..) => Delay::Retrying(message),
-        Error::CheckFailed(_) | Error::Refused(..) | Error::TooLarge(..) => Delay::Stuck(message),
+        Error::NoConnection(..) | Error::Unconfirmed(..) if failures <= MAX_QUIET_FAILURES => {
+            Delay::Retrying(message)
+        }
+        Error::NoConnection(..)
+        | Error::Unconfirmed(..)
+        | Error::CheckFailed(_)
+        | Error::Refused(..)
+        | Error::TooLarge(..) => Delay::Stuck(message),
     };
     tracing::warn!(%error, "cannot switch the app to another server");
     let stored = register.set_delay(Some(&delay)).await;
@@ -189,7 +203,12 @@ async fn switch(
     if !spec.is_confirmed {
         check_owners(pod, spec, from, &register.server).await?;
     }
-    sleep(SETTLING_TIME).await;
+    let started = Instant::now();
+    while started.elapsed() < SETTLING_TIME {
+        sleep(POLL_INTERVAL).await;
+        // The server may close an idle connection.
+        from.query::<()>(&redis::cmd("PING")).await?;
+    }
     register.forget_silent_members().await?;
 
     empty_caches(register, &prefixes.emptied).await?;

@@ -113,6 +113,8 @@ local function write_snapshot(key, snapshot, is_outdated)
   if value[1] == 'none' then
     remove(key, is_outdated)
     return nil
+  elseif value[1] == 'oversized' then
+    return 'it was not copied, because it is too large for agent.resources.limits.memory'
   end
   record_copy(key)
   if value[1] ~= 'dump' then

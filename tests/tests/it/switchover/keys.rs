@@ -126,3 +126,35 @@ async fn fields_keep_their_expiry_and_a_key_that_an_older_server_cannot_take_is_
     switch_idle_app(&mut shop, at(&new)).await.unwrap();
     assert_eq!(new.run::<u8>(&["XLEN", "default_shop:stream"]), 1);
 }
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn big_keys_neither_fill_the_new_server_nor_keep_the_switchover_open() -> Result<()> {
+    let old = Redis::builder().setting("rdbcompression", "no").start();
+    let new = Redis::builder().setting("maxmemory", "12mb").start();
+    let fill = "local text = string.rep('x', 100000) for i = 1, 200 do
+        redis.call('HSET', 'default_shop:hash', i, text)
+        redis.call('XADD', 'default_shop:stream', '*', 'field', text) end";
+    let () = old.run(&["EVAL", fill, "0"]);
+    let mut shop = Shop::new(&at(&old))?;
+    shop.add_pod(AppMode::Idle).await?;
+    shop.spec["redis"] = at(&new);
+    shop.add_pod(AppMode::Idle).await?;
+    shop.stop_pod(0).await?;
+    shop.until("the cause", |shop| {
+        is_delayed_by(shop, "raise its maxmemory")
+    })
+    .await?;
+    assert_eq!(count(&new, "*:piece:*"), 0);
+
+    let () = new.run(&["CONFIG", "SET", "maxmemory", "0"]);
+    shop.until("the commit", |shop| shop.open().is_none())
+        .await?;
+    assert_eq!(new.run::<u8>(&["HLEN", "default_shop:hash"]), 200);
+    assert!(has_event(
+        &shop,
+        "SwitchedOver",
+        "default_shop:stream (it was not copied"
+    ));
+    Ok(())
+}
