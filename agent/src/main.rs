@@ -50,6 +50,9 @@ enum Command {
         /// Folder with redis/<role>/client.json
         #[arg(long, env = "CABLOY_CONFIG_DIR", default_value = CONFIG_DIR)]
         config_dir: PathBuf,
+        /// Folder with the Redis settings with which the app has started
+        #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_crds::names::BOOT_DIR)]
+        boot_dir: PathBuf,
     },
 }
 
@@ -222,10 +225,15 @@ impl Run {
 }
 
 /// Prints each server with its result. Fails if one of them does not work.
-async fn probe(server: Option<HostPort>, tls: bool, config_dir: &Path) -> anyhow::Result<()> {
+async fn probe(
+    server: Option<HostPort>,
+    tls: bool,
+    config_dir: &Path,
+    boot_dir: &Path,
+) -> anyhow::Result<()> {
     let probes = match server {
         Some(server) => vec![probe_command::probe_server(server, tls).await],
-        None => probe_command::probe_roles(config_dir)
+        None => probe_command::probe_roles(config_dir, boot_dir)
             .await
             .map_err(|invalid| {
                 let problems: Vec<_> = invalid
@@ -271,7 +279,8 @@ async fn main() -> ExitCode {
             server,
             tls,
             config_dir,
-        } => probe(server, tls, &config_dir).await,
+            boot_dir,
+        } => probe(server, tls, &config_dir, &boot_dir).await,
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

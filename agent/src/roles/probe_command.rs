@@ -9,7 +9,7 @@ use cabloy_crds::agent_config::{AgentFile, Endpoint, HostPort};
 use cabloy_crds::{format, names::AGENT_FILE};
 use cabloy_redlock::ErrorKind;
 
-use crate::config::files::{self, InvalidConfig};
+use crate::config::files::{self, AppRedis, InvalidConfig};
 use crate::redis::Server;
 use crate::redis::server_requirements::{Requirements, check_server};
 use crate::redis::tls::{Certificates, Tls};
@@ -29,14 +29,15 @@ pub struct Probe {
 ///
 /// # Errors
 /// The configuration cannot be read.
-pub async fn probe_roles(config_dir: &Path) -> Result<Vec<Probe>, InvalidConfig> {
+pub async fn probe_roles(config_dir: &Path, boot_dir: &Path) -> Result<Vec<Probe>, InvalidConfig> {
     // The roles can be tested also while the agent cannot read its file.
     let text = std::fs::read_to_string(config_dir.join(AGENT_FILE)).unwrap_or_default();
     let file = format::read::<AgentFile>(&text).ok();
+    let app_redis = AppRedis::read(boot_dir).unwrap_or_default();
     let mut probes = Vec::new();
     for (role, clients) in files::role_clients(config_dir)? {
         let needs = Requirements::of_role(&role, file.as_ref());
-        for client in clients {
+        for client in app_redis.with_own_logins(&role, clients) {
             let result = match files::read_server(&client, &role) {
                 Ok(server) => check_server(&server, &needs)
                     .await

@@ -45,6 +45,14 @@ fn a_probe_uses_the_passwords_of_the_app() {
     let (works, text) = probe(dir.path(), &[]);
     assert!(!works && text.contains("cannot be reached"), "{text}");
     assert!(text.contains("1 of 2 servers do not work"), "{text}");
+
+    // A pod from before that edit must not send its password to the new server.
+    let boot = json!({"app": "shop", "framework": "generic", "roles": ["cache"]});
+    fs::write(dir.path().join("boot.json"), boot.to_string()).unwrap();
+    let old_client = dir.path().join("redis/queue/client.json");
+    fs::copy(old_client, dir.path().join("cache.json")).unwrap();
+    let (works, text) = probe(dir.path(), &["--boot-dir", dir.path().to_str().unwrap()]);
+    assert!(works && text.contains("cache"), "{text}");
 }
 
 #[test]

@@ -76,6 +76,34 @@ impl AppRedis {
         roles.extend(app_clients.filter(|(role, _)| role != REDLOCK_ROLE));
     }
 
+    /// Returns the resource's `clients` of a role, or the app's if an edit has given the path of a Secret to another
+    /// server. In this pod, that path still has the old password.
+    pub(crate) fn with_own_logins(
+        &self,
+        role: &str,
+        clients: Vec<RedisClient>,
+    ) -> Vec<RedisClient> {
+        let is_safe = |client: &RedisClient| {
+            let files = client.files();
+            let mut others = self
+                .roles
+                .values()
+                .flatten()
+                .filter(|own| own.server() != client.server());
+            others.all(|own| own.files().iter().all(|file| !files.contains(file)))
+                || self
+                    .roles
+                    .values()
+                    .flatten()
+                    .any(|own| own.server() == client.server() && own.files() == files)
+        };
+        if clients.iter().all(is_safe) {
+            clients
+        } else {
+            self.roles.get(role).cloned().unwrap_or_default()
+        }
+    }
+
     /// Gives the masters the paths of this pod. Uses the app's login for each master that the app knows, because a newer
     /// login may need a Secret that this pod lacks.
     pub(super) fn localize_masters(&self, masters: &mut [RedisClient]) {
