@@ -23,6 +23,7 @@ mod moves;
 mod on_call;
 mod overlays;
 mod packaging;
+mod passwords;
 mod platforms;
 mod resource;
 mod role_moves;
