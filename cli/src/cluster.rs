@@ -246,6 +246,7 @@ impl Cluster {
                 pod.status
                     .as_ref()
                     .is_some_and(|status| status.pod_ip.is_some())
+                    && !cabloy_plan::pod_fault::has_ended(pod)
             })
             .collect();
         // `false` sorts first: the leader, then the pods that are not ready.

@@ -39,7 +39,7 @@ pub use injected_fields::InjectedFields;
 pub use json::items_of;
 pub use limits::is_parsable;
 pub use observed::{ObservedRevision, ObservedState, PollResult};
-pub use pod::AgentPod;
+pub use pod::{AgentPod, REPLACEMENT_TIME};
 pub use read::{ReadError, StoredCluster, read_file};
 pub use redis_edit::{edit_id, edit_step, test_edit};
 pub use request_receipts::settle_requests;

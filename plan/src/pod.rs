@@ -17,7 +17,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
 use kube_core::ResourceExt as _;
 
-use crate::pod_fault::{describe, last_end};
+use crate::pod_fault::{describe, has_ended, last_end};
 
 /// Delay after which a pod that has not terminated in time counts as lost.
 const LOST_AFTER: SignedDuration = SignedDuration::from_mins(5);
@@ -29,7 +29,7 @@ const KILL_DELAY: SignedDuration = SignedDuration::from_secs(10);
 const FIRST_STATUS_DELAY: SignedDuration = SignedDuration::from_secs(1);
 
 /// Time in which a new pod normally takes the place of an evicted one.
-const REPLACEMENT_TIME: SignedDuration = SignedDuration::from_mins(2);
+pub const REPLACEMENT_TIME: SignedDuration = SignedDuration::from_mins(2);
 
 /// Labels in which controllers name the revision of a pod.
 const REVISION_LABELS: [&str; 3] = [
@@ -96,10 +96,7 @@ impl AgentPod {
     pub fn of(pod: &Pod, now: Timestamp) -> Option<Self> {
         let spec = pod.spec.as_ref();
         let status = pod.status.as_ref();
-        if status
-            .and_then(|status| status.phase.as_deref())
-            .is_some_and(|phase| matches!(phase, "Succeeded" | "Failed"))
-        {
+        if has_ended(pod) {
             return None;
         }
         let agent = spec
@@ -172,8 +169,6 @@ impl AgentPod {
         (now.duration_since(at) < REPLACEMENT_TIME).then(|| Self {
             name: pod.name_any(),
             revision: revision(pod),
-            // Its replacement may become ready too, which is no sign that the evictions have ended.
-            was_ready: true,
             fault: describe(pod, now),
             ..Self::default()
         })
@@ -205,7 +200,7 @@ impl AgentPod {
     }
 }
 
-fn revision(pod: &Pod) -> String {
+pub(crate) fn revision(pod: &Pod) -> String {
     let hash = REVISION_LABELS
         .iter()
         .find_map(|label| pod.labels().get(*label));
@@ -227,7 +222,7 @@ fn image_digest(container: &ContainerStatus) -> Option<String> {
 /// Returns whether a pod is or was ready.
 ///
 /// Kubelet sets the condition to False when the pod starts. Any later change means that it was True.
-pub(crate) fn was_ready(status: &PodStatus) -> bool {
+fn was_ready(status: &PodStatus) -> bool {
     let mut conditions = status.conditions.iter().flatten();
     let started = status.start_time.as_ref();
     conditions.any(|condition| {

@@ -12,7 +12,7 @@ use k8s_openapi::api::core::v1::{
 };
 use kube_core::ResourceExt as _;
 
-use crate::pod::was_ready;
+use crate::pod::revision;
 use crate::terminations::app_container;
 
 /// Time in which kubelet normally mounts the volumes of a pod, and gives it a network.
@@ -20,6 +20,9 @@ const SANDBOX_TIME: SignedDuration = SignedDuration::from_mins(1);
 
 /// Time in which the scheduler normally finds a node, also if an old pod must leave it first.
 const SCHEDULING_TIME: SignedDuration = SignedDuration::from_secs(15);
+
+/// Time after the end of an app in which it may still be restarting. Kubelet waits for up to five minutes.
+pub const MAX_BACKOFF: SignedDuration = SignedDuration::from_mins(7);
 
 /// Reasons for which each container waits in a normal start.
 const NORMAL_WAITS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
@@ -39,7 +42,7 @@ pub fn describe(pod: &Pod, now: Timestamp) -> Option<String> {
     let fault = eviction(pod)
         .map(|cause| format!("{cause}; {}", describe_command(pod)))
         .or_else(|| unschedulable(pod, now))
-        .or_else(|| containers.find_map(|container| container_fault(pod, container)))
+        .or_else(|| containers.find_map(|container| container_fault(pod, container, now)))
         .or_else(|| missing_sandbox(pod, now))?;
     Some(format!("pod {}: {fault}", pod.name_any()))
 }
@@ -47,11 +50,29 @@ pub fn describe(pod: &Pod, now: Timestamp) -> Option<String> {
 /// Describes the eviction of a pod by its kubelet.
 pub(crate) fn eviction(pod: &Pod) -> Option<String> {
     let status = pod.status.as_ref()?;
-    if status.reason.as_deref() != Some("Evicted") {
+    let reason = status.reason.as_deref();
+    let cause = quote(reason, status.message.as_deref());
+    if reason == Some("Evicted") {
+        return Some(format!("the pod was {cause}"));
+    }
+    // Only the pod of a Job ends by itself. Kubelet often loses its reason if the app exits cleanly.
+    if !has_ended(pod) || revision(pod).is_empty() || pod.metadata.deletion_timestamp.is_some() {
         return None;
     }
-    let cause = quote(status.reason.as_deref(), status.message.as_deref());
-    Some(format!("the pod was {cause}"))
+    Some(match reason {
+        Some(_) => format!("kubelet has stopped the pod: {cause}"),
+        None => "kubelet has stopped the pod, as in an eviction: its Events say why".to_owned(),
+    })
+}
+
+/// Returns whether no container of the pod will run again.
+#[must_use]
+pub fn has_ended(pod: &Pod) -> bool {
+    let phase = pod
+        .status
+        .as_ref()
+        .and_then(|status| status.phase.as_deref());
+    matches!(phase, Some("Succeeded" | "Failed"))
 }
 
 fn unschedulable(pod: &Pod, now: Timestamp) -> Option<String> {
@@ -127,7 +148,7 @@ fn required_sources(volume: &Volume) -> Vec<String> {
     sources
 }
 
-fn container_fault(pod: &Pod, container: &ContainerStatus) -> Option<String> {
+fn container_fault(pod: &Pod, container: &ContainerStatus, now: Timestamp) -> Option<String> {
     // An init container that has completed is ready too.
     if container.ready {
         return None;
@@ -145,7 +166,11 @@ fn container_fault(pod: &Pod, container: &ContainerStatus) -> Option<String> {
     let is_running = state.running.is_some();
     let is_looping = state.waiting.is_some() || container.restart_count > 1;
     // A container in a crash loop runs for a moment after each pause. Any other one has recovered.
-    let has_recovered = is_running && (!is_looping || was_ready(pod.status.as_ref()?));
+    let is_old = end
+        .finished_at
+        .as_ref()
+        .is_some_and(|at| now.duration_since(at.0) > MAX_BACKOFF);
+    let has_recovered = is_running && (!is_looping || is_old);
     let has_completed = end.exit_code == 0 && !is_looping;
     if has_recovered || has_completed {
         return None;

@@ -22,7 +22,7 @@ use cabloy_crds::{
     task_id::TaskId,
     texts::{Texts, fill},
 };
-use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, validate};
+use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, pod_fault, validate};
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 use k8s_openapi::api::core::v1 as core;
 use kube::ResourceExt as _;
@@ -553,14 +553,13 @@ fn pod(
     now: Timestamp,
 ) -> Option<Pod> {
     let status = pod.status.as_ref();
-    let phase = status.and_then(|status| status.phase.as_deref());
-    if matches!(phase, Some("Succeeded" | "Failed")) {
+    if pod_fault::has_ended(pod) {
         return None;
     }
     let name = pod.name_any();
     let agent = agents.get(&name);
     let revision = revision(pod);
-    let mut problems = Vec::from_iter(cabloy_plan::pod_fault::describe(pod, now));
+    let mut problems = Vec::from_iter(pod_fault::describe(pod, now));
     problems.extend(agent.into_iter().flat_map(pod_problems));
     Some(Pod {
         ready: status

@@ -3,6 +3,7 @@
 use super::status;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::{CabloyClusterStatus, redis_edit::EditStep, resource::ScheduleStatus};
+use cabloy_plan::REPLACEMENT_TIME;
 use jiff::Timestamp;
 use kube::runtime::controller::Action;
 use std::time::{Duration, Instant};
@@ -124,6 +125,14 @@ pub(super) fn requeue_for(status: &CabloyClusterStatus, now: Timestamp) -> Reque
         is_stalled || condition.reason == ProblemKind::RollingOut.as_str()
     }) {
         Requeue::new(STALLED_REQUEUE, "the resource is stalled or rolling out")
+    } else if status.conditions.iter().any(|condition| {
+        condition.type_ == "RolledOut"
+            && now.duration_since(condition.last_transition_time.0) < REPLACEMENT_TIME
+    }) {
+        Requeue::new(
+            STALLED_REQUEUE,
+            "a recent eviction expires without an event",
+        )
     } else {
         Requeue::new(RESYNC, "periodic resync")
     }

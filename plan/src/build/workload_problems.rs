@@ -14,8 +14,8 @@ use crate::{AgentPod, LiveWorkload, ObservedState};
 /// Time in which most pods start. Reporting them earlier would change the agents' file for each pod of a deploy.
 const USUAL_START: SignedDuration = SignedDuration::from_mins(1);
 
-/// Maximum age of a ready pod which shows that the rollout of its revision advances.
-const PROGRESS_TIME: SignedDuration = SignedDuration::from_mins(10);
+/// Time for which a new pod may wait or start, if its revision works in other pods.
+const PROGRESS_TIME: SignedDuration = SignedDuration::from_mins(5);
 
 /// Returns at most one problem for each workload. Its kind is always the same, so that a crash loop, whose symptoms
 /// alternate, is one lasting problem.
@@ -23,7 +23,8 @@ pub(super) fn workload_problems(observed: &ObservedState) -> Vec<Problem> {
     let mut problems = Vec::new();
     for reference in &observed.claimed {
         if let Some(live) = observed.live(reference)
-            && !live.is_rolled_out(reference.kind)
+            // The replacement of an evicted pod works for a while, even if each one is evicted.
+            && (!live.is_rolled_out(reference.kind) || !observed.evicted_pods.is_empty())
             && let Some(message) = cause(live, observed)
         {
             problems.push(Problem {
@@ -39,12 +40,13 @@ pub(super) fn workload_problems(observed: &ObservedState) -> Vec<Problem> {
 fn cause(live: &LiveWorkload, observed: &ObservedState) -> Option<String> {
     let mut pods = observed.pods_of(live);
     // In a long rollout, some pod always starts or waits for a node. These short waits must not add up.
-    let advancing: BTreeSet<_> = pods
+    let is_young = |pod: &AgentPod| observed.at.duration_since(pod.created) < PROGRESS_TIME;
+    let working: BTreeSet<_> = pods
         .iter()
-        .filter(|pod| pod.was_ready && observed.at.duration_since(pod.created) < PROGRESS_TIME)
+        .filter(|pod| pod.was_ready)
         .map(|pod| &pod.revision)
         .collect();
-    pods.retain(|pod| pod.was_ready || !advancing.contains(&pod.revision));
+    pods.retain(|pod| pod.was_ready || !is_young(pod) || !working.contains(&pod.revision));
 
     if let Some(fault) = pods.iter().find_map(|pod| pod.fault.clone()) {
         return Some(fault);

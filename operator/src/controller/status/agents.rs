@@ -11,16 +11,13 @@ use cabloy_crds::{
     task_id::TaskId,
     termination::{Termination, may_cause},
 };
+use cabloy_plan::pod_fault::MAX_BACKOFF;
 use cabloy_plan::{
     AgentPod, ChangedImage, LiveWorkload, ObservedState, PollResult, ValidatedCluster,
 };
-use jiff::SignedDuration;
 
 use super::native_schedules;
 use cabloy_crds::diagnosis::Finding;
-
-/// Time after the end of an app in which it may still be restarting. Kubelet waits for up to five minutes.
-const MAX_BACKOFF: SignedDuration = SignedDuration::from_mins(7);
 
 /// Returns the pods whose agents should answer.
 pub(super) fn expected(observed: &ObservedState) -> impl Iterator<Item = &AgentPod> {

@@ -151,6 +151,14 @@ mod tests {
         assert_eq!(ended("nginx", "lastState", "OOMKilled"), None);
 
         let ready = json!({"type": "Ready", "status": "False", "lastTransitionTime": END});
+        let stopped = json!({"phase": "Succeeded", "conditions": [ready]});
+        let of_workload = json!({"labels": {"pod-template-hash": "7d"}});
+        assert!(
+            cause(&of_workload, &stopped)
+                .unwrap()
+                .starts_with("kubelet has stopped the pod")
+        );
+        assert_eq!(cause(&json!({}), &stopped), None, "a Job has completed");
         let evicted =
             json!({"reason": "Evicted", "message": "The disk is full. ", "conditions": [ready]});
         assert_eq!(
