@@ -12,7 +12,7 @@ use kube::{Api, ResourceExt as _};
 use super::{Cluster, failure};
 use crate::exit_code::Failure;
 use crate::model::log_cursor::LogCursor;
-use crate::model::run_log::{Coverage, Excerpt, Instance, app_container};
+use crate::model::run_log::{Coverage, Excerpt, Instance, app_container, is_at_start};
 
 /// Line that the app has written, or a remark about the lines.
 #[derive(Debug)]
@@ -117,6 +117,7 @@ impl Cluster {
                 .read_log(&name, &parameters, excerpt, cursor, take)
                 .await?
             {
+                ContainerLog::Served(Some(first)) if is_at_start(pod, container, first) => {}
                 ContainerLog::Served(first) => {
                     let coverage = excerpt.coverage(first, known);
                     if coverage != Coverage::Complete {

@@ -243,6 +243,7 @@ async fn follow(
                     return Err(Failure::Shown);
                 }
             }
+            has_explained |= progress != Progress::Waiting;
             seen = progress;
         }
         if seen == Progress::Waiting && !has_explained && requested_at.elapsed() > EXPLAIN_AFTER {

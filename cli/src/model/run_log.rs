@@ -171,6 +171,19 @@ impl Excerpt {
     }
 }
 
+/// Returns whether a log begins with the start of its container. No app fills a file so soon.
+pub fn is_at_start(pod: &Pod, container: &str, first_line: Timestamp) -> bool {
+    let statuses = pod
+        .status
+        .iter()
+        .flat_map(|status| status.container_statuses.iter().flatten());
+    statuses
+        .filter(|status| status.name == container)
+        .flat_map(|status| status.state.iter().chain(&status.last_state))
+        .filter_map(start_of)
+        .any(|start| first_line.duration_since(start).abs() <= SignedDuration::from_secs(3))
+}
+
 /// Returns the name of the container that runs the app. It is the one with the configuration.
 pub fn app_container(pod: &Pod) -> Option<&str> {
     let containers = &pod.spec.as_ref()?.containers;
