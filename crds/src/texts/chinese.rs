@@ -215,7 +215,8 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::OutOfMemory => "请释放内存，或者调大 maxmemory。",
         Kind::UnexpectedAnswer => "请查看服务器给出的原因。",
         Kind::RedisConfiguration => "请按提示修改 Redis 的配置。",
-        Kind::LostMemory | Kind::StateLost => {
+        Kind::LostMemory => "请等待 leader 恢复它的数据。开启 appendonly 可以在重启后保留数据。",
+        Kind::StateLost => {
             "这段时间的任务可能执行了两次，请检查。开启 appendonly 可以在重启后保留数据。"
         }
         Kind::NoLeader | Kind::NotReported => "请检查 Redis、启动任务和应用的健康状况。",

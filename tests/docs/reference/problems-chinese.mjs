@@ -46,4 +46,21 @@ export const LONGER_ADVICE = {
   ScheduleMissing:
     '应用无法添加某个任务，或者无法进行比较。它每分钟重试一次。一个任务添加失败不影响其他任务。请排除提示信息中的错误，例如无效的 repeat 选项，或者缺少 Redis 权限。',
   TicksNotRepeated: '任务已恢复正常，但仍有失败或错过的调度。请用 `cabloy run NAME --failed` 补执行，或者忽略它们。',
+  NodeOptionsConflict:
+    '工作负载的清单自己设置了 `NODE_OPTIONS`，所以新 Pod 没有预加载脚本，会使用镜像中的 Redis。请把其中的参数移到 `workloads[].nodeOptions`，并从清单中删除这个变量。',
+  NameConflict: '清单使用了 agent 需要的名称或端口。请给提示中的对象改名。如果是端口，请给该容器换一个端口；容器并不监听它时，删除声明即可。',
+  ConfigMapConflict: 'Pod 需要一个 ConfigMap，但别人已经创建了同名的对象。请给那个 ConfigMap 或 CabloyCluster 改名。',
+  OtherDatabase: '清单指定了 0 以外的数据库，而资源没有指定，所以应用现在使用数据库 0。请在 Redis 主机旁的 `db` 中写明原来的数据库；确实要用 0 时请写 `db: 0`。',
+  UpdateAvailable: '请对工作负载运行 `kubectl rollout restart`。这会更新 agent，除非 `agent.update` 是 `Manual`。',
+  AwaitingRedis: '新指定的服务器没有响应，可能仍在启动。两分钟后原因会变为 `RedisTestFailed`。请启动服务器，或者改正地址。服务器响应后，修改会自动继续。',
+  MovingData: '`DataMoved` 变为 True 之前，请保留旧服务器和它的 Secret。',
+  LostMemory: '某个主节点重启过或被清空，数据恢复之前它不参与投票。请等待 leader 恢复它。设置了 `appendonly yes` 的主节点在重启后会保留数据。',
+  StateLost: '太多主节点同时丢失了数据。这段时间的任务可能执行了两次，请检查。主节点需要 `appendonly yes` 和 `appendfsync always` 才能在重启后保留数据。',
+  MastersMissing: '多数主节点丢失了数据，而且有些无法连接。选举会等到所有主节点都能连接。请恢复提示中的主节点，或者在资源中替换它们。',
+  DatabaseIgnored: '请删除 Secret 中 URL 的 `?db=`，或者在资源的 `db` 中写明这个数据库。',
+  NotWarm: '通常稍后就会完成。如果一直如此，请查看提示信息中的错误和应用的日志。',
+  HistoryNotSaved: '某个主节点内存不足、剩余内存未知，或者拒绝了保存历史的命令。请查看提示中的原因，并检查它的内存和 Redis 用户的权限。',
+  RequestAbandoned: '这个请求可能已经执行过，或者它指定的内容已被修改，所以不会执行。请检查执行历史和应用的数据。如果仍然需要，请用新的 id 重新发起。',
+  TickFailed: '请用 `cabloy logs NAME --failed` 查看日志并排除故障，再用 `cabloy run NAME --failed` 重新执行。',
+  OperatorDown: '应用和任务照常运行，但修改和手动请求要等 operator 恢复，资源的状态也可能过时。请检查 operator 的 Pod 和日志。',
 };
