@@ -84,6 +84,14 @@ impl PollContext<'_> {
         })
     }
 
+    /// Returns the start of the open move of the queues. Its ID is that time.
+    fn move_start(&self) -> Option<Timestamp> {
+        let role = &self.file.guard.as_ref()?.role;
+        let moves = self.file.moves.iter().filter(|open| open.role == *role);
+        let id = moves.map(|open| open.id).max()?;
+        Timestamp::from_second(id.try_into().ok()?).ok()
+    }
+
     /// Returns the names of the schedules that the app in the leader's pod declares, if its preload reports them.
     fn declared(&self) -> Option<BTreeSet<String>> {
         let names = self.process.as_ref()?.schedules.as_ref()?;
@@ -308,6 +316,9 @@ impl ResultWatch {
                 Suspension::Requested
             };
             record.apply_requests(requests.triggers.get(name), suspension, now);
+            if let Some(start) = context.move_start() {
+                record.forget_tick_before(start);
+            }
 
             let observed = observations.get(name);
             if let Some(observed) = observed {

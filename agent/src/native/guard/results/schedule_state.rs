@@ -232,6 +232,14 @@ impl ScheduleRecord {
         }
     }
 
+    /// Expects no result of a tick from before a move of the jobs. A server to which the app returns still has the
+    /// record from its last day there, but that tick has run on the other server.
+    pub(super) fn forget_tick_before(&mut self, move_start: Timestamp) {
+        if let Some(tick) = self.awaited_tick.take_if(|tick| *tick < move_start) {
+            tracing::debug!(schedule = self.status.name, %tick, "no longer awaits a tick from before a move");
+        }
+    }
+
     /// Records the end of a job.
     pub(super) fn finish(
         &mut self,

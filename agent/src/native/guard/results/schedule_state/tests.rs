@@ -199,3 +199,13 @@ fn a_late_result_does_not_miss_the_tenants_that_were_in_time() {
         [Verdict::Done, Verdict::Unknown]
     );
 }
+
+#[test]
+fn after_a_return_to_a_server_only_a_tick_since_the_move_needs_a_result() {
+    for (move_start, health) in [(150, Health::NotRunYet), (50, Health::Unknown)] {
+        let mut record = ScheduleRecord::new("app/shop.bill", 2, at(0));
+        evaluated(&mut record, 0, 100);
+        record.forget_tick_before(at(move_start));
+        assert_eq!(evaluated(&mut record, 200, 900).health, health);
+    }
+}
