@@ -8,9 +8,7 @@ use std::path::Path;
 
 use axum::Router;
 use axum::routing::post;
-use cabloy_crds::agent_status::Problem;
 use cabloy_crds::names::AGENT_FILE;
-use cabloy_crds::problem::ProblemKind;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
@@ -95,15 +93,4 @@ async fn request_drain(port: u16) -> Result<(), DrainError> {
         Ok(Ok(_)) if answer.ends_with("\r\n\r\ndrained\n") => Ok(()),
         _ => Err(DrainError::NoAnswer { socket }),
     }
-}
-
-/// Divides the problems of the leader's duties into `problems` and `moreProblems` of `/status`. An operator of
-/// 0.1.0-alpha.2 refuses the whole status if the first list has a kind that it does not know.
-pub(crate) fn split_duty_problems(problems: Vec<Problem>) -> (Vec<Problem>, Vec<Problem>) {
-    problems.into_iter().partition(|problem| {
-        matches!(
-            problem.reason,
-            ProblemKind::NotGuarded | ProblemKind::NotTakenOver
-        )
-    })
 }

@@ -15,7 +15,7 @@ pub use self::resource::{Former, task_text};
 pub(crate) use self::resource::{add_to_schema, deserialize_last_result, upgrade};
 use crate::model::problem::{ConditionType, ProblemKind};
 use crate::model::task_id::TaskId;
-use crate::reports::agent_status::{AgentStatus, ScheduleStatus};
+use crate::reports::agent_status::{AgentStatus, Problem, ScheduleStatus};
 
 /// Returns whether an agent is of 0.1.0-alpha.2 or earlier.
 #[must_use]
@@ -44,6 +44,18 @@ pub fn reported_kind(kind: ProblemKind) -> ProblemKind {
         | ProblemKind::NotReported => ProblemKind::TickUnknown,
         kind => kind,
     }
+}
+
+/// Divides the problems of the leader's duties into `problems` and `moreProblems` of `/status`. An operator of
+/// 0.1.0-alpha.2 refuses the whole status if the first list has a kind that it does not know.
+#[must_use]
+pub fn split_duty_problems(problems: Vec<Problem>) -> (Vec<Problem>, Vec<Problem>) {
+    problems.into_iter().partition(|problem| {
+        matches!(
+            problem.reason,
+            ProblemKind::NotGuarded | ProblemKind::NotTakenOver
+        )
+    })
 }
 
 /// Returns the leader's reports by the name of the schedule. Agents of 0.1.0-alpha.2 name disabled schedules only in

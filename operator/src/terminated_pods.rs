@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_status::AwaitedPod;
-use cabloy_plan::terminations::app_container;
+use cabloy_plan::app_container;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerState, Pod};
 use kube::{Api, Client, ResourceExt as _};

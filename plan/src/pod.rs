@@ -9,15 +9,15 @@ use cabloy_crds::{
     lost_pod::LostPod,
     names::{AGENT_CONTAINER, AGENT_PORT},
     object_names::{
-        BOOT_CONFIG_MAP, CLUSTER_LABEL, CONFIG_SYNCED, RESTARTED_AT, ROLLOUT_HASH,
-        SECRETS_CHANGED_AT,
+        BOOT_CONFIG_MAP, CLUSTER_LABEL, CONFIG_SYNCED, RESTARTED_AT, SECRETS_CHANGED_AT,
     },
 };
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
 use kube_core::ResourceExt as _;
 
-use crate::pod_fault::{describe, has_ended, last_end};
+use crate::pod_fault::{dated_eviction, describe, has_ended, last_end};
+use crate::pod_fields::revision;
 
 /// Delay after which a pod that has not terminated in time counts as lost.
 const LOST_AFTER: SignedDuration = SignedDuration::from_mins(5);
@@ -30,13 +30,6 @@ const FIRST_STATUS_DELAY: SignedDuration = SignedDuration::from_secs(1);
 
 /// Time in which a new pod normally takes the place of an evicted one.
 pub const REPLACEMENT_TIME: SignedDuration = SignedDuration::from_mins(2);
-
-/// Labels in which controllers name the revision of a pod.
-const REVISION_LABELS: [&str; 3] = [
-    ROLLOUT_HASH,
-    "pod-template-hash",
-    "controller-revision-hash",
-];
 
 /// Pod with the injected fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -165,7 +158,7 @@ impl AgentPod {
     /// Reads name, revision and fault of a pod whose eviction explains why its workload lacks one.
     #[must_use]
     pub fn recently_evicted(pod: &Pod, now: Timestamp) -> Option<Self> {
-        let (at, _) = crate::terminations::eviction(pod)?;
+        let (at, _) = dated_eviction(pod)?;
         (now.duration_since(at) < REPLACEMENT_TIME).then(|| Self {
             name: pod.name_any(),
             revision: revision(pod),
@@ -198,13 +191,6 @@ impl AgentPod {
         }
         Some(SocketAddr::new(self.ip?, AGENT_PORT))
     }
-}
-
-pub(crate) fn revision(pod: &Pod) -> String {
-    let hash = REVISION_LABELS
-        .iter()
-        .find_map(|label| pod.labels().get(*label));
-    hash.cloned().unwrap_or_default()
 }
 
 /// Returns whether kubelet should have removed the pod by now.

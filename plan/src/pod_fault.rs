@@ -12,8 +12,7 @@ use k8s_openapi::api::core::v1::{
 };
 use kube_core::ResourceExt as _;
 
-use crate::pod::revision;
-use crate::terminations::app_container;
+use crate::pod_fields::{app_container, revision};
 
 /// Time in which kubelet normally mounts the volumes of a pod, and gives it a network.
 const SANDBOX_TIME: SignedDuration = SignedDuration::from_mins(1);
@@ -48,7 +47,7 @@ pub fn describe(pod: &Pod, now: Timestamp) -> Option<String> {
 }
 
 /// Describes the eviction of a pod by its kubelet.
-pub(crate) fn eviction(pod: &Pod) -> Option<String> {
+fn eviction(pod: &Pod) -> Option<String> {
     let status = pod.status.as_ref()?;
     let reason = status.reason.as_deref();
     let cause = quote(reason, status.message.as_deref());
@@ -63,6 +62,17 @@ pub(crate) fn eviction(pod: &Pod) -> Option<String> {
         Some(_) => format!("kubelet has stopped the pod: {cause}"),
         None => "kubelet has stopped the pod, as in an eviction: its Events say why".to_owned(),
     })
+}
+
+/// Returns time and description of an eviction.
+pub(crate) fn dated_eviction(pod: &Pod) -> Option<(Timestamp, String)> {
+    let status = pod.status.as_ref()?;
+    let cause = eviction(pod)?;
+    // Kubelet may have removed the containers before it could record their end.
+    let mut conditions = status.conditions.iter().flatten();
+    let ready = conditions.find(|condition| condition.type_ == "Ready")?;
+    let at = ready.last_transition_time.as_ref()?.0;
+    Some((at, cause))
 }
 
 /// Returns whether no container of the pod will run again.

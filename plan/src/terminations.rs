@@ -5,16 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::object_names::BOOT_VOLUME;
 use cabloy_crds::termination::Termination;
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::core::v1::{
-    Container, ContainerStateTerminated, ContainerStatus, Pod, PodCondition,
-};
+use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod, PodCondition};
 use kube_core::ResourceExt as _;
 
 use crate::pod::is_overdue;
-use crate::pod_fault::{self, describe_command, describe_end, is_oom_kill, last_end};
+use crate::pod_fault::{dated_eviction, describe_command, describe_end, is_oom_kill, last_end};
+use crate::pod_fields::app_container;
 
 /// Number of ends that the file keeps.
 const MAX_KEPT: usize = 20;
@@ -22,15 +20,6 @@ const MAX_KEPT: usize = 20;
 /// A container is in a crash loop if it has more restarts than these, and ends within this time.
 const CRASH_LOOP_RESTARTS: i32 = 3;
 const CRASH_LOOP_LIFETIME: SignedDuration = SignedDuration::from_mins(1);
-
-/// Returns the container of the app: the first one that has the boot files.
-#[must_use]
-pub fn app_container(pod: &Pod) -> Option<&Container> {
-    pod.spec.as_ref()?.containers.iter().find(|container| {
-        let mut mounts = container.volume_mounts.iter().flatten();
-        mounts.any(|mount| mount.name == BOOT_VOLUME)
-    })
-}
 
 /// Returns whether the condition says that Kubernetes evicts the pod for a taint, such as that of a lost node.
 #[must_use]
@@ -42,7 +31,7 @@ pub fn is_taint_eviction(condition: &PodCondition) -> bool {
 #[must_use]
 pub fn termination_of(pod: &Pod, now: Timestamp) -> Option<Termination> {
     let (at, message) = lost_node(pod, now)
-        .or_else(|| eviction(pod))
+        .or_else(|| dated_eviction(pod))
         .or_else(|| container_end(pod))?;
     Some(Termination {
         at,
@@ -61,16 +50,6 @@ fn lost_node(pod: &Pod, now: Timestamp) -> Option<(Timestamp, String)> {
     let node = pod.spec.as_ref()?.node_name.as_ref()?;
     let at = evicted.last_transition_time.as_ref()?.0;
     Some((at, format!("node {node} was lost")))
-}
-
-pub(crate) fn eviction(pod: &Pod) -> Option<(Timestamp, String)> {
-    let status = pod.status.as_ref()?;
-    let cause = pod_fault::eviction(pod)?;
-    // Kubelet may have removed the containers before it could record their end.
-    let mut conditions = status.conditions.iter().flatten();
-    let ready = conditions.find(|condition| condition.type_ == "Ready")?;
-    let at = ready.last_transition_time.as_ref()?.0;
-    Some((at, cause))
 }
 
 fn container_end(pod: &Pod) -> Option<(Timestamp, String)> {

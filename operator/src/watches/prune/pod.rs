@@ -3,8 +3,9 @@
 
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::object_names::{RESTARTED_AT, prefix};
+use cabloy_plan::app_container;
 use cabloy_plan::pod_fault::last_end;
-use cabloy_plan::terminations::{app_container, is_taint_eviction};
+use cabloy_plan::terminations::is_taint_eviction;
 use k8s_openapi::api::core::v1::{Container, ContainerStatus, Pod, PodSpec, PodStatus};
 use kube::ResourceExt as _;
 

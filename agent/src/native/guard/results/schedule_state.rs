@@ -236,7 +236,8 @@ impl ScheduleRecord {
     /// record from its last day there, but that tick has run on the other server.
     pub(super) fn forget_tick_before(&mut self, move_start: Timestamp) {
         if let Some(tick) = self.awaited_tick.take_if(|tick| *tick < move_start) {
-            tracing::debug!(schedule = self.status.name, %tick, "no longer awaits a tick from before a move");
+            let schedule = &self.status.name;
+            tracing::debug!(schedule, %tick, "no longer awaits a tick from before a move");
         }
     }
 
