@@ -99,7 +99,7 @@ async fn own_client_keeps_its_server(version: &Version, dir: &Path) -> Result<()
     is_right.then_some(()).ok_or_else(|| clients.to_string())
 }
 
-/// The agent is real, and its app is down. A stand-in answers for the API server.
+/// The agent is real, and its app is down. A stand-in answers for the API server, and has the operator's confirmation.
 async fn suspend_needs_no_leader(version: &Version, stage: &Stage) -> Result<(), String> {
     let schedules = json!([{"name": "job", "every": "1s", "target": {"http": {"path": "/job"}}}]);
     let spec = json!({"app": {"framework": "generic", "port": 1}, "schedules": schedules});
@@ -110,8 +110,6 @@ async fn suspend_needs_no_leader(version: &Version, stage: &Stage) -> Result<(),
     let list = |item: &Value| json!({"metadata": {}, "items": [item]});
     let resources = "/apis/cabloy.io/v1alpha1/namespaces/prod/cabloyclusters";
     for (path, body) in [
-        (resources, list(&stored)),
-        (&format!("{resources}/shop"), stored.clone()),
         ("/api/v1/namespaces/prod/pods", list(&pod)),
         (
             "/api/v1/namespaces/prod/pods/web:7070/proxy/status",
@@ -128,7 +126,13 @@ async fn suspend_needs_no_leader(version: &Version, stage: &Stage) -> Result<(),
     });
     let file = stage.dir().join("kubeconfig");
     save(&file, &kubeconfig.to_string());
-    for name in ["suspend", "resume"] {
+    for (name, accepted) in [
+        ("suspend", json!(["cabloy.io/suspend=*"])),
+        ("resume", json!([])),
+    ] {
+        stored["status"] = json!({"acceptedRequests": accepted, "workloads": [{"kind": "Deployment", "name": "web", "state": "Applied", "replicas": 1}]});
+        stage.answer(resources, Answer::Body(list(&stored)));
+        stage.answer(&format!("{resources}/shop"), Answer::Body(stored.clone()));
         let mut command = Command::new(version.programs.join("cabloy"));
         command.args([name, "--all"]).env_clear();
         output(command.env("KUBECONFIG", &file)).await?;
