@@ -11,7 +11,7 @@ use cabloy_crds::agent_status::{
     AgentStatus, ConfigStatus, ElectionStatus, FEATURES, MasterStatus, NextMasters, Problem,
     RevisionStatus, ScheduleStatus, SigningStatus,
 };
-use cabloy_crds::former::{reported_kind, split_duty_problems};
+use cabloy_crds::former::reported_kind;
 use cabloy_crds::schedule_state::Place;
 use cabloy_crds::task_id::TaskId;
 
@@ -31,7 +31,7 @@ impl Overview {
             .map(|elector| self.election_status(&elector));
         let guard = self.native.guard.get().findings;
         let queues = self.native.queues.get().findings;
-        let (duty_problems, more_duty_problems) = split_duty_problems(self.duty_problems());
+        let (duty_problems, more_duty_problems) = self.duty_problems();
         let place = self.place(config.loaded.as_deref());
         let (schedules, schedule_problems) = self.schedules(place);
 
