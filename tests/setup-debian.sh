@@ -9,7 +9,7 @@ set -eu
 # node; building images without a registry; building and the demo; a browser that can show Chinese; Prometheus with
 # promtool; the web server of the example for CabloyJS 4.
 packages="
-redis-server faketime
+redis-server python3-pip faketime
 mariadb-server-core mariadb-client-core
 containerd runc containernetworking-plugins iptables iproute2 util-linux
 buildah debootstrap
