@@ -1,8 +1,10 @@
 # Publishes a release when a maintainer pushes a tag: v and the version in Cargo.toml.
+# A manual run checks and builds the same files, and publishes nothing.
 name: release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 permissions:
   contents: read
 env:
@@ -14,6 +16,7 @@ jobs:
 
   dist:
     strategy:
+      fail-fast: false
       matrix:
         include:
           - {runner: ubuntu-24.04, parts: images cli chart packages}
@@ -41,6 +44,8 @@ jobs:
             !target/dist/sbom.spdx.json
 
   publish:
+    # A manual run can start from a tag too, so the event decides.
+    if: github.event_name == 'push'
     needs: [checks, dist]
     runs-on: ubuntu-24.04
     permissions:
