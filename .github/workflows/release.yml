@@ -68,5 +68,8 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install --yes buildah
       # Buildah, Helm and Cosign read this login too.
       - run: docker login "${REGISTRY%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+      - run: packaging/release-notes.sh >target/release-notes.md
+        env:
+          REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
       - run: make publish
-      - run: gh release create "$TAG" --verify-tag --generate-notes target/dist/*
+      - run: gh release create "$TAG" --verify-tag --notes-file target/release-notes.md --generate-notes target/dist/*
