@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_status::AwaitedPod;
 use cabloy_plan::app_container;
+use cabloy_plan::pod_fault::has_ended;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerState, Pod};
 use kube::{Api, Client, ResourceExt as _};
@@ -54,13 +55,10 @@ fn has_terminated(pod: Option<&Pod>, uid: &str, since: Timestamp) -> bool {
     let Some(pod) = pod.filter(|pod| pod.uid().as_deref() == Some(uid)) else {
         return true;
     };
-    let status = pod.status.as_ref();
-    if status
-        .and_then(|status| status.phase.as_deref())
-        .is_some_and(|phase| matches!(phase, "Succeeded" | "Failed"))
-    {
+    if has_ended(pod) {
         return true;
     }
+    let status = pod.status.as_ref();
     let app = app_container(pod).map(|container| container.name.as_str());
     let containers = status
         .and_then(|status| status.container_statuses.as_ref())

@@ -41,7 +41,7 @@ pub use json::items_of;
 pub use limits::is_parsable;
 pub use observed::{ObservedRevision, ObservedState, PollResult};
 pub use pod::{AgentPod, REPLACEMENT_TIME};
-pub use pod_fields::app_container;
+pub use pod_fields::{app_container, revision};
 pub use read::{ReadError, StoredCluster, read_file};
 pub use redis_edit::{edit_id, edit_step, test_edit};
 pub use request_receipts::settle_requests;

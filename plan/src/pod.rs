@@ -143,7 +143,7 @@ impl AgentPod {
                 .get(RESTARTED_AT)
                 .and_then(|time| time.parse().ok()),
             created: pod.creation_timestamp().map(|at| at.0).unwrap_or_default(),
-            revision: revision(pod),
+            revision: revision(pod).to_owned(),
             image_digests: containers
                 .clone()
                 .filter_map(|container| Some((container.name.clone(), image_digest(container)?)))
@@ -161,7 +161,7 @@ impl AgentPod {
         let (at, _) = dated_eviction(pod)?;
         (now.duration_since(at) < REPLACEMENT_TIME).then(|| Self {
             name: pod.name_any(),
-            revision: revision(pod),
+            revision: revision(pod).to_owned(),
             fault: describe(pod, now),
             ..Self::default()
         })

@@ -11,11 +11,13 @@ const REVISION_LABELS: [&str; 3] = [
     "controller-revision-hash",
 ];
 
-pub(crate) fn revision(pod: &Pod) -> String {
+/// Returns the hash of the pod's revision. It is empty for the pod of a Job.
+#[must_use]
+pub fn revision(pod: &Pod) -> &str {
     let hash = REVISION_LABELS
         .iter()
         .find_map(|label| pod.labels().get(*label));
-    hash.cloned().unwrap_or_default()
+    hash.map(String::as_str).unwrap_or_default()
 }
 
 /// Returns the container of the app: the first one that has the boot files.

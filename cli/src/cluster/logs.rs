@@ -12,7 +12,7 @@ use kube::{Api, ResourceExt as _};
 use super::{Cluster, failure};
 use crate::exit_code::Failure;
 use crate::model::log_cursor::LogCursor;
-use crate::model::run_log::{Coverage, Excerpt, Instance, app_container, is_at_start};
+use crate::model::run_log::{Coverage, Excerpt, Instance, is_at_start, log_container};
 
 /// Line that the app has written, or a remark about the lines.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ impl Cluster {
         take: &mut (impl FnMut(Entry) + Send),
     ) -> Result<Coverage, Failure> {
         let name = pod.name_any();
-        let container = app_container(pod).unwrap_or_default();
+        let container = log_container(pod).unwrap_or_default();
         let known = cursor.newest();
         // The first read has no such limit, because only a line from before the run proves that none is rotated away.
         let since_time = cursor.start_read();

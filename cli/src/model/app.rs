@@ -22,7 +22,9 @@ use cabloy_crds::{
     task_id::TaskId,
     texts::{Texts, fill},
 };
-use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, pod_fault, validate};
+use cabloy_plan::{
+    ClusterRef, Requests, ValidatedCluster, ValidationError, pod_fault, revision, validate,
+};
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 use k8s_openapi::api::core::v1 as core;
 use kube::ResourceExt as _;
@@ -32,7 +34,7 @@ use crate::exit_code::Failure;
 use crate::invocation::command_name;
 use crate::lookup::{find, select};
 use crate::model::problems::{Observations, Operator};
-use crate::model::run_log::app_container;
+use crate::model::run_log::log_container;
 use crate::model::schedule::{Schedule, Sources};
 use crate::model::startup_reports::StartupReport;
 
@@ -491,15 +493,6 @@ fn leading(agents: &BTreeMap<String, AgentStatus>) -> Option<(&AgentStatus, &Ele
         .max_by_key(|(_, election)| election.token)
 }
 
-fn revision(pod: &core::Pod) -> &str {
-    let labels = pod.labels();
-    let hash = labels
-        .get("pod-template-hash")
-        .or_else(|| labels.get("controller-revision-hash"))
-        .or_else(|| labels.get(cabloy_crds::object_names::ROLLOUT_HASH));
-    hash.map(String::as_str).unwrap_or_default()
-}
-
 /// Returns the newest revision of each workload.
 fn newest_revisions<'a>(status: &'a CabloyClusterStatus, pods: &'a [core::Pod]) -> Vec<&'a str> {
     let mut newest = BTreeMap::new();
@@ -577,7 +570,7 @@ fn pod(
             .map(|agent| agent.app.message.clone().unwrap_or_default()),
         problems,
         agent_version: agent.map(|agent| agent.version.clone()),
-        container: app_container(pod).map(str::to_owned),
+        container: log_container(pod).map(str::to_owned),
         agent_release: agent.map(|agent| cabloy_crds::former::release_of(agent).to_owned()),
         name,
     })

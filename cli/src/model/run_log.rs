@@ -6,10 +6,10 @@
 use cabloy_crds::agent_status::RunStatus;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::history::Row;
-use cabloy_crds::object_names::BOOT_VOLUME;
 use cabloy_crds::texts::Texts;
+use cabloy_plan::app_container;
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::core::v1::{Container, ContainerState, Pod};
+use k8s_openapi::api::core::v1::{ContainerState, Pod};
 
 use crate::model::startup_reports::StartupReport;
 
@@ -184,17 +184,10 @@ pub fn is_at_start(pod: &Pod, container: &str, first_line: Timestamp) -> bool {
         .any(|start| first_line.duration_since(start).abs() <= SignedDuration::from_secs(3))
 }
 
-/// Returns the name of the container that runs the app. It is the one with the configuration.
-pub fn app_container(pod: &Pod) -> Option<&str> {
-    let containers = &pod.spec.as_ref()?.containers;
-    let is_configured = |container: &&Container| {
-        let mut mounts = container.volume_mounts.iter().flatten();
-        mounts.any(|mount| mount.name == BOOT_VOLUME)
-    };
-    let container = containers
-        .iter()
-        .find(is_configured)
-        .or(containers.first())?;
+/// Returns the name of the app's container. In a pod without the boot files, it is the first one.
+pub fn log_container(pod: &Pod) -> Option<&str> {
+    let first = pod.spec.as_ref()?.containers.first();
+    let container = app_container(pod).or(first)?;
     Some(&container.name)
 }
 
