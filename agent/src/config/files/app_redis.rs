@@ -83,25 +83,25 @@ impl AppRedis {
         role: &str,
         clients: Vec<RedisClient>,
     ) -> Vec<RedisClient> {
-        let is_safe = |client: &RedisClient| {
-            let files = client.files();
-            let mut others = self
-                .roles
-                .values()
-                .flatten()
-                .filter(|own| own.server() != client.server());
-            others.all(|own| own.files().iter().all(|file| !files.contains(file)))
-                || self
-                    .roles
-                    .values()
-                    .flatten()
-                    .any(|own| own.server() == client.server() && own.files() == files)
-        };
-        if clients.iter().all(is_safe) {
-            clients
-        } else {
+        if clients.iter().any(|client| self.has_foreign_login(client)) {
             self.roles.get(role).cloned().unwrap_or_default()
+        } else {
+            clients
         }
+    }
+
+    /// Returns whether, in this pod, a file of the client belongs to another server.
+    fn has_foreign_login(&self, client: &RedisClient) -> bool {
+        let files = client.files();
+        let own_clients = || self.roles.values().flatten();
+        let app_uses_it =
+            own_clients().any(|own| own.server() == client.server() && own.files() == files);
+        if app_uses_it {
+            return false;
+        }
+        own_clients()
+            .filter(|own| own.server() != client.server())
+            .any(|own| own.files().iter().any(|file| files.contains(file)))
     }
 
     /// Gives the masters the paths of this pod. Uses the app's login for each master that the app knows, because a newer
