@@ -8,7 +8,6 @@ use cabloy_crds::history::{Row, Verdict};
 use cabloy_crds::names::{AGENT_FILE, role_file};
 use cabloy_testkit::http::get;
 use cabloy_testkit::port::free_port;
-use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::redis::Redis;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
@@ -16,7 +15,7 @@ use tempfile::TempDir;
 
 use crate::Settings;
 use crate::report::Section;
-use crate::watching::{await_status, cpu, write};
+use crate::watching::{await_status, cpu, start_agent, write};
 
 const FEW: &str = "50 schedules";
 const MANY: &str = "500 schedules";
@@ -86,12 +85,7 @@ async fn measure(
         "schedules": schedules,
     });
     write(&config.join(AGENT_FILE), &file)?;
-    let mut command = child_command(settings.programs.join("cabloy-agent"));
-    command
-        .args(["run", "--name=bench"])
-        .arg(format!("--config-dir={}", config.display()))
-        .arg(format!("--listen=127.0.0.1:{port}"));
-    let _agent = Process::spawn("agent", command, &dir.path().join("agent.log"))?;
+    let _agent = start_agent(settings, &config, port)?;
     await_status(port, |status| !status.schedules.is_empty()).await?;
 
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));

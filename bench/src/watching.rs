@@ -72,13 +72,8 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         "queues": {"role": "queue", "prefix": "bull_shop:queue"},
     });
     write(&config.join(AGENT_FILE), &file)?;
-    let mut command = child_command(settings.programs.join("cabloy-agent"));
-    command
-        .args(["run", "--name=bench"])
-        .arg(format!("--config-dir={}", config.display()))
-        .arg(format!("--listen=127.0.0.1:{port}"));
     let before = cpu(&server)?;
-    let _agent = Process::spawn("agent", command, &dir.path().join("agent.log"))?;
+    let _agent = start_agent(settings, &config, port)?;
     let is_counting = |status: &AgentStatus| status.counted_queues.is_some();
     await_status(port, is_counting).await?;
     section.record(SEARCH, OURS, (cpu(&server)? - before) * 1e3);
@@ -111,6 +106,17 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let reason = "the search for queues reads 1,000 keys a second".to_owned();
     section.below(goal, section.median(TOTAL, OURS), 1.0, reason);
     Ok(section)
+}
+
+/// Starts an agent with the files in `config`. It writes its log beside that folder.
+pub fn start_agent(settings: &Settings, config: &Path, port: u16) -> anyhow::Result<Process> {
+    let mut command = child_command(settings.programs.join("cabloy-agent"));
+    command
+        .args(["run", "--name=bench"])
+        .arg(format!("--config-dir={}", config.display()))
+        .arg(format!("--listen=127.0.0.1:{port}"));
+    let log = config.with_file_name("agent.log");
+    Ok(Process::spawn("agent", command, &log)?)
 }
 
 /// Replaces a file in one step, so that the agent never reads a part of it.
