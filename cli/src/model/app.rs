@@ -286,6 +286,9 @@ pub struct Pod {
     /// What the pod waits for, such as a startup task, and problems of its agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<String>,
+    /// The one of these problems that quotes Kubernetes.
+    #[serde(skip)]
+    pub fault: Option<String>,
     /// Absent if the agent was not queried or did not answer.
     pub agent_version: Option<String>,
     /// Name of the app's container.
@@ -350,6 +353,7 @@ pub fn app_with(
         agents: &agents.values().collect::<Vec<_>>(),
         leader: leading.map(|(agent, _)| agent),
         schedules: &schedules,
+        pod_faults: &pod_faults(&pods),
         not_watched: &not_watched,
     }
     .diagnosis();
@@ -406,6 +410,12 @@ pub fn app_with(
         };
     }
     app
+}
+
+fn pod_faults(pods: &[Pod]) -> BTreeMap<&str, &str> {
+    pods.iter()
+        .filter_map(|pod| Some((pod.name.as_str(), pod.fault.as_deref()?)))
+        .collect()
 }
 
 fn leader(
@@ -552,7 +562,8 @@ fn pod(
     let name = pod.name_any();
     let agent = agents.get(&name);
     let revision = revision(pod);
-    let mut problems = Vec::from_iter(pod_fault::describe(pod, now));
+    let fault = pod_fault::describe(pod, now);
+    let mut problems = Vec::from_iter(fault.clone());
     problems.extend(agent.into_iter().flat_map(pod_problems));
     Some(Pod {
         ready: status
@@ -569,6 +580,7 @@ fn pod(
             .filter(|agent| !agent.app.healthy)
             .map(|agent| agent.app.message.clone().unwrap_or_default()),
         problems,
+        fault,
         agent_version: agent.map(|agent| agent.version.clone()),
         container: log_container(pod).map(str::to_owned),
         agent_release: agent.map(|agent| cabloy_crds::former::release_of(agent).to_owned()),

@@ -3,6 +3,8 @@
 //! The status has the operator's diagnosis, which may be seconds old, or hours if the operator is down. So the answers
 //! of agents replace the parts of it that they know better.
 
+use std::collections::BTreeMap;
+
 use cabloy_crds::CabloyClusterStatus;
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::diagnosis::{Finding, diagnose};
@@ -33,6 +35,8 @@ pub struct Observations<'a> {
     pub agents: &'a [&'a AgentStatus],
     pub leader: Option<&'a AgentStatus>,
     pub schedules: &'a [Schedule],
+    /// What Kubernetes knows about the pods that do not work, by their names.
+    pub pod_faults: &'a BTreeMap<&'a str, &'a str>,
     /// Hints about native schedules that no leader reports.
     pub not_watched: &'a [String],
 }
@@ -51,6 +55,9 @@ impl Observations<'_> {
             let reported = agent.problems.iter().chain(&agent.more_problems);
             let reported = reported.filter(|problem| self.relies_on_agents(problem.reason));
             findings.extend(reported.map(Finding::from));
+        }
+        if matches!(self.operator, Operator::Down(_)) {
+            self.add_pod_fault(&mut findings);
         }
         findings.extend(self.no_leader(&findings));
 
@@ -72,6 +79,30 @@ impl Observations<'_> {
         findings.extend(abandoned.map(|hint| Finding::new(ProblemKind::RequestAbandoned, hint)));
         let need_leader = wanted.iter().filter(|name| !is_native(name));
         diagnose(findings, self.agents, need_leader.count())
+    }
+
+    /// Quotes the fault of one pod before the error of its agent, as the operator would.
+    fn add_pod_fault(&self, findings: &mut Vec<Finding>) {
+        let mut quoted = findings.iter().filter_map(|finding| finding.pod.as_deref());
+        if quoted.any(|pod| self.pod_faults.contains_key(pod)) {
+            return;
+        }
+        let Some((&pod, &fault)) = self.pod_faults.first_key_value() else {
+            return;
+        };
+
+        let mut finding = Finding::new(ProblemKind::RollingOut, fault);
+        if let Some(agent) = self.agents.iter().find(|agent| agent.pod == pod) {
+            let kind = ProblemKind::AppUnhealthy;
+            finding = Finding::new(kind, fault);
+            if let Some(problem) = agent.problems.iter().find(|problem| problem.reason == kind) {
+                let symptom = Finding::from(problem);
+                findings.retain(|other| *other != symptom);
+                finding.message = format!("{fault}; {}", symptom.message);
+            }
+        }
+        finding.pod = Some(pod.to_owned());
+        findings.push(finding);
     }
 
     fn relies_on_agents(&self, kind: ProblemKind) -> bool {
@@ -161,8 +192,6 @@ fn of_schedule(schedule: &Schedule) -> Option<Finding> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use cabloy_crds::diagnosis::shown;
     use serde_json::json;
 
@@ -210,5 +239,25 @@ mod tests {
             reasons(&stored, Some(agent), &Operator::Down(String::new())),
             ["OperatorDown", "AppUnhealthy", "TickFailed"]
         );
+    }
+
+    #[test]
+    fn while_the_operator_is_down_the_fault_of_a_pod_comes_before_the_error_of_its_agent() {
+        let mut agent = leader();
+        let problems = json!([{ "reason": "AppUnhealthy", "message": "refused" }]);
+        agent.problems = serde_json::from_value(problems).unwrap();
+        let container = json!({ "name": "app", "state": { "terminated": { "exitCode": 1 } } });
+        let mut pods = pods();
+        pods[0].status =
+            serde_json::from_value(json!({ "containerStatuses": [container] })).unwrap();
+        let agents = BTreeMap::from([(agent.pod.clone(), agent)]);
+        let down = Operator::Down(String::new());
+        let mut app = app_with(&shop(&json!({})), Some(&pods), &agents, &down, now());
+
+        app.diagnosis
+            .retain(|finding| finding.kind() == ProblemKind::AppUnhealthy);
+        let fault = app.pods[0].fault.as_ref().unwrap();
+        assert_eq!(app.diagnosis.len(), 1);
+        assert_eq!(app.diagnosis[0].message, format!("{fault}; refused"));
     }
 }

@@ -69,6 +69,7 @@ fn pod(agent: &AgentStatus) -> Pod {
         problems: app::pod_problems(agent),
         agent_version: Some(agent.version.clone()),
         container: None,
+        fault: None,
         agent_release: None,
     }
 }
