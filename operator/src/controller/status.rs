@@ -85,6 +85,8 @@ struct Draft {
     message: String,
     /// Most severe finding of the condition. `None` if there is no finding, or if the condition summarizes others.
     kind: Option<ProblemKind>,
+    /// Whether a finding of that kind quotes the fault of a pod.
+    has_pod_fault: bool,
 }
 
 fn draft(
@@ -99,6 +101,7 @@ fn draft(
         reason: reason.to_owned(),
         message: shortened(message.into()),
         kind: None,
+        has_pod_fault: false,
     }
 }
 
@@ -375,6 +378,7 @@ fn condition(type_: ConditionType, findings: &[Finding], observed: &ObservedStat
         );
         return Draft {
             kind: Some(worst.kind()),
+            has_pod_fault: has_pod_fault(findings, &worst.reason),
             ..draft
         };
     }
@@ -539,13 +543,23 @@ fn replace_conditions(
     status.observed_generation = Some(identity.generation);
 }
 
-/// Returns the condition as an Event reports it, if its status or reason has changed.
+fn has_pod_fault(findings: &[Finding], reason: &str) -> bool {
+    findings
+        .iter()
+        .any(|finding| finding.reason == reason && finding.pod.is_some())
+}
+
+/// Returns the condition as an Event reports it, if it has a new status, reason or pod fault.
 fn change(draft: &Draft, before: Option<&CabloyClusterStatus>) -> Option<ConditionChange> {
     let old = before
         .into_iter()
         .flat_map(|before| &before.conditions)
         .find(|old| old.type_ == draft.type_);
-    if old.is_some_and(|old| old.status == draft.status && old.reason == draft.reason) {
+    let is_same = old.is_some_and(|old| old.status == draft.status && old.reason == draft.reason);
+    // A rollout keeps its reason when one of its pods turns out to be broken.
+    let had_fault = before.is_some_and(|before| has_pod_fault(&before.problems, &draft.reason));
+    let has_new_fault = draft.has_pod_fault && !had_fault;
+    if is_same && !has_new_fault {
         return None;
     }
     let severity = match draft.kind {
@@ -561,6 +575,7 @@ fn change(draft: &Draft, before: Option<&CabloyClusterStatus>) -> Option<Conditi
         ) => return None,
         // Nothing has stopped in a new resource. The Event of `Ready` has this message too.
         Some(ProblemKind::NoPod) if before.is_none() => return None,
+        Some(_) if draft.has_pod_fault => Severity::Warning,
         Some(kind) => kind.severity(),
         // `Ready` reports once that there is no problem.
         None if draft.type_ == "Ready" && draft.status == "True" => Severity::Hint,

@@ -33,3 +33,28 @@ fn the_fault_of_a_pod_comes_first_and_once_with_or_without_a_problem_of_its_agen
         assert_eq!(ready.rfind(fault), Some(0), "{ready}");
     }
 }
+
+#[test]
+fn a_rollout_has_one_warning_event_when_its_pod_turns_out_to_be_broken() {
+    let mut observed = observed(vec![leader("web-1")]);
+    observed.revisions = vec![ObservedRevision {
+        owner: "w".into(),
+        ..ObservedRevision::default()
+    }];
+    let rolling = applied(WorkloadOutcome::Applied {
+        live: live(1),
+        notes: Vec::new(),
+    });
+    let mut before = None;
+    for (fault, is_warning) in [
+        (None, Some(false)),
+        (Some("ErrImagePull"), Some(true)),
+        (Some("ImagePullBackOff"), None),
+    ] {
+        observed.pods[0].fault = fault.map(str::to_owned);
+        let (status, changes) = compute_from(&json!({}), &observed, &rolling, before.as_ref());
+        let event = changes.iter().find(|change| change.type_ == "RolledOut");
+        assert_eq!(event.map(|event| event.is_warning), is_warning, "{fault:?}");
+        before = Some(status);
+    }
+}
