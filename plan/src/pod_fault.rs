@@ -23,6 +23,9 @@ const SCHEDULING_TIME: SignedDuration = SignedDuration::from_secs(15);
 /// Time after the end of an app in which it may still be restarting. Kubelet waits for up to five minutes.
 pub const MAX_BACKOFF: SignedDuration = SignedDuration::from_mins(7);
 
+/// Uptime after which kubelet no longer counts a crash as part of a loop.
+const STABLE_UPTIME: SignedDuration = SignedDuration::from_mins(10);
+
 /// Reasons for which each container waits in a normal start.
 const NORMAL_WAITS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
@@ -160,7 +163,7 @@ fn required_sources(volume: &Volume) -> Vec<String> {
 
 fn container_fault(pod: &Pod, container: &ContainerStatus, now: Timestamp) -> Option<String> {
     // An init container that has completed is ready too.
-    if container.ready {
+    if container.ready && !is_between_crashes(container, now) {
         return None;
     }
     let state = container.state.as_ref()?;
@@ -180,7 +183,7 @@ fn container_fault(pod: &Pod, container: &ContainerStatus, now: Timestamp) -> Op
         .finished_at
         .as_ref()
         .is_some_and(|at| now.duration_since(at.0) > MAX_BACKOFF);
-    let has_recovered = is_running && (!is_looping || is_old);
+    let has_recovered = is_running && !container.ready && (!is_looping || is_old);
     let has_completed = end.exit_code == 0 && !is_looping;
     if has_recovered || has_completed {
         return None;
@@ -188,6 +191,8 @@ fn container_fault(pod: &Pod, container: &ContainerStatus, now: Timestamp) -> Op
 
     let prefix = if state.waiting.is_some() {
         "CrashLoopBackOff: "
+    } else if container.ready {
+        "restarts repeatedly: "
     } else {
         ""
     };
@@ -207,6 +212,27 @@ fn container_fault(pod: &Pod, container: &ContainerStatus, now: Timestamp) -> Op
         "{prefix}{}; {command}",
         describe_end(pod, container, end)
     ))
+}
+
+/// Returns whether a container has restarted repeatedly, and has not yet run twice as long as the
+/// last time. So an app that only crashed at its start, without its database, recovers at once.
+fn is_between_crashes(container: &ContainerStatus, now: Timestamp) -> bool {
+    let Some((last, current)) = uptimes(container, now) else {
+        return false;
+    };
+    container.restart_count > 1 && last < STABLE_UPTIME && current < STABLE_UPTIME.min(last * 2)
+}
+
+/// Returns how long a container ran before its last end, and how long it has run since.
+fn uptimes(
+    container: &ContainerStatus,
+    now: Timestamp,
+) -> Option<(SignedDuration, SignedDuration)> {
+    let running = container.state.as_ref()?.running.as_ref()?;
+    let end = last_end(container)?;
+    let ended_at = end.finished_at.as_ref()?.0;
+    let last = ended_at.duration_since(end.started_at.as_ref()?.0);
+    Some((last, now.duration_since(running.started_at.as_ref()?.0)))
 }
 
 fn cannot_start(pod: &Pod, container: &ContainerStatus, waiting: &ContainerStateWaiting) -> String {

@@ -133,6 +133,8 @@ pub(super) fn requeue_for(status: &CabloyClusterStatus, now: Timestamp) -> Reque
             STALLED_REQUEUE,
             "a recent eviction expires without an event",
         )
+    } else if status.problems.iter().any(|finding| finding.pod.is_some()) {
+        Requeue::new(STALLED_REQUEUE, "a crash loop ends without an event")
     } else {
         Requeue::new(RESYNC, "periodic resync")
     }

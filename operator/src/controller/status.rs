@@ -224,13 +224,21 @@ pub fn compute(
         now,
     ));
     status.changes = changes::update(before, &status.roles, observed, now);
-    status.problems = stored_problems(findings.clone(), &status, observed);
+    // The pod serves and may have recovered. So it fails no condition for which a pipeline waits.
+    let crash_loop = workloads::crash_loop(&findings, observed);
+    let shown = findings.iter().chain(&crash_loop).cloned().collect();
+    status.problems = stored_problems(shown, &status, observed);
     add_log_commands(&mut findings, identity);
     let only_grows = match outcome {
         Outcome::Applied(_, applied) => workloads::only_grow(applied, identity, before, now),
         Outcome::Refused(_) => false,
     };
     let mut drafts = summarize(&findings, only_grows);
+    if let Some(finding) = crash_loop
+        && let [ready] = &mut drafts[..]
+    {
+        ready.message = shortened(finding.message);
+    }
     let has_finding = |type_| {
         findings
             .iter()

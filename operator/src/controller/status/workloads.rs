@@ -232,6 +232,24 @@ fn with_fault(mut finding: Finding, live: &LiveWorkload, observed: &ObservedStat
     finding
 }
 
+/// Returns the fault of a pod that is ready between two crashes, unless `findings` quote a fault.
+pub(super) fn crash_loop(findings: &[Finding], observed: &ObservedState) -> Option<Finding> {
+    if findings.iter().any(|finding| finding.pod.is_some()) {
+        return None;
+    }
+    // The pod of a Job has no revision.
+    observed
+        .pods
+        .iter()
+        .filter(|pod| pod.was_ready && !pod.revision.is_empty())
+        .find_map(|pod| {
+            Some(Finding {
+                pod: Some(pod.name.clone()),
+                ..Finding::new(ProblemKind::AppUnhealthy, pod.fault.as_ref()?)
+            })
+        })
+}
+
 /// Returns why a rollout may never end by itself, and what to do.
 fn obstacle(reference: &WorkloadRef, live: &LiveWorkload) -> Option<String> {
     if !live.is_rolling(reference.kind) {

@@ -291,4 +291,20 @@ mod tests {
         assert_eq!(cause(&deleted, &app(&exit(143), &json!({}), 0)), None);
         assert_eq!(cause(&json!({}), &app(&exit(1), &exit(1), 4)), None);
     }
+
+    #[test]
+    fn a_ready_app_is_in_a_crash_loop_until_it_has_run_twice_as_long_as_before() {
+        for (restarts, last_start, is_looping) in [
+            (2, "2025-12-31T23:59:15Z", true),
+            (1, "2025-12-31T23:59:15Z", false),
+            (2, "2025-12-31T23:59:45Z", false),
+            (2, "2025-12-31T20:00:00Z", false),
+        ] {
+            let mut end = exit(1);
+            end["terminated"]["startedAt"] = json!(last_start);
+            let mut status = app(&json!({"running": {"startedAt": END}}), &end, restarts);
+            status["containerStatuses"][0]["ready"] = json!(true);
+            assert_eq!(fault(&status).is_some(), is_looping, "{status}");
+        }
+    }
 }

@@ -58,3 +58,16 @@ fn a_rollout_has_one_warning_event_when_its_pod_turns_out_to_be_broken() {
         before = Some(status);
     }
 }
+
+#[test]
+fn a_crash_loop_is_a_problem_between_crashes_and_leaves_the_resource_ready() {
+    let fault = "pod web-1: restarts repeatedly";
+    let mut observed = observed(vec![leader("web-1")]);
+    observed.pods[0].revision = "7d".into();
+    observed.pods[0].fault = Some(fault.into());
+    let status = status_of(&json!({}), &observed, &rolled_out());
+
+    assert_eq!(status.problems[0].message, fault);
+    assert_eq!(condition(&status, "Ready"), "True:Ready");
+    assert_eq!(message(&status, "Ready"), fault);
+}
