@@ -1,5 +1,6 @@
 //! Renders the tables and explanations of `cabloy status`. This module does no I/O.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use cabloy_crds::agent_status::{FinishedRun, MAX_RESULTS, ReceiverStatus, StartupState, Verdict};
@@ -10,6 +11,7 @@ use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::ScheduleView;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::{EN, fill};
+use cabloy_plan::terminations::names_termination;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -77,8 +79,19 @@ fn app_problems(app: &App, cluster: &ClusterArgs) -> String {
         let _ = writeln!(text, "{}", app.message);
     }
     let mut rows = Vec::new();
-    for finding in shown(&app.diagnosis).filter(|finding| is_of_app(app, finding)) {
-        rows.push(vec![finding.reason.clone(), text_of(finding, cluster)]);
+    // One end can interrupt many runs. The rows below the tables have them all.
+    let mut named_pods = BTreeSet::new();
+    for finding in shown(&app.diagnosis) {
+        let line = if is_of_app(app, finding) {
+            text_of(finding, cluster)
+        } else if let Some(fault) = as_pod_fault(app, finding)
+            && named_pods.insert(fault.pod.clone())
+        {
+            text_of(&fault, cluster)
+        } else {
+            continue;
+        };
+        rows.push(vec![finding.reason.clone(), line]);
         rows.extend(
             next_command(app, finding, cluster).map(|command| vec![String::new(), command]),
         );
@@ -87,6 +100,29 @@ fn app_problems(app: &App, cluster: &ClusterArgs) -> String {
         let _ = write!(text, "\n{}", table(&rows));
     }
     text
+}
+
+/// Describes a failed run as a fault of its pod, if Kubernetes knows that its app has ended.
+fn as_pod_fault(app: &App, finding: &Finding) -> Option<Finding> {
+    let kind = finding.kind();
+    if !matches!(
+        kind,
+        ProblemKind::TickFailed | ProblemKind::TickUnknown | ProblemKind::SchedulePaused
+    ) {
+        return None;
+    }
+    let name = finding.task.as_ref()?;
+    let schedule = app.schedule(name).ok()?;
+    let run = schedule.results.iter().find(|run| run.has_failed())?;
+    if !names_termination(&run.message) {
+        return None;
+    }
+    let pod = run.pod.as_ref()?;
+    let cause = run.message.replace('\n', " ");
+    Some(Finding {
+        pod: Some(pod.clone()),
+        ..Finding::new(kind, format!("pod {pod}, during {name}: {cause}"))
+    })
 }
 
 fn is_of_app(app: &App, finding: &Finding) -> bool {
@@ -650,5 +686,18 @@ queue   [#####---------------] 25%   50000/200000   12s
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn a_run_whose_container_was_killed_is_named_before_the_tables() {
+        let cause = "the app was killed by signal 9 [more: kubectl describe pod web-0]";
+        let mut app = state(&json!({}));
+        app.diagnosis.retain(|finding| finding.task.is_some());
+        let run = &mut app.schedules[0].results[0];
+        run.pod = Some("web-0".into());
+        run.message = cause.into();
+        let text = status(&app, &zone(), &ClusterArgs::default());
+        let expected = format!("TickFailed   pod web-0, during nightly-report: {cause}");
+        assert_eq!(text.lines().nth(2), Some(expected.as_str()), "{text}");
     }
 }
