@@ -19,7 +19,9 @@ use self::progress::{Progress, ProgressTracker};
 use crate::cluster::{Cluster, ClusterArgs};
 use crate::exit_code::{Failure, needs_takeover};
 use crate::format;
-use crate::leader_wait::{MAX_READ_OUTAGE, wait_before_poll, warn_if_operator_is_down};
+use crate::leader_wait::{
+    MAX_READ_OUTAGE, POLL_INTERVAL, wait_before_poll, warn_if_operator_is_down,
+};
 use crate::model::app::App;
 use crate::model::failed_ticks::Repair;
 use crate::model::schedule::Schedule;
@@ -28,6 +30,9 @@ use crate::user_request::{self, UserRequest};
 
 /// Time after which the command says why the run has not started.
 const EXPLAIN_AFTER: Duration = Duration::from_secs(15);
+
+/// Maximum time in which the leader learns from the operator why an app has ended.
+const CAUSE_DELAY: Duration = Duration::from_secs(10);
 
 /// Options of `cabloy run`.
 #[derive(Debug, Args)]
@@ -218,7 +223,13 @@ async fn follow(
             Err(failure) => return Err(failure),
         };
         last_read = Instant::now();
-        let progress = tracker.progress(&app);
+        let mut progress = tracker.progress(&app);
+        if let Progress::Failed(why) = &mut progress {
+            let limit = time_for_cause(args.timeout, requested_at.elapsed());
+            let update = Box::pin(add_cause(cluster, request, &mut tracker, why));
+            // The app may not have ended at all. Then the failure keeps its message.
+            let _ = tokio::time::timeout(limit, update).await;
+        }
         if progress != seen {
             match &progress {
                 Progress::Waiting => {}
@@ -253,6 +264,33 @@ async fn follow(
                 None => "no pod leads".to_owned(),
             };
             print(&format!("waits: {why}; `{doctor}` shows problems"));
+        }
+    }
+}
+
+/// Returns how long a failed run may wait for its cause. `--timeout` must not hide the failure.
+fn time_for_cause(timeout: Option<Duration>, elapsed: Duration) -> Duration {
+    match timeout {
+        Some(limit) if !limit.is_zero() => {
+            CAUSE_DELAY.min(limit.saturating_sub(elapsed + POLL_INTERVAL))
+        }
+        _ => CAUSE_DELAY,
+    }
+}
+
+/// Updates the message of a failure for as long as the end of an app may still explain it.
+async fn add_cause(
+    cluster: &Cluster,
+    request: &Request,
+    tracker: &mut ProgressTracker<'_>,
+    why: &mut String,
+) {
+    while tracker.awaits_cause() {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if let Ok(app) = read_app(cluster, request).await
+            && let Progress::Failed(newer) = tracker.progress(&app)
+        {
+            *why = newer;
         }
     }
 }
@@ -300,4 +338,17 @@ fn clock(time: Timestamp) -> String {
     time.to_zoned(format::local_zone())
         .strftime("%H:%M:%S")
         .to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_wait_for_a_cause_ends_before_the_timeout() {
+        for (timeout, expected) in [(None, 10), (Some(0), 10), (Some(9), 3), (Some(5), 0)] {
+            let time = time_for_cause(timeout.map(Duration::from_secs), Duration::from_secs(5));
+            assert_eq!(time.as_secs(), expected);
+        }
+    }
 }
