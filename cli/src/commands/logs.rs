@@ -18,9 +18,9 @@ use self::printer::Printer;
 use crate::cluster::{Cluster, ClusterArgs, MAX_AGENTS};
 use crate::exit_code::Failure;
 use crate::format::{self, zoned};
-use crate::leader_wait::{MAX_READ_OUTAGE, POLL_INTERVAL};
+use crate::leader_wait::{MAX_READ_OUTAGE, MAX_WAIT, POLL_INTERVAL};
 use crate::model::app::App;
-use crate::model::open_log::{RunKey, RunState, open_attempt, run_state};
+use crate::model::open_log::{RunKey, RunState, expects_attempt, open_attempt, run_state};
 use crate::model::run_log::Excerpt;
 use crate::terminal::{self, quoted};
 
@@ -176,6 +176,7 @@ async fn follow(
     printer: &mut Printer,
 ) -> Result<(), Failure> {
     let mut last_read = Instant::now();
+    let mut last_report = last_read;
     let (resource, app) = loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let (resource, app) = match read(cluster, name).await {
@@ -184,7 +185,7 @@ async fn follow(
             Err(failure) => return Err(failure),
         };
         last_read = Instant::now();
-        let state = run_state(&app, name, key);
+        let state = run_state(&app, name, key, excerpt.from);
         if state == RunState::Ended {
             break (resource, app);
         }
@@ -192,6 +193,15 @@ async fn follow(
         // The node of this attempt may be lost, while the next attempt runs on another one.
         if let Err(failure) = printer.print(cluster, &app.name, &excerpt).await {
             printer.remark(&failure.to_string());
+        }
+        if state != RunState::Waiting || expects_attempt(&app, name, key) {
+            last_report = last_read;
+        } else if last_report.elapsed() > MAX_WAIT {
+            let seconds = MAX_WAIT.as_secs();
+            return Err(Failure::No(anyhow!(
+                "no agent has reported on this run for {seconds} s, so its log may be incomplete: \
+                 look for its result in the history"
+            )));
         }
         match state {
             RunState::Running(next) if next.pod != excerpt.pod => {

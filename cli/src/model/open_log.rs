@@ -58,12 +58,14 @@ pub fn open_attempt(app: &App, name: &str, wanted: Option<&RunKey>) -> Option<(R
 }
 
 /// Returns the state of a run. Its end needs evidence, because no agent reports a run while the leader changes.
-pub fn run_state(app: &App, name: &str, key: &RunKey) -> RunState {
+///
+/// The run was open at `since`, so an older result belongs to an earlier run of the same tick.
+pub fn run_state(app: &App, name: &str, key: &RunKey, since: Timestamp) -> RunState {
     if let Some((_, excerpt)) = open_attempt(app, name, Some(key)) {
         return RunState::Running(excerpt);
     }
     let has_ended = match key {
-        RunKey::Tick(tick) => tick_has_ended(app, name, *tick),
+        RunKey::Tick(tick) => tick_has_ended(app, name, *tick, since),
         RunKey::Startup(run) => startup_has_ended(app, TaskId::parse(name).name(), run),
     };
     if has_ended {
@@ -73,16 +75,38 @@ pub fn run_state(app: &App, name: &str, key: &RunKey) -> RunState {
     }
 }
 
-fn tick_has_ended(app: &App, name: &str, tick: Timestamp) -> bool {
+/// Returns whether an agent reports that a run which waits may get another attempt.
+pub fn expects_attempt(app: &App, name: &str, key: &RunKey) -> bool {
+    match key {
+        RunKey::Tick(_) => {
+            let shards = app.shards(name).unwrap_or_default();
+            shards
+                .iter()
+                .any(|shard| shard.is_reported && shard.retry.is_some())
+        }
+        RunKey::Startup(run) => {
+            let task = TaskId::parse(name);
+            let mut reports = app.startup_reports.iter();
+            reports.any(|report| report.name == task.name() && report.run == *run)
+        }
+    }
+}
+
+fn tick_has_ended(app: &App, name: &str, tick: Timestamp, since: Timestamp) -> bool {
     let Ok(shards) = app.shards(name) else {
         // The schedule was removed.
         return app.leader_has_answered();
     };
-    if shards
-        .iter()
-        .any(|shard| !shard.is_reported || shard.retry.is_some())
-    {
-        return false;
+    for shard in &shards {
+        // A retry does not name its tick. If this run has its result, it is that of another one.
+        let has_result = shard
+            .results
+            .iter()
+            .any(|result| result.tick == tick && result.at >= since);
+        let may_retry = shard.retry.is_some() && !has_result;
+        if !shard.is_reported || may_retry {
+            return false;
+        }
     }
     // The leader keeps only the last results, and BullMQ may remove a job without one.
     let mut results = shards.iter().flat_map(|shard| &shard.results);
@@ -155,7 +179,7 @@ mod tests {
             ("Failed", RunState::Ended),
         ] {
             let app = with_task(state, json!({ "revision": "r" }));
-            assert_eq!(run_state(&app, MIGRATE, &key), expected);
+            assert_eq!(run_state(&app, MIGRATE, &key, now()), expected);
         }
     }
 
@@ -164,10 +188,34 @@ mod tests {
         let mut app = state(&json!({}));
         let (key, _) = open_attempt(&app, "restock", None).unwrap();
         let run = app.schedules[1].runs.remove(0);
-        assert_eq!(run_state(&app, "restock", &key), RunState::Waiting);
+        assert_eq!(run_state(&app, "restock", &key, now()), RunState::Waiting);
         app.schedules[1].results[0].tick = run.tick;
-        assert_eq!(run_state(&app, "restock", &key), RunState::Ended);
+        assert_eq!(run_state(&app, "restock", &key, now()), RunState::Ended);
         app.schedules[1].is_reported = false;
-        assert_eq!(run_state(&app, "restock", &key), RunState::Waiting);
+        assert_eq!(run_state(&app, "restock", &key, now()), RunState::Waiting);
+    }
+
+    #[test]
+    fn the_retry_of_another_tick_does_not_keep_a_run_open() {
+        let mut app = state(&json!({}));
+        let key = RunKey::Tick(app.schedules[1].results[0].tick);
+        let end = app.schedules[1].results[0].at;
+        app.schedules[1].retry = Some("attempt 1".into());
+        assert_eq!(run_state(&app, "restock", &key, end), RunState::Ended);
+        assert_eq!(run_state(&app, "restock", &key, now()), RunState::Waiting);
+    }
+
+    #[test]
+    fn only_a_run_that_an_agent_reports_expects_another_attempt() {
+        let mut app = with_task("Pending", json!({ "revision": "r" }));
+        assert!(expects_attempt(&app, MIGRATE, &RunKey::Startup("r".into())));
+        assert!(!expects_attempt(
+            &app,
+            MIGRATE,
+            &RunKey::Startup("s".into())
+        ));
+        assert!(!expects_attempt(&app, "restock", &RunKey::Tick(now())));
+        app.schedules[1].retry = Some("attempt 1".into());
+        assert!(expects_attempt(&app, "restock", &RunKey::Tick(now())));
     }
 }
