@@ -100,6 +100,19 @@ fn unschedulable(pod: &Pod, now: Timestamp) -> Option<String> {
     Some(format!("{cause}; {}", describe_command(pod)))
 }
 
+/// Returns whether a pod has waited unusually long, perhaps for a volume.
+#[must_use]
+pub fn may_lack_volume(pod: &Pod, now: Timestamp) -> bool {
+    pod.metadata.deletion_timestamp.is_none() && missing_sandbox(pod, now).is_some()
+}
+
+/// Describes such a pod with the message of its Event `FailedMount`.
+#[must_use]
+pub fn describe_failed_mount(pod: &Pod, message: &str) -> String {
+    let cause = quote(Some("FailedMount"), Some(message));
+    format!("pod {}: {cause}; {}", pod.name_any(), describe_command(pod))
+}
+
 /// Kubelet names a volume that it cannot mount only in an Event. So this lists those that can be missing.
 fn missing_sandbox(pod: &Pod, now: Timestamp) -> Option<String> {
     let sandbox = false_condition(pod, "PodReadyToStartContainers")?;

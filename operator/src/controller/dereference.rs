@@ -1,5 +1,6 @@
 //! Step 1 (client): reads the current state of all objects related to a resource.
 
+mod failed_mounts;
 pub mod revisions;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -132,11 +133,13 @@ pub async fn dereference(
         }
     }
 
-    let pods = if agent_file.as_ref().is_some_and(announces_switchover) {
+    let mut pods = if agent_file.as_ref().is_some_and(announces_switchover) {
         list_pods(client, identity).await?
     } else {
         pods(stores, identity)
     };
+    let stored_pods = stores.pods.state_filter(|pod| belongs(pod, identity));
+    failed_mounts::explain(client, &identity.namespace, &stored_pods, &mut pods).await;
     let from_pods = pods.iter().filter_map(|pod| pod.boot_config_map.as_deref());
     let from_workloads = workloads.values().flatten().filter_map(LiveWorkload::boot);
     let boots: BTreeSet<_> = from_pods.chain(from_workloads).collect();

@@ -573,6 +573,7 @@ async fn install_upgrade_uninstall() {
         ("delete", "pods", false),
         ("create", "pods/exec", false),
         ("create", "events.events.k8s.io", true),
+        ("list", "events.events.k8s.io", true),
         ("get", "secrets", false),
         ("list", "secrets", false),
         ("create", "secrets", true),

@@ -163,7 +163,13 @@ fn app_details(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Vec<Str
         // The problems of the app include those of ready pods.
         if !pod.ready {
             for problem in pod.problems.iter().filter(|problem| is_new(problem)) {
-                details.push(vec![pod.name.clone(), problem.clone()]);
+                // The operator may know more about the same fault, from the pod's Events.
+                let mut findings = app.diagnosis.iter();
+                let is_quoted = pod.fault.as_ref() == Some(problem)
+                    && findings.any(|finding| finding.pod.as_ref() == Some(&pod.name));
+                if !is_quoted {
+                    details.push(vec![pod.name.clone(), problem.clone()]);
+                }
             }
         }
     }
