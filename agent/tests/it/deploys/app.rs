@@ -72,7 +72,8 @@ impl App {
         if let Self::Cabloy4(..) = self {
             let mut warm_up = startup("warm-up");
             warm_up["run"] = json!("OncePerPod");
-            warm_up["target"] = json!({"warmUp": {"tenants": [""]}});
+            // A tick would create the data of north and gone at once, which deadlocks in CabloyJS.
+            warm_up["target"] = json!({"warmUp": {"tenants": ["", "north"]}});
             warm_up["retry"]["limit"] = json!(100);
             migrate["after"] = json!(["warm-up"]);
             tasks.push(warm_up);
