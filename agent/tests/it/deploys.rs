@@ -50,8 +50,8 @@ async fn a_deploy_of_a_cabloy4_app_harms_neither_jobs_nor_schedules() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn a_deploy_of_a_vona_app_harms_neither_jobs_nor_schedules() {
+#[ignore = "nightly"]
+async fn nightly_a_deploy_of_a_vona_app_harms_neither_jobs_nor_schedules() {
     let mut world = World::new(App::vona());
     let _last = world.deploys_and_restarts().await;
     assert_eq!(

@@ -47,8 +47,8 @@ fn broken(stage: &Stage) -> Vec<(&'static str, String)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn the_work_of_a_cabloy4_app_is_seen_healed_and_controlled() {
+#[ignore = "nightly"]
+async fn nightly_the_work_of_a_cabloy4_app_is_seen_healed_and_controlled() {
     let stage = Stage::new(1);
     let redis = Redis::start();
     let project = cabloy::Project::new();
