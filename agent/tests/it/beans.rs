@@ -552,13 +552,13 @@ async fn a_run_that_goes_on_is_not_begun_again(app: &App) {
 /// Checks that all workers together run each run once. The workers receive connections in turns.
 async fn each_run_is_once_over_all_workers(app: &App) {
     let body = json!({"module": "fx-probe", "name": "schedule.report", "instances": "All"});
-    let ids: Vec<_> = (0..4)
-        .map(|run| format!("prod/shop/report@run-{run}"))
-        .collect();
-    for id in &ids {
+    let mut ids = Vec::new();
+    // Node.js hands a connection to any worker that is free, and one of them may still be starting.
+    wait::until("both workers to run some", SOON, async || {
+        let id = format!("prod/shop/report@run-{}", ids.len());
         // Use an odd number of calls, so that the next run starts in the other worker.
         for attempt in 1..=3 {
-            let answer = app.call(id, attempt, &body, |_| {}).await;
+            let answer = app.call(&id, attempt, &body, |_| {}).await;
             let done = json!({"data": {"done": ["", "north", "south"]}});
             assert_eq!(
                 (answer.status, &answer.body),
@@ -566,7 +566,13 @@ async fn each_run_is_once_over_all_workers(app: &App) {
                 "attempt {attempt}"
             );
         }
-    }
+        ids.push(id);
+        let mut reports = app.reports();
+        reports.retain(|report| ids.iter().any(|id| text(report, "run/key") == *id));
+        let workers: BTreeSet<_> = reports.iter().map(|report| report.pid).collect();
+        ids.len() >= 4 && workers.len() == 2
+    })
+    .await;
     let reports = wait::until("the notes of all", SOON, async || {
         let reports = app.reports();
         ids.iter()
@@ -574,18 +580,12 @@ async fn each_run_is_once_over_all_workers(app: &App) {
             .then_some(reports)
     })
     .await;
-    let mut workers = BTreeSet::new();
     for id in &ids {
         assert_eq!(
             begun(&reports, id),
             counts([("", 1), ("north", 1), ("south", 1)])
         );
-        let of = reports
-            .iter()
-            .filter(|report| text(report, "run/key") == *id);
-        workers.extend(of.map(|report| report.pid));
     }
-    assert_eq!(workers.len(), 2, "both workers have run some");
 }
 
 /// Checks that a bean can stop a cancelled run, and that the run finishes if the bean ignores the signal.
