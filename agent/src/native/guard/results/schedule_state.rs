@@ -239,6 +239,12 @@ impl ScheduleRecord {
             let schedule = &self.status.name;
             tracing::debug!(schedule, %tick, "no longer awaits a tick from before a move");
         }
+        // The other tenants have their results on the other server.
+        if let Some(run) = &mut self.run
+            && run.tick < move_start
+        {
+            run.awaited.clear();
+        }
     }
 
     /// Records the end of a job.

@@ -209,3 +209,19 @@ fn after_a_return_to_a_server_only_a_tick_since_the_move_needs_a_result() {
         assert_eq!(evaluated(&mut record, 200, 900).health, health);
     }
 }
+
+#[test]
+fn after_a_return_to_a_server_a_run_from_before_the_move_misses_no_tenant() {
+    let observed = two_tenants(None, [(1_000, 9_000), (1_000, 9_000)]);
+    for (move_start, verdict) in [(2_000, Verdict::Done), (500, Verdict::Unknown)] {
+        let mut record = ScheduleRecord::new("app/shop.bill", 2, at(0));
+        let job = NativeJob {
+            tick: Some(at(1_000)),
+            ..NativeJob::default()
+        };
+        record.finish(job, JobOutcome::Done, at(1_000), &observed);
+        record.forget_tick_before(at(move_start));
+        record.observe(&observed, at(2_100));
+        assert_eq!(record.status.results[0].verdict, verdict);
+    }
+}
