@@ -175,8 +175,10 @@ fn required_sources(volume: &Volume) -> Vec<String> {
 }
 
 fn container_fault(pod: &Pod, container: &ContainerStatus, now: Timestamp) -> Option<String> {
+    let is_app = app_container(pod).is_some_and(|app| app.name == container.name);
+    let may_crash_again = is_app && is_between_crashes(container, now);
     // An init container that has completed is ready too.
-    if container.ready && !is_between_crashes(container, now) {
+    if container.ready && !may_crash_again {
         return None;
     }
     let state = container.state.as_ref()?;
