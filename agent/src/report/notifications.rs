@@ -101,7 +101,10 @@ impl Duty for Notifier {
         // Before the engine has started its schedules, each of them would seem to have recovered.
         if !runs.is_running_schedules() {
             trace!("notifications wait until the schedules have started");
-            return Next::Within(Self::INTERVAL / 10).into();
+            return Report {
+                next: Next::Within(Self::INTERVAL / 10),
+                ..report(deliveries)
+            };
         }
 
         let now = term.time();
@@ -135,13 +138,16 @@ impl Duty for Notifier {
             now,
         };
         deliver(&dispatch, ledger, term, deliveries).await;
+        report(deliveries)
+    }
+}
 
-        let receivers: Vec<_> = deliveries.values().map(Delivery::status).collect();
-        Report {
-            problems: receivers.iter().filter_map(undelivered).collect(),
-            findings: receivers,
-            ..Report::default()
-        }
+fn report(deliveries: &BTreeMap<String, Delivery>) -> Report<Vec<ReceiverStatus>> {
+    let receivers: Vec<_> = deliveries.values().map(Delivery::status).collect();
+    Report {
+        problems: receivers.iter().filter_map(undelivered).collect(),
+        findings: receivers,
+        ..Report::default()
     }
 }
 
