@@ -49,7 +49,12 @@ test('each page that a message or a comment names exists', () => {
 });
 
 /** Former pages that messages and examples of releases name. They point to the present page, and no index lists them. */
-const POINTERS = ['docs/guides/upgrade.md', 'docs/preload.md', 'docs/start/docker-compose.md'];
+const POINTERS = [
+  'docs/guides/schedules-in-docker-compose.md',
+  'docs/guides/upgrade.md',
+  'docs/preload.md',
+  'docs/start/docker-compose.md',
+];
 
 test('each path that a release has printed still exists', () => {
   const released = ['docs/guides/troubleshooting.md', ...POINTERS];
