@@ -101,10 +101,7 @@ impl Duty for Notifier {
         // Before the engine has started its schedules, each of them would seem to have recovered.
         if !runs.is_running_schedules() {
             trace!("notifications wait until the schedules have started");
-            return Report {
-                next: Next::Within(Self::INTERVAL / 10),
-                ..report(deliveries)
-            };
+            return Next::Within(Self::INTERVAL / 10).into();
         }
 
         let now = term.time();
@@ -138,16 +135,13 @@ impl Duty for Notifier {
             now,
         };
         deliver(&dispatch, ledger, term, deliveries).await;
-        report(deliveries)
-    }
-}
 
-fn report(deliveries: &BTreeMap<String, Delivery>) -> Report<Vec<ReceiverStatus>> {
-    let receivers: Vec<_> = deliveries.values().map(Delivery::status).collect();
-    Report {
-        problems: receivers.iter().filter_map(undelivered).collect(),
-        findings: receivers,
-        ..Report::default()
+        let receivers: Vec<_> = deliveries.values().map(Delivery::status).collect();
+        Report {
+            problems: receivers.iter().filter_map(undelivered).collect(),
+            findings: receivers,
+            ..Report::default()
+        }
     }
 }
 
