@@ -23,8 +23,8 @@ pub(super) fn workload_problems(observed: &ObservedState) -> Vec<Problem> {
     let mut problems = Vec::new();
     for reference in &observed.claimed {
         if let Some(live) = observed.live(reference)
-            // The replacement of an evicted pod works for a while, even if each one is evicted.
-            && (!live.is_rolled_out(reference.kind) || !observed.evicted_pods.is_empty())
+            // Between two crashes or evictions, all pods are ready.
+            && (!live.is_rolled_out(reference.kind) || has_faulty_pod(live, observed))
             && let Some(message) = cause(live, observed)
         {
             problems.push(Problem {
@@ -35,6 +35,10 @@ pub(super) fn workload_problems(observed: &ObservedState) -> Vec<Problem> {
         }
     }
     problems
+}
+
+fn has_faulty_pod(live: &LiveWorkload, observed: &ObservedState) -> bool {
+    observed.pods_of(live).iter().any(|pod| pod.fault.is_some())
 }
 
 fn cause(live: &LiveWorkload, observed: &ObservedState) -> Option<String> {
@@ -125,6 +129,18 @@ mod tests {
         });
         assert_eq!(workload_problems(&observed), []);
         observed.at += PROGRESS_TIME;
+        assert_eq!(workload_problems(&observed).len(), 1);
+    }
+
+    #[test]
+    fn a_crash_loop_stays_a_problem_while_its_pod_is_ready() {
+        let mut observed = rolling_out();
+        let live = observed.workloads.values_mut().flatten().next().unwrap();
+        live.0["status"] = json!({"replicas": 1, "updatedReplicas": 1, "readyReplicas": 1, "availableReplicas": 1});
+        assert!(live.is_rolled_out(WorkloadKind::Deployment));
+        observed.pods[0].was_ready = true;
+        assert_eq!(workload_problems(&observed), []);
+        observed.pods[0].fault = Some("restarts repeatedly".into());
         assert_eq!(workload_problems(&observed).len(), 1);
     }
 
