@@ -255,6 +255,12 @@ fn obstacle(reference: &WorkloadRef, live: &LiveWorkload) -> Option<String> {
     if !live.is_rolling(reference.kind) {
         return None;
     }
+    if reference.kind == WorkloadKind::Deployment && live.0["spec"]["paused"] == true {
+        return Some(format!(
+            "it is paused: kubectl rollout resume deployment/{}",
+            reference.name
+        ));
+    }
     if live.0["spec"]["updateStrategy"]["type"] == "OnDelete" {
         return Some("its updateStrategy is OnDelete: delete the old pods".to_owned());
     }
@@ -337,5 +343,7 @@ mod tests {
         assert!(message_of(set, ready.clone()).ends_with("1 are ready"));
         ready["spec"]["updateStrategy"]["type"] = "OnDelete".into();
         assert!(message_of(set, ready).ends_with("OnDelete: delete the old pods"));
+        let paused = json!({ "spec": { "paused": true }, "status": { "replicas": 1 } });
+        assert!(message_of(WorkloadKind::Deployment, paused).ends_with("resume deployment/web"));
     }
 }
