@@ -462,6 +462,7 @@ mod tests {
     fn answer(leading: bool, count: usize) -> Full<Bytes> {
         let tick = FinishedRun {
             pod: None,
+            terminated: false,
             tick: jiff::Timestamp::UNIX_EPOCH,
             trigger: None,
             backfill: None,

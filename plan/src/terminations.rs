@@ -21,24 +21,6 @@ const MAX_KEPT: usize = 20;
 const CRASH_LOOP_RESTARTS: i32 = 3;
 const CRASH_LOOP_LIFETIME: SignedDuration = SignedDuration::from_mins(1);
 
-/// Starts of the messages of [`termination_of`], except that of a lost node.
-const CAUSES: [&str; 7] = [
-    "the app was OOMKilled",
-    "the app was killed by signal",
-    "the app exited with code",
-    "the app has ended: ",
-    "the app cannot start: ",
-    "the pod was Evicted",
-    "kubelet has stopped the pod",
-];
-
-/// Returns whether the message of a run begins with an end of its app. Agents report only the text.
-#[must_use]
-pub fn names_termination(message: &str) -> bool {
-    let is_lost_node = message.starts_with("node ") && message.contains(" was lost");
-    is_lost_node || CAUSES.iter().any(|cause| message.starts_with(cause))
-}
-
 /// Returns whether the condition says that Kubernetes evicts the pod for a taint, such as that of a lost node.
 #[must_use]
 pub fn is_taint_eviction(condition: &PodCondition) -> bool {

@@ -32,6 +32,9 @@ pub struct FinishedRun {
     pub at: Timestamp,
     /// Pod of the last attempt, if the schedule has `runOn: AnyPod`, or if the end of that pod may be the cause.
     pub pod: Option<String>,
+    /// Whether `message` begins with a [termination](crate::termination) of the app. Only reports have this field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub terminated: bool,
 }
 
 impl FinishedRun {
@@ -48,6 +51,7 @@ impl FinishedRun {
             attempts: 1,
             at,
             pod: None,
+            terminated: false,
         }
     }
 

@@ -124,6 +124,7 @@ impl From<&FinishedRun> for Row {
             attempts,
             at,
             pod,
+            terminated: _,
         } = result.clone();
         Self {
             tick: Some(tick),

@@ -41,14 +41,14 @@ pub fn may_cause(reason: &str) -> bool {
     REASONS.contains(&reason)
 }
 
-/// Puts the cause before the message of a run that one of these ends has interrupted. Returns whether there is one.
-pub fn explain_run(terminations: &[Termination], run: &mut FinishedRun) -> bool {
+/// Puts the cause before the message of a run that one of these ends has interrupted.
+pub fn explain_run(terminations: &[Termination], run: &mut FinishedRun) {
     let times = times_of_cause(run.verdict, run.tick, run.at);
     let found = find(terminations, &run.reason, run.pod.as_deref(), times);
     if let Some(termination) = found {
         run.message = termination.before(&run.message);
+        run.terminated = true;
     }
-    found.is_some()
 }
 
 /// Does the same for a row of the history.
@@ -131,7 +131,8 @@ mod tests {
                 pod: run.pod.clone(),
                 ..Row::from(&run)
             };
-            assert_eq!(explain_run(&terminations, &mut run), expected, "{run:?}");
+            explain_run(&terminations, &mut run);
+            assert_eq!(run.terminated, expected, "{run:?}");
             explain_row(&terminations, &mut row);
             let message = if expected {
                 "OOMKilled (closed)"

@@ -10,6 +10,7 @@ fn at(second: i64) -> Timestamp {
 fn result(second: i64, verdict: Verdict, reason: &str) -> FinishedRun {
     FinishedRun {
         pod: None,
+        terminated: false,
         tick: at(second),
         trigger: None,
         backfill: None,

@@ -363,6 +363,7 @@ mod stored_results {
                 attempts,
                 at,
                 pod,
+                terminated: _,
             } = result;
             StoredResult {
                 tick: tick.as_millisecond(),
@@ -394,6 +395,7 @@ mod stored_results {
                 attempts: stored.attempts.unwrap_or(1),
                 at: time(stored.tick.saturating_add(stored.took))?,
                 pod: stored.pod,
+                terminated: false,
             })
         };
         let stored = Vec::deserialize(deserializer)?;
@@ -455,6 +457,7 @@ mod tests {
             attempts,
             at: at(6),
             pod: (!text.is_empty()).then(|| text.to_owned()),
+            terminated: false,
         };
         let mut state = state();
         state.add(result(Verdict::Failed, 3, "Refused"));

@@ -120,6 +120,7 @@ impl Reporter {
             attempts,
             at: _,
             pod,
+            terminated: _,
         } = result;
         self.runs
             .traces

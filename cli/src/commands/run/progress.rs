@@ -8,7 +8,6 @@ use cabloy_crds::request::{Request, RequestState};
 use cabloy_crds::task_id::TaskRevision;
 use cabloy_crds::termination::may_cause;
 use cabloy_engine::schedule::Timetable;
-use cabloy_plan::terminations::names_termination;
 use jiff::Timestamp;
 
 use crate::exit_code::Failure;
@@ -133,7 +132,7 @@ impl<'a> ProgressTracker<'a> {
     /// Returns whether the end of an app may have failed a run whose message does not say so yet.
     pub fn awaits_cause(&self) -> bool {
         let mut runs = self.shards.values().flat_map(|seen| seen.runs.values());
-        runs.any(|run| may_cause(&run.reason) && !names_termination(&run.message))
+        runs.any(|run| may_cause(&run.reason) && !run.terminated)
     }
 
     /// Returns the numbers of all runs, of the finished ones, and of those that have succeeded.
@@ -286,16 +285,22 @@ mod tests {
     fn only_a_failure_that_the_end_of_an_app_may_explain_awaits_its_cause() {
         let request = Request::Trigger("nightly-report".into(), "a".into());
         let mut tracker = ProgressTracker::new(&request, &shop(&json!({}))).unwrap();
-        for (reason, message, awaits) in [
-            ("ServerError", "500", false),
-            ("ConnectionBroke", "closed", true),
-            ("ConnectionBroke", "the app was OOMKilled (closed)", false),
+        for (reason, message, terminated, awaits) in [
+            ("ServerError", "500", false, false),
+            ("ConnectionBroke", "closed", false, true),
+            (
+                "ConnectionBroke",
+                "the app was OOMKilled (closed)",
+                true,
+                false,
+            ),
         ] {
             let mut app = state(&json!({}));
             let run = &mut app.schedules[0].results[0];
             run.trigger = Some("a".into());
             run.reason = reason.into();
             run.message = message.into();
+            run.terminated = terminated;
             assert_eq!(
                 tracker.progress(&app),
                 Progress::Failed(format!("{reason}: {message}"))

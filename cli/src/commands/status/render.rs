@@ -11,7 +11,6 @@ use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::ScheduleView;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::{EN, fill};
-use cabloy_plan::terminations::names_termination;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -114,7 +113,7 @@ fn as_pod_fault(app: &App, finding: &Finding) -> Option<Finding> {
     let name = finding.task.as_ref()?;
     let schedule = app.schedule(name).ok()?;
     let run = schedule.results.iter().find(|run| run.has_failed())?;
-    if !names_termination(&run.message) {
+    if !run.terminated {
         return None;
     }
     let pod = run.pod.as_ref()?;
@@ -702,6 +701,7 @@ queue   [#####---------------] 25%   50000/200000   12s
         let run = &mut app.schedules[0].results[0];
         run.pod = Some("web-0".into());
         run.message = cause.into();
+        run.terminated = true;
         let text = status(&app, &zone(), &ClusterArgs::default());
         let expected = format!("TickFailed   pod web-0, during nightly-report: {cause}");
         assert_eq!(text.lines().nth(2), Some(expected.as_str()), "{text}");

@@ -228,6 +228,7 @@ fn schedule(verdict: Verdict, tick: &str, failed: u64) -> agent_status::Schedule
     });
     let result = FinishedRun {
         pod: None,
+        terminated: false,
         tick,
         trigger: None,
         backfill: None,

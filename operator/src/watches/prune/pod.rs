@@ -97,7 +97,7 @@ fn pruned_containers(containers: Vec<ContainerStatus>) -> Vec<ContainerStatus> {
 #[cfg(test)]
 mod tests {
     use cabloy_plan::pod_fault::describe;
-    use cabloy_plan::terminations::{names_termination, termination_of};
+    use cabloy_plan::terminations::termination_of;
     use serde_json::{Value, json};
 
     use super::*;
@@ -127,7 +127,6 @@ mod tests {
     fn cause(metadata: &Value, status: &Value) -> Option<String> {
         let end = termination_of(&stored(metadata, status), NOW.parse().unwrap())?;
         assert_eq!(end.at.to_string(), END);
-        assert!(names_termination(&end.message), "{}", end.message);
         Some(end.message)
     }
 
