@@ -2267,7 +2267,7 @@ spec:
                 type: array
               redisEdit:
                 description: |-
-                  Step of an edit of Redis. `Test`: agents try the new connections. `Switch`: pods are replaced. `Move`: data moves.
+                  Step of an edit of Redis. `Test`: agents try the new connections. `Switch`: the step Rollout. `Move`: data moves.
                   `Verify`: an agent searches the old server.
                 enum:
                 - Test

@@ -11,7 +11,7 @@ use crate::model::object_names::SECRETS_VOLUME;
 use crate::model::redis_client::RedisClient;
 use crate::syntax::{digest::hex, is_default};
 
-/// Step of an edit of Redis. `Test`: agents try the new connections. `Switch`: pods are replaced. `Move`: data moves.
+/// Step of an edit of Redis. `Test`: agents try the new connections. `Switch`: the step Rollout. `Move`: data moves.
 /// `Verify`: an agent searches the old server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
