@@ -22,6 +22,6 @@ minutes=$1
 shift
 # shellcheck disable=SC2046 # The names have no spaces.
 [ $# -gt 0 ] || set -- $(basename -s .txt tests/fuzz/seeds/*.txt)
-RUSTC_WORKSPACE_WRAPPER=$PWD/fuzz/instrument.sh \
+RUSTC_WORKSPACE_WRAPPER=$PWD/tests/fuzz/instrument.sh \
     cargo build --workspace --locked --bin cabloy-fuzz --features cabloy-fuzz/libfuzzer
 printf '%s\n' "$@" | xargs -n 1 -P 2 tests/fuzz/run.sh --one "$minutes"
