@@ -353,6 +353,16 @@ story(
 );
 
 story(
+  'a new leader that has not reported its receivers yet does not delay their alert',
+  [
+    [operator(0, END), leader('a', 'Ok', 0, 5), receiver('a', 1, 0, 5)],
+    [follower('b', 0, 5), leader('b', 'Ok', 5, END), receiver('b', 1, 6, END)],
+  ],
+  [fires('CabloyNotificationsFailing', { ...SHOP, receiver: 'ops' }, 10, END)],
+  { minutes: 20 },
+);
+
+story(
   'a retried delivery is silent, and a removed receiver ends its alert',
   [
     [operator(0, END), leader('a', 'Ok', 0, END)],

@@ -81,6 +81,7 @@ groups:
             )
           )
 
+      # A new leader reports its receivers only after its first round of deliveries. So the last value stays a minute.
       - record: cabloy:receiver_failing
         expr: |
           max by (namespace, cabloy_io_cluster, receiver) (
@@ -89,7 +90,7 @@ groups:
           or (
             cabloy:receiver_failing{namespace!=""}
             and on (namespace, cabloy_io_cluster) cabloy:app_expected:timestamp_seconds
-            unless on (namespace, cabloy_io_cluster) cabloy_agent_leader == 1
+            unless on (namespace, cabloy_io_cluster) (cabloy_agent_leader == 1 and cabloy_agent_leader offset 1m == 1)
           )
 
       # The agents' part works without the operator. The reasons are those with the alert WorkAtRisk in the table of
