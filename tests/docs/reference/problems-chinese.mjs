@@ -11,6 +11,8 @@ export const LONGER_ADVICE = {
     '发布时不要使用 `kubectl replace`、`helm --force`、Argo CD 的 `Replace=true`，也不要写 `initContainers:` 这样的空键。然后编辑一次资源。',
   WorkloadRefused:
     '某个策略、webhook 或配额拒绝了这次修改，或者将会拒绝新的 Pod。请放行 agent 的容器，或者设置 `agent.resources`。提示信息会指出原因。Operator 每分钟重试一次。',
+  RedisNotChecked: '请留意新 Pod 能否就绪。如果提示信息提到注解 `cabloy.io/skip-redis-test`，现在可以删除它。',
+  RolloutPending: '`rollout.onRedisChange` 是 Manual，所以 Pod 仍在使用旧配置。可以重启 Pod 时，请把它改为 `Restart`。',
   StartupFailed: '如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 `kubectl rollout restart`。如果写了 `retry.limit: 0`，请改为运行 `cabloy run startup/NAME`。',
   ImageChanged: '请先运行 `kubectl rollout restart`，让所有 Pod 使用新的构建，再运行 `cabloy run startup/NAME`。请给每次构建单独的标签。',
   Unreachable: `${NO_READY_POD}否则请检查主机、端口和网络策略。`,
