@@ -134,7 +134,10 @@ pub(super) fn requeue_for(status: &CabloyClusterStatus, now: Timestamp) -> Reque
             "a recent eviction expires without an event",
         )
     } else if status.problems.iter().any(|finding| finding.pod.is_some()) {
-        Requeue::new(STALLED_REQUEUE, "a crash loop ends without an event")
+        Requeue::new(
+            STALLED_REQUEUE,
+            "the fault of a pod expires without an event",
+        )
     } else {
         Requeue::new(RESYNC, "periodic resync")
     }

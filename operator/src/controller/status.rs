@@ -225,8 +225,8 @@ pub fn compute(
     ));
     status.changes = changes::update(before, &status.roles, observed, now);
     // The pod serves and may have recovered. So it fails no condition for which a pipeline waits.
-    let crash_loop = workloads::crash_loop(&findings, observed);
-    let shown = findings.iter().chain(&crash_loop).cloned().collect();
+    let recent_fault = workloads::recent_fault(&findings, observed);
+    let shown = findings.iter().chain(&recent_fault).cloned().collect();
     status.problems = stored_problems(shown, &status, observed);
     add_log_commands(&mut findings, identity);
     let only_grows = match outcome {
@@ -234,7 +234,7 @@ pub fn compute(
         Outcome::Refused(_) => false,
     };
     let mut drafts = summarize(&findings, only_grows);
-    if let Some(finding) = crash_loop
+    if let Some(finding) = recent_fault
         && let [ready] = &mut drafts[..]
     {
         ready.message = shortened(finding.message);

@@ -232,16 +232,23 @@ fn with_fault(mut finding: Finding, live: &LiveWorkload, observed: &ObservedStat
     finding
 }
 
-/// Returns the fault of a pod that is ready between two crashes, unless `findings` quote a fault.
-pub(super) fn crash_loop(findings: &[Finding], observed: &ObservedState) -> Option<Finding> {
+/// Returns the fault of a pod that is ready between two crashes or was just evicted, unless `findings` quote a fault.
+pub(super) fn recent_fault(findings: &[Finding], observed: &ObservedState) -> Option<Finding> {
     if findings.iter().any(|finding| finding.pod.is_some()) {
         return None;
     }
-    // The pod of a Job has no revision.
-    observed
-        .pods
-        .iter()
-        .filter(|pod| pod.was_ready && !pod.revision.is_empty())
+    let serving = observed.pods.iter().filter(|pod| pod.was_ready);
+    // Another release may have removed the cause of an eviction.
+    let replaced = observed.evicted_pods.iter().filter(|evicted| {
+        observed
+            .pods
+            .iter()
+            .any(|pod| !pod.terminating && pod.revision == evicted.revision)
+    });
+    serving
+        .chain(replaced)
+        // The pod of a Job has no revision.
+        .filter(|pod| !pod.revision.is_empty())
         .find_map(|pod| {
             Some(Finding {
                 pod: Some(pod.name.clone()),

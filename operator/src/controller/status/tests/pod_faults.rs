@@ -71,3 +71,23 @@ fn a_crash_loop_is_a_problem_between_crashes_and_leaves_the_resource_ready() {
     assert_eq!(condition(&status, "Ready"), "True:Ready");
     assert_eq!(message(&status, "Ready"), fault);
 }
+
+#[test]
+fn a_recent_eviction_is_a_problem_until_another_release_has_replaced_its_pods() {
+    let fault = "pod web-0: evicted";
+    let mut observed = observed(vec![leader("web-1")]);
+    observed.pods[0].revision = "7d".into();
+    observed.evicted_pods.push(cabloy_plan::AgentPod {
+        name: "web-0".into(),
+        revision: "7d".into(),
+        fault: Some(fault.into()),
+        ..Default::default()
+    });
+    let status = status_of(&json!({}), &observed, &rolled_out());
+    assert_eq!(message(&status, "Ready"), fault);
+    assert_eq!(condition(&status, "Ready"), "True:Ready");
+
+    observed.pods[0].revision = "8e".into();
+    let status = status_of(&json!({}), &observed, &rolled_out());
+    assert_eq!(status.problems, []);
+}
