@@ -104,7 +104,7 @@ async fn nightly_a_worker_without_routes_blocks_neither_migration_nor_schedule()
     stage.apply(&shop_manifest(&spec)).await;
     assert_migrations(&stage, 1).await;
 
-    // The worker gets the next release first, and leads after the deploy of web.
+    // The worker gets the next release first.
     let image = |workload| ["set", "image", workload, "app=shop:2"];
     stage.kubectl(&image("deployment/shop-worker")).await;
     let user = User {
@@ -124,7 +124,16 @@ async fn nightly_a_worker_without_routes_blocks_neither_migration_nor_schedule()
         .kubectl(&["rollout", "restart", "deployment/shop-web"])
         .await;
     stage.rolled_out("deployment/shop-web").await;
-    user.await_answer(&["status"], 0, &["shop-worker"]).await;
+
+    // Either pod can win an election. So the worker becomes the only candidate, while no tick needs web.
+    let scale_web = |replicas| ["scale", "deployment/shop-web", "--replicas", replicas];
+    user.expect(&["suspend", "tick"], 0, "").await;
+    stage.kubectl(&scale_web("0")).await;
+    user.await_answer(&["status"], 0, &["leader shop-worker"])
+        .await;
+    stage.kubectl(&scale_web("1")).await;
+    stage.rolled_out("deployment/shop-web").await;
+    user.expect(&["resume", "tick"], 0, "").await;
 
     let before = stage.calls().await.len();
     until("ticks in web", POD, async || {
