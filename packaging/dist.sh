@@ -26,34 +26,38 @@ need() { has "$1" || fail "the part $part needs $2: install it, or name the othe
 # Fails if a part lacks a tool, so that nobody waits for the images first. On Linux, the tools of the tests can replace
 # Docker and Helm.
 check_tools() {
-    has_native_images=false
+    has_native_command=false
     for part; do
         case $part in
-        images)
+        images | cluster-images)
             need node Node.js
-            [ "$system/$arch" != "linux/$image_arch" ] || has_native_images=true
-            has_docker || { $has_native_images && has cargo; } || fail "the part images needs Docker: install and start it"
+            if [ "$system/$arch" = "linux/$image_arch" ]; then
+                [ "$part" != images ] || has_native_command=true
+                has cargo && continue
+            fi
+            has_docker || fail "the part $part needs Docker: install and start it"
             ;;
         cli)
             need node Node.js
-            $has_native_images || need cargo Rust
+            $has_native_command || need cargo Rust
             ;;
         chart) { [ "$system" = linux ] && has cargo; } || need helm Helm ;;
         packages) need npm Node.js ;;
-        *) fail "PARTS has $part: write images, cli, chart or packages" ;;
+        *) fail "PARTS has $part: write images, cluster-images, cli, chart or packages" ;;
         esac
     done
 }
 
-# The files have the names localhost/cabloy-*, whatever the registry. `make publish` renames them.
+# Takes a list of targets. The files have the names localhost/cabloy-*, whatever the registry: `make publish` renames them.
 images() {
     if has_docker; then
-        for target in $targets; do
+        for target in $1; do
             docker build --platform "linux/$image_arch" --target "$target" --build-arg "VERSION=$version" \
                 --tag "localhost/cabloy-$target:$version" .
             docker save --output "$dist/cabloy-$target-$version-$image_arch.image.tar" "localhost/cabloy-$target:$version"
         done
     else
+        # This builds all targets.
         make --no-print-directory --silent image >"$work/paths"
         while read -r path; do
             cp "$path" "$dist/$(basename "$path" .tar)-$arch.image.tar"
@@ -109,7 +113,8 @@ rm -rf "$dist"
 mkdir -p "$dist"
 for part; do
     case $part in
-    images) images ;;
+    images) images "$targets" ;;
+    cluster-images) images 'agent operator' ;;
     cli) cli ;;
     chart) chart ;;
     packages) packages ;;

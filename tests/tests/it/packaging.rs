@@ -131,6 +131,19 @@ fn dist_builds_images_for_amd64_on_apple_silicon() {
 
 #[test]
 #[ignore = "e2e"]
+fn dist_builds_the_images_for_a_cluster_without_the_command() {
+    let output = shell(&format!(
+        "{MAC} fake docker 'echo docker $*'; fake shasum; fake ls; mac packaging/dist.sh cluster-images"
+    ));
+    let is_built = |target| output.contains(&format!("--target {target} "));
+    assert_eq!(
+        ["agent", "operator", "cli"].map(is_built),
+        [true, true, false]
+    );
+}
+
+#[test]
+#[ignore = "e2e"]
 fn the_notices_of_the_command_cover_only_what_it_links() {
     // The command contains the agent and most crates of the operator.
     let notices = shell(&format!(
