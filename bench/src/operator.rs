@@ -116,7 +116,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     if settings.resources >= 1_000 {
         let memory = restarted.max(created);
         let reason = format!("{} KB for each resource", number(memory * 1e3 / all));
-        section.below("below 50 MB with 1,000 resources", memory, 50.0, reason);
+        section.below("below 80 MB with 1,000 resources", memory, 80.0, reason);
     }
     let goal = "an edit reaches its ConfigMap within 100 ms";
     section.below(goal, edit, 100.0, String::new());

@@ -12,7 +12,6 @@ mod agent_poller;
 mod api_error;
 mod cli;
 mod controller;
-mod deflated;
 #[cfg(test)]
 mod fake_api;
 mod former;
@@ -22,6 +21,7 @@ mod lease;
 mod logging;
 mod metrics;
 mod observe;
+mod serialized;
 mod signing;
 mod terminated_pods;
 mod watches;

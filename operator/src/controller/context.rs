@@ -5,9 +5,9 @@ use super::events::ReportedFailures;
 use super::removal_tracker::RemovalTracker;
 use super::requeue::Pace;
 use crate::agent_poller::AgentPoller;
-use crate::deflated::Deflated;
 use crate::health_endpoints::ServerState;
 use crate::metrics::Metrics;
+use crate::serialized::Serialized;
 use crate::watches::Stores;
 use cabloy_crds::CabloyClusterStatus;
 use cabloy_plan::ValidationError;
@@ -41,7 +41,7 @@ pub(super) struct ResourceState {
     /// Last generation that was checked against the schema, and its errors.
     pub schema_errors: Option<(i64, Vec<ValidationError>)>,
     /// Status that was last written, and the time of the write.
-    pub last_status: Option<(Deflated<CabloyClusterStatus>, Instant)>,
+    pub last_status: Option<(Serialized<CabloyClusterStatus>, Instant)>,
     /// All open problems. A condition names only its worst one.
     pub problems: Vec<cabloy_crds::problem::ProblemKind>,
     /// Failures that Events have reported. `None` before the first reconciliation.

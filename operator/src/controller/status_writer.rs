@@ -16,7 +16,7 @@ use super::requeue::{Requeue, requeue_for};
 use super::status::{self, ConditionChange, Hold};
 use super::{Error, apply, dereference, status_log};
 use crate::api_error::describe;
-use crate::deflated::Deflated;
+use crate::serialized::Serialized;
 
 /// Interval between two reconciliations until the first agent has answered.
 const AGENTS_REQUEUE: Duration = Duration::from_secs(1);
@@ -158,7 +158,7 @@ async fn write_status(
     patch_status(&context.shared.client, identity, &status).await?;
     status_log::changed_conditions(before.as_ref(), &status);
     context.shared.metrics.record_writes("status", 1);
-    let status = Deflated::new(&status);
+    let status = Serialized::new(&status);
     context.state(identity).last_status = Some((status, Instant::now()));
     Ok(requeue)
 }

@@ -1,4 +1,4 @@
-//! Stores watched objects as compressed JSON, which needs a fraction of the memory of parsed objects.
+//! Stores watched objects as JSON, which needs a fraction of the memory of parsed objects.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use kube::{Resource, ResourceExt as _};
 use parking_lot::RwLock;
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::deflated::Deflated;
+use crate::serialized::Serialized;
 
 /// Objects by namespace and name.
 type Objects<K> = BTreeMap<(String, String), Packed<K>>;
@@ -17,7 +17,7 @@ type Objects<K> = BTreeMap<(String, String), Packed<K>>;
 struct Packed<K> {
     /// Name of the resource to which the object belongs.
     cluster: String,
-    object: Deflated<K>,
+    object: Serialized<K>,
 }
 
 /// Objects that belong to resources. Clones share the objects.
@@ -75,7 +75,7 @@ fn pack<K: Resource + Serialize + DeserializeOwned>(object: &K) -> Packed<K> {
     let cluster = object.labels().get(CLUSTER_LABEL);
     Packed {
         cluster: cluster.cloned().unwrap_or_default(),
-        object: Deflated::new(object),
+        object: Serialized::new(object),
     }
 }
 
