@@ -257,7 +257,7 @@ image: setup ## Builds the images as tar files. Needs root and buildah.
 	@target/debug/cabloy-test-images build
 
 # The chart and install.yaml name the images in REGISTRY. Needs Docker, or else what `make image` needs.
-# ARCH=amd64 builds the images for that architecture. The part cluster-images is images without that of the command.
+# ARCH=amd64 builds the images for that architecture. The part cluster-images builds only agent and operator.
 REGISTRY ?= localhost
 PARTS ?= images cli chart packages
 dist: ## Builds all files of a release in target/dist.
