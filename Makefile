@@ -242,7 +242,7 @@ measured-fleet = cabloy-agent cabloy-operator
 bench: setup ## Compares speed and memory of agent and operator with their alternatives.
 	cargo build --workspace --locked --profile optimized --bins
 	go -C tests/kube build -o $(CURDIR)/target/bench-assets/ ./etcd
-	@set -e; for program in $(filter-out cabloy-bench-elector,$(MEASURED)); do agent/release.sh $$program; done
+	$(if $(filter cabloy-agent,$(MEASURED)),agent/release.sh $(filter-out cabloy-bench-elector,$(MEASURED)))
 	$(if $(filter cabloy-bench-elector,$(MEASURED)),cargo build --release --locked -p cabloy-bench-elector)
 	@RUST_BACKTRACE=0 KUBEBUILDER_ASSETS=$${KUBEBUILDER_ASSETS:-target/bench-assets} target/optimized/cabloy-bench $(WHAT) $(BENCH)
 

@@ -69,12 +69,12 @@ cli() {
     image=$dist/cabloy-cli-$version-$arch.image.tar
     mkdir "$work/cli"
     if [ "$system" = linux ] && [ -e "$image" ]; then
-        # This program runs on Debian 12, whatever the C library of this machine is.
+        # This program is static, so it runs on each distribution.
         unpack_image "$image" "$work/cli"
     else
         cargo build --release --locked -p cabloy-cli
         cp target/release/cabloy "$work/cli"
-        packaging/notices.sh cabloy-cli "$work/cli/cabloy" "$work/cli/licenses"
+        packaging/notices.sh cabloy "$work/cli/licenses"
     fi
     cp LICENSE "$work/cli"
     tar -czf "$dist/cabloy-$version-$system-$arch.tar.gz" -C "$work/cli" cabloy LICENSE licenses

@@ -1,9 +1,10 @@
 #!/bin/sh
-# Writes the licences of everything in a program into a folder: packaging/notices.sh PACKAGE PROGRAM FOLDER
+# Writes the licences of everything in a program into a folder: packaging/notices.sh PROGRAM FOLDER
 #
 # It must run where the program was built. The Dockerfile's build stage has no Node.js, so this is a shell script.
 set -eu
-package=${1:?name the package} program=${2:?name its program} folder=${3:?name the folder for the notices}
+program=${1:?name the program} folder=${2:?name the folder for the notices}
+if [ "$program" = cabloy ]; then package=cabloy-cli; else package=$program; fi
 export LC_ALL=C
 rust_docs=$(rustc --print sysroot)/share/doc/rust
 tab=$(printf '\t')
@@ -32,10 +33,12 @@ quote() {
 }
 
 crates() {
-    # Macros, build scripts and tests are not part of the program.
-    cargo tree --locked --package "$package" --edges normal,no-proc-macro --prefix none --color never \
-        --format "{p}$tab{l}$tab{r}" >"$work/tree"
-    sed -e '/^cabloy-/d' -e 's/ (\*)$//' -e "s/ v/$tab/" "$work/tree" | sort -u >"$work/crates"
+    # Macros, build scripts and tests are not part of the program. The features are those of agent/release.sh.
+    cargo tree --locked -p cabloy-agent -p cabloy-operator -p cabloy-cli --edges normal,no-proc-macro --no-dedupe \
+        --prefix none --color never --format "{p}$tab{l}$tab{r}" >"$work/trees"
+    awk -v RS= -v package="$package" '$1 == package' "$work/trees" >"$work/tree"
+    [ -s "$work/tree" ] || fail "the program is $program: write cabloy-agent, cabloy-operator or cabloy"
+    sed -e '/^cabloy-/d' -e "s/ v/$tab/" "$work/tree" | sort -u >"$work/crates"
     while IFS=$tab read -r name version licence repository; do
         component "$name" "$version" "$licence" "pkg:cargo/$name@$version" "${repository:-the crate $name}"
         set -- "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$name-$version"
@@ -62,27 +65,15 @@ standard_library() {
     for licence in MIT Apache-2.0 BSD-2-Clause LLVM-exception Unicode-3.0; do quote "$rust_docs/licenses/$licence.txt"; done
 }
 
-system_libraries() {
-    # A static program contains these two, although ldd shows nothing.
-    printf 'libc6\nlibgcc-s1\n' >"$work/owners"
-    for library in $(ldd "$program" | grep -o '/[^ ]*\.so[^ ]*'); do
-        dpkg-query --search "*$library" >>"$work/owners"
-    done
-    sed -e '/^diversion /d' -e 's/:.*//' "$work/owners" | sort -u >"$work/packages"
+# Takes the package of Debian, its licence and its source.
+system_library() {
     distribution=$(sed -n 's/^ID=//p' /etc/os-release)
-    while read -r owner; do
-        case $owner in
-        libc6) licence=LGPL-2.1-or-later upstream=https://sourceware.org/glibc/ ;;
-        libgcc-s1) licence='GPL-3.0-or-later WITH GCC-exception-3.1' upstream=https://gcc.gnu.org/ ;;
-        *) fail "$program links a library of the package $owner: add its licence in $0" ;;
-        esac
-        dpkg-query --show --showformat '${source:Package} ${source:Version}\n' "$owner" >"$work/source"
-        read -r name version <"$work/source"
-        component "$name" "$version" "$licence" "pkg:deb/$distribution/$name@$version?arch=source" \
-            "apt-get source $name=$version ($distribution), based on $upstream"
-        quote "/usr/share/doc/$owner/copyright"
-        quote "/usr/share/common-licenses/$(echo "$licence" | sed -e 's/-or-later.*//' -e 's/\.0$//')"
-    done <"$work/packages"
+    dpkg-query --show --showformat '${source:Package} ${source:Version}\n' "$1" >"$work/source"
+    read -r name version <"$work/source"
+    component "$name" "$version" "$2" "pkg:deb/$distribution/$name@$version?arch=source" \
+        "apt-get source $name=$version ($distribution), based on $3"
+    quote "/usr/share/doc/$1/copyright"
+    quote "/usr/share/common-licenses/$(echo "$2" | sed -e 's/-or-later.*//' -e 's/\.0$//')"
 }
 
 mkdir -p "$folder"
@@ -90,8 +81,11 @@ cp LICENSE "$folder"
 {
     echo "$package has the licence in the file LICENSE. It contains or links the components below."
     echo "To link it with another version of a library, change the base image in the project's Dockerfile and build it."
-    # Only images contain libraries of the system, and they are built on Debian.
-    if [ -e /etc/debian_version ]; then system_libraries; fi
+    # Only static programs contain libraries of the system, and they are built on Debian.
+    if [ -e /etc/debian_version ]; then
+        system_library libc6 LGPL-2.1-or-later https://sourceware.org/glibc/
+        system_library libgcc-s1 'GPL-3.0-or-later WITH GCC-exception-3.1' https://gcc.gnu.org/
+    fi
     standard_library
     crates
 } >"$folder/THIRD-PARTY.txt"

@@ -144,7 +144,7 @@ fn add_goals(section: &mut Section) {
             hand_over,
             25.0,
         ),
-        ("below 8.7 MB with 10 schedules", few, 8.7),
+        ("below 14 MB with 10 schedules", few, 14.0),
         ("below 16 MB with 500 cron schedules", many, 16.0),
         (
             "500 ticks at once: p50 at most 1.25 × that of the bare client",

@@ -34,8 +34,7 @@ The agent neither delays saves during a burst nor claims a tick early. With eith
 burst waits for its claims, which the bare client does not make. Deleting records in larger batches saves no CPU time.
 
 An agent with 10 schedules has 2.4 MB of its own. The rest of its memory is its program, which all agents on a node
-share. The functions that it runs have 2.9 MB, measured with Callgrind. Linux also maps the unused ones between them, so
-`agent/rare_code.ld` moves 2.8 MB of rarely used code aside.
+share. The functions that it runs have 2.9 MB, measured with Callgrind. Linux also maps the unused ones between them.
 
 Most of the delay of a new pod is what kubelet needs for any sidecar with a readiness probe.
 ";

@@ -44,6 +44,8 @@ $lint/node_modules/.bin/tsc --project $lint/tsconfig.files.json
 new '*.sh' '.ci/*' | xargs -r shellcheck --external-sources
 actionlint
 
+new '*.c' | xargs -r cc -fsyntax-only -Wall -Wextra -Werror
+
 new '*.go' | xargs -r gofmt -l | if grep .; then exit 1; fi
 new '*.go' | xargs -r dirname | sort -u | xargs -I {} go -C {} vet .
 

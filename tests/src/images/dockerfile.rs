@@ -13,7 +13,7 @@ use super::{
 };
 
 /// Files and folders of the checkout that the images are built from.
-const SOURCES: [&str; 21] = [
+const SOURCES: [&str; 23] = [
     ".dockerignore",
     "Cargo.lock",
     "Cargo.toml",
@@ -28,6 +28,8 @@ const SOURCES: [&str; 21] = [
     "tests/fuzz/Cargo.toml",
     "operator",
     "packaging/notices.sh",
+    "packaging/nss.c",
+    "packaging/rootfs.sh",
     "plan",
     "preload",
     "redlock",
@@ -43,12 +45,8 @@ const TARGETS: [&str; 3] = ["agent", "operator", "cli"];
 /// Maximum size of the agent's image. Each pod of an app needs it.
 pub const AGENT_SIZE: u64 = 12_000_000;
 
-/// Packages whose programs the `Dockerfile` builds, with these programs.
-const PACKAGES: [(&str, &str); 3] = [
-    ("cabloy-agent", "cabloy-agent"),
-    ("cabloy-operator", "cabloy-operator"),
-    ("cabloy-cli", "cabloy"),
-];
+/// Programs that the `Dockerfile` builds.
+const PROGRAMS: [&str; 3] = ["cabloy-agent", "cabloy-operator", "cabloy"];
 
 /// Programs that the `Dockerfile` runs, besides those for all shell scripts.
 const COMMANDS: [&str; 8] = [
@@ -59,19 +57,23 @@ const COMMANDS: [&str; 8] = [
 /// files that the compiler has read for this program.
 const CARGO: &str = r#"#!/bin/sh -e
 /usr/local/lib/cargo metadata --no-deps --offline --format-version=1 > /dev/null
-[ "$1" = build ] || [ "$1" = rustc ]
-[ "$2 $3 $4" = "--release --locked -p" ]
-xargs ls < "/built/$5/sources" > /dev/null
-release=${CARGO_TARGET_DIR:-target}/release
-mkdir -p "$release"
-# A real build leaves hard links to its results here. Writing through them would put debug programs into the next release.
-cp --remove-destination "/built/$5/bin/"* "$release"
+[ "$1 $2 $3" = "build --release --locked" ]
+ls packaging/nss.c > /dev/null
+for word; do
+    if [ "$option" = --bin ]; then
+        xargs ls < "/built/$word/sources" > /dev/null
+        # A real build leaves hard links to its results here. `cp` would write debug programs through them.
+        install -D "/built/$word/program" "target/$CARGO_BUILD_TARGET/release/$word"
+    fi
+    option=$word
+done
 "#;
 
 /// `packaging/notices.sh` of the [rehearsal], whose base image has no sources of crates and no package database.
+/// Its programs are not static, so it adds their libraries to the image.
 const NOTICES: &str = r#"#!/bin/sh -e
-ls "/built/$1" "$2" > /dev/null
-install -D LICENSE "$3/LICENSE"
+install -D LICENSE "$2/LICENSE"
+ldd "$2/../$1" | grep -o '/[^ ]*\.so[^ ]*' | xargs cp -L --parents -t "$2/.."
 "#;
 
 /// Builds all images, as for a release. If the sources are unchanged, it returns the cached images.
@@ -95,7 +97,7 @@ pub fn release() -> Result<Images> {
 /// # Errors
 /// Fails if `make build` has not run, or if the build fails, for example because a source file is not in the context.
 pub fn rehearsal() -> Result<Images> {
-    let built = PACKAGES.map(|(_, name)| process::program(name));
+    let built = PROGRAMS.map(process::program);
     let built = built.into_iter().collect::<Result<Vec<_>>>()?;
     build("rehearsal", &built, |store, context| {
         fs::write(context.join("packaging/notices.sh"), NOTICES)?;
@@ -255,10 +257,10 @@ impl Store {
                 fs::copy(program("ldd")?, root.join("usr/bin/ldd"))?;
                 script(root, "cargo", CARGO)?;
                 copy_program(root, &sysroot()?.join("bin/cargo"), "usr/local/lib/cargo")?;
-                for ((package, name), file) in PACKAGES.iter().zip(built) {
-                    let folder = root.join("built").join(package);
-                    fs::create_dir_all(folder.join("bin"))?;
-                    let program = folder.join("bin").join(name);
+                for (name, file) in PROGRAMS.iter().zip(built) {
+                    let folder = root.join("built").join(name);
+                    fs::create_dir_all(&folder)?;
+                    let program = folder.join("program");
                     run(Command::new("strip").arg("-o").arg(program).arg(file))?;
                     let sources = sources(file, &checkout)?;
                     fs::write(folder.join("sources"), sources.join("\n"))?;

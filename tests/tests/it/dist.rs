@@ -130,13 +130,22 @@ fn nightly_each_file_of_a_release_has_its_licences_and_the_sbom_lists_them() {
         ] {
             assert!(notices.contains(text), "{root} lacks {text}");
         }
-        assert_eq!(notices.contains("== kube-client "), root != "agent");
+        assert_eq!(notices.contains("== redis "), root != "operator");
+        assert_eq!(notices.contains("== askama "), matches!(root, "." | "cli"));
     }
     let sbom: Value = serde_json::from_str(&run("cat sbom.spdx.json")).unwrap();
     let packages = sbom["packages"].as_array().unwrap();
     let lists = |name: &str| packages.iter().any(|package| package["name"] == name);
     assert!(lists("glibc") && lists("rust-std") && lists("kube") && lists("redis"));
     assert!(!lists("proptest") && !lists("stateright"));
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_the_command_of_a_release_starts_without_a_c_library() {
+    let files = download();
+    let version = shell(files.path(), files.path(), "chroot . /cabloy --version");
+    assert_eq!(version.trim(), format!("cabloy {}", images::VERSION));
 }
 
 #[tokio::test]

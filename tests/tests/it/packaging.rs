@@ -3,7 +3,7 @@
 use std::fs;
 
 use cabloy_testkit::cache::checkout;
-use cabloy_testkit::process::{child_command, program};
+use cabloy_testkit::process::child_command;
 use serde_json::Value;
 
 /// Copies the scripts, and defines `mac`. That runs a command as on Apple silicon, with few programs: some that macOS
@@ -146,10 +146,8 @@ fn dist_builds_the_images_for_a_cluster_without_the_command() {
 #[ignore = "e2e"]
 fn the_notices_of_the_command_cover_only_what_it_links() {
     // The command contains the agent and most crates of the operator.
-    let notices = shell(&format!(
-        r#"(cd "$checkout"; packaging/notices.sh cabloy-cli '{}' "$OLDPWD"); cat THIRD-PARTY.txt"#,
-        program("cabloy").unwrap().display()
-    ));
+    let notices =
+        shell(r#"(cd "$checkout"; packaging/notices.sh cabloy "$OLDPWD"); cat THIRD-PARTY.txt"#);
     for text in [
         "== rust-std ",
         "== redis ",
@@ -188,4 +186,23 @@ fn a_new_version_reaches_its_copies_but_not_the_history() {
         "cabloy-agent:0.1.0 cabloy-9.8.7-linux redis:7.2.1",
     ];
     assert_eq!(output.lines().collect::<Vec<_>>(), expected);
+}
+
+#[test]
+#[ignore = "e2e"]
+fn a_static_program_ignores_the_name_services_of_the_machine() {
+    let exit_codes = shell(
+        r#"mkdir etc
+        printf 'hosts: myhostname\npasswd: sss\n' > etc/nsswitch.conf
+        echo '127.0.0.1 api' > etc/hosts
+        echo 'root:x:0:0::/:' > etc/passwd
+        echo 'int main() { struct addrinfo *found; return !!getaddrinfo("api", 0, 0, &found) + !getpwuid(0); }' > main.c
+        count_failed_lookups() {
+            gcc -static -include netdb.h -include pwd.h main.c "$@"
+            unshare --net chroot . /a.out && echo 0 || echo $?
+        }
+        count_failed_lookups
+        count_failed_lookups "$checkout/packaging/nss.c""#,
+    );
+    assert_eq!(exit_codes, "2\n0\n");
 }
