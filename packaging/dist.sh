@@ -72,7 +72,12 @@ cli() {
         # This program is static, so it runs on each distribution.
         unpack_image "$image" "$work/cli"
     else
-        cargo build --release --locked -p cabloy-cli
+        # Other distributions do not install a static C library with their compiler.
+        if [ "$system" = linux ] && [ -e /etc/debian_version ]; then
+            agent/release.sh cabloy
+        else
+            cargo build --release --locked -p cabloy-cli
+        fi
         cp target/release/cabloy "$work/cli"
         packaging/notices.sh cabloy "$work/cli/licenses"
     fi
