@@ -8,6 +8,8 @@ programs=${*:-cabloy-agent}
 # With a target, Cargo keeps the flags away from macros, which cannot be static.
 export CARGO_BUILD_TARGET="${CARGO_BUILD_TARGET:-$(uname -m)-unknown-linux-gnu}"
 export RUSTFLAGS="${RUSTFLAGS:-} -C target-feature=+crt-static -C link-arg=packaging/nss.c"
+# A panic aborts, and a program without symbols has no backtrace, so nothing reads these tables.
+RUSTFLAGS="$RUSTFLAGS -C force-unwind-tables=no"
 # Rust brings a linker with these options only for this architecture.
 if [ "$CARGO_BUILD_TARGET" = x86_64-unknown-linux-gnu ]; then
     RUSTFLAGS="$RUSTFLAGS -C link-arg=-Wl,--icf=all,-z,pack-relative-relocs"

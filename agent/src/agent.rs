@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::AppStatus;
+use futures::future::BoxFuture;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -91,8 +92,13 @@ impl Agent {
     ///
     /// # Errors
     /// Returns an error if a task of the agent ends before `stop`.
+    pub fn run(self, stop: CancellationToken) -> BoxFuture<'static, Result<(), TaskEnded>> {
+        // Without the box, each program that awaits this would compile all tasks again.
+        Box::pin(self.run_tasks(stop))
+    }
+
     #[expect(clippy::too_many_lines, reason = "it is the one list of all tasks")]
-    pub async fn run(self, stop: CancellationToken) -> Result<(), TaskEnded> {
+    async fn run_tasks(self, stop: CancellationToken) -> Result<(), TaskEnded> {
         let Self {
             options,
             status,
