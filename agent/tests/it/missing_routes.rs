@@ -158,7 +158,13 @@ async fn a_worker_without_routes_leaves_the_runs_to_web_of_the_last_release() {
     stage.answer_of("worker", "/pages", Answer::Status(404));
     let worker = pod(&stage, "worker").start();
     worker.until("it leads", leads).await;
-    let web = pod(&stage, "web").program(&old).start();
+    // Release 0.1.0-alpha.2 refuses `--workload`, and ignores this variable.
+    let web = stage
+        .agent("web")
+        .revision("web")
+        .env("CABLOY_WORKLOAD", "web")
+        .program(&old)
+        .start();
     web.until_ready().await;
     stage
         .files
