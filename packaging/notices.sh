@@ -19,9 +19,9 @@ component() {
     printf '\n======== %s\nLicence: %s\nSource: %s\n' "$title" "$3" "$5"
 }
 
-# Prints a file. Most crates have the same long texts, so a repeated text becomes a reference.
+# Prints a file. Most crates have the same long texts apart from their layout, so a repeated text becomes a reference.
 quote() {
-    first=$work/$(cksum <"$1")
+    first=$work/$(tr -d '[:space:]' <"$1" | cksum)
     if [ -e "$first" ]; then
         read -r place <"$first"
         printf '\n-------- %s: same text as %s\n' "${1##*/}" "$place"
