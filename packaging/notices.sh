@@ -32,6 +32,19 @@ quote() {
     fi
 }
 
+# Does the same for the texts in an HTML page.
+link_repeated_texts() {
+    awk '
+        /^ *<pre>$/ { in_text = 1; text = ""; next }
+        !in_text { print; next }
+        !/^ *<\/pre>$/ { text = text $0 "\n"; next }
+        { in_text = 0 }
+        text in numbers { print "<a href=\"#text-" numbers[text] "\">same text as above</a>"; next }
+        { numbers[text] = ++count; print "<pre id=\"text-" count "\">\n" text "</pre>" }
+        END { exit in_text }
+    '
+}
+
 crates() {
     # Macros, build scripts and tests are not part of the program. The features are those of agent/release.sh.
     cargo tree --locked -p cabloy-agent -p cabloy-operator -p cabloy-cli --edges normal,no-proc-macro --no-dedupe \
@@ -53,6 +66,15 @@ crates() {
             awk '/^authors = /,/\]$/' "$1/Cargo.toml"
             quote "$standard"
         fi
+        case $licence in
+        'MIT OR Apache-2.0' | 'Apache-2.0 OR MIT')
+            if [ -e "$1/LICENSE-MIT" ]; then
+                echo 'Used under: MIT'
+                grep -Fvx "$1/LICENSE-APACHE" "$work/files" >"$work/chosen"
+                mv "$work/chosen" "$work/files"
+            fi
+            ;;
+        esac
         while read -r file; do quote "$file"; done <"$work/files"
     done <"$work/crates"
 }
@@ -61,7 +83,7 @@ standard_library() {
     version=$(rustc --version | cut -d' ' -f2)
     component rust-std "$version" 'MIT OR Apache-2.0' "pkg:github/rust-lang/rust@$version" https://github.com/rust-lang/rust
     echo 'Copyright: see rust-std.html, which also covers the dependencies of the standard library'
-    cp "$rust_docs/COPYRIGHT-library.html" "$folder/rust-std.html"
+    link_repeated_texts <"$rust_docs/COPYRIGHT-library.html" >"$folder/rust-std.html"
     for licence in MIT Apache-2.0 BSD-2-Clause LLVM-exception Unicode-3.0; do quote "$rust_docs/licenses/$licence.txt"; done
 }
 

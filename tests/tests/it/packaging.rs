@@ -166,6 +166,18 @@ fn the_notices_of_the_command_cover_only_what_it_links() {
 
 #[test]
 #[ignore = "e2e"]
+fn the_notices_of_the_standard_library_lose_only_repetitions() {
+    let lost = shell(
+        r#"(cd "$checkout"; packaging/notices.sh cabloy-agent "$OLDPWD"
+            cp "$(rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html" "$OLDPWD/original.html")
+        [ "$(wc -c < rust-std.html)" -lt "$(wc -c < original.html)" ]
+        grep -Fvxf rust-std.html original.html | tr -d ' ' | LC_ALL=C sort -u"#,
+    );
+    assert_eq!(lost, "</pre>\n<pre>\n");
+}
+
+#[test]
+#[ignore = "e2e"]
 fn a_new_version_reaches_its_copies_but_not_the_history() {
     let output = shell(
         r#"git init --quiet
