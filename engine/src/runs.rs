@@ -138,6 +138,8 @@ pub struct Run {
     /// Whether the record has a final failure, so that the ledger refuses further attempts. For startup tasks, only
     /// agents up to 0.2.0 record one.
     is_sealed: bool,
+    /// Whether an earlier attempt at a startup task has reported its success late, and the latest one has no result.
+    has_unanswered_retry: bool,
     rules: Rules,
 }
 
@@ -197,6 +199,7 @@ impl Run {
             round: None,
             revision_numbers: BTreeMap::new(),
             is_sealed: false,
+            has_unanswered_retry: false,
             rules: Rules::default(),
         }
     }
@@ -259,6 +262,9 @@ impl Run {
             self.revision_numbers.clone_from(&claim.revision_numbers);
         }
         self.is_sealed = record.results.iter().any(is_final_failure);
+        self.has_unanswered_retry = RecordId::is_startup(&record.id)
+            && stage.is_done()
+            && record.result(&record.nonce).is_none();
 
         self.last = Some((attempt, stage));
         self.ledger_was_read = false;
@@ -380,8 +386,14 @@ impl Run {
             Some((attempt, AttemptStage::Started { here: false })) => {
                 now < attempt.deadline || self.needs_ledger_read(now)
             }
-            Some((_, AttemptStage::Abandoned | AttemptStage::Finished(_))) | None => false,
+            Some((_, AttemptStage::Finished(_))) => self.has_open_retry(now),
+            Some((_, AttemptStage::Abandoned)) | None => false,
         }
+    }
+
+    /// Returns whether the run is done, but an app may still work on a retry that began before this was known.
+    pub(crate) fn has_open_retry(&self, now: Timestamp) -> bool {
+        self.has_unanswered_retry && !self.is_past_deadline(now)
     }
 
     fn is_interrupted(&self) -> bool {

@@ -25,8 +25,7 @@ impl Core {
                 Some(run) if !run.runs_elsewhere() => run.is_open(context.now),
                 _ => context.records.get(id).is_some_and(|record| {
                     let run = Run::from_record(record);
-                    run.running()
-                        .is_some_and(|attempt| context.now < attempt.deadline)
+                    run.is_open(context.now) && !run.needs_ledger_read(context.now)
                 }),
             },
             Some(record_id) => self.removed.is_open(record_id.name()),

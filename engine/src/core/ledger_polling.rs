@@ -38,7 +38,7 @@ pub(super) enum PollUrgency {
 impl PollUrgency {
     /// Returns how soon the record of a run must be read, or `None` if no other agent runs it.
     pub(super) fn of_run(run: &Run, now: Timestamp) -> Option<Self> {
-        if !run.runs_elsewhere() {
+        if !run.runs_elsewhere() && !run.has_open_retry(now) {
             None
         } else if run.needs_ledger_read(now) {
             Some(Self::Now)
@@ -142,7 +142,7 @@ impl Core {
     fn runs_elsewhere(&self, now: Timestamp) -> Vec<String> {
         self.schedule_runs()
             .chain(self.awaited_startup_runs(now))
-            .filter(|run| run.runs_elsewhere())
+            .filter(|run| PollUrgency::of_run(run, now).is_some())
             .map(|run| run.id.clone())
             .collect()
     }

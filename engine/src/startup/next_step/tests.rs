@@ -111,6 +111,29 @@ fn a_task_waits_for_an_open_attempt_of_any_other_revision() {
 }
 
 #[test]
+fn a_late_success_of_another_revision_does_not_end_the_wait_for_its_retry() {
+    let file = file(&[("a", "web", 1, "r1")]);
+    let overdue = json!({"deadline": at(NOW)});
+    for (mut retry, expected) in [
+        (
+            record("r0", "web", None, &Value::Null),
+            "WaitFor(u/migrate/r0)",
+        ),
+        (record("r0", "web", None, &overdue), "Own(Claim(1))"),
+        (failed("r0"), "Own(Claim(1))"),
+        (done("r0"), "Own(Claim(1))"),
+        (record("r1", "web", None, &Value::Null), "Done"),
+    ] {
+        retry.add_result(RunResult {
+            nonce: "first".to_owned(),
+            done: true,
+            data: json!({"kind": "Done", "at": at(10)}).into(),
+        });
+        assert_eq!(step(&file, "a", 0, &[retry]), expected);
+    }
+}
+
+#[test]
 fn an_older_release_starts_after_a_newer_success_only_after_a_rollback() {
     let forward = file(&[("a", "web", 1, "r1"), ("b", "web", 2, "r2")]);
     assert_eq!(step(&forward, "a", 0, &[done("r2")]), "Superseded");

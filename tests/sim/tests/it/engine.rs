@@ -197,6 +197,11 @@ fn a_report_from_before_the_clock_jumped_back_ends_no_new_attempt() {
 }
 
 #[test]
+fn a_late_success_lets_no_other_release_migrate_beside_the_retry() {
+    holds_with_seed(1_798_824_816_001_519);
+}
+
+#[test]
 fn a_deleted_record_that_returns_repeats_no_manual_run_of_a_schedule_that_was_removed() {
     holds_with_seed(1_798_419_500_001_538);
 }
