@@ -138,7 +138,7 @@ pub struct Run {
     /// Whether the record has a final failure, so that the ledger refuses further attempts. For startup tasks, only
     /// agents up to 0.2.0 record one.
     is_sealed: bool,
-    /// Whether an earlier attempt at a startup task has reported its success late, and the latest one has no result.
+    /// Whether an earlier attempt at a startup task has reported its success late, and the latest one may still run.
     has_unanswered_retry: bool,
     rules: Rules,
 }
@@ -383,17 +383,11 @@ impl Run {
     pub(crate) fn is_open(&self, now: Timestamp) -> bool {
         match &self.last {
             Some((_, AttemptStage::Claiming | AttemptStage::Started { here: true })) => true,
-            Some((attempt, AttemptStage::Started { here: false })) => {
+            Some((attempt, _)) if self.runs_elsewhere() => {
                 now < attempt.deadline || self.needs_ledger_read(now)
             }
-            Some((_, AttemptStage::Finished(_))) => self.has_open_retry(now),
-            Some((_, AttemptStage::Abandoned)) | None => false,
+            Some(_) | None => false,
         }
-    }
-
-    /// Returns whether the run is done, but an app may still work on a retry that began before this was known.
-    pub(crate) fn has_open_retry(&self, now: Timestamp) -> bool {
-        self.has_unanswered_retry && !self.is_past_deadline(now)
     }
 
     fn is_interrupted(&self) -> bool {
@@ -500,6 +494,7 @@ impl Run {
         // A read that started before the deadline may have missed a result that was recorded in time.
         if self.is_past_deadline(read_started) && self.runs_elsewhere() {
             self.ledger_was_read = true;
+            self.has_unanswered_retry = false;
         }
     }
 
@@ -538,7 +533,13 @@ impl Run {
         };
 
         let was_claimed_before = pod.since <= *ended_at || !self.rules.hold(Rule::MatchClaimTime);
-        if was_claimed_before && let Some((_, stage)) = &mut self.last {
+        if !was_claimed_before {
+            return;
+        }
+        if self.has_unanswered_retry {
+            // The success of the earlier attempt stays.
+            self.has_unanswered_retry = false;
+        } else if let Some((_, stage)) = &mut self.last {
             *stage = AttemptStage::Abandoned;
         }
     }
@@ -572,7 +573,8 @@ impl Run {
     /// Returns whether the result must be read from the ledger, because this agent does not make the call.
     #[must_use]
     pub fn runs_elsewhere(&self) -> bool {
-        matches!(self.last, Some((_, AttemptStage::Started { here: false })))
+        self.has_unanswered_retry
+            || matches!(self.last, Some((_, AttemptStage::Started { here: false })))
     }
 
     /// Returns the latest attempt, even if it has not started.

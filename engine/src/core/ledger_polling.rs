@@ -38,7 +38,7 @@ pub(super) enum PollUrgency {
 impl PollUrgency {
     /// Returns how soon the record of a run must be read, or `None` if no other agent runs it.
     pub(super) fn of_run(run: &Run, now: Timestamp) -> Option<Self> {
-        if !run.runs_elsewhere() && !run.has_open_retry(now) {
+        if !run.runs_elsewhere() {
             None
         } else if run.needs_ledger_read(now) {
             Some(Self::Now)
@@ -75,7 +75,10 @@ impl Core {
     /// Applies what the ledger has returned for the run `id`. A result counts only after it is confirmed.
     fn apply_read(&mut self, id: &str, record: Option<&Record>, reading: &Reading, now: Timestamp) {
         let Some(key) = self.key_of(id) else { return };
+        // A startup task that is done is read only for the end of its retry.
+        let is_confirmed = self.startup_runs.get(id).is_some_and(Run::is_done);
         if let Some(record) = record
+            && !is_confirmed
             && let Some(result) = deciding_result(record)
             && self.config.rules.hold(Rule::ConfirmReads)
         {
@@ -142,7 +145,7 @@ impl Core {
     fn runs_elsewhere(&self, now: Timestamp) -> Vec<String> {
         self.schedule_runs()
             .chain(self.awaited_startup_runs(now))
-            .filter(|run| PollUrgency::of_run(run, now).is_some())
+            .filter(|run| run.runs_elsewhere())
             .map(|run| run.id.clone())
             .collect()
     }

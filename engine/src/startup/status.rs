@@ -51,9 +51,9 @@ impl Task {
             ),
             TaskStep::Delegated(delegation) => describe_delegation(delegation),
         };
-        let awaited = match step {
-            TaskStep::WaitFor(other) => other,
-            _ => run,
+        let (awaited, attempt) = match step {
+            TaskStep::WaitFor(other) => (*other, other.attempt()),
+            _ => (run, run.running()),
         };
         let silent = awaited.is_silent() && awaited.is_open(now);
 
@@ -63,7 +63,7 @@ impl Task {
             lost_pod: if silent { awaited.lost_pod() } else { None },
             delegated: matches!(step, TaskStep::Delegated(_)),
             start: run.running().and(run.origin()).map(|(at, _)| at),
-            deadline: awaited.running().map(|attempt| attempt.deadline),
+            deadline: attempt.map(|attempt| attempt.deadline),
             message,
             ..self.done_status(run)
         }

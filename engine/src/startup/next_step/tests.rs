@@ -110,26 +110,39 @@ fn a_task_waits_for_an_open_attempt_of_any_other_revision() {
     assert_eq!(step(&file, "a", 0, &[failed("gone")]), "Own(Claim(1))");
 }
 
+fn with_late_success(mut retry: Record) -> Record {
+    retry.add_result(RunResult {
+        nonce: "first".to_owned(),
+        done: true,
+        data: json!({"kind": "Done", "at": at(10)}).into(),
+    });
+    retry
+}
+
 #[test]
 fn a_late_success_of_another_revision_does_not_end_the_wait_for_its_retry() {
     let file = file(&[("a", "web", 1, "r1")]);
-    let overdue = json!({"deadline": at(NOW)});
-    for (mut retry, expected) in [
-        (
-            record("r0", "web", None, &Value::Null),
-            "WaitFor(u/migrate/r0)",
-        ),
-        (record("r0", "web", None, &overdue), "Own(Claim(1))"),
+    let open = |revision| record(revision, "web", None, &Value::Null);
+    for (retry, expected) in [
+        (open("r0"), "WaitFor(u/migrate/r0)"),
         (failed("r0"), "Own(Claim(1))"),
         (done("r0"), "Own(Claim(1))"),
-        (record("r1", "web", None, &Value::Null), "Done"),
+        (open("r1"), "Done"),
     ] {
-        retry.add_result(RunResult {
-            nonce: "first".to_owned(),
-            done: true,
-            data: json!({"kind": "Done", "at": at(10)}).into(),
-        });
-        assert_eq!(step(&file, "a", 0, &[retry]), expected);
+        assert_eq!(step(&file, "a", 0, &[with_late_success(retry)]), expected);
+    }
+}
+
+#[test]
+fn a_retry_after_a_late_success_ends_with_its_pod_or_its_deadline_and_the_success_stays() {
+    let retry = with_late_success(record("r0", "web", None, &Value::Null));
+    for (pod_ended, read, is_open) in [(39, 599, true), (40, 599, false), (39, 600, false)] {
+        let mut run = Run::from_record(&retry);
+        run.apply_terminated_pods(&BTreeMap::from([("u".to_owned(), at(pod_ended))]));
+        run.ledger_read(at(read));
+        assert_eq!(run.is_open(at(read)), is_open, "{pod_ended} {read}");
+        assert_eq!(run.runs_elsewhere(), is_open);
+        assert!(run.is_done());
     }
 }
 
