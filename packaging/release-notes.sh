@@ -49,6 +49,6 @@ done
 cosign verify-blob SHA256SUMS --bundle SHA256SUMS.sigstore.json \
   --certificate-identity "$identity" --certificate-oidc-issuer "$issuer" &&
   grep -F "$archive" SHA256SUMS | sha256sum -c &&
-  sudo tar -xzf "$archive" -C /usr/local/bin cabloy
+  sudo tar --no-same-owner -xzf "$archive" -C /usr/local/bin cabloy
 ```
 NOTES
