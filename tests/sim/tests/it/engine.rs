@@ -353,6 +353,14 @@ fn a_runner_that_cannot_know_of_a_jump_of_the_clock_breaks_no_invariant() {
     assert!(found.is_none(), "{found:?}");
 }
 
+#[test]
+fn a_former_leader_that_wakes_up_does_not_migrate_after_a_newer_release() {
+    let seed = 1_798_824_816_006_160;
+    let rules = with_releases(Rules::default());
+    let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
+    assert!(found.is_none(), "{found:?}");
+}
+
 fn run_worlds_with_runners(worlds: u64) {
     let (sum, found) = run_all(
         0..worlds,

@@ -61,6 +61,7 @@ impl Simulation {
         start: &CallRequest,
         token: Option<u64>,
     ) -> Result<(), Violation> {
+        self.keeps_release_order(pod, start)?;
         let process = self.pods[pod].process;
         let nonce = key(start, process);
         if self.hosts[pod].app.down || (!self.calm && self.rng.chance(self.workload.unreached)) {

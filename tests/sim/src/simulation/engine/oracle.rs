@@ -331,7 +331,7 @@ impl Simulation {
             let Some((_, run_key)) = RecordId::parse_run(&put.id) else {
                 if put.attempt > 0 {
                     self.note_sent(pod, put);
-                    self.startup_is_claimed(pod, put)?;
+                    self.startup_is_claimed(pod, put);
                 }
                 continue;
             };

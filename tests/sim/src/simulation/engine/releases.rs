@@ -85,6 +85,8 @@ pub(crate) struct Releases {
     claims: BTreeMap<String, ClaimData>,
     /// Runs whose success was recorded before anybody could give up on their attempt.
     succeeded: BTreeSet<String>,
+    /// The newer release that had succeeded when a claim was sent, by nonce.
+    superseded_claims: BTreeMap<String, u64>,
 }
 
 impl Releases {
@@ -281,16 +283,16 @@ impl Simulation {
         }
     }
 
-    /// Checks that no older release claims a task after a newer one has succeeded.
-    pub(super) fn startup_is_claimed(&mut self, pod: PodId, put: &Put) -> Result<(), Violation> {
+    /// Records the claim of a task, and whether a newer release has succeeded before it.
+    pub(super) fn startup_is_claimed(&mut self, pod: PodId, put: &Put) {
         let (Some(RecordId::Startup(task, _)), Ok(claim)) =
             (RecordId::parse(&put.id), put.data.parse())
         else {
-            return Ok(());
+            return;
         };
         self.releases.claims.insert(put.nonce.clone(), claim);
         if !self.releases.are_drawn() {
-            return Ok(());
+            return;
         }
 
         let host = &self.hosts[pod];
@@ -301,12 +303,27 @@ impl Simulation {
             (self.run_oracle.losses() == 0 && self.releases.succeeded.contains(&id))
                 || in_file.is_some_and(|done| done.contains(&revision))
         };
-        match self.releases.newer_than(host.revision).find(has_succeeded) {
+        let newer = self.releases.newer_than(host.revision).find(has_succeeded);
+        if let Some(newer) = newer {
+            self.releases
+                .superseded_claims
+                .insert(put.nonce.clone(), newer);
+        }
+    }
+
+    /// Checks that a superseded claim leads to no call. A former leader whose clock has stopped may still send it,
+    /// and the masters refuse its token.
+    pub(super) fn keeps_release_order(
+        &self,
+        pod: PodId,
+        start: &CallRequest,
+    ) -> Result<(), Violation> {
+        match self.releases.superseded_claims.get(&start.attempt.nonce) {
             Some(newer) => broken(
                 Invariant::ReleaseOrder,
                 format!(
-                    "a{pod} claims {} after release {newer} has succeeded",
-                    put.id
+                    "a{pod} calls {} after release {newer} has succeeded",
+                    start.id
                 ),
             ),
             None => Ok(()),
