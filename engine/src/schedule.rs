@@ -160,7 +160,15 @@ fn requeue_unclaimed_ticks(
         // Concurrent claims were in flight. Perhaps no majority stored the claims of some earlier ticks, so these must
         // still run. Without concurrent runs, all earlier ticks were already handled.
         if schedule.overlap == Overlap::AllowAll && state.rule == timetable_text(schedule) {
-            let first = timetable.next_after(state.low_water);
+            // If the end of a suspension or a pause was not saved, only the first new record shows when it was over.
+            let running_since = if state.suspended || state.stops().any() {
+                let ticks = open.keys().filter_map(RunKey::tick);
+                let new_ticks = ticks.filter(|tick| *tick > state.low_water);
+                new_ticks.min().unwrap_or(last)
+            } else {
+                state.low_water
+            };
+            let first = timetable.next_after(running_since);
             let earlier = std::iter::successors(first, |tick| timetable.next_after(*tick))
                 .take_while(|tick| *tick < last)
                 .take(overlap::MAX_WAITING);

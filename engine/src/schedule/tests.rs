@@ -350,6 +350,26 @@ fn an_edit_neither_doubles_nor_drops_the_tick_in_flight() {
 }
 
 #[test]
+fn the_ticks_of_a_suspension_or_a_pause_stay_skipped_if_its_end_was_not_saved() {
+    let concurrent = || with(Overlap::AllowAll);
+    let suspended = active(
+        Schedule {
+            suspend: true,
+            ..concurrent()
+        },
+        500,
+    );
+    let mut paused = active(concurrent(), 500);
+    paused.state.paused = Some("the settings before an edit".to_owned());
+
+    let records = [record(4_000, 9_000, vec![]), record(6_000, 9_000, vec![])];
+    for mut former in [suspended, paused] {
+        let mut active = take_over(concurrent(), &mut former, &records, 6_100);
+        assert_eq!(drive(&mut active, 6_100), [5_000]);
+    }
+}
+
+#[test]
 fn a_suspended_schedule_is_not_caught_up() {
     let mut active = active(every(1_000), 500);
     active

@@ -202,6 +202,11 @@ fn a_late_success_lets_no_other_release_migrate_beside_the_retry() {
 }
 
 #[test]
+fn a_resume_that_was_not_saved_runs_no_tick_of_the_suspension() {
+    holds_with_seed(1_798_824_816_016_310);
+}
+
+#[test]
 fn a_deleted_record_that_returns_repeats_no_manual_run_of_a_schedule_that_was_removed() {
     holds_with_seed(1_798_419_500_001_538);
 }
