@@ -25,6 +25,7 @@ impl Core {
                 Some(run) if !run.runs_elsewhere() => run.is_open(context.now),
                 _ => context.records.get(id).is_some_and(|record| {
                     let run = Run::from_record(record);
+                    // No read follows for this copy, so it would stay open after its deadline.
                     run.is_open(context.now) && !run.needs_ledger_read(context.now)
                 }),
             },
