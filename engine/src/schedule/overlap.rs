@@ -53,7 +53,7 @@ impl ActiveSchedule {
                 self.state.waiting.push_back(tick);
                 return waiting as u64;
             }
-            Overlap::AllowAll => was_due_in_this_term && self.ticks().count() >= MAX_CONCURRENT,
+            Overlap::AllowAll => was_due_in_this_term && self.is_saturated(),
         };
         // Ticks that were due without a leader may fill the queue up to twice the limit.
         if is_dropped || waiting >= 2 * MAX_WAITING {
@@ -61,6 +61,17 @@ impl ActiveSchedule {
         }
         self.state.waiting.push_back(tick);
         0
+    }
+
+    /// Returns whether the ticks of this term exhaust the limit of concurrent runs. If a catch-up does, a new tick waits
+    /// for it: making up for old ticks must not cost new ones.
+    fn is_saturated(&self) -> bool {
+        let of_this_term = self
+            .ticks()
+            .map(|(tick, _)| tick)
+            .chain(self.state.waiting.iter().copied())
+            .filter(|tick| self.timetable.due(*tick) > self.leading_since);
+        !self.has_capacity() && of_this_term.count() >= MAX_CONCURRENT
     }
 
     /// Decides whether an open run is in the way of `tick`. `before` is the tick before it.

@@ -573,6 +573,27 @@ fn all_run_at_once_up_to_a_bound() {
 }
 
 #[test]
+fn new_ticks_wait_behind_a_catch_up_that_fills_the_bound_of_concurrent_runs() {
+    let all = || Schedule {
+        timeout_ms: 10_000_000,
+        catch_up: CatchUp {
+            window_ms: 3_600_000,
+            policy: CatchUpPolicy::All,
+        },
+        ..with(Overlap::AllowAll)
+    };
+    let mut active = take_over(all(), &mut active(all(), 500), &[], 100_000);
+    assert_eq!(drive(&mut active, 100_000).len(), 100);
+
+    for second in 101..=202 {
+        assert_eq!(drive(&mut active, second * 1_000), NOTHING);
+    }
+    assert_eq!(active.status().skipped, 2);
+    end(&mut active, 202_100, OutcomeKind::Done);
+    assert_eq!(drive(&mut active, 202_100), [101_000]);
+}
+
+#[test]
 fn concurrent_runs_are_not_repeated_when_a_stale_record_returns() {
     let all = || with(Overlap::AllowAll);
     let mut first = active(all(), 500);

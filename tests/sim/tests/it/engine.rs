@@ -290,6 +290,14 @@ fn migrations_are_safe_while_releases_overlap_fail_and_are_rolled_back() {
 }
 
 #[test]
+fn the_catch_up_after_a_failed_release_costs_no_new_tick() {
+    let seed = 1_798_824_816_008_359;
+    let rules = with_releases(Rules::default());
+    let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
+    assert!(found.is_none(), "{found:?}");
+}
+
+#[test]
 #[ignore = "e2e"]
 fn every_rule_for_releases_is_missed() {
     for (rule, worlds, profile, invariants) in RELEASES {
