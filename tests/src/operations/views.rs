@@ -1,7 +1,7 @@
 //! Reads what people see: `kubectl get`, `cabloy status` and the operator's metrics.
 
 use super::{
-    World,
+    Operation, World,
     truth::{Says, View},
 };
 
@@ -18,9 +18,18 @@ pub(super) async fn read(world: &World) -> [Result<View, String>; 3] {
     };
     let schedule = world.app.map_or("report", |_| "app/shop-jobs.report");
     let resource = format!("resource=\"{}/shop\"", world.stage.namespace());
+    let table_output = output("kubectl get cabloycluster shop --output=wide").await;
+    let status_output = output("cabloy status").await;
+    // The results of native schedules are lost with the queues, and a daily one gets no new result during the test.
+    let mut operations = world.steps.iter().flat_map(|step| &step.operations);
+    let not_due = if operations.any(Operation::loses_jobs) {
+        daily_without_result(&status_output)
+    } else {
+        0
+    };
     [
-        table(&output("kubectl get cabloycluster shop --output=wide").await),
-        status(&output("cabloy status").await, schedule),
+        table(&table_output, not_due),
+        status(&status_output, schedule),
         metrics(&output(METRICS).await, &resource, schedule),
     ]
 }
@@ -30,7 +39,13 @@ fn cell<'a>(titles: &str, row: &'a str, title: &str) -> Option<&'a str> {
     row.get(titles.find(title)?..)?.split("   ").next()
 }
 
-fn table(output: &str) -> Result<View, String> {
+fn daily_without_result(status: &str) -> usize {
+    let daily = status.lines().filter(|row| row.contains(" every 24h "));
+    daily.filter(|row| row.contains("not run yet")).count()
+}
+
+/// Reads the sum of all schedules, of which `not_due` cannot have a result yet.
+fn table(output: &str, not_due: usize) -> Result<View, String> {
     let text = format!("kubectl get:\n{output}");
     let (titles, row) = output.split_once('\n').ok_or(&text)?;
     let summary = cell(titles, row, "SCHEDULES").filter(|summary| summary.contains(" ok"));
@@ -38,6 +53,7 @@ fn table(output: &str) -> Result<View, String> {
     let waits = |part: &&str| part.ends_with("running") || part.ends_with("not run yet");
     let says = match others[..] {
         [] => Says::Ok,
+        [only] if only == format!("{not_due} not run yet") => Says::Ok,
         _ if others.iter().all(waits) => Says::Wait,
         _ => Says::Alarm,
     };
