@@ -252,7 +252,7 @@ async fn killed_servers_that_return_are_found_again() {
     let servers: [Redis; 3] = std::array::from_fn(|_| Redis::builder().durable().start());
     let terms = Terms::default();
     let agents = start::<2>(&masters(&servers), &terms);
-    let (_, term) = leader(&agents).await;
+    let (_, term) = leader_on_all(&agents, &servers, &terms).await;
     servers[0].kill();
     servers[1].kill();
     tokio::time::timeout(SOON, term.lost().cancelled())
@@ -299,20 +299,21 @@ async fn one_server_will_do() {
 #[tokio::test]
 async fn the_next_leader_reads_recorded_results() {
     let servers = servers::<3>();
-    records_results(&masters(&servers)).await;
+    records_results(&masters(&servers), &servers).await;
 }
 
-/// Records runs and their results in several terms.
-pub async fn records_results(masters: &(impl Into<MasterSets> + Clone)) {
+/// Records runs and their results in several terms. `servers` are those of `masters`, if they are processes.
+pub async fn records_results(masters: &(impl Into<MasterSets> + Clone), servers: &[Redis]) {
     let terms = Terms::default();
     let agents = start_with::<2>(LONG, masters, &terms);
-    let (first, term) = leader(&agents).await;
+    let (first, term) = leader_on_all(&agents, servers, &terms).await;
     let old = &agents[first];
     let new = &agents[1 - first];
     let ledger = old.elector.ledger();
     let ids: Vec<_> = (0..1200).map(|index| format!("run/{index:04}")).collect();
     let puts: Vec<_> = ids.iter().map(|id| claim(id, 1)).collect();
-    assert!(ledger.put(&term, puts).await.iter().all(Result::is_ok));
+    let answers = ledger.put(&term, puts).await;
+    assert_eq!(answers.into_iter().find_map(Result::err), None);
     assert_eq!(term.records().len(), 1200);
     ledger
         .finish("run/0000", result("run/0000-1", true))

@@ -57,6 +57,6 @@ async fn a_leader_that_withdraws_wakes_the_next() {
 #[tokio::test]
 async fn hand_over_and_ledger_work_in_memory_as_on_redis() {
     election::resigns(&MemoryMaster::default(), &[]).await;
-    election::records_results(&MemoryMaster::default()).await;
+    election::records_results(&MemoryMaster::default(), &[]).await;
     election::needs_lease(&MemoryMaster::default(), &[]).await;
 }
