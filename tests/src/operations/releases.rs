@@ -45,7 +45,11 @@ pub fn ticks(calls: &[Call], version: &str, until: i64, steps: &[Step]) -> Resul
         if let Some(second) =
             lost.find(|second| !NATIVE_TICKS.is_excused(NATIVE_TICKS.may_be_lost, *second, steps))
         {
-            wrong.push(format!("/stock at {} is lost", time(second)));
+            wrong.push(format!(
+                "/stock at {} is lost. These ticks ran around it:\n{}",
+                time(second),
+                runs_around(calls, second)
+            ));
         }
     }
 
@@ -61,6 +65,19 @@ pub fn ticks(calls: &[Call], version: &str, until: i64, steps: &[Step]) -> Resul
         wrong.push(format!("/extra of version {version} does not run"));
     }
     none(&wrong)
+}
+
+/// Lists the runs of all schedules near a second. They show whether workers were late, or the timetable has changed.
+fn runs_around(calls: &[Call], second: i64) -> String {
+    let lines: Vec<_> = calls
+        .iter()
+        .filter(|call| call.event == "end" && (call.at / 1_000 - second).abs() <= 3 * EVERY)
+        .filter_map(|call| {
+            let (tick, end) = (call.tick.as_ref()?, time(call.at / 1_000));
+            Some(format!("{} of {tick} at {end} in {}", call.path, call.pod))
+        })
+        .collect();
+    lines.join("\n")
 }
 
 /// Returns the ticks that have run, in seconds since the Unix epoch, sorted.

@@ -44,7 +44,7 @@ fn daily_without_result(status: &str) -> usize {
     daily.filter(|row| row.contains("not run yet")).count()
 }
 
-/// Reads the sum of all schedules, of which `not_due` cannot have a result yet.
+/// Reads the column SCHEDULES of `kubectl get`. `not_due` is the number of schedules that cannot have a result yet.
 fn table(output: &str, not_due: usize) -> Result<View, String> {
     let text = format!("kubectl get:\n{output}");
     let (titles, row) = output.split_once('\n').ok_or(&text)?;
