@@ -11,6 +11,9 @@ const { patch } = require('./hooks.cjs');
 /** File that exists while the pod shuts down. The agent creates it long before the app gets SIGTERM. */
 const DRAINING = path.join(ENV.CABLOY_STATE_DIR || '/etc/cabloy/state', 'draining');
 
+/** Returns whether the pod shuts down. */
+const isPodDraining = () => fs.existsSync(DRAINING);
+
 /** Interval at which processes check for that file. A machine has too few file watches for all its pods. */
 const DRAIN_POLL_MS = 250;
 
@@ -40,7 +43,7 @@ class Drain {
   /** Checks whether the pod shuts down. */
   poll() {
     const before = this.draining;
-    this.draining = this.ending || fs.existsSync(DRAINING);
+    this.draining = this.ending || isPodDraining();
     for (const [response, request] of this.responses) {
       // Node.js 20 emits no event if the client of a pipelined request has left.
       if (!response.socket && request.socket && request.socket.destroyed) this.responses.delete(response);
@@ -171,4 +174,4 @@ function hookClose(app, drain) {
   });
 }
 
-module.exports = { Drain, hookClose, hookQueues, workerName };
+module.exports = { Drain, hookClose, hookQueues, isPodDraining, workerName };

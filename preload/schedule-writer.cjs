@@ -6,6 +6,7 @@
 
 const { AsyncResource } = require('async_hooks');
 const crypto = require('crypto');
+const { isPodDraining } = require('./drain.cjs');
 const { giveUp, log, missing } = require('./hooks.cjs');
 const { OldPods } = require('./old-pods.cjs');
 const { findGap, hasEnded, INTERVAL_MS, LEASE, MAX_REPORTED } = require('./schedules.cjs');
@@ -164,6 +165,8 @@ class ScheduleWriter {
     const { outdated } = link.orders;
     for (const tenant of tenants) {
       if (Date.now() < (this.writeAt.get(tenant) || 0)) continue;
+      // Kubelet updates no file of a terminating pod, so it may never learn that it is outdated.
+      if (isPodDraining()) return undefined;
       this.writeAt.set(tenant, await this.writeTenant(wanted, tenant, `${prefix}:cabloy-agent:writer:${tenant}`));
       if (link.orders.outdated !== outdated) return undefined;
     }

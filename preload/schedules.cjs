@@ -5,6 +5,7 @@
 'use strict';
 
 const crypto = require('crypto');
+const { isPodDraining } = require('./drain.cjs');
 const { attempt, log, messageOf, missing } = require('./hooks.cjs');
 
 /** Interval between two comparisons. Tests set a shorter one. */
@@ -135,8 +136,8 @@ class ScheduleReconciler {
   isDue() {
     const { adapter, link } = this.startups;
     const { watches, ready, outdated, takenOver, incarnation } = link.orders;
-    // During a rollout, old code does not decide which schedules exist.
-    if (!watches || !ready || outdated || missing.has('lost schedules') || !adapter.isUp()) {
+    // During a rollout, old code does not decide which schedules exist. A terminating pod may not know that it is old.
+    if (!watches || !ready || outdated || isPodDraining() || missing.has('lost schedules') || !adapter.isUp()) {
       this.failures = [];
       return false;
     }
@@ -225,7 +226,7 @@ class ScheduleReconciler {
    */
   async close(schedule, tenant, gap) {
     const now = await findGap(this.redis, schedule, tenant);
-    if (!now || now.tick !== gap.tick || this.startups.link.orders.outdated) return false;
+    if (!now || now.tick !== gap.tick || this.startups.link.orders.outdated || isPodDraining()) return false;
     await schedule.of(tenant).add(gap.tick !== null);
 
     const after = await findGap(this.redis, schedule, tenant);

@@ -120,6 +120,7 @@ impl World {
 
         new.end().await;
         let last = self.a_start_keeps_the_due_ticks().await;
+        self.an_aborted_release_changes_nothing().await;
         self.assert_no_tick_twice();
         last
     }
@@ -196,6 +197,26 @@ impl World {
             );
         }
         member
+    }
+
+    /// Kubelet updates no file of a terminating pod, so this one still takes its release for the newest.
+    async fn an_aborted_release_changes_nothing(&mut self) {
+        let slow = self.stage.dir().join("slow");
+        fs::write(&slow, "").unwrap();
+        let aborted = self.deploy("aborted", &json!({"stock": ODD, "extra": EVEN}));
+        until("the migration", BOOT, async || {
+            !self.of_release("migrate", "aborted").is_empty()
+        })
+        .await;
+
+        aborted.agent.drain();
+        fs::remove_file(slow).unwrap();
+        aborted
+            .until("the end of the migration", |status| status.ready)
+            .await;
+        self.runs_on("stock", "r3", EVEN).await;
+        aborted.end().await;
+        self.runs_on("stock", "r3", EVEN).await;
     }
 
     fn assert_no_tick_twice(&self) {
