@@ -11,9 +11,6 @@ const { patch } = require('./hooks.cjs');
 /** File that exists while the pod shuts down. The agent creates it long before the app gets SIGTERM. */
 const DRAINING = path.join(ENV.CABLOY_STATE_DIR || '/etc/cabloy/state', 'draining');
 
-/** Returns whether the pod shuts down. */
-const isPodDraining = () => fs.existsSync(DRAINING);
-
 /** Interval at which processes check for that file. A machine has too few file watches for all its pods. */
 const DRAIN_POLL_MS = 250;
 
@@ -22,6 +19,9 @@ const BLOCKING_POP_TIMEOUT_MS = 10000;
 
 /** Time that egg gives its workers to close. */
 const CLOSE_TIMEOUT_MS = 5000;
+
+/** @type {() => boolean} */
+const isPodDraining = () => fs.existsSync(DRAINING);
 
 /**
  * Counts the unfinished work of this process. While the pod or the process shuts down, the process starts no new work.
