@@ -154,7 +154,13 @@ impl Report {
             let verified = verified.unwrap_or_default();
             if verified < since {
                 let time = checks::time(verified);
-                return Err(format!("{probe:?} has had no good round since {time}"));
+                let findings = self.wrong.iter().chain(&self.failures);
+                let last = findings
+                    .filter(|finding| finding.probe == probe)
+                    .max_by_key(|finding| finding.ended);
+                return Err(format!(
+                    "{probe:?} has had no good round since {time}; its last finding: {last:?}"
+                ));
             }
         }
         Ok(())
