@@ -103,6 +103,25 @@ local function remove(key, is_outdated)
   end
 end
 
+-- Bottleneck counts its running jobs in its settings, and lists them in keys that an idle limiter lacks. It would
+-- subtract each job that this server had before from the copied count, and so raise the limit for good.
+---@param copied_hash string
+local function remove_former_limiter_jobs(copied_hash)
+  local limiter = string.match(copied_hash, '^(.*)_settings$')
+  if not limiter then
+    return
+  end
+  local running, max_concurrent = unpack(redis.call('HMGET', copied_hash, 'running', 'maxConcurrent'))
+  if not running or not max_concurrent then
+    return
+  end
+  for _, suffix in ipairs({'_job_weights', '_job_expirations', '_job_clients'}) do
+    if redis.call('HEXISTS', copies, limiter .. suffix) == 0 then
+      remove(limiter .. suffix, true)
+    end
+  end
+end
+
 -- Writes a result of snapshot.lua. Returns why the copy is not faithful, or nothing.
 ---@param key string
 ---@param snapshot string
@@ -121,6 +140,9 @@ local function write_snapshot(key, snapshot, is_outdated)
     write(key, value)
   elseif redis.pcall('RESTORE', key, 0, value[2], 'REPLACE').err then
     return 'it was not copied, because the server refuses its type or version'
+  end
+  if value[1] == 'hash' then
+    remove_former_limiter_jobs(key)
   end
   if ttl >= 0 then
     redis.call('PEXPIRE', key, string.format('%.0f', ttl + 1))

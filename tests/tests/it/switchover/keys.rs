@@ -46,6 +46,41 @@ async fn a_server_that_the_app_has_left_keeps_its_keys_if_the_present_one_has_lo
 
 #[tokio::test]
 #[ignore = "e2e"]
+async fn a_copied_limiter_inherits_no_running_job_from_the_new_server() -> Result<()> {
+    let (old, new) = (Redis::start(), Redis::start());
+    let add_limiter = |server: &Redis, id: &str, jobs: &[&str]| {
+        let script = "local name = 'default_shop:b_' .. ARGV[1]
+            redis.call('HSET', name .. '_settings', 'running', #ARGV - 1, 'maxConcurrent', 1)
+            for i = 2, #ARGV do
+                redis.call('HSET', name .. '_job_weights', ARGV[i], 1)
+                redis.call('HSET', name .. '_job_clients', ARGV[i], 'client')
+                redis.call('ZADD', name .. '_job_expirations', 1, ARGV[i])
+            end";
+        let () = server.run(&[&["EVAL", script, "0", id], jobs].concat());
+    };
+    add_limiter(&old, "idle", &[]);
+    add_limiter(&old, "busy", &["present"]);
+    for id in ["idle", "busy", "restored"] {
+        add_limiter(&new, id, &["former"]);
+    }
+    // These keys only have the names of a limiter.
+    let () = old.run(&["HSET", "default_shop:b_ann_settings", "theme", "dark"]);
+    set(&old, "default_shop:b_bob_settings", "dark");
+    set(&new, "default_shop:b_ann_job_clients", "restored");
+
+    let mut shop = Shop::new(&at(&old))?;
+    shop.add_pod(AppMode::Idle).await?;
+    switch_idle_app(&mut shop, at(&new)).await?;
+    for (id, keys) in [("idle", 0), ("busy", 3), ("restored", 3), ("ann", 1)] {
+        assert_eq!(count(&new, &format!("*:b_{id}_job_*")), keys, "{id}");
+    }
+    let jobs: Vec<String> = new.run(&["HKEYS", "default_shop:b_busy_job_weights"]);
+    assert_eq!(jobs, ["present"]);
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
 async fn a_backup_of_the_present_server_keeps_the_keys_that_were_deleted_there() -> Result<()> {
     let (first, second, backup) = (Redis::start(), Redis::start(), Redis::start());
     set(&first, "cache_shop:ann", "token");
