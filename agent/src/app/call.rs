@@ -115,5 +115,5 @@ pub(crate) fn outcome_now(kind: OutcomeKind, reason: &str, message: &str) -> Out
 
 /// Returns the start of a message that may quote the app or Redis.
 pub(super) fn shortened(message: &str) -> ForeignText<500> {
-    ForeignText::new(&ForeignText::<MESSAGE_LIMIT>::new(message))
+    ForeignText::with_limit(message, MESSAGE_LIMIT)
 }

@@ -25,8 +25,14 @@ impl<const MAX: usize> ForeignText<MAX> {
     /// Filters a text, and keeps its lines.
     #[must_use]
     pub fn new(text: &str) -> Self {
+        Self::with_limit(text, MAX)
+    }
+
+    /// Filters a text, and keeps at most `limit` of its characters.
+    #[must_use]
+    pub fn with_limit(text: &str, limit: usize) -> Self {
         let mut text = hide_values(&hide_logins(start_of(text)));
-        if let Some((end, _)) = text.char_indices().nth(MAX) {
+        if let Some((end, _)) = text.char_indices().nth(limit.min(MAX)) {
             text.truncate(end);
             text.push('…');
             text.shrink_to_fit();
