@@ -336,9 +336,8 @@ async fn a_dismissal_and_the_second_round_of_a_migration_stay_as_released() {
     }
 }
 
-/// Starts this agent in a switchover that the operator of a release has permitted. Returns the commit that it reports.
-async fn commit_with(pod: &SamplePod, sample: &Sample, config_maps: &Value) -> Commit {
-    let agent = start_agent(pod, sample, config_maps);
+/// Waits until the agent reports the commit of a switchover.
+async fn commit_of(agent: &Agent) -> Commit {
     let commit = |status: &AgentStatus| status.switchovers.first()?.commit.clone();
     let status = agent.until("the commit", |status| commit(status).is_some());
     commit(&status.await).unwrap()
@@ -363,10 +362,19 @@ async fn an_agent_completes_the_switchover_that_a_release_has_started() {
         pod.store_cache_keys(&recorded["permitted"]);
         let signed_in = || pod.cache_keys()[new_database(maps)]["cache_shop:signed-in"].take();
         assert_eq!(signed_in(), Value::Null);
-        let commit = commit_with(&pod, &sample, maps).await;
+        let commit = commit_of(&start_agent(&pod, &sample, maps)).await;
         assert!(commit.pause_ms.is_some(), "{commit:?}");
         assert_eq!(signed_in(), "ann");
     }
+}
+
+/// Removes time and pod of the last renewal from the owner of these keys, and returns the pod.
+fn take_renewal(keys: &mut Value) -> String {
+    let owners = keys["cache_shop:cabloy-agent:users"].as_object_mut();
+    let owner = owners.unwrap().values_mut().next().unwrap();
+    *owner = serde_json::from_str(&text(owner)).unwrap();
+    owner["at"].take();
+    text(&owner["pod"].take())
 }
 
 #[tokio::test]
@@ -379,11 +387,22 @@ async fn an_agent_reports_the_commit_of_a_release_and_copies_nothing_again() {
         let pod = SamplePod::new().unwrap();
         pod.store_cache_keys(&keys);
 
-        let commit = commit_with(&pod, &sample, maps).await;
+        let agent = start_agent(&pod, &sample, maps);
+        let commit = commit_of(&agent).await;
         let objects = sample.json("objects.json", "home").unwrap();
         let finished = &agent_file(&objects["configMaps"])["switchovers"]["finished"][0];
         assert_eq!(json!(commit), finished["commit"]);
-        assert_eq!(lost("keys", &keys, &pod.cache_keys()), [""; 0]);
+
+        // Each leader renews the entry of its installation, independently of a switchover. Nothing else may change.
+        let database = new_database(maps);
+        let now = until("the renewed owner", SOON, async || {
+            let mut now = pod.cache_keys();
+            let renewed_by = take_renewal(&mut now[&database]);
+            (renewed_by == "new").then_some(now).ok_or(renewed_by)
+        })
+        .await;
+        take_renewal(&mut keys[&database]);
+        assert_eq!(lost("keys", &keys, &now), [""; 0]);
     }
 }
 
