@@ -74,10 +74,25 @@ fn of_left_server(id: &str, server: &OpenServer) -> String {
     format!("{id} {}", server.address())
 }
 
+/// Returns whether Bottleneck keeps running jobs or clients in this key. Outdated ones would falsify its count.
+fn is_of_limiter(key: &[u8]) -> bool {
+    let ends = [
+        "_settings",
+        "_job_weights",
+        "_job_expirations",
+        "_job_clients",
+        "_client_running",
+        "_client_num_queued",
+        "_client_last_registered",
+        "_client_last_seen",
+    ];
+    key.starts_with(b"b_") && ends.iter().any(|end| key.ends_with(end.as_bytes()))
+}
+
 /// Markers of all keys that a switchover copies.
 #[derive(Debug)]
 pub(super) struct Lineage {
-    /// Marker beside the register.
+    /// Marker beside the register. It also stands for the keys of limiters, which have no prefix.
     pub main: Marker,
     others: Vec<Marker>,
     /// Prefixes whose keys are copied.
@@ -111,7 +126,7 @@ impl Lineage {
         let mut copied = self.copied.iter();
         let prefix = copied.find(|prefix| key.starts_with(prefix.as_bytes()));
         // Such a key may never have been copied, so this server may have its only value.
-        if prefix.is_none() {
+        if prefix.is_none() && !is_of_limiter(key) {
             return Origin::Unknown;
         }
         let mut others = self.others.iter();
@@ -160,6 +175,7 @@ mod tests {
         };
         for (key, origin) in [
             ("cache_shop:ann", Origin::Outdated),
+            ("b_shop:mail_job_weights", Origin::Outdated),
             ("ranking", Origin::Unknown),
             ("b_orders", Origin::Unknown),
         ] {
