@@ -52,8 +52,9 @@ fn match_length(text: &[u8], secret: &str) -> Option<usize> {
     let matching = pairs
         .take_while(|(expected, actual)| expected == *actual)
         .count();
-    // The end of the text may have cut the secret, so fewer bytes are enough there.
-    let needed = if matching == text.len() {
+    // The end of the text may have cut the secret, so fewer bytes are enough there. A cut message ends in an ellipsis.
+    let rest = &text[matching..];
+    let needed = if rest.is_empty() || rest == "…".as_bytes() {
         MIN_MATCH_AT_END
     } else {
         MIN_MATCH
@@ -74,6 +75,7 @@ mod tests {
             ),
             ("s3cr3t-t0... is unknown", "[secret]... is unknown"),
             ("it ends with s3cr", "it ends with [secret]"),
+            ("it is cut at s3cr…", "it is cut at [secret]…"),
             ("s3 has 47 keys", "s3 has 47 keys"),
         ] {
             assert_eq!(

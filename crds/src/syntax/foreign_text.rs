@@ -215,6 +215,16 @@ mod tests {
     }
 
     #[test]
+    fn a_text_that_was_cut_in_a_query_passes_the_filter_unchanged() {
+        let text = "to /login?user=ann&ticket=s3cret… fails";
+        assert_eq!(filtered(text), "to /login?user=***&ticket=*** fails");
+        for limit in 0..text.len() {
+            let cut = ForeignText::with_limit(text, limit);
+            assert_eq!(filtered(&cut), cut);
+        }
+    }
+
+    #[test]
     fn a_line_and_a_received_text_are_filtered_too() {
         let page = "<html><h1>Error</h1>\n<p>redis://:s3cret@db</p>";
         assert_eq!(ForeignText::<200>::line(page), "Error redis://***@db");

@@ -33,10 +33,20 @@ fn parameters_start(word: &str) -> Option<usize> {
     schemes.chain(query).min()
 }
 
+/// Each receiver of a text filters it again, which must not replace the ellipsis.
+fn is_hidden_and_cut(value: &str) -> bool {
+    value
+        .strip_suffix('…')
+        .is_some_and(|start| HIDDEN.starts_with(start))
+}
+
 fn push_without_values(shown: &mut String, url: &str) {
     let mut is_in_query = false;
     let mut rest = url;
     while let Some((name, value)) = rest.split_once('=') {
+        if is_hidden_and_cut(value) {
+            break;
+        }
         shown.extend([name, "=", HIDDEN]);
         is_in_query |= name.contains(['?', '&']);
         // A value in a query may be a whole URL.
