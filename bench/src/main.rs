@@ -142,18 +142,20 @@ async fn main() -> anyhow::Result<()> {
         }
     }
     // Figures of one part would stand beside older ones of another machine.
-    if parts == Part::value_variants()
-        && let [_, _, _, _, ticks, election, ..] = &sections[..]
-    {
+    if parts == Part::value_variants() {
+        let bars = |what: &str| {
+            let sections = sections.iter();
+            sections.flat_map(|section| section.bars(what)).collect()
+        };
         let groups = [
             chart::Group {
                 title: "Ticks per second with 5,000 schedules, three masters and history: \
                         more is better",
-                bars: ticks.bars(ticks::WITH_HISTORY),
+                bars: bars(ticks::WITH_HISTORY),
             },
             chart::Group {
                 title: "Milliseconds without a leader when one resigns, p99: less is better",
-                bars: election.bars(election::HAND_OVER),
+                bars: bars(election::HAND_OVER),
             },
         ];
         let folder = checkout().join("bench");

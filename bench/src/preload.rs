@@ -14,8 +14,8 @@ use crate::program::{node, node_with, output};
 use crate::report::{OURS, Section};
 use crate::switchover::{address, new_shop};
 
-const METHOD: &str = "Processes with and without the preload take turns, with ioredis and Redis on loopback. For the CPU \
-    time, each sends 100,000 commands, 50 at a time or in pipelines of 100. Half of them are a GET, and half a SET of \
+const METHOD: &str = "Processes with and without the preload take turns, with ioredis and Redis on loopback. The CPU \
+    time is that of 100,000 commands, 50 at a time or in pipelines of 100. Half of them are a GET, and half a SET of \
     one of 10,000 keys. A process that borrows runs in a new pod, before the switchover. The process that only starts \
     stands for an exec probe.";
 
