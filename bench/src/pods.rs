@@ -353,6 +353,21 @@ pub async fn start_counting_app(stage: &Testbed) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Removes all schedules, and waits until the leader has deleted their records. Otherwise the next pod would load them.
+async fn remove_schedules(stage: &Testbed) -> anyhow::Result<()> {
+    stage.apply(&shop(0)?.to_string()).await;
+    let pattern = format!("cabloy:{{{}/shop}}*:records", stage.namespace());
+    let are_deleted = async || {
+        let keys: Vec<String> = stage.ask(SERVERS[0], &["KEYS", &pattern]).await;
+        let ledger = keys.first().context("there is no ledger")?;
+        let ids: Vec<String> = stage.ask(SERVERS[0], &["HKEYS", ledger]).await;
+        let left = ids.iter().filter(|id| id.contains("schedule-")).count();
+        ensure!(left == 0, "{left} records are left");
+        Ok(())
+    };
+    Ok(try_until("the deletion of the records", POD, are_deleted).await?)
+}
+
 /// Measures a new pod with 10 and 500 schedules, and then with the bare client.
 async fn many_schedules(
     stage: &Testbed,
@@ -399,7 +414,7 @@ async fn many_schedules(
     section.record(LATE, OURS, late(500.0).await?);
     section.record(MEMORY_MANY, OURS, memory(agent)?);
 
-    stage.apply(&shop(0)?.to_string()).await;
+    remove_schedules(stage).await?;
     let mut client = inside(&pod)?;
     client
         .arg(settings.programs.join("cabloy-bench-client"))
