@@ -36,6 +36,9 @@ burst waits for its claims, which the bare client does not make. Deleting record
 An agent with 10 schedules has 2.4 MB of its own. The rest of its memory is its program, which all agents on a node
 share. The functions that it runs have 2.9 MB, measured with Callgrind. Linux also maps the unused ones between them.
 
+A leader that has loaded the records of 500 schedules from its predecessor needs about 4 MB more than one that began
+with an empty ledger.
+
 Most of the delay of a new pod is what kubelet needs for any sidecar with a readiness probe.
 ";
 
