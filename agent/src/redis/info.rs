@@ -29,8 +29,10 @@ pub(crate) struct Info {
     pub policy: Option<String>,
     /// Memory that is free below `maxmemory`, in bytes. `None` without a limit.
     pub free_memory: Option<u64>,
-    /// Number of replicas that are online.
-    pub replicas: Option<usize>,
+    /// Number of replicas, including those that still synchronize.
+    pub connected_replicas: Option<usize>,
+    /// Number of replicas that are known to be online. Only these confirm writes.
+    pub online_replicas: usize,
 }
 
 impl Info {
@@ -61,8 +63,6 @@ impl Info {
         let fields = InfoDict::new(text);
         let limit = fields.get::<u64>("maxmemory").filter(|limit| *limit > 0);
         let used = fields.get("used_memory").unwrap_or_default();
-        let online = text.matches("state=online").count();
-        let shows_replicas = online > 0 || fields.contains_key(&"connected_slaves");
         Self {
             is_replica: fields
                 .get::<String>("role")
@@ -73,7 +73,8 @@ impl Info {
                 .filter(|id: &String| id.len() == RUN_ID_LENGTH),
             policy: fields.get("maxmemory_policy"),
             free_memory: limit.map(|limit| limit.saturating_sub(used)),
-            replicas: shows_replicas.then_some(online),
+            connected_replicas: fields.get("connected_slaves"),
+            online_replicas: text.matches("state=online").count(),
         }
     }
 

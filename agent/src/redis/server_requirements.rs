@@ -171,7 +171,7 @@ async fn check_further_connections(
     needs: &Requirements,
     first: &Info,
 ) -> Result<(), NodeError> {
-    let count = match first.replicas {
+    let count = match first.connected_replicas {
         Some(0) => FEW_CONNECTIONS,
         Some(_) | None => MANY_CONNECTIONS,
     };

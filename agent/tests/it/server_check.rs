@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use cabloy_testkit::redis::{Redis, Version};
-use cabloy_testkit::require;
+use cabloy_testkit::{require, wait};
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -91,6 +91,26 @@ async fn a_service_over_several_servers_is_refused_also_if_most_connections_work
             .contains("some connections reach a replica")
     );
     assert_eq!(test_edit(&stage, "cache", master.addr()).await, None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_service_is_refused_while_its_replica_still_synchronizes() {
+    let stage = Stage::new(1);
+    let master = Redis::builder()
+        .setting("repl-diskless-sync", "yes")
+        .setting("repl-diskless-sync-delay", "3600")
+        .start();
+    let replica = Redis::start();
+    let () = replica.run(&["REPLICAOF", "127.0.0.1", &master.addr().port().to_string()]);
+    wait::until("a waiting replica", Duration::from_secs(20), async || {
+        let info: String = master.run(&["INFO", "replication"]);
+        info.contains("state=wait_bgsave")
+    })
+    .await;
+    let service = Proxy::start(master.addr(), Duration::ZERO).await;
+    service.balance(&[vec![master.addr(); 20], vec![replica.addr()]].concat());
+    let error = test_edit(&stage, "cache", service.addr()).await.unwrap();
+    assert!(error.contains("reach a replica"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

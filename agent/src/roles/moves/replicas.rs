@@ -21,7 +21,7 @@ impl Capacity {
         let replicas = server
             .confirm_master()
             .await?
-            .max(self.info.replicas.unwrap_or_default());
+            .max(self.info.online_replicas);
         if replicas == 0 {
             return Ok(None);
         }
