@@ -245,6 +245,20 @@ mod tests {
     }
 
     #[test]
+    fn an_agent_restarts_only_between_an_end_and_its_next_start() {
+        for (state, last_state, expected) in [
+            ("waiting", "terminated", true),
+            ("running", "terminated", false),
+            ("waiting", "waiting", false),
+        ] {
+            let agent = serde_json::json!({ "name": AGENT_CONTAINER, "state": { state: {} }, "lastState": { last_state: {} } });
+            let pod = serde_json::json!({ "status": { "initContainerStatuses": [agent] } });
+            let pod = AgentPod::of(&serde_json::from_value(pod).unwrap(), Timestamp::UNIX_EPOCH);
+            assert_eq!(pod.unwrap().agent_restarts, expected, "{agent}");
+        }
+    }
+
+    #[test]
     fn a_deleted_pod_is_overdue_soon_after_its_grace_period_and_lost_minutes_later() {
         let pod = serde_json::json!({ "metadata": { "name": "web-0", "deletionTimestamp": "1970-01-01T00:00:00Z" } });
         let pod = serde_json::from_value(pod).unwrap();

@@ -359,3 +359,6 @@ fn quote(reason: Option<&str>, message: Option<&str>) -> String {
         .collect::<Vec<_>>()
         .join(": ")
 }
+
+#[cfg(test)]
+mod tests;

@@ -324,9 +324,9 @@ mod tests {
     #[test]
     fn the_address_can_be_in_a_secret() {
         let text = r#"{"host":{"$file":"/s/shop-redis/host"},"port":{"$file":"/s/shop-redis/port"},"db":1}"#;
-        let mut client: RedisClient = serde_json::from_str(text).unwrap();
+        let client: RedisClient = serde_json::from_str(text).unwrap();
         assert_eq!(client.server(), "secret/shop-redis/host/1");
-        assert_eq!(client.files_mut().count(), 2);
+        assert_eq!(client.files(), ["/s/shop-redis/host", "/s/shop-redis/port"]);
         assert_eq!(serde_json::to_string(&client).unwrap(), text);
     }
 }

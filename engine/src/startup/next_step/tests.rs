@@ -1,4 +1,5 @@
 use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::agent_status::StartupStatus;
 use cabloy_redlock::record::{Data, Record, RunResult};
 use serde_json::{Value, json};
 
@@ -246,4 +247,34 @@ fn a_task_without_retries_gives_a_new_pod_no_round() {
     assert_eq!(step(&file, "a", 60, &[failed("r1")]), "StartRound");
     file.startups[0].retry.limit = 0;
     assert_eq!(step(&file, "a", 60, &[failed("r1")]), "Failed");
+}
+
+/// Returns the status in a pod of revision `a` whose own run has this record.
+fn status(file: &AgentFile, record: &Record) -> StartupStatus {
+    let plan = StartupPlan::new(file, &RuntimeEnvironment::Pod("a".into())).unwrap();
+    let task = &plan.tasks[0];
+    let runs = StartupRuns::from([(task.id(), Run::from_record(record))]);
+    let pod = TaskPod {
+        workload: "web",
+        created: at(0),
+    };
+    let step = plan.next_step(task, &runs, pod, at(NOW)).unwrap();
+    task.status(&runs[&task.id()], &step, at(NOW))
+}
+
+#[test]
+fn only_a_failed_task_without_retries_names_the_command_that_tries_again() {
+    let mut file = file(&[("a", "web", 1, "r1")]);
+    assert_eq!(status(&file, &failed("r1")).message, "ServerError: m");
+    file.startups[0].retry.limit = 0;
+    let message = status(&file, &failed("r1")).message;
+    assert!(message.contains("so only cabloy run"), "{message}");
+}
+
+#[test]
+fn a_task_has_a_start_only_while_it_runs() {
+    let file = file(&[("a", "web", 1, "r1")]);
+    let open = record("r1", "web", None, &Value::Null);
+    assert_eq!(status(&file, &open).start, Some(at(40)));
+    assert_eq!(status(&file, &failed("r1")).start, None);
 }

@@ -203,3 +203,14 @@ fn sign_ins_with_move_none_stay_behind_in_a_plain_rollout_too() {
     assert_eq!(world.all_open(), []);
     assert_eq!(world.moves("auth"), [""; 0]);
 }
+
+#[test]
+fn a_switchover_that_was_given_up_is_forgotten_when_no_role_wants_its_server() {
+    let mut world = World::testing();
+    world.old_server_answers(Some(ProblemKind::OutOfMemory));
+    world.tests_edits = false;
+    world.roll();
+    assert_eq!(world.planned.switchovers.state.given_up.len(), 1);
+    world.edit_field("/redis/host", json!("c"));
+    assert_eq!(world.planned.switchovers.state.given_up, []);
+}

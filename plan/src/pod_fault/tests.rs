@@ -1,0 +1,203 @@
+//! The operator's tests read the usual faults from its stored pods. These cover the rare ones, and the limits.
+
+use serde_json::{Value, json};
+
+use super::*;
+use crate::AgentPod;
+use crate::terminations::termination_of;
+
+const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
+const MORE: &str = "more: kubectl describe pod web-0 --namespace prod";
+
+fn ago(seconds: i64) -> Timestamp {
+    NOW - SignedDuration::from_secs(seconds)
+}
+
+fn pod(status: &Value) -> Pod {
+    let app = json!({"name": "app", "volumeMounts": [{"name": BOOT_VOLUME}]});
+    serde_json::from_value(json!({
+        "metadata": {"name": "web-0", "namespace": "prod", "labels": {"pod-template-hash": "7d"}},
+        "spec": {"nodeName": "n2", "containers": [app]},
+        "status": status,
+    }))
+    .unwrap()
+}
+
+fn with_container(container: &Value) -> Pod {
+    pod(&json!({"containerStatuses": [container]}))
+}
+
+fn with_unmet_condition(phase: &str, type_: &str, reason: &str, age: i64) -> Pod {
+    pod(&json!({"phase": phase, "conditions": [
+        {"type": "Initialized", "status": "False"},
+        {"type": type_, "status": "False", "reason": reason, "lastTransitionTime": ago(age)},
+    ]}))
+}
+
+fn deleted(mut pod: Pod) -> Pod {
+    pod.metadata.deletion_timestamp = Some(ago(60).into());
+    pod
+}
+
+/// Returns the cause of a pod's fault, without the advice.
+fn cause(pod: &Pod) -> Option<String> {
+    let fault = describe(pod, NOW)?;
+    let fault = fault.strip_prefix("pod web-0: ").unwrap();
+    Some(fault.split_once("; ").unwrap().0.to_owned())
+}
+
+#[test]
+fn a_pod_without_a_node_has_a_fault_after_15_seconds_unless_a_gate_holds_it() {
+    for (reason, age, expected) in [
+        ("Unschedulable", 14, None),
+        ("Unschedulable", 15, Some("Unschedulable")),
+        ("SchedulingGated", 3_600, None),
+    ] {
+        let pod = with_unmet_condition("Pending", "PodScheduled", reason, age);
+        assert_eq!(cause(&pod).as_deref(), expected, "{reason}, {age} s");
+    }
+}
+
+#[test]
+fn only_a_pod_that_is_pending_for_a_minute_may_lack_a_volume() {
+    for (phase, age, expected) in [
+        ("Pending", 59, false),
+        ("Pending", 60, true),
+        ("Running", 60, false),
+    ] {
+        let pod = with_unmet_condition(phase, "PodReadyToStartContainers", "", age);
+        assert_eq!(may_lack_volume(&pod, NOW), expected, "{phase}, {age} s");
+        assert!(!may_lack_volume(&deleted(pod), NOW));
+    }
+}
+
+#[test]
+fn only_the_required_volumes_of_the_user_are_named() {
+    let mut pod = with_unmet_condition("Pending", "PodReadyToStartContainers", "", 60);
+    pod.spec.as_mut().unwrap().volumes = serde_json::from_value(json!([
+        {"name": BOOT_VOLUME, "configMap": {"name": "shop-boot"}},
+        {"name": "kube-api-access-x", "configMap": {"name": "kube-root-ca.crt"}},
+        {"name": "data", "persistentVolumeClaim": {"claimName": "uploads"}},
+        {"name": "all", "projected": {"sources": [
+            {"secret": {"name": "tls"}},
+            {"configMap": {"name": "extra", "optional": true}},
+        ]}},
+    ]))
+    .unwrap();
+    let cause = cause(&pod).unwrap();
+    let volumes = "a volume (PersistentVolumeClaim uploads, Secret tls),";
+    assert!(cause.contains(volumes), "{cause}");
+    assert_eq!(
+        describe_failed_mount(&pod, "secret tls not found."),
+        format!("pod web-0: FailedMount: secret tls not found; {MORE}")
+    );
+}
+
+#[test]
+fn a_pod_that_has_ended_was_stopped_by_kubelet_unless_it_is_deleted_or_of_a_job() {
+    let mut stopped = with_unmet_condition("Failed", "Ready", "", 30);
+    stopped.status.as_mut().unwrap().reason = Some("Terminated".into());
+    let end = termination_of(&stopped, NOW).unwrap();
+    assert_eq!(end.at, ago(30));
+    assert_eq!(end.message, "kubelet has stopped the pod: Terminated");
+
+    let mut of_job = stopped.clone();
+    of_job.labels_mut().clear();
+    let running = with_unmet_condition("Running", "Ready", "", 30);
+    for pod in [deleted(stopped), of_job, running] {
+        assert_eq!(termination_of(&pod, NOW), None);
+    }
+}
+
+#[test]
+fn a_stopped_pod_explains_its_workload_for_two_minutes() {
+    for (age, expected) in [(119, Some("7d")), (120, None)] {
+        let stopped = with_unmet_condition("Failed", "Ready", "", age);
+        let revision = AgentPod::recently_evicted(&stopped, NOW).map(|pod| pod.revision);
+        assert_eq!(revision.as_deref(), expected, "{age} s");
+    }
+}
+
+#[test]
+fn a_node_is_lost_only_if_its_taint_evicts_a_pod_that_does_not_end() {
+    let evicted = |reason| with_unmet_condition("Running", "DisruptionTarget", reason, 90);
+    let tainted = evicted("DeletionByTaintManager");
+    assert_eq!(termination_of(&tainted, NOW), None);
+    let end = termination_of(&deleted(tainted), NOW).unwrap();
+    assert_eq!(end.message, "node n2 was lost");
+    let drained = deleted(evicted("EvictionByEvictionAPI"));
+    assert_eq!(termination_of(&drained, NOW), None);
+}
+
+#[test]
+fn each_end_of_a_container_has_a_description_and_a_command() {
+    for (name, reason, code, expected) in [
+        ("app", "Error", 1, "the app exited with code 1; its log"),
+        ("app", "Error", 139, "signal 11 (exit code 139); its log"),
+        ("app", "StartError", 128, "cannot start: StartError;"),
+        ("app", "Unknown", 255, "the app has ended: Unknown;"),
+        ("app", "OOMKilled", 137, "so its node was full; more"),
+        ("nginx", "OOMKilled", 137, "nginx was OOMKilled: give it"),
+        (AGENT_CONTAINER, "OOMKilled", 137, "raise agent.resources"),
+    ] {
+        let state = json!({"terminated": {"reason": reason, "exitCode": code}});
+        let fault = describe(&with_container(&json!({"name": name, "state": state})), NOW).unwrap();
+        assert!(fault.contains(expected), "{fault}");
+    }
+    let completed = json!({"name": "seed", "state": {"terminated": {"exitCode": 0}}});
+    assert_eq!(cause(&with_container(&completed)), None);
+}
+
+#[test]
+fn only_a_missing_image_of_the_agent_gets_the_advice_to_push_it() {
+    for (name, reason, expected) in [
+        (AGENT_CONTAINER, "ImagePullBackOff", Some(true)),
+        (AGENT_CONTAINER, "CreateContainerError", Some(false)),
+        ("app", "ImagePullBackOff", Some(false)),
+        ("app", "ContainerCreating", None),
+    ] {
+        let pod = with_container(&json!({"name": name, "state": {"waiting": {"reason": reason}}}));
+        let has_advice = describe(&pod, NOW).map(|fault| fault.contains("push the agent's image"));
+        assert_eq!(has_advice, expected, "{name}: {reason}");
+    }
+}
+
+/// Returns the status of an app that ran for `last` seconds, crashed, and has run for `current` seconds since.
+fn restarted(restarts: i32, last: i64, current: i64) -> Value {
+    json!({
+        "name": "app",
+        "restartCount": restarts,
+        "state": {"running": {"startedAt": ago(current)}},
+        "lastState": {"terminated": {"exitCode": 1, "startedAt": ago(last + current), "finishedAt": ago(current)}},
+    })
+}
+
+#[test]
+fn an_app_leaves_its_crash_loop_when_it_has_run_long_enough() {
+    for (is_ready, restarts, last, current, is_looping) in [
+        (true, 2, 30, 59, true),
+        (true, 2, 30, 60, false),
+        (true, 1, 30, 1, false),
+        (true, 2, 599, 599, true),
+        (true, 2, 599, 600, false),
+        (true, 2, 600, 1, false),
+        (false, 2, 1, 420, true),
+        (false, 2, 1, 421, false),
+        (false, 1, 1, 1, false),
+    ] {
+        let mut app = restarted(restarts, last, current);
+        app["ready"] = json!(is_ready);
+        assert_eq!(cause(&with_container(&app)).is_some(), is_looping, "{app}");
+    }
+}
+
+#[test]
+fn a_crash_explains_a_run_unless_it_is_part_of_a_quick_loop_or_a_deploy() {
+    let crash = format!("the app exited with code 1 [{MORE}]");
+    for (restarts, lifetime, is_kept) in [(3, 1, true), (4, 59, false), (4, 60, true)] {
+        let pod = with_container(&restarted(restarts, lifetime, 1));
+        let message = termination_of(&pod, NOW).map(|end| end.message);
+        assert_eq!(message.as_ref(), is_kept.then_some(&crash));
+        assert_eq!(termination_of(&deleted(pod), NOW), None);
+    }
+}
