@@ -120,7 +120,11 @@ fn a_stopped_pod_explains_its_workload_for_two_minutes() {
 
 #[test]
 fn a_node_is_lost_only_if_its_taint_evicts_a_pod_that_does_not_end() {
-    let evicted = |reason| with_unmet_condition("Running", "DisruptionTarget", reason, 90);
+    let evicted = |reason: &str| {
+        pod(&json!({"conditions": [
+            {"type": "DisruptionTarget", "status": "True", "reason": reason, "lastTransitionTime": ago(90)},
+        ]}))
+    };
     let tainted = evicted("DeletionByTaintManager");
     assert_eq!(termination_of(&tainted, NOW), None);
     let end = termination_of(&deleted(tainted), NOW).unwrap();
