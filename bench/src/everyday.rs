@@ -30,13 +30,11 @@ const RUN: &str = "from the end of a run to the end of `cabloy run`, ms";
 const CANCEL: &str = "the same for `cabloy cancel`, ms";
 const SUSPEND: &str = "from the suspension in the leader to the end of `cabloy suspend`, ms";
 
-const METHOD: &str = "Both call the same app once a minute, on a real node with default \
-                      settings and three masters. A CronJob does more: it starts a pod, in \
-                      which Node.js sends the request. Its CPU time is that of the machine, \
-                      less its idle time. Ours is that of agent, app and Redis in 15 s, idle \
-                      time included. The ordinary app has three pods and ten schedules: \
-                      nightly ones when it is idle, and each second when it is busy. Operator \
-                      and command are debug builds.";
+const METHOD: &str = "The ordinary app has three pods and ten schedules, which run nightly when it is idle, and each \
+    second when it is busy. In the comparison, schedules and CronJobs call the same app once a minute. A CronJob does \
+    more: it starts a pod, in which Node.js sends the request. Its CPU time is that of the machine, less its idle \
+    time. The CPU time of a schedule is that of agent, app and Redis in 15 s, idle time included. All of this runs on \
+    a real node, with default settings and three masters. The operator and `cabloy` are debug builds.";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {

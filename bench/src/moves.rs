@@ -30,9 +30,9 @@ const TIMEOUT: Duration = Duration::from_mins(5);
 
 const SPEED: &str = "jobs per second, 200,000 jobs";
 const MEMORY: &str = "most memory of the agent, MB";
-const SLOWEST: &str = "slowest command for these jobs, ms";
-const BIG_JOB: &str = "slowest command for a job with a million results of children, ms";
-const BIG_COPY: &str = "slowest command for the copy of a hash with a million fields, ms";
+const SLOWEST: &str = "slowest command in SLOWLOG for these jobs, ms";
+const BIG_JOB: &str = "the same for a job with a million results of children, ms";
+const BIG_COPY: &str = "the same for the copy of a hash with a million fields, ms";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {

@@ -52,15 +52,12 @@ const WITHOUT_AGENT: &str = "without the agent";
 const EMPTY_SIDECAR: &str = "with an empty sidecar";
 const BARE: &str = "bare client";
 
-const METHOD: &str = "The app runs on a real node, with the operator, three masters and \
-                      default settings. The empty sidecar only sleeps, and its readiness probe \
-                      asks the app each second. A kill ends all processes of the leader's pod at once, \
-                      and the slowest of all rounds counts. Under stress, the masters are 50 \
-                      ms away in each direction, and two busy loops with 40 times the agent's \
-                      CPU request run on the node. All schedules run each second. The bare \
-                      client sends prepared requests to the same app, 50 at a time. A \
-                      hand-over among three candidates in one pod lasts from the resignation \
-                      until the next leader has read all records and written them back.";
+const METHOD: &str = "The app runs on a real node, with the operator, three masters and default settings. The empty \
+    sidecar only sleeps, and its readiness probe asks the app each second. A kill ends all processes of the leader's \
+    pod at once. All schedules run each second. The bare client sends prepared requests to the same app, 50 at a \
+    time. A hand-over among three candidates in one pod lasts from the resignation until the next leader has read all \
+    records and written them back. Under stress, the masters are 50 ms away in each direction, and two busy loops \
+    with 40 times the agent's CPU request run on the node.";
 
 /// Returns a namespace whose pods get the optimised agent.
 pub async fn optimised_stage(settings: &Settings) -> anyhow::Result<Testbed> {

@@ -16,8 +16,8 @@ use crate::switchover::{address, new_shop};
 
 const METHOD: &str = "Processes with and without the preload take turns, with ioredis and Redis on loopback. The CPU \
     time is that of 100,000 commands, 50 at a time or in pipelines of 100. Half of them are a GET, and half a SET of \
-    one of 10,000 keys. A process that borrows runs in a new pod, before the switchover. The process that only starts \
-    stands for an exec probe.";
+    one of 10,000 keys. A process *borrows* while it runs in a new pod and still uses the old server, before a \
+    switchover. An exec probe is an example of a process that is not the app.";
 
 /// Number of times that each process runs in a round.
 const PAIRS: u32 = 5;

@@ -28,16 +28,13 @@ agent is that of `agent/release.sh`, with `-C strip=none`.
 On two cores, the CPU time of agent, masters and app together is the limit. No function of the agent has more than 5 %.
 Each tick needs three writes on each master: its claim, the state of its schedule, and the deletion of its record. Each
 write reads the stored record first, because of rule 3 of the [protocol](../docs/internals/protocol.md). The history
-adds a fourth write. A new leader reads all records from each master, and writes them back.
+adds a fourth write.
 
-The agent neither delays saves during a burst nor claims a tick early. With either, a crash would lose more runs. So a
-burst waits for its claims, which the bare client does not make. Deleting records in larger batches saves no CPU time.
+A burst of ticks waits for its claims, which the bare client does not make. The agent neither claims a tick early nor
+delays its saves, because a crash would then lose more runs.
 
-An agent with 10 schedules has 2.4 MB of its own. The rest of its memory is its program, which all agents on a node
-share. The functions that it runs have 2.9 MB, measured with Callgrind. Linux also maps the unused ones between them.
-
-A leader that has loaded the records of 500 schedules from its predecessor needs about 4 MB more than one that began
-with an empty ledger.
+An agent with 10 schedules has 2.4 MB of memory of its own. The rest is its program, which all agents on a node share.
+A leader needs about 4 MB more if it has loaded the records of 500 schedules from its predecessor.
 
 Most of the delay of a new pod is what kubelet needs for any sidecar with a readiness probe.
 ";

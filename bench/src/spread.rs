@@ -42,11 +42,9 @@ const ACTIVE: &str = "connections to a master that send commands, without AnyPod
 const ONE_POD: &str = "the same with one pod";
 const ON_LEADER: &str = "the same on the leader";
 
-const METHOD: &str = "Agents and three masters run as processes on loopback. 500 schedules \
-                      with `runOn: AnyPod` offer more runs than the pods can finish. The delay \
-                      is that of one schedule, whose ticks two pods get in turn. Eight agents \
-                      without `AnyPod` must use no more connections than their leader does \
-                      alone.";
+const METHOD: &str = "Agents and three masters run as processes on loopback. 500 schedules with `runOn: AnyPod` offer \
+    more runs than the pods can finish. The connections are counted with one schedule that only the leader runs. The \
+    delay is that of one schedule, whose ticks two pods get in turn.";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {

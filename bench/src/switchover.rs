@@ -12,11 +12,14 @@ use crate::moves::MEMORY_LIMIT;
 use crate::program::peak_memory;
 use crate::report::{OURS, Section};
 
-const METHOD: &str = "Two pods run as processes on loopback, with real agents, preload, ioredis and Redis, and with \
-    the operator's decisions. They take turns under a lock, and check a sign-in, a cached row, counters, a limiter and \
-    broadcasts against a server that never moves. The keys are cached values of 100 bytes with a time to live. The \
-    duration lasts until both pods are replaced and the switchover is committed. It includes the agent's wait of 10 s \
-    before the copy. The edit without a switchover is what agents of release 0.2.0 get, and copies no key.";
+const METHOD: &str = "The *slowest command* is what users feel: the longest time that the app waited for an answer of \
+    Redis, except while it tried to get its lock. The *pause* is what the status reports: the time from the agent's \
+    request to hold all commands until the switch. It can be much longer, because each pod keeps working until it \
+    sees that request, up to 100 ms later. The *duration* lasts until both pods are replaced and have switched, and \
+    includes the agent's wait of 10 s before the copy. The two pods run as processes on loopback, with real agents, \
+    preload, ioredis and Redis, and with the operator's decisions. They take turns under a lock, and check a sign-in, \
+    a cached row, counters, a limiter and broadcasts against a server that never moves. The keys are cached values of \
+    100 bytes with a time to live. An edit without a switchover, as with agents of 0.2.0, copies no key.";
 
 /// Number of keys that one script writes.
 const BATCH: u32 = 1_000;
@@ -34,18 +37,18 @@ struct Size {
 const SMALL: Size = Size {
     keys: 1_000,
     wrong: "1,000 keys: wrong results",
-    slowest: "1,000 keys: slowest command, ms",
+    slowest: "1,000 keys: slowest command of the app, ms",
     duration: "1,000 keys: duration, s",
-    pause: "1,000 keys: pause, ms",
+    pause: "1,000 keys: pause in the status, ms",
     memory: "1,000 keys: peak memory of an agent, MB",
 };
 
 const LARGE: Size = Size {
     keys: 1_000_000,
     wrong: "1,000,000 keys: wrong results",
-    slowest: "1,000,000 keys: slowest command, ms",
+    slowest: "1,000,000 keys: slowest command of the app, ms",
     duration: "1,000,000 keys: duration, s",
-    pause: "1,000,000 keys: pause, ms",
+    pause: "1,000,000 keys: pause in the status, ms",
     memory: "1,000,000 keys: peak memory of an agent, MB",
 };
 

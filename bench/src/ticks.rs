@@ -26,14 +26,11 @@ const COST: &str = "CPU time of a tick, all processes, µs";
 const MEMORY: &str = "memory, MB";
 const BARE: &str = "bare client";
 
-const METHOD: &str = "A resource has at most 500 schedules, each with at most one tick a \
-                      second. So capacity means headroom. Here 5,000 schedules tick more and \
-                      more often, until less than 80 % of their calls arrive at an app in \
-                      Node.js. The best step counts. BullMQ has one Redis in all rows, calls a \
-                      function, and keeps no history. The agent sends HTTP, and keeps its \
-                      history. CPU time and memory are measured at 5,000 ticks a second. The \
-                      bare client sends prepared requests with the same headers to the same \
-                      app.";
+const METHOD: &str = "A resource can ask for at most 500 ticks a second, so these figures show the headroom. Here \
+    5,000 schedules tick more and more often, until less than 80 % of their calls arrive at an app in Node.js. The \
+    best step counts. The agent sends HTTP, and keeps its history. BullMQ calls a function, keeps no history, and \
+    always has one Redis, so its first two rows are the same measurement. CPU time and memory are measured at 5,000 \
+    ticks a second. The bare client sends prepared requests with the same headers to the same app.";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
