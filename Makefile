@@ -1,5 +1,5 @@
 # The commands of the project. `make help` lists those with a `##` comment, and CONTRIBUTING.md says when to use which.
-.PHONY: try help unit test e2e nightly build lint mutants sim fuzz check-model chaos soak moves operations bench demo image dist publish crds release setup
+.PHONY: try help unit test e2e nightly build lint coverage mutants sim fuzz check-model chaos soak moves operations bench demo image dist publish crds release setup
 
 # Tests have timeouts, so `make -j` must not run them beside a build.
 .NOTPARALLEL:
@@ -174,6 +174,11 @@ lint: setup tests/docs/node_modules/.package-lock.json tests/lint/node_modules/.
 
 tests/%/node_modules/.package-lock.json: tests/%/package-lock.json
 	npm ci --prefix tests/$* --ignore-scripts --no-audit --no-fund
+
+# It is a report, and no gate. CRATES=redlock selects some.
+CRATES ?= crds plan engine redlock
+coverage: ## Lists the conditions and lines of the crates without I/O that no unit test reaches.
+	@tests/coverage/run.sh $(CRATES)
 
 # Changes each line of the crates without I/O that differs from commit SINCE, and lists the changes that no unit test
 # notices. MUTANTS=--help lists all options.
