@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures::future::{BoxFuture, FutureExt as _};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
@@ -52,8 +53,8 @@ impl Tasks {
     /// Starts a task that the shutdown simply drops.
     pub(crate) fn spawn(&mut self, name: &'static str, task: impl Future + Send + 'static) {
         // Without the box, each wrapper of the future would hold a copy of its state.
-        let task = self.end().run_until_cancelled_owned(Box::pin(task));
-        self.spawn_graceful(name, async { drop(task.await) });
+        let task = self.end().run_until_cancelled_owned(task.map(drop).boxed());
+        self.spawn_graceful(name, task.map(drop));
     }
 
     /// Starts a task that has last work to do, such as a flush. It must return soon after [`Self::end`].
@@ -62,8 +63,13 @@ impl Tasks {
         name: &'static str,
         task: impl Future<Output = ()> + Send + 'static,
     ) {
+        self.start(name, task.boxed());
+    }
+
+    /// All tasks have one type here, so the program contains Tokio's code for them only once.
+    fn start(&mut self, name: &'static str, task: BoxFuture<'static, ()>) {
         let span = tracing::info_span!("task", task = name);
-        let task = tokio::spawn(Box::pin(task).instrument(span));
+        let task = tokio::spawn(task.instrument(span));
         self.running.spawn(async move {
             let source = task.await.err();
             TaskEnded { name, source }
