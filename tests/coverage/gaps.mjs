@@ -1,5 +1,8 @@
 // Finds what tests have not reached in one file of Rust, from LLVM's export in JSON.
 
+/** A switch with which the simulator removes a rule. In the product it is a constant, and so no condition. */
+const SWITCH = /^!?[\w.()]*\.hold\(Rule::\w+\)$/;
+
 /** @typedef {{line: number, what: string, code: string}} Gap */
 
 /**
@@ -17,6 +20,7 @@ export function gapsOf(file, source) {
     if (!isProduct(line)) continue;
     const place = [line, column, endLine, endColumn].join();
     const code = lines[line - 1].slice(column - 1, line === endLine ? endColumn - 1 : undefined);
+    if (SWITCH.test(code)) continue;
     const condition = conditions.get(place) ?? { line, code, wasTrue: false, wasFalse: false };
     condition.wasTrue ||= timesTrue > 0;
     condition.wasFalse ||= timesFalse > 0;

@@ -19,6 +19,12 @@ test('a condition counts once, and is taken if any instances have seen both outc
   });
 });
 
+test('a switch of the simulator is no condition, but what stands beside it is', () => {
+  const branches = [[1, 4, 1, 29, 0, 1], [1, 33, 1, 34, 1, 0]];
+  const { conditions, gaps } = gapsOf({ branches, segments: [] }, 'if !self.rules.hold(Rule::A) || a {}');
+  assert.deepEqual([conditions, gaps.map(gap => gap.code)], [1, ['a']]);
+});
+
 test('an arm that no test reaches is listed, but not the code of tests', () => {
   const segments = [[3, 9, 0, true, true, false], [5, 1, 1, true, true, false], [6, 4, 0, true, true, false]];
   assert.deepEqual(gapsOf({ branches: [[6, 4, 6, 5, 0, 0]], segments }, SOURCE), {
