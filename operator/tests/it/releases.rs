@@ -4,12 +4,15 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
+use cabloy_crds::agent_config::LeaderFile;
+use cabloy_crds::redis_edit::Unverified;
 use cabloy_crds::switchover::{Commit, SwitchoverState};
 use cabloy_crds::{CabloyCluster, agent_status::AgentStatus, format};
 use cabloy_plan::{ClusterRef, validate};
 use cabloy_testkit::cache::checkout;
 use cabloy_testkit::pod::Agent;
 use cabloy_testkit::process::{program, succeed};
+use cabloy_testkit::release::{assert_bad_days_open, lost};
 use cabloy_testkit::wait::until;
 use cabloy_testkit::{http, release};
 use cabloy_tests::cluster::{Cluster, Namespace, Shape};
@@ -39,21 +42,6 @@ fn agent_file(config_maps: &Value) -> Value {
         .filter_map(|name| data[name].as_str());
     let fields = files.flat_map(|file| format::json(file).unwrap().as_object().unwrap().clone());
     fields.collect()
-}
-
-/// Returns the paths of the values in `old` that `new` lacks or has changed.
-fn lost(path: &str, old: &Value, new: &Value) -> Vec<String> {
-    let below = |key: &str, old, new| lost(&format!("{path}.{key}"), old, new);
-    match old {
-        Value::Object(fields) => fields
-            .iter()
-            .flat_map(|(key, old)| below(key, old, &new[key]))
-            .collect(),
-        Value::Array(all) => (0..all.len())
-            .flat_map(|index| below(&index.to_string(), &all[index], &new[index]))
-            .collect(),
-        _ => Vec::from_iter((old != new).then(|| format!("{path}: {old} is now {new}"))),
-    }
 }
 
 /// Retired names that have returned, and are protected again.
@@ -213,6 +201,12 @@ fn examples_and_reports_of_each_release_are_understood() {
     }
 }
 
+#[test]
+fn what_the_operator_of_a_release_has_stored_on_a_bad_day_opens_whole() {
+    assert_bad_days_open::<LeaderFile>("leader.json");
+    assert_bad_days_open::<Vec<Unverified>>("unproved");
+}
+
 /// Returns the hash of the revision that new pods get.
 fn current_revision(config_maps: &Value) -> String {
     let revisions = agent_file(config_maps)["revisions"].take();
@@ -288,9 +282,9 @@ async fn an_agent_opens_the_files_and_the_ledger_of_each_release() {
     }
 }
 
-/// Returns the samples that have a switchover, a second round of a migration and a dismissal.
-fn samples_since_0_3() -> impl Iterator<Item = Sample> {
-    let versions = release::all().skip_while(|version| *version != "0.3.0");
+/// Returns the samples of a release, and those of the later ones.
+fn samples_since(first: &'static str) -> impl Iterator<Item = Sample> {
+    let versions = release::all().skip_while(move |version| *version != first);
     versions.map(Sample::of)
 }
 
@@ -306,7 +300,7 @@ fn start_agent(pod: &SamplePod, sample: &Sample, config_maps: &Value) -> Agent {
 
 #[tokio::test]
 async fn a_dismissal_and_the_second_round_of_a_migration_stay_as_released() {
-    for sample in samples_since_0_3() {
+    for sample in samples_since("0.3.0") {
         let before = sample.json("status.json", "home").unwrap();
         let maps = sample.json("objects.json", "home").unwrap()["configMaps"].to_string();
         // Without the operator's memory and its request, only the ledger knows them.
@@ -350,7 +344,7 @@ fn new_database(config_maps: &Value) -> String {
 
 #[tokio::test]
 async fn an_agent_completes_the_switchover_that_a_release_has_started() {
-    for sample in samples_since_0_3() {
+    for sample in samples_since("0.3.0") {
         let recorded = sample.json("switchover.json", "home").unwrap();
         let maps = &recorded["configMaps"];
         // The operator reads its own memory from this file.
@@ -379,7 +373,7 @@ fn take_renewal(keys: &mut Value) -> String {
 
 #[tokio::test]
 async fn an_agent_reports_the_commit_of_a_release_and_copies_nothing_again() {
-    for sample in samples_since_0_3() {
+    for sample in samples_since("0.3.0") {
         let recorded = sample.json("switchover.json", "home").unwrap();
         let maps = &recorded["configMaps"];
         let mut keys = recorded["committed"].clone();
@@ -403,6 +397,57 @@ async fn an_agent_reports_the_commit_of_a_release_and_copies_nothing_again() {
         .await;
         take_renewal(&mut keys[&database]);
         assert_eq!(lost("keys", &keys, &now), [""; 0]);
+    }
+}
+
+/// Edits the files of an open switchover, so that it leads in the other direction. Returns its new register.
+fn reverse_switchover(config_maps: &mut Value) -> String {
+    let mut maps = config_maps.as_array_mut().unwrap().iter_mut();
+    let file = maps.find_map(|map| map.pointer_mut("/data/leader.json"));
+    let file = file.unwrap();
+    let mut leader: LeaderFile = serde_json::from_str(&text(file)).unwrap();
+    let SwitchoverState { active, open, .. } = &mut leader.switchovers;
+    let (cache, switchover) = (active.get_mut("cache").unwrap(), &mut open[0]);
+    std::mem::swap(&mut switchover.from, &mut switchover.to);
+    cache.location = switchover.from.clone();
+    cache.number += 1;
+    switchover.id += 1;
+    switchover.register = format!("cache_shop:cabloy-agent:switchover:cache@{}", cache.number);
+    let register = switchover.register.clone();
+    *file = json!(json!(leader).to_string());
+    register
+}
+
+#[tokio::test]
+async fn a_return_to_a_server_that_a_release_has_left_deletes_its_outdated_keys() {
+    for sample in samples_since("0.4.0") {
+        let recorded = sample.json("switchover.json", "home").unwrap();
+        let mut maps = recorded["configMaps"].clone();
+        let first = agent_file(&maps)["switchovers"]["open"][0].take();
+        let [left, present] = ["from", "to"].map(|side| first[side]["client"]["db"].to_string());
+        let pod = SamplePod::new().unwrap();
+        // The marker of the server that the app has left names its address.
+        let [recorded_address, address] = [
+            &first["to"]["client"]["port"],
+            &json!(pod.redis.addr().port()),
+        ]
+        .map(|port| format!("127.0.0.1:{port}"));
+        let keys = recorded["committed"].to_string();
+        let mut keys: Value =
+            serde_json::from_str(&keys.replace(&recorded_address, &address)).unwrap();
+
+        // The user signs out, and the operator permits the return.
+        let present_keys = keys[&present].as_object_mut().unwrap();
+        present_keys.remove("cache_shop:signed-in").unwrap();
+        let register = reverse_switchover(&mut maps);
+        keys[&left][register] = recorded["permitted"][&present][text(&first["register"])].clone();
+        pod.store_cache_keys(&keys);
+        let signed_in = || pod.cache_keys()[&left]["cache_shop:signed-in"].take();
+        assert_eq!(signed_in(), "ann");
+
+        let commit = commit_of(&start_agent(&pod, &sample, &maps)).await;
+        assert_eq!((commit.deleted, commit.existing), (1, 0), "{commit:?}");
+        assert_eq!(signed_in(), Value::Null);
     }
 }
 
@@ -572,6 +617,7 @@ async fn objects_open(cluster: &'static Cluster, version: &str, namespace: Names
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn the_operator_opens_the_stored_objects_of_each_release() {
     // The CRD changes, so this test has its own API server. It ends with the process.
     let cluster = &*Box::leak(Box::new(Cluster::start(Shape::ControlPlane).unwrap()));

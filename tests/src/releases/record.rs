@@ -30,7 +30,12 @@ pub async fn record(name: &str) -> Result<()> {
     let release = Release::of(name)?;
     let last = Sample::of(release::all().last().context("the index is empty")?);
     fs::create_dir_all(&sample.folder)?;
-    for input in [scenario::INPUT, scenario::EDIT, hashes::INPUT] {
+    for input in [
+        scenario::INPUT,
+        scenario::EDIT,
+        hashes::INPUT,
+        "bad-day.json",
+    ] {
         if !sample.path(input).exists() {
             fs::copy(last.path(input), sample.path(input))?;
         }

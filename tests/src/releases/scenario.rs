@@ -18,8 +18,7 @@ use crate::cluster::Cluster;
 /// File of a sample with the resource and its workload.
 pub(super) const INPUT: &str = "input.yaml";
 
-/// File of a sample with a merge patch of the resource. It moves role `cache` to another database. It names the real
-/// address, because the operator knows a tested connection by its hash.
+/// File of a sample with a merge patch of the resource. It moves role `cache` to another database.
 pub(super) const EDIT: &str = "edit.yaml";
 
 /// Runs operator and agents until each schedule and task has a result, and a switchover has ended. Returns what they
@@ -29,10 +28,10 @@ pub(super) async fn run(
     sample: &Sample,
     cluster: &Cluster,
 ) -> Result<[(&'static str, Value); 5]> {
-    let input = fs::read_to_string(sample.path(INPUT))?;
+    let pod = SamplePod::new()?;
+    let input = read_with_port(sample, INPUT, &pod)?;
     let operator = LocalOperator::start(cluster, &release.programs(), NAMESPACE, &input).await?;
     operator.await_pod().await?;
-    let pod = SamplePod::new()?;
     let mut kubelet = LocalKubelet::new(&operator, &pod, release.agent());
 
     migrate_in_second_round(&operator, &mut kubelet, &pod).await?;
@@ -82,6 +81,13 @@ pub(super) async fn run(
     ])
 }
 
+/// Reads an input. It names the real address of role `cache` before and after the edit, because agents test both
+/// connections, and the operator knows a tested one by its hash.
+fn read_with_port(sample: &Sample, file: &str, pod: &SamplePod) -> Result<String> {
+    let port = pod.redis.addr().port().to_string();
+    Ok(fs::read_to_string(sample.path(file))?.replace("REDIS_PORT", &port))
+}
+
 /// Lets each attempt of the first pod fail. Its replacement starts a second round, which succeeds.
 async fn migrate_in_second_round(
     operator: &LocalOperator<'_>,
@@ -112,8 +118,7 @@ async fn switch_over(
     // Only a server that a ready pod has used is the start of a switchover.
     kubelet.until("the rollout", is_rolled_out).await?;
     let () = pod.redis.run(&["SET", "cache_shop:signed-in", "ann"]);
-    let port = pod.redis.addr().port().to_string();
-    let edit = fs::read_to_string(sample.path(EDIT))?.replace("REDIS_PORT", &port);
+    let edit = read_with_port(sample, EDIT, pod)?;
     let patch = format!("--patch={edit}");
     operator
         .kubectl(&["patch", "cabloycluster/shop", "--type=merge", &patch])

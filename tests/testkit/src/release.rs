@@ -1,5 +1,7 @@
 //! Earlier releases. Pods keep their agent until they are restarted, so old programs run beside new ones.
 
+mod samples;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -7,6 +9,7 @@ use std::sync::LazyLock;
 
 use anyhow::Context as _;
 
+pub use self::samples::{assert_bad_days_open, lost};
 use crate::cache::{checkout, made_once, progress};
 use crate::skip::Unavailable;
 

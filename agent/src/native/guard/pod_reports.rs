@@ -326,6 +326,11 @@ mod tests {
     }
 
     #[test]
+    fn the_report_that_a_release_has_stored_opens_whole() {
+        cabloy_testkit::release::assert_bad_days_open::<PodReport>("podReport");
+    }
+
+    #[test]
     fn a_worker_is_missed_only_when_the_others_have_had_time_to_start() {
         let worker = json!({"workers": 2});
         let minute = Duration::from_mins(1);

@@ -32,6 +32,20 @@ fn evaluated(record: &mut ScheduleRecord, now: i64, next: i64) -> Evaluation {
 }
 
 #[test]
+fn the_record_that_a_release_has_stored_opens_whole() {
+    cabloy_testkit::release::assert_bad_days_open::<ScheduleRecord>("nativeSchedule");
+}
+
+#[test]
+fn a_record_starts_a_manual_run_once_and_none_that_is_older_than_itself() {
+    let mut record = ScheduleRecord::new("app/shop.bill", 1, at(10));
+    assert!(!record.is_pending_trigger("before-the-record", at(9)));
+    assert!(record.is_pending_trigger("once", at(10)));
+    record.start_manual("once", [String::new()].into(), at(11));
+    assert!(!record.is_pending_trigger("once", at(10)));
+}
+
+#[test]
 fn a_success_of_one_tenant_hides_no_failure_of_another() {
     let mut record = ScheduleRecord::new("app/shop.bill", 2, at(0));
     finish(&mut record, "acme", JobOutcome::Failed("no ink".into()), 10);
