@@ -1,5 +1,5 @@
 # The commands of the project. `make help` lists those with a `##` comment, and CONTRIBUTING.md says when to use which.
-.PHONY: try help unit test e2e nightly build lint coverage mutants sim fuzz check-model chaos soak moves operations bench demo image dist publish crds release setup
+.PHONY: try help unit test e2e nightly build lint coverage mutants sim new-seeds fuzz check-model chaos soak moves operations bench demo image dist publish crds release setup
 
 # Tests have timeouts, so `make -j` must not run them beside a build.
 .NOTPARALLEL:
@@ -15,53 +15,84 @@ try: ## Runs a sample app with schedules on this computer.
 		target/debug/cabloy dev examples/try/shop.yaml --agents 3
 
 help: ## Prints this list.
-	@awk -F ':.* ## ' '/^[a-z0-9-]+:.* ## / { printf "make %-14s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.* ## ' '/^[a-z0-9-]+:.* ## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
+# One process runs all unit tests of a crate, so they share slow set-up, such as the schema and its rules.
+unit-tests = cargo test --workspace --locked --lib --bins --no-fail-fast \
+	--config 'target."cfg(all())".runner = "tests/with-timeout.sh"'
+WITHOUT_TOOLS = --exclude cabloy-bench --exclude cabloy-tests --exclude cabloy-testkit
 unit: ## Runs unit tests and short simulations. Needs no root, no network and no Redis.
-	cargo test --workspace --locked --no-fail-fast --lib --bins
+	$(unit-tests)
 
-# The unit tests, the main job from end to end, and each other feature that needs no Kubernetes node. A test that cannot
-# run fails.
+# The unit tests of the product, the main job from end to end, and each other feature that needs no Kubernetes node. A
+# test that cannot run fails.
 test: build-test ## Runs the quick tests, with real Redis and a real API server. Needs neither root nor Go.
-	@$(each-of) test-node test-rust
-test-rust:
-	CI=true tests/run.sh
+	@$(each-of) test-node test-unit test-integration
+test-rust: test-unit test-integration
+test-unit:
+	CI=true $(unit-tests) $(WITHOUT_TOOLS)
+test-integration:
+	CI=true tests/run.sh --test '*'
 test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modules/.package-lock.json
 	node --test --test-reporter=spec $(filter-out $(PROMETHEUS_TESTS),$(wildcard tests/*/*.test.mjs))
 
-# Real apps, a real Kubernetes node, Prometheus, chaos, soak, negative controls, all simulated worlds, the Dockerfile, the
-# upgrade from the last release, and each kind of operation once. Nothing is drawn, so that a failure has to do with the
-# change. Tests have timeouts, so the parts run one after another. WITHOUT='e2e-simulator e2e-operations' leaves some out.
+# Nothing is drawn, so that a failure has to do with the change. Tests have timeouts, so the parts run one after another.
+# WITHOUT='e2e-simulator e2e-operations' leaves some out. CONTRIBUTING.md says which change calls for which part.
 WITHOUT ?=
+each-part-of = $(each-of) $(filter-out $(WITHOUT),$(1))
+E2E_TESTS = e2e-unit e2e-features e2e-timing e2e-alerts e2e-prometheus
 e2e: build-e2e ## Runs the long tests, with real apps and a Kubernetes node. Needs root on Debian, and Go.
-	@$(each-of) $(filter-out $(WITHOUT),e2e-simulator e2e-features e2e-timing e2e-alerts e2e-prometheus e2e-operations)
-SIMULATOR = --profile nightly --cargo-profile optimized --package cabloy-sim
-e2e-simulator:
-	$(ignored) $(SIMULATOR) -E 'not test(nightly_)'
+	@$(call each-part-of,e2e-simulator $(E2E_TESTS) e2e-operations)
+# The GitHub workflow runs this target, e2e-simulator and e2e-operations.
 e2e-tests:
-	@$(each-of) e2e-features e2e-timing e2e-monitoring
-TIMING_TESTS = test(/^(timing|soak)::/)
-e2e-features: build build-release
-	$(ignored) --profile e2e -E 'not package(cabloy-sim) - test(nightly_) - $(TIMING_TESTS)'
-# These need a machine that does nothing else.
-e2e-timing: build build-optimized
-	$(ignored) --profile e2e -E '$(TIMING_TESTS)'
+	@$(call each-part-of,$(E2E_TESTS))
+e2e-simulator:
+	@$(call each-part-of,e2e-simulations e2e-models)
+e2e-features:
+	@$(call each-part-of,e2e-core e2e-apps)
+e2e-timing:
+	@$(call each-part-of,e2e-latency e2e-soak)
+
+SIMULATOR = --profile nightly --cargo-profile optimized --package cabloy-sim
+MODELS = test(/^exhaustive::/)
+e2e-simulations: ## Runs all fixed simulated worlds, and their negative controls.
+	$(ignored) $(SIMULATOR) -E 'not $(MODELS) - test(nightly_)'
+e2e-models: ## Checks each state of the switchover's model, and its negative controls.
+	$(ignored) $(SIMULATOR) -E '$(MODELS) - test(nightly_)'
+e2e-unit: ## Runs all generated cases of the unit tests, and the unit tests of the tools.
+	CI=true PROPTEST_CASES=256 FUZZ_ALL_EDITS=1 $(unit-tests)
+
+FEATURES = not package(cabloy-sim) - test(nightly_) - test(/^(timing|soak)::/)
+# Tests that boot a real app or use the node run one at a time, so they take most of the time. Each landing runs only the
+# upgrade from the last release, one story of deploys, one of native work, and the main job on the node. These are the others.
+OTHER_APPS = test(/^(beans|guard|native_startups|shutdown|takeover|vona_guard|warm_up|getting_started|images)::/) \
+	| test(/^preload::(failover|locks|real_app|vona_app)::/) | test(the_example_for_egg)
+e2e-core: build build-release ## Runs the features that need no real app, chaos, the upgrade, and three stories with apps.
+	$(ignored) --profile e2e -E '$(FEATURES) - ($(OTHER_APPS))'
+e2e-apps: build ## Runs the other tests with real apps or on the node.
+	$(ignored) --profile e2e -E '($(FEATURES)) & ($(OTHER_APPS))'
+# These two need a machine that does nothing else.
+e2e-latency: build
+	$(ignored) --profile e2e -E 'test(/^timing::/)'
+e2e-soak: build build-optimized ## Runs a thousand schedules for a minute, while leaders are killed.
+	$(ignored) --profile e2e -E 'test(/^soak::/)'
 PROMETHEUS_TESTS = tests/monitoring/alerts.test.mjs tests/monitoring/prometheus.test.mjs
-e2e-monitoring: e2e-alerts e2e-prometheus
+e2e-monitoring: e2e-alerts e2e-prometheus ## Tests the alerts and the Grafana dashboard with Prometheus.
 e2e-alerts e2e-prometheus: e2e-%: tests/monitoring/node_modules/.package-lock.json
 	tests/repeat-after-clock-step.sh node --test --test-reporter=spec tests/monitoring/$*.test.mjs
 e2e-prometheus: build
 # A lane is a cluster, and needs two cores. On fewer, it only takes the time that the simulations would use.
 LANES ?= $(shell [ "$$(getconf _NPROCESSORS_ONLN)" -ge 4 ] && echo 2 || echo 1)
-e2e-operations: build
+e2e-operations: build ## Does each kind of everyday operation once on the node.
 	tests/repeat-after-clock-step.sh target/debug/cabloy-operations --each --lanes $(LANES)
 
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
-NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 alpha-3 release-0-2 oldest-kubernetes ipv6 \
-	old-redis others election engine any-pod nights releases cut-nodes chaos moves operations operations-cabloy4 \
-	operations-vona operations-nodes newest-cabloy4 newest-vona each-world each-operation model
+NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 alpha-3 release-0-2 release-0-3 \
+	oldest-kubernetes ipv6 old-redis others election engine any-pod nights releases cut-nodes chaos moves operations \
+	operations-cabloy4 operations-vona operations-nodes newest-cabloy4 newest-vona each-world each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
-.PHONY: test-rust test-node e2e-simulator e2e-tests e2e-features e2e-timing e2e-monitoring e2e-alerts e2e-prometheus e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
+.PHONY: test-rust test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
+	e2e-core e2e-apps e2e-latency e2e-soak e2e-monitoring e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly: ## Runs the variants of the long tests, and new seeds. Takes hours.
 	@echo "nightly: SEED=$(NIGHT)"
 	@SEED=$(NIGHT) $(each-of) $(NIGHTLY:%=nightly-%)
@@ -94,7 +125,8 @@ nightly-alpha-2: build build-release
 	$(ignored) --profile e2e -E '$(WITH_LAST_RELEASE) | test(alpha_2)'
 nightly-alpha-3: export CABLOY_LAST_RELEASE = 0.1.0-alpha.3
 nightly-release-0-2: export CABLOY_LAST_RELEASE = 0.2.0
-nightly-alpha-3 nightly-release-0-2: build build-release
+nightly-release-0-3: export CABLOY_LAST_RELEASE = 0.3.0
+nightly-alpha-3 nightly-release-0-2 nightly-release-0-3: build build-release
 	$(ignored) --profile e2e -E '$(WITH_LAST_RELEASE)'
 nightly-oldest-kubernetes: build
 	CABLOY_KUBERNETES=1.30.3 $(ignored) --profile nightly platforms::
@@ -133,11 +165,11 @@ nightly-newest-vona:
 nightly-operations-cabloy4 nightly-operations-vona: nightly-operations-%:
 	$(MAKE) --no-print-directory operations MINUTES=$(APP_MINUTES) SEED=$(NIGHT) OPERATIONS='--app $*'
 
-# Compiles all tests, and meanwhile downloads what those of a suite need. No test compiles or downloads.
+# Compiles the tests of a suite, and meanwhile downloads what they need. No test compiles or downloads.
 define build-suite
 	cargo build --workspace --locked --bin cabloy-test-cluster
 	@target/debug/cabloy-test-cluster prepare --suite $(1) & prepare=$$!; \
-		cargo test --workspace --locked --no-run --quiet && wait $$prepare
+		cargo test --workspace --locked --no-run --quiet --test '*' && $(unit-tests) --no-run --quiet $(2) && wait $$prepare
 endef
 .PHONY: build-test build-release build-optimized build-e2e
 
@@ -146,7 +178,7 @@ build-test:
 	@for tool in cargo node npm; do \
 		command -v $$tool > /dev/null || { echo "$$tool is missing: install Rust 1.95 and Node.js 20, or later ones"; exit 1; }; \
 	done
-	$(call build-suite,test)
+	$(call build-suite,test,$(WITHOUT_TOOLS))
 
 build: setup ## Builds and downloads what all tests need: programs, Kubernetes, npm packages, images.
 	$(call build-suite,e2e)
@@ -196,6 +228,11 @@ sim: ## Runs the election in simulated worlds. SEEDS=… sets their number.
 	@cargo run --locked --profile optimized --package cabloy-sim -- --seeds $(SEEDS) --from $(FROM) \
 		$(if $(ENGINE)$(ANY_POD)$(NIGHTS)$(RELEASES)$(CUT_NODES),--engine) $(if $(ANY_POD),--spread) $(if $(NIGHTS),--nights) \
 		$(if $(RELEASES),--releases) $(if $(CUT_NODES),--cut-nodes)
+
+# SEED=… repeats a run.
+new-seeds: ## Runs each kind of simulated world with new seeds, for ten minutes. SIM_MINUTES=… sets the time.
+	cargo build --locked --profile optimized --package cabloy-sim
+	@tests/sim/new-seeds.sh $(or $(SIM_MINUTES),10) $(NIGHT)
 
 # Each parser gets five minutes. TARGETS='cron ledger' selects some of tests/fuzz/seeds.
 fuzz: ## Runs our own parsers under libFuzzer.

@@ -365,6 +365,9 @@ fn at(ms: i64) -> Timestamp {
 }
 
 proptest! {
+    // These cases are slow without optimization. `make e2e-unit` runs four times as many.
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     /// Each tick is run, skipped or missed exactly once. No attempt is claimed twice, or while another one may still
     /// run. Ticks overlap only if the schedule allows it. Each manual run happens once.
     #[test]

@@ -59,7 +59,12 @@ fn edited(seeds: &[&str], random: &mut StdRng) -> String {
     parts.concat()
 }
 
-fn holds(name: &str, edits: usize) {
+fn holds(name: &str, all_edits: usize) {
+    // `make e2e-unit` sets this variable.
+    let edits = match std::env::var_os("FUZZ_ALL_EDITS") {
+        Some(_) => all_edits,
+        None => all_edits / 4,
+    };
     let target = TARGETS.iter().find(|target| target.name == name).unwrap();
     let seeds: Vec<_> = target.seeds.lines().collect();
     let mut random = StdRng::seed_from_u64(1);

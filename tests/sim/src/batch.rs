@@ -99,19 +99,19 @@ mod tests {
     // These run without optimization, so they are short. `make e2e` runs the same worlds, and many more.
     #[test]
     fn all_invariants_of_the_election_hold_in_each_profile() {
-        assert_invariants_hold(10 * PROFILES, RuleSets::default());
+        assert_invariants_hold(3 * PROFILES, RuleSets::default());
     }
 
     #[test]
     fn all_invariants_of_the_engine_hold_in_each_profile() {
-        assert_invariants_hold(2 * PROFILES, RuleSets::with_engine());
+        assert_invariants_hold(PROFILES, RuleSets::with_engine());
     }
 
     #[test]
     fn all_invariants_hold_with_overlapping_releases() {
         let mut rules = RuleSets::with_engine();
         rules.scenario = crate::simulation::Scenario::Releases;
-        assert_invariants_hold(5, rules);
+        assert_invariants_hold(2, rules);
     }
 
     #[test]

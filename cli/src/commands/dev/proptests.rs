@@ -174,7 +174,8 @@ fn mounted(cluster: &CabloyCluster) -> TempDir {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { max_global_rejects: 20_000, ..ProptestConfig::default() })]
+    // These cases are slow without optimization. `make e2e-unit` runs four times as many.
+    #![proptest_config(ProptestConfig { max_global_rejects: 20_000, ..ProptestConfig::with_cases(64) })]
 
     #[test]
     fn what_the_operator_accepts_the_agent_accepts(spec in spec()) {

@@ -191,6 +191,9 @@ prop_compose! {
 }
 
 proptest! {
+    // These cases are slow without optimization. `make e2e-unit` runs four times as many.
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn injection_is_idempotent_and_removal_restores_the_manifest(pod in pods(), agent in any::<bool>()) {
         let secret = json!({ "host": "redis", "passwordSecretRef": { "name": "s", "key": "k" } });
