@@ -17,6 +17,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 
+use crate::cache::checkout;
 use crate::wait;
 
 /// Returns a command whose process the kernel kills when its parent ends.
@@ -34,7 +35,7 @@ pub fn child_command(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// Returns a program of this workspace that Cargo has built into the folder of the running one.
+/// Returns a program of this workspace that Cargo has built with the profile of the running one.
 ///
 /// # Errors
 /// The program is not there. Tests never call the compiler.
@@ -47,13 +48,13 @@ pub fn program(name: &str) -> anyhow::Result<PathBuf> {
     } else {
         folder
     };
-    let path = folder.join(name);
-    anyhow::ensure!(
-        path.exists(),
-        "{} does not exist: run `make build` first",
-        path.display()
-    );
-    Ok(path)
+    // With Cargo's setting `build-dir`, the tests lie elsewhere, but the programs stay in `target`.
+    let profile = folder.file_name().context("the folder of a profile")?;
+    let folders = [folder.to_owned(), checkout().join("target").join(profile)];
+    let mut paths = folders.iter().map(|folder| folder.join(name));
+    paths
+        .find(|path| path.exists())
+        .with_context(|| format!("{name} is not built: run `make build` first"))
 }
 
 type Request = (Command, mpsc::Sender<io::Result<Child>>);

@@ -16,6 +16,9 @@ use crate::skip::Unavailable;
 /// Variable with another version, tag or commit that counts as the last release.
 const VARIABLE: &str = "CABLOY_LAST_RELEASE";
 
+/// Variable with the folder in which Cargo keeps compiled crates.
+const BUILD_DIR: &str = "CARGO_BUILD_BUILD_DIR";
+
 /// Row of the table in `tests/releases/README.md`.
 #[derive(Clone, Debug)]
 pub struct Entry {
@@ -182,7 +185,9 @@ fn build(commit: &str, folder: &Path) -> anyhow::Result<()> {
     cargo.args(["--bin=cabloy-agent", "--bin=cabloy-operator"]);
     cargo.args(folder.join("cli").exists().then_some("--bin=cabloy"));
     // The checkout has compiled most dependencies already.
-    cargo.env("CARGO_BUILD_BUILD_DIR", checkout().join("target"));
+    if std::env::var_os(BUILD_DIR).is_none() {
+        cargo.env(BUILD_DIR, checkout().join("target"));
+    }
     run(cargo.env("CARGO_INCREMENTAL", "0")).map(drop)
 }
 
