@@ -3,7 +3,8 @@
 //! The app adds and deletes its schedules when it starts, so a rolling update can lose them, and nobody sees whether
 //! they fail.
 //!
-//! * [`guard`] restores them during rollouts, and watches their results.
+//! * [`guard`] restores them during rollouts, and `results` watches their runs. Both read the [`schedules`] in Redis.
+//! * `pod_reports` tells the leader the state of the app in all pods.
 //! * `suspensions_and_tenants` tells the app's processes what to suspend, start and restore. The agent itself stops no
 //!   native tick: the preload does, in `preload/workers.cjs`.
 //! * [`takeover`] replaces a native schedule by a schedule of the resource.
@@ -12,9 +13,12 @@
 //! All of them reach Redis through `role_client`.
 
 pub mod guard;
+mod pod_reports;
 pub(crate) mod queues;
+mod results;
 mod role_client;
 mod schedule_error;
+pub mod schedules;
 mod stored_json;
 pub(crate) mod suspensions_and_tenants;
 pub mod takeover;

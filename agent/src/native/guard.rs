@@ -3,23 +3,16 @@
 //! During a rollout, pods of an older revision delete schedules that the newest revision has added. The guard restores
 //! them. It also removes old jobs, because `CabloyJS` keeps all of them.
 //!
-//! * `lost_schedules` decides from the [`state`] which schedules are missing. `restore_and_trim` restores them.
-//! * [`store`] reads and writes Redis, within a `memory_budget`.
-//! * `results` reads the results of the schedules, and `pod_reports` the state of the app in all pods.
+//! * `lost_schedules` decides which schedules are missing. `restore_and_trim` restores them.
+//! * Each poll also updates the `results`, because they need the same snapshot of Redis.
 //! * `event_wait` delays the next poll until something happens.
 //! * [`heartbeat`] and [`startup_flags`] are the part that runs in each pod.
 
 mod event_wait;
 pub mod heartbeat;
 mod lost_schedules;
-mod memory_budget;
-pub(super) mod pod_reports;
 mod restore_and_trim;
-mod results;
-mod saved_hash;
 pub mod startup_flags;
-pub mod state;
-pub mod store;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,25 +22,21 @@ use cabloy_crds::agent_config::{AgentFile, Guard as GuardConfig};
 use cabloy_crds::agent_status::{GuardStatus, Problem, ScheduleStatus};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::startup::RuntimeEnvironment;
-use cabloy_redlock::ErrorKind;
 use prometheus_client::metrics::counter::Counter;
-use redis::RedisResult;
 
 use self::restore_and_trim::GuardSession;
-use self::results::{PollContext, ResultWatch, Results};
-use self::state::{Missing, Revisions};
-use self::store::Keys;
+use super::results::{self, PollContext};
 use super::role_client::RoleClient;
 use super::schedule_error::{QueueError, ScheduleError};
+use super::schedules::state::{Missing, Revisions};
+use super::schedules::store::Keys;
 use crate::app::processes::Processes;
 use crate::bullmq::version::BullMqVersion;
 use crate::circuit_breaker::OptionalTask;
-use crate::log::OrLog as _;
 use crate::pod::Pod;
 use crate::pod::duty::{Duty, Next, Report, Round};
 use crate::pod::history::HistoryLog;
 use crate::redis::dial::Connection;
-use crate::redis::error::classify;
 use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::RoleConnections;
 
@@ -209,7 +198,7 @@ impl Guard {
             process,
             history: &self.history,
         };
-        let results = watch_results(&mut session.results, connection, &context, round);
+        let results = results::watch(&mut session.results, connection, &context, round);
         let results = Box::pin(results).await?;
         if !status.rolling {
             session
@@ -299,58 +288,6 @@ fn next_poll(status: &GuardStatus) -> Next {
     }
     let schedules = u32::try_from(status.schedules).unwrap_or(u32::MAX);
     Next::NotBefore((INTERVAL_PER_SCHEDULE * schedules).min(MAX_POLL_INTERVAL))
-}
-
-/// Reads the results of the schedules. If Redis refuses that, the guard reports a problem and continues.
-async fn watch_results(
-    slot: &mut Option<ResultWatch>,
-    connection: &mut Connection,
-    context: &PollContext<'_>,
-    round: Round<'_>,
-) -> RedisResult<Results> {
-    let error = match poll_and_save_results(slot, connection, context, round).await {
-        Ok(results) => return Ok(results),
-        Err(error) => error,
-    };
-    let refusal = classify(&error);
-    if !matches!(refusal.kind, ErrorKind::NoPermission | ErrorKind::Protocol) {
-        return Err(error);
-    }
-    Ok(Results {
-        schedules: Vec::new(),
-        problems: vec![Problem {
-            reason: ProblemKind::NotWatched,
-            message: format!("the results of native schedules are not watched: {refusal}"),
-            path: None,
-        }],
-    })
-}
-
-/// An error leaves `slot` empty, so that the next call starts from the saved records and cursors.
-async fn poll_and_save_results(
-    slot: &mut Option<ResultWatch>,
-    connection: &mut Connection,
-    context: &PollContext<'_>,
-    round: Round<'_>,
-) -> RedisResult<Results> {
-    let mut watch = match slot.take() {
-        Some(watch) => watch,
-        None => ResultWatch::load(connection, context.keys).await?,
-    };
-    let results = watch.poll(connection, context).await?;
-    let watch = slot.insert(watch);
-
-    // A full server still shows results. The next round saves them.
-    let saved = watch.save(connection, round.term.token()).await;
-    let saved = saved.map_err(|error| classify(&error));
-    if let Some(Some(higher_token)) = saved.or_log("save the results of native schedules") {
-        tracing::debug!(
-            higher_token,
-            "the results are not saved: a newer leader has written"
-        );
-        round.elector.raise_min_token(higher_token);
-    }
-    Ok(results)
 }
 
 fn guarded_by_partner(partner: &str) -> Report<GuardFindings> {

@@ -9,9 +9,9 @@ use cabloy_crds::agent_status::ScheduleStatus;
 use cabloy_redlock::ErrorKind;
 use tokio::time::{Instant, timeout};
 
-use super::results::WAKE_AFTER_MS;
-use super::state::Snapshot;
-use super::store::Keys;
+use crate::native::results::WAKE_AFTER_MS;
+use crate::native::schedules::state::Snapshot;
+use crate::native::schedules::store::Keys;
 use crate::redis::Server;
 use crate::redis::dial::{self, Connection};
 use crate::redis::error::NodeError;

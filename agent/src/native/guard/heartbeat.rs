@@ -18,14 +18,14 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use self::announcer::{Announcement, Announcer};
-use super::pod_reports::PodReport;
 use super::startup_flags::{self, AppPhase};
-use super::store::Keys;
 use crate::bullmq::scan::Scan;
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
 use crate::log::OrLog as _;
+use crate::native::pod_reports::PodReport;
 use crate::native::role_client::{RoleClient, RoleError};
+use crate::native::schedules::store::Keys;
 use crate::pod::{Identity, Pod};
 
 /// Interval in which a pod checks whether a heartbeat is due.

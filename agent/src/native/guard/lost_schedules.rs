@@ -20,12 +20,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::state::{
+use crate::bullmq::schedule::split_id;
+use crate::bullmq::version::name_of;
+use crate::native::schedules::state::{
     Added, GuardState, Missing, POD_TIMEOUT_MS, QueueSnapshot, QueueState, RevisionPhase,
     Revisions, SeenTicks, Snapshot,
 };
-use crate::bullmq::schedule::split_id;
-use crate::bullmq::version::name_of;
 
 impl Revisions {
     /// `schedule` has the form `<tenant>.<job name>`.

@@ -13,10 +13,10 @@ use redis::RedisResult;
 use tokio::time::Instant;
 
 use super::event_wait::EventWait;
-use super::results::ResultWatch;
-use super::state::{GuardState, Missing, Revisions, Snapshot};
-use super::store::{Keys, Restore, RestoreLog, Store};
+use crate::native::results::ResultWatch;
 use crate::native::schedule_error::QueueError;
+use crate::native::schedules::state::{GuardState, Missing, Revisions, Snapshot};
+use crate::native::schedules::store::{Keys, Restore, RestoreLog, Store};
 use crate::redis::dial::Connection;
 
 /// Interval between removals of old jobs.

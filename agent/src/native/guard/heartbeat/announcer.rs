@@ -13,9 +13,9 @@ use redis::Script;
 use super::HEARTBEAT_INTERVAL;
 use crate::bullmq::registry;
 use crate::config::files::LoadedConfig;
-use crate::native::guard::store::Keys;
 use crate::native::queues::list_key;
 use crate::native::role_client::{RoleClient, RoleError};
+use crate::native::schedules::store::Keys;
 use crate::pod::Pod;
 use crate::redis::dial::Connection;
 

@@ -16,7 +16,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::tenant_ticks::TenantTicks;
-use crate::native::guard::pod_reports::list_tenants;
+use crate::native::pod_reports::list_tenants;
 
 /// Time without an event after which a run is complete, or a tick has no result.
 const GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(1);

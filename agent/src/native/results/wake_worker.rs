@@ -7,11 +7,11 @@ use redis::{RedisResult, Script};
 
 use super::next_ticks::TenantQueue;
 use crate::bullmq::version::BullMqVersion;
-use crate::native::guard::store::Keys;
+use crate::native::schedules::store::Keys;
 use crate::redis::dial::Connection;
 
 /// Delay of a tick after which an idle worker is woken, in milliseconds.
-pub(in crate::native::guard) const WAKE_AFTER_MS: i64 = 2_000;
+pub(in crate::native) const WAKE_AFTER_MS: i64 = 2_000;
 
 /// Checks a queue that has no active job, and wakes its worker if a tick is overdue at `now`.
 pub(super) async fn wake_idle_worker(

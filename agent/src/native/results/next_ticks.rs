@@ -13,7 +13,7 @@ use super::schedule_state::{NativeJob, Observed};
 use super::tenant_ticks::TenantTicks;
 use crate::bullmq::schedule::JobTemplate;
 use crate::bullmq::version::{BullMqVersion, name_of};
-use crate::native::guard::state::QueueState;
+use crate::native::schedules::state::QueueState;
 
 /// State of the job for the next tick of a schedule.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -14,7 +14,7 @@ use super::next_ticks::{TenantQueue, time};
 use super::schedule_state::{JobOutcome, NativeJob};
 use crate::bullmq::events::{self, Event};
 use crate::bullmq::schedule::split_id;
-use crate::native::guard::store::Keys;
+use crate::native::schedules::store::Keys;
 use crate::redis::dial::Connection;
 
 const EVENTS_PER_READ: usize = 500;

@@ -90,7 +90,7 @@ impl TenantQueue<'_> {
 mod tests {
     use super::*;
     use crate::bullmq::version::BullMqVersion;
-    use crate::native::guard::state::QueueState;
+    use crate::native::schedules::state::QueueState;
 
     #[test]
     fn a_tick_that_waits_for_a_minute_names_its_tenant_and_the_run_that_blocks() {

@@ -95,7 +95,7 @@ impl Keys {
         format!("{}:cabloy-agent:{name}", self.prefix)
     }
 
-    pub(super) fn registry_key(&self) -> String {
+    pub(in crate::native) fn registry_key(&self) -> String {
         registry::key(&format!("{}:", self.prefix))
     }
 

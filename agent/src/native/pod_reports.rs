@@ -13,7 +13,7 @@ use jiff::{SignedDuration, Timestamp};
 use redis::{AsyncCommands as _, RedisResult};
 use serde::{Deserialize, Serialize};
 
-use super::{state::POD_TIMEOUT_MS, store::Keys};
+use super::schedules::{state::POD_TIMEOUT_MS, store::Keys};
 use crate::app::processes::{MissingSchedule, Processes, StartupFailure};
 use crate::log::OrLog as _;
 use crate::native::stored_json;

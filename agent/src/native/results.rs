@@ -21,7 +21,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{Problem, ScheduleStatus};
 use cabloy_crds::native_requests::{NativeRequests, suspends};
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::task_id::{is_native, native_name};
+use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
 use redis::RedisResult;
 use serde_json::json;
@@ -32,15 +34,17 @@ use self::schedule_state::{Observed, ScheduleRecord, Suspension};
 pub(super) use self::wake_worker::WAKE_AFTER_MS;
 use self::wake_worker::wake_idle_worker;
 use super::pod_reports::PodReports;
-use super::saved_hash::SavedHash;
-use super::state::{GuardState, Revisions, Snapshot};
-use super::store::Keys;
+use super::schedules::saved_hash::SavedHash;
+use super::schedules::state::{GuardState, Revisions, Snapshot};
+use super::schedules::store::Keys;
 use crate::app::processes::ProcessReport;
 use crate::bullmq::version::tenant_of;
 use crate::log::OrLog as _;
 use crate::native::stored_json;
+use crate::pod::duty::Round;
 use crate::pod::history::HistoryLog;
 use crate::redis::dial::Connection;
+use crate::redis::error::classify;
 
 /// Maximum number of schedules in the status.
 const MAX_SCHEDULES: usize = 500;
@@ -105,6 +109,58 @@ pub(super) struct Results {
     pub problems: Vec<Problem>,
 }
 
+/// Reads the results of the schedules. If Redis refuses that, they are a problem, and the guard continues.
+pub(super) async fn watch(
+    slot: &mut Option<ResultWatch>,
+    connection: &mut Connection,
+    context: &PollContext<'_>,
+    round: Round<'_>,
+) -> RedisResult<Results> {
+    let error = match poll_and_save(slot, connection, context, round).await {
+        Ok(results) => return Ok(results),
+        Err(error) => error,
+    };
+    let refusal = classify(&error);
+    if !matches!(refusal.kind, ErrorKind::NoPermission | ErrorKind::Protocol) {
+        return Err(error);
+    }
+    Ok(Results {
+        schedules: Vec::new(),
+        problems: vec![Problem {
+            reason: ProblemKind::NotWatched,
+            message: format!("the results of native schedules are not watched: {refusal}"),
+            path: None,
+        }],
+    })
+}
+
+/// An error leaves `slot` empty, so that the next call starts from the saved records and cursors.
+async fn poll_and_save(
+    slot: &mut Option<ResultWatch>,
+    connection: &mut Connection,
+    context: &PollContext<'_>,
+    round: Round<'_>,
+) -> RedisResult<Results> {
+    let mut watch = match slot.take() {
+        Some(watch) => watch,
+        None => ResultWatch::load(connection, context.keys).await?,
+    };
+    let results = watch.poll(connection, context).await?;
+    let watch = slot.insert(watch);
+
+    // A full server still shows results. The next round saves them.
+    let saved = watch.save(connection, round.term.token()).await;
+    let saved = saved.map_err(|error| classify(&error));
+    if let Some(Some(higher_token)) = saved.or_log("save the results of native schedules") {
+        tracing::debug!(
+            higher_token,
+            "the results are not saved: a newer leader has written"
+        );
+        round.elector.raise_min_token(higher_token);
+    }
+    Ok(results)
+}
+
 /// Records and cursors. One write saves both, so each result counts once, also after a change of the leader.
 #[derive(Default)]
 pub(super) struct ResultWatch {
@@ -117,7 +173,7 @@ pub(super) struct ResultWatch {
 
 impl ResultWatch {
     /// Loads what earlier leaders have saved. Unreadable parts are ignored.
-    pub(super) async fn load(connection: &mut Connection, keys: &Keys) -> RedisResult<Self> {
+    async fn load(connection: &mut Connection, keys: &Keys) -> RedisResult<Self> {
         let mut watch = Self {
             saved: SavedHash::new(keys.agent_key("results")),
             ..Self::default()
@@ -136,11 +192,7 @@ impl ResultWatch {
     }
 
     /// Saves the changes. Returns the token of another leader if it is higher.
-    pub(super) async fn save(
-        &mut self,
-        connection: &mut Connection,
-        token: u64,
-    ) -> RedisResult<Option<u64>> {
+    async fn save(&mut self, connection: &mut Connection, token: u64) -> RedisResult<Option<u64>> {
         let records = self
             .records
             .iter()
@@ -156,7 +208,7 @@ impl ResultWatch {
     }
 
     /// Reads the new results, and updates the records. After an error, the watch must be loaded again.
-    pub(super) async fn poll(
+    async fn poll(
         &mut self,
         connection: &mut Connection,
         context: &PollContext<'_>,

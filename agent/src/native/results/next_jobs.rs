@@ -11,7 +11,7 @@ use super::next_ticks::{NextJob, TenantQueue};
 use super::overdue::MIN_ALLOWED_DELAY_MS;
 use crate::bullmq::schedule::JobTemplate;
 use crate::bullmq::version::{BullMqVersion, name_of};
-use crate::native::guard::store::Keys;
+use crate::native::schedules::store::Keys;
 use crate::redis::dial::Connection;
 
 /// The `limit` of a schedule and the number of its jobs so far, as BullMQ 5 stores them.

@@ -16,14 +16,14 @@ const FIELDS_PER_READ: usize = 20;
 
 /// Hash in Redis. Only digests of its values stay in memory.
 #[derive(Debug, Default)]
-pub(super) struct SavedHash {
+pub(in crate::native) struct SavedHash {
     key: String,
     hasher: RandomState,
     digests: BTreeMap<String, u64>,
 }
 
 impl SavedHash {
-    pub(super) fn new(key: String) -> Self {
+    pub(in crate::native) fn new(key: String) -> Self {
         Self {
             key,
             ..Self::default()
@@ -33,7 +33,7 @@ impl SavedHash {
     /// Passes each field with its value to `parse`, as far as they fit into memory. The next save deletes the others.
     ///
     /// The values are larger than what is parsed from them, so only a page of them is in memory at a time.
-    pub(super) async fn load(
+    pub(in crate::native) async fn load(
         &mut self,
         connection: &mut Connection,
         mut parse: impl FnMut(String, &str),
@@ -79,7 +79,7 @@ impl SavedHash {
 
     /// Replaces the content by `fields`. Writes the changes in their order, in batches of about `batch_bytes`. If
     /// another leader has written with a higher token, stops and returns that token.
-    pub(super) async fn save(
+    pub(in crate::native) async fn save(
         &mut self,
         connection: &mut Connection,
         token: u64,
