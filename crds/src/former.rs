@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 pub use self::resource::{Former, task_text};
 #[cfg(feature = "crd")]
 pub(crate) use self::resource::{add_to_schema, deserialize_last_result, upgrade};
-use crate::model::problem::{ConditionType, ProblemKind};
+use crate::model::problem::{ConditionStatus, ConditionType, ProblemKind};
 use crate::model::task_id::TaskId;
 use crate::reports::agent_status::{AgentStatus, Problem, ScheduleStatus};
 
@@ -205,13 +205,18 @@ pub const CONDITIONS: &[Condition] = {
 impl Condition {
     /// Returns status and reason with this problem, or without any.
     #[must_use]
-    pub fn status_and_reason(&self, problem: Option<ProblemKind>) -> (&'static str, &'static str) {
+    pub fn status_and_reason(
+        &self,
+        problem: Option<ProblemKind>,
+    ) -> (ConditionStatus, &'static str) {
         match problem {
             // `UpdateAvailable` is the only condition that is True when it has a problem.
-            Some(ProblemKind::UpdateAvailable) => ("True", "NewVersion"),
-            None if self.problems == [ProblemKind::UpdateAvailable] => ("False", self.reason),
-            Some(problem) => ("False", problem.as_str()),
-            None => ("True", self.reason),
+            Some(ProblemKind::UpdateAvailable) => (ConditionStatus::True, "NewVersion"),
+            None if self.problems == [ProblemKind::UpdateAvailable] => {
+                (ConditionStatus::False, self.reason)
+            }
+            Some(problem) => (ConditionStatus::False, problem.as_str()),
+            None => (ConditionStatus::True, self.reason),
         }
     }
 }

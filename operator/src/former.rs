@@ -2,6 +2,7 @@
 //!
 //! No other file of this crate knows the details of that format.
 
+use cabloy_crds::problem::ConditionStatus;
 use cabloy_crds::{
     CabloyClusterStatus,
     agent_config::{AgentFile, MasterSet, RoleFile},
@@ -121,6 +122,7 @@ pub(crate) fn false_summaries(is_true: impl Fn(&str) -> bool) -> Vec<(&'static s
 pub(crate) fn has_conditions(status: &CabloyClusterStatus) -> bool {
     let mut conditions = status.conditions.iter();
     conditions.any(|condition| {
-        matches!(&*condition.type_, "Reconciling" | "Stalled") && condition.status == "False"
+        matches!(&*condition.type_, "Reconciling" | "Stalled")
+            && condition.status == ConditionStatus::False
     })
 }

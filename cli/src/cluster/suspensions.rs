@@ -4,6 +4,7 @@ use cabloy_crds::CabloyCluster;
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::object_names::{SUSPEND, agent_config_map};
+use cabloy_crds::problem::ConditionStatus;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, ResourceExt as _};
 
@@ -36,7 +37,9 @@ impl Cluster {
 fn accepted_suspensions(resource: &CabloyCluster) -> Option<Vec<String>> {
     let status = resource.status.as_ref()?;
     let mut conditions = status.conditions.iter();
-    if conditions.any(|condition| condition.type_ == "Accepted" && condition.status == "False") {
+    if conditions.any(|condition| {
+        condition.type_ == "Accepted" && condition.status == ConditionStatus::False
+    }) {
         return None;
     }
     let requests = status.accepted_requests.iter();

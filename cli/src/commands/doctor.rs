@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use cabloy_crds::{
     CabloyCluster,
     diagnosis::Finding,
-    problem::{Advice, ConditionType, ProblemKind},
+    problem::{Advice, ConditionStatus, ConditionType, ProblemKind},
     redis_load::BEFORE_EDIT,
     schedule_state::{Health, Place},
 };
@@ -329,12 +329,15 @@ fn app_checks(app: &App, conditions: &[Condition], cluster: &ClusterArgs) -> Vec
         let mut known = ConditionType::ALL.iter();
         let type_ = known.find(|type_| type_.as_str() == condition.type_);
         let text = format!("{}: {}", condition.type_, condition.message);
-        match condition.status.as_str() {
-            _ if type_.is_none_or(|type_| explained.contains(type_)) => {}
-            "True" => checks.push(Check::Ok(text)),
-            // The agents have newer knowledge, and no longer report this problem.
-            "False" => {}
-            _ => checks.push(Check::Warn(text)),
+        let is_explained = type_.is_none_or(|type_| explained.contains(type_));
+        // If it is False without a finding, the agents have newer knowledge, and no longer report its problem.
+        if is_explained || condition.status == ConditionStatus::False {
+            continue;
+        }
+        if condition.status == ConditionStatus::True {
+            checks.push(Check::Ok(text));
+        } else {
+            checks.push(Check::Warn(text));
         }
     }
 

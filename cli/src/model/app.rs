@@ -11,7 +11,7 @@ use cabloy_crds::{
     diagnosis::Finding,
     enums::Framework,
     former,
-    problem::{ConditionType, ProblemKind, Source},
+    problem::{ConditionStatus, ConditionType, ProblemKind, Source},
     redis_edit::EditStep,
     resource::{
         ChangeStatus, NativeSchedulesStatus, RequestStatus, RoleMoveStatus, RoleStatus,
@@ -402,7 +402,7 @@ pub fn app_with(
         diagnosis,
         changes: status.changes.clone(),
     };
-    if ready.is_some_and(|ready| ready.status == "True") {
+    if ready.is_some_and(|ready| ready.status == ConditionStatus::True) {
         app.state = if app.needs_attention() {
             AppState::Attention
         } else {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use cabloy_crds::CabloyClusterStatus;
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::diagnosis::{Finding, diagnose};
-use cabloy_crds::problem::{ConditionType, ProblemKind, Source, Trait};
+use cabloy_crds::problem::{ConditionStatus, ConditionType, ProblemKind, Source, Trait};
 use cabloy_crds::resource::RequestStatus;
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::ScheduleView;
@@ -160,8 +160,8 @@ fn stored(status: &CabloyClusterStatus) -> Vec<Finding> {
             message: condition.message.clone(),
             ..Finding::default()
         };
-        let is_hint = condition.status == "True" && finding.is_hint();
-        if is_known && !is_listed && (condition.status == "False" || is_hint) {
+        let is_hint = condition.status == ConditionStatus::True && finding.is_hint();
+        if is_known && !is_listed && (condition.status == ConditionStatus::False || is_hint) {
             findings.push(finding);
         }
     }

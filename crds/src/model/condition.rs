@@ -59,3 +59,48 @@ impl ConditionType {
         }
     }
 }
+
+/// Status of a condition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+pub enum ConditionStatus {
+    /// There is evidence that the condition holds.
+    True,
+    /// It does not hold.
+    False,
+    /// Nothing shows whether it holds.
+    Unknown,
+}
+
+impl ConditionStatus {
+    /// Returns the text that Kubernetes stores.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+}
+
+/// The types of Kubernetes have the status as a text.
+impl PartialEq<ConditionStatus> for String {
+    fn eq(&self, status: &ConditionStatus) -> bool {
+        self == status.as_str()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_status_equals_only_its_text_in_kubernetes() {
+        let all = [
+            ConditionStatus::True,
+            ConditionStatus::False,
+            ConditionStatus::Unknown,
+        ];
+        for (text, status) in ["True", "False", "Unknown"].into_iter().zip(all) {
+            let stored = text.to_owned();
+            let equal: Vec<_> = all.into_iter().filter(|other| stored == *other).collect();
+            assert_eq!(equal, [status]);
+        }
+    }
+}

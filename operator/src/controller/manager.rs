@@ -9,6 +9,7 @@ use super::{Error, reconcile_steps, status_writer};
 use crate::agent_poller::AgentPoller;
 use crate::watches::watch;
 use cabloy_crds::object_names::FIELD_MANAGER;
+use cabloy_crds::problem::ConditionStatus;
 use cabloy_plan::{ClusterRef, StoredCluster};
 use futures::{StreamExt as _, TryStreamExt as _};
 use kube::Resource;
@@ -267,5 +268,6 @@ fn count_resources(context: &Context, namespace: Option<&str>) {
 
 fn is_ready(cluster: &StoredCluster) -> bool {
     let mut conditions = cluster.status.iter().flat_map(|status| &status.conditions);
-    conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
+    conditions
+        .any(|condition| condition.type_ == "Ready" && condition.status == ConditionStatus::True)
 }

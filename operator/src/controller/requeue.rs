@@ -1,7 +1,7 @@
 //! Decides when a resource is reconciled again.
 
 use super::status;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::problem::{ConditionStatus, ProblemKind};
 use cabloy_crds::{CabloyClusterStatus, redis_edit::EditStep, resource::ScheduleStatus};
 use cabloy_plan::REPLACEMENT_TIME;
 use jiff::Timestamp;
@@ -121,7 +121,7 @@ pub(super) fn requeue_for(status: &CabloyClusterStatus, now: Timestamp) -> Reque
         let delay = overdue.fold(status::TICK_STATUS_INTERVAL, Duration::min);
         Requeue::new(delay, "schedules and moves advance without an event")
     } else if status.conditions.iter().any(|condition| {
-        let is_stalled = condition.type_ == "Stalled" && condition.status == "True";
+        let is_stalled = condition.type_ == "Stalled" && condition.status == ConditionStatus::True;
         is_stalled || condition.reason == ProblemKind::RollingOut.as_str()
     }) {
         Requeue::new(STALLED_REQUEUE, "the resource is stalled or rolling out")

@@ -78,7 +78,11 @@ pub(super) async fn update_status(
             "the status waits for the first answers of agents",
         ));
     }
-    let (status, changes, problems) = status::compute(
+    let status::Computed {
+        status,
+        changes,
+        problems,
+    } = status::compute(
         identity,
         observed,
         outcome,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::{
     object_names::{ABANDON_MOVE, ANNOTATE_OPTIONS, CONFIRM_MOVE},
-    problem::{ConditionType, ProblemKind},
+    problem::{ConditionStatus, ConditionType, ProblemKind},
     resource::{RedlockMoveStatus, RoleMoveStatus},
     role_move::{MoveEnd, MovedData, RoleMove},
     switchover::FinishedSwitchover,
@@ -13,7 +13,8 @@ use cabloy_plan::{
     AgentPod, ObservedState, PollResult, RoleMoves, ValidatedCluster, pods_on_old_server, progress,
 };
 
-use super::{Draft, agents::lost_pod_advice, draft, stuck_rollout::stuck_pod};
+use super::conditions::{Draft, draft};
+use super::{agents::lost_pod_advice, stuck_rollout::stuck_pod};
 use cabloy_crds::diagnosis::Finding;
 
 /// Error of a move that an agent of release 0.1.0-alpha.2 reports as done, without a verification.
@@ -180,7 +181,7 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
     let type_ = ConditionType::DataMoved.as_str();
     let Some(condition) = drafts
         .iter_mut()
-        .find(|draft| draft.type_ == type_ && draft.status == "True")
+        .find(|draft| draft.type_ == type_ && draft.status == ConditionStatus::True)
     else {
         return;
     };
@@ -216,11 +217,16 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
     if validated.redis_edit.is_held() {
         *condition = draft(
             type_,
-            "Unknown",
+            ConditionStatus::Unknown,
             "EditWaits",
             "an edit of Redis has not passed its test: keep the old servers",
         );
     } else if !parts.is_empty() {
-        *condition = draft(type_, "True", &condition.reason, parts.join("; "));
+        *condition = draft(
+            type_,
+            ConditionStatus::True,
+            &condition.reason,
+            parts.join("; "),
+        );
     }
 }

@@ -10,6 +10,7 @@ use cabloy_crds::{
         SigningStatus, StartupState, Verdict,
     },
     object_names::BOOT_CONFIG_MAP,
+    problem::Severity,
     resource::{ScheduleStatus, WorkloadKind},
     role_move::{RoleMove, RoleMoveProgress},
     schedule_state::Health,
@@ -172,7 +173,9 @@ fn compute_from(
     before: Option<&CabloyClusterStatus>,
 ) -> (CabloyClusterStatus, Vec<ConditionChange>) {
     let validated = sound(spec);
-    let (status, changes, _) = compute(
+    let Computed {
+        status, changes, ..
+    } = compute(
         &identity(),
         observed,
         &Outcome::Applied(&validated, applied),
@@ -694,7 +697,9 @@ fn an_invalid_resource_keeps_the_status_of_its_schedules() {
         "redis.connections.default.host",
         "must be a host name",
     )];
-    let (status, changes, _) = compute(
+    let Computed {
+        status, changes, ..
+    } = compute(
         &identity(),
         &agents,
         &Outcome::Refused(&errors),
@@ -723,7 +728,7 @@ fn times_move_only_when_the_status_of_a_condition_does() {
         let validated = sound(&json!({}));
         let applied = rolled_out();
         let result = Outcome::Applied(&validated, &applied);
-        compute(&identity(), &observed(agents), &result, Some(&one), later).0
+        compute(&identity(), &observed(agents), &result, Some(&one), later).status
     };
     assert_eq!(write_interval(Some(&one), &at(vec![agent("web-0")])), None);
     let elected = at(vec![leader("web-0")]);
@@ -958,7 +963,9 @@ fn invalid_manual_runs_appear_in_the_schedules_condition() {
     let agents = observed(vec![leader("web-0")]);
     let applied = rolled_out();
     let result = Outcome::Applied(&validated, &applied);
-    let (status, changes, _) = compute(&identity(), &agents, &result, None, now());
+    let Computed {
+        status, changes, ..
+    } = compute(&identity(), &agents, &result, None, now());
     assert_eq!(condition(&status, "SchedulesHealthy"), "False:BadTrigger");
     assert_eq!(condition(&status, "Ready"), "True:Ready");
     assert!(
@@ -983,7 +990,7 @@ fn without_agents_the_status_has_no_schedules() {
     let applied = rolled_out();
     let result = Outcome::Applied(&validated, &applied);
     let none = ObservedState::default();
-    let (status, ..) = compute(&identity(), &none, &result, Some(&before), now());
+    let Computed { status, .. } = compute(&identity(), &none, &result, Some(&before), now());
     assert_eq!((status.schedules.len(), status.startups.len()), (0, 0));
     assert_eq!((status.leader, status.schedule_summary), (None, None));
     let types: Vec<_> = status
@@ -1253,7 +1260,7 @@ fn a_resource_stays_ready_only_while_it_merely_grows() {
             Some(before),
             now() + Duration::from_mins(minutes),
         )
-        .0
+        .status
     };
     let steady = status_of(&json!({}), &observed, &rolled_out());
     let growing = next(&steady, [4, 4, 2], 0);
@@ -1281,7 +1288,9 @@ fn each_open_problem_has_a_gauge_although_a_condition_names_one() {
         problem(ProblemKind::QueueStuck, "mail"),
         problem(ProblemKind::JobsFailing, "bill"),
     ];
-    let (.., kinds) = compute(
+    let Computed {
+        problems: kinds, ..
+    } = compute(
         &identity(),
         &observed(vec![leader]),
         &Outcome::Applied(&sound(&json!({})), &rolled_out()),

@@ -2,7 +2,7 @@
 
 use cabloy_crds::CabloyClusterStatus;
 use cabloy_crds::{
-    problem::ProblemKind,
+    problem::{ConditionStatus, ProblemKind},
     resource::{WorkloadKind, WorkloadStatus},
 };
 use cabloy_plan::ClusterRef;
@@ -27,14 +27,14 @@ pub(super) fn only_grow(
     else {
         return false;
     };
-    let condition = |type_: &str, status: &str| {
+    let condition = |type_: &str, status: ConditionStatus| {
         before
             .conditions
             .iter()
             .find(|known| known.type_ == type_ && known.status == status)
     };
     let rolling_out_since =
-        condition("RolledOut", "False").map(|known| known.last_transition_time.0);
+        condition("RolledOut", ConditionStatus::False).map(|known| known.last_transition_time.0);
     let pairs = || applied.workloads.iter().zip(&before.workloads);
     let are_intact = pairs().all(|((reference, outcome), old)| {
         let new = status(reference, outcome);
@@ -53,7 +53,7 @@ pub(super) fn only_grow(
         };
         new.replicas > new.updated && is_recent_growth
     });
-    condition("Ready", "True").is_some() && are_intact && grows
+    condition("Ready", ConditionStatus::True).is_some() && are_intact && grows
 }
 
 /// Returns the problems of all workloads.
