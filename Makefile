@@ -65,7 +65,7 @@ e2e-unit: ## Runs all generated cases of the unit tests, and the unit tests of t
 FEATURES = not package(cabloy-sim) - test(nightly_) - test(/^(timing|soak)::/)
 # Tests that boot a real app or use the node run one at a time, so they take most of the time. Each landing runs only the
 # upgrade from the last release, one story of deploys, one of native work, and the main job on the node. These are the others.
-OTHER_APPS = test(/^(beans|guard|native_startups|shutdown|takeover|vona_guard|warm_up|getting_started|images)::/) \
+OTHER_APPS = test(/^(beans|shutdown|warm_up|getting_started|images)::/) | test(/^apps::(guard|startups|takeover)::/) \
 	| test(/^preload::(failover|locks|real_app|vona_app)::/) | test(the_example_for_egg)
 e2e-core: build build-release ## Runs the features that need no real app, chaos, the upgrade, and three stories with apps.
 	$(ignored) --profile e2e -E '$(FEATURES) - ($(OTHER_APPS))'
@@ -114,7 +114,7 @@ nightly-others: build
 		-E 'test(nightly_) - package(cabloy-sim) - test(/alpha_2|format_1|^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms)::/)'
 # Real apps on the oldest versions that BullMQ supports: results, requests, a rollout and a move. The caches of a
 # whole Vona app need Redis 6.2.
-ON_OLD_REDIS = test(/work_of_a_cabloy4_app|vona_guard::no_schedule_is_lost_in_rolling|waiting_jobs_of_each_state/)
+ON_OLD_REDIS = test(/the_work_of_an_app.*cabloy4|no_schedule_is_lost_in_rolling_updates::vona|waiting_jobs_of_each_state/)
 nightly-old-redis: build
 	for version in 5.0 6.0; do \
 		CABLOY_REDIS=$$version tests/run.sh --run-ignored all --profile e2e -E '$(ON_OLD_REDIS)' || exit; \

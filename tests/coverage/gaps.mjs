@@ -1,7 +1,7 @@
 // Finds what tests have not reached in one file of Rust, from LLVM's export in JSON.
 
 /** A switch with which the simulator removes a rule. In the product it is a constant, and so no condition. */
-const SWITCH = /^!?[\w.()]*\.hold\(Rule::\w+\)$/;
+const SWITCH = /^!?[\w.()]*\.holds?\(Rule::\w+\)$/;
 
 /** @typedef {{line: number, what: string, code: string}} Gap */
 

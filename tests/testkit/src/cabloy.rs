@@ -8,6 +8,7 @@ use std::fs;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
@@ -103,12 +104,53 @@ impl Project {
             workers: 1,
             config: json!({}),
             boot: None,
-            env: BTreeMap::from([
-                ("FX_DB_PORT".to_owned(), database.port().to_string()),
-                ("FX_REDIS_A".to_owned(), redis.port().to_string()),
-            ]),
+            env: BTreeMap::new(),
+            database: database.port(),
+            redis,
         }
     }
+
+    /// Returns the command of the app's container. `config` is merged into the app's configuration.
+    #[must_use]
+    pub fn command(&self, launch: &Launch<'_>, config: &Value) -> Command {
+        // Otherwise all pods would write into the run folder of the shared project.
+        let mut all = json!({"rundir": launch.home.join("run")});
+        merge(&mut all, config);
+        let mut command = child_command("node");
+        command
+            .args([
+                "node_modules/.bin/egg-scripts",
+                "start",
+                "src/backend",
+                "--framework=egg-born-backend",
+            ])
+            .arg(format!("--title=cabloy-server-{APP}"))
+            .current_dir(self.dir())
+            .envs([("EGG_SERVER_ENV", "prod"), ("NODE_ENV", "production")])
+            .envs([("HOME", launch.home), ("EGG_HOME", launch.home)])
+            .env("EGG_WORKERS", launch.workers.to_string())
+            .env("EGG_APP_CONFIG", all.to_string())
+            .env("PORT", launch.port.to_string())
+            .env("FX_DB_PORT", launch.database.to_string())
+            .env("FX_REDIS_A", launch.redis.port().to_string())
+            .env("FX_EVENTS", launch.home.join("events"));
+        command
+    }
+}
+
+/// What a real app of either framework needs to start.
+#[derive(Clone, Copy, Debug)]
+pub struct Launch<'a> {
+    /// Folder in which it may write.
+    pub home: &'a Path,
+    /// Port on which it listens.
+    pub port: u16,
+    /// Number of its worker processes.
+    pub workers: u32,
+    /// Port of its database.
+    pub database: u16,
+    /// Redis server in its own configuration.
+    pub redis: SocketAddr,
 }
 
 impl Default for Project {
@@ -200,6 +242,8 @@ pub struct Builder<'a> {
     config: Value,
     boot: Option<Value>,
     env: BTreeMap<String, String>,
+    database: u16,
+    redis: SocketAddr,
 }
 
 impl Builder<'_> {
@@ -250,30 +294,19 @@ impl Builder<'_> {
     pub fn spawn(mut self) -> anyhow::Result<Pod> {
         let dir = TempDir::with_prefix("cabloy-v4-pod-")?;
         let port = free_port()?;
-        // Otherwise all pods would write into the run folder of the shared project.
-        merge(&mut self.config, &json!({"rundir": dir.path().join("run")}));
         if let Some(boot) = &self.boot {
             self.env
                 .insert("NODE_OPTIONS".to_owned(), preload(dir.path(), boot)?);
         }
-        let mut command = child_command("node");
-        command
-            .args([
-                "node_modules/.bin/egg-scripts",
-                "start",
-                "src/backend",
-                "--framework=egg-born-backend",
-            ])
-            .arg(format!("--title=cabloy-server-{APP}"))
-            .current_dir(self.project.dir())
-            .envs([("EGG_SERVER_ENV", "prod"), ("NODE_ENV", "production")])
-            .envs([("HOME", dir.path()), ("EGG_HOME", dir.path())])
-            .env("EGG_WORKERS", self.workers.to_string())
-            .env("EGG_APP_CONFIG", self.config.to_string())
-            .env("PORT", port.to_string())
-            .env("FX_POD", &self.name)
-            .env("FX_EVENTS", dir.path().join("events"))
-            .envs(&self.env);
+        let launch = Launch {
+            home: dir.path(),
+            port,
+            workers: self.workers,
+            database: self.database,
+            redis: self.redis,
+        };
+        let mut command = self.project.command(&launch, &self.config);
+        command.env("FX_POD", &self.name).envs(&self.env);
         let log = dir.path().join("log");
         let group = Group::spawn(&self.name, command, &log)?;
         Ok(Pod {
@@ -321,7 +354,7 @@ pub fn consumers(clients: &str) -> BTreeMap<String, usize> {
 }
 
 /// Merges as `EGG_APP_CONFIG` does: objects are merged, and other values are replaced.
-pub(crate) fn merge(base: &mut Value, over: &Value) {
+pub fn merge(base: &mut Value, over: &Value) {
     match (base, over) {
         (Value::Object(base), Value::Object(over)) => {
             for (name, value) in over {

@@ -43,7 +43,7 @@ pub struct Pod {
     network: Option<Namespace>,
     clock: Option<PathBuf>,
     args: Vec<OsString>,
-    env: Vec<(&'static str, OsString)>,
+    env: Vec<(String, OsString)>,
 }
 
 impl Pod {
@@ -130,8 +130,8 @@ impl Pod {
     }
 
     /// Sets an environment variable of the agent.
-    pub fn env(mut self, name: &'static str, value: impl Into<OsString>) -> Self {
-        self.env.push((name, value.into()));
+    pub fn env(mut self, name: &str, value: impl Into<OsString>) -> Self {
+        self.env.push((name.to_owned(), value.into()));
         self
     }
 

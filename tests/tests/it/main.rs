@@ -5,6 +5,7 @@
     reason = "tests and their helpers fail by panicking"
 )]
 
+mod apps;
 mod argo_cd;
 mod argo_rollouts;
 mod cabloy_v4;

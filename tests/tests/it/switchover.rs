@@ -10,12 +10,10 @@ use anyhow::Result;
 use cabloy_crds::switchover::{Commit, Delay, Stage};
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::redis::{Redis, Sentinels};
-use cabloy_tests::switchover::{AppMode, Shop};
+use cabloy_tests::shop::{AppMode, CheckingApp, connection as at};
 use serde_json::{Value, json};
 
-fn at(server: &Redis) -> Value {
-    json!({"host": "127.0.0.1", "port": server.addr().port()})
-}
+type Shop = cabloy_tests::shop::Shop<CheckingApp>;
 
 /// Starts two pods.
 async fn start(shop: &mut Shop) -> Result<()> {
@@ -144,7 +142,7 @@ async fn without_a_switchover_the_same_edit_gives_wrong_results() -> Result<()> 
 async fn an_edit_of_the_database_is_exact_with_ioredis_4() -> Result<()> {
     let server = Redis::start();
     let mut shop = Shop::new(&at(&server))?;
-    shop.ioredis = "ioredis-4";
+    shop.app.ioredis = "ioredis-4";
     shop.spec["redis"]["db"] = json!(3);
     start(&mut shop).await?;
     shop.spec["redis"]["db"] = json!(0);
@@ -166,7 +164,7 @@ async fn an_edit_from_password_and_tls_to_sentinel_is_exact_with_ioredis_4() -> 
     redis["passwordSecretRef"] = json!({"name": "old", "key": "password"});
     redis["tls"] = json!({"caSecretRef": {"name": "old", "key": "ca"}});
     let mut shop = Shop::new(&json!({"connections": {"default": redis}}))?;
-    shop.ioredis = "ioredis-4";
+    shop.app.ioredis = "ioredis-4";
     shop.secrets.insert("old/password".into(), "secret".into());
     shop.secrets.insert("old/ca".into(), authority.pem.clone());
     start(&mut shop).await?;
@@ -246,7 +244,7 @@ async fn a_pod_of_the_old_revision_waits_for_the_withdrawal_and_borrows_after_th
     let (old, new) = (Redis::start(), Redis::start());
     let mut shop = Shop::new(&at(&old))?;
     start(&mut shop).await?;
-    let before = shop.template();
+    let before = shop.newest_revision("web")?;
     shop.spec["redis"] = at(&new);
     shop.roll().await?;
     shop.add_pod(AppMode::Blocked).await?;

@@ -486,7 +486,7 @@ fn settings_vona_cannot_express_are_rejected() {
     }
 }
 
-/// Checks only the configuration. `vona_guard.rs` shows that an app applies it.
+/// Checks only the configuration. `tests/tests/it/apps/takeover.rs` shows that an app applies it.
 #[test]
 #[ignore = "e2e"]
 fn schedules_that_are_taken_over_are_disabled() {

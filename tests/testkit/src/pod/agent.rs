@@ -130,7 +130,7 @@ impl Agent {
     }
 
     /// Returns its `/status` if it answers the first request.
-    pub(crate) async fn try_status(&self) -> Option<AgentStatus> {
+    pub async fn try_status(&self) -> Option<AgentStatus> {
         serde_json::from_str(&http::get(self.address(), "/status").await.ok()?).ok()
     }
 

@@ -7,13 +7,14 @@
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::process::Command;
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::{APP, FIXTURE, node};
-use crate::cabloy::{Pod, merge, preload};
+use crate::cabloy::{Launch, Pod, merge, preload};
 use crate::mariadb::{self, MariaDb};
 use crate::port::free_port;
 use crate::process::{Group, child_command};
@@ -22,6 +23,9 @@ use crate::{cache, npm};
 
 /// Route that answers when a process serves its default tenant.
 pub const HEALTH: &str = "/api/fx/probe/ping";
+
+/// This version of Vona shuts down gracefully only on SIGINT.
+pub const STOP_SIGNAL: Signal = Signal::INT;
 
 /// Checks whether this machine can run the app.
 ///
@@ -148,36 +152,48 @@ impl Project {
     ) -> anyhow::Result<Pod> {
         let dir = TempDir::with_prefix("cabloy-vona-pod-")?;
         let port = free_port()?;
-        let mut command = child_command(node());
-        command
-            .arg("server.mjs")
-            .current_dir(self.dir.path())
-            .env("HOME", dir.path())
-            .envs(self.env.clone())
-            .env("SERVER_WORKERS", workers.to_string())
-            .env("SERVER_LISTEN_PORT", port.to_string())
-            .env("REDIS_DEFAULT_HOST", redis.ip().to_string())
-            .env("REDIS_DEFAULT_PORT", redis.port().to_string())
-            .envs([("REDIS_DEFAULT_PASSWORD", ""), ("REDIS_DEFAULT_DB", "0")])
-            .env("DATABASE_CLIENT_MYSQL_PORT", database.port().to_string())
-            .envs(
-                ["USER", "PASSWORD"]
-                    .map(|field| (format!("DATABASE_CLIENT_MYSQL_{field}"), mariadb::USER)),
-            )
-            .env("FX_EVENTS", dir.path().join("events"));
+        let mut command = self.command(&Launch {
+            home: dir.path(),
+            port,
+            workers,
+            database: database.port(),
+            redis,
+        });
         if let Some(boot) = boot {
             command.env("NODE_OPTIONS", preload(dir.path(), boot)?);
         }
         let log = dir.path().join("log");
         let group = Group::spawn(name, command, &log)?;
-        // This version of Vona shuts down gracefully only on SIGINT.
         Ok(Pod {
             group,
             port,
             dir,
             health: HEALTH,
-            end: Signal::INT,
+            end: STOP_SIGNAL,
         })
+    }
+
+    /// Returns the command of the app's container.
+    #[must_use]
+    pub fn command(&self, launch: &Launch<'_>) -> Command {
+        let mut command = child_command(node());
+        command
+            .arg("server.mjs")
+            .current_dir(self.dir.path())
+            .env("HOME", launch.home)
+            .envs(self.env.clone())
+            .env("SERVER_WORKERS", launch.workers.to_string())
+            .env("SERVER_LISTEN_PORT", launch.port.to_string())
+            .env("REDIS_DEFAULT_HOST", launch.redis.ip().to_string())
+            .env("REDIS_DEFAULT_PORT", launch.redis.port().to_string())
+            .envs([("REDIS_DEFAULT_PASSWORD", ""), ("REDIS_DEFAULT_DB", "0")])
+            .env("DATABASE_CLIENT_MYSQL_PORT", launch.database.to_string())
+            .envs(
+                ["USER", "PASSWORD"]
+                    .map(|field| (format!("DATABASE_CLIENT_MYSQL_{field}"), mariadb::USER)),
+            )
+            .env("FX_EVENTS", launch.home.join("events"));
+        command
     }
 }
 

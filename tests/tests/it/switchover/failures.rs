@@ -32,11 +32,11 @@ async fn the_app_switches_although_the_mover_dies_and_the_operator_is_down() -> 
 
     // From here on, nothing reconciles. A pod starts all the same.
     let () = old.run(&["RPUSH", "io_shop:unblock", "now"]);
-    shop.create_pod(shop.template(), AppMode::Checking)?;
+    shop.create_pod(shop.newest_revision("web")?, AppMode::Checking)?;
     let has_switched = async || field(&shop, &new, "committed").is_some();
     wait::until("the commit", 3 * SOON, has_switched).await;
     shop.pods[3].agent = None;
-    let name = shop.create_pod(shop.template(), AppMode::Checking)?;
+    let name = shop.create_pod(shop.newest_revision("web")?, AppMode::Checking)?;
     let count = get(&new, "io_shop:count");
     wait::until("the app to use the new server", SOON, async || {
         shop.started().contains(&name) && get(&new, "io_shop:count") != count
@@ -81,7 +81,7 @@ async fn a_frozen_process_is_left_behind_and_wakes_up_on_the_new_server() -> Res
         .await?;
 
     let first_mover = field(&shop, &new, "mover");
-    let frozen = shop.pods[0].app.as_ref().unwrap().pid();
+    let frozen = shop.pods[0].app.as_ref().unwrap().leader().pid();
     process::freeze(frozen);
     drop(shop.pods.remove(1));
     shop.until("a new attempt", |shop| {
