@@ -40,7 +40,9 @@ const MEMORY: &str = "memory, MB";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
-    let mut section = Section::new("One app with 10,000 pods");
+    let mut section = Section::new("One app with 10,000 pods").with_method(
+        "The pods exist only in the API server, and one agent answers for all of them.",
+    );
     let cluster = control_plane().await?;
     let client = cluster.client().await;
     let namespace = cluster.namespace("fleet").await;

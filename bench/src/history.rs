@@ -1,21 +1,17 @@
 //! Measures what the list of all runs reads from Redis, with few schedules and with many.
 
-use std::net::{Ipv4Addr, SocketAddr};
-
 use anyhow::{Context as _, ensure};
 use cabloy_crds::activity::{Activity, MAX_ROWS};
 use cabloy_crds::history::{Row, Verdict};
-use cabloy_crds::names::{AGENT_FILE, role_file};
 use cabloy_testkit::http::get;
-use cabloy_testkit::port::free_port;
 use cabloy_testkit::redis::Redis;
+use cabloy_tests::shop::{StandInApp, connection};
 use jiff::{SignedDuration, Timestamp};
-use serde_json::{Value, json};
-use tempfile::TempDir;
+use serde_json::json;
 
 use crate::Settings;
 use crate::report::Section;
-use crate::watching::{await_status, cpu, start_agent, write};
+use crate::watching::{cpu, until_leader};
 
 const FEW: &str = "50 schedules";
 const MANY: &str = "500 schedules";
@@ -72,23 +68,14 @@ async fn measure(
     }
     push(&server, 0, std::iter::once(now));
 
-    let dir = TempDir::with_prefix("cabloy-bench-")?;
-    let port = free_port()?;
-    let config = dir.path().join("config");
-    let client = json!({"host": "127.0.0.1", "port": server.addr().port(), "db": 0});
-    write(&config.join(role_file("redlock")), &client)?;
-    let schedules: Vec<_> = (0..count).map(suspended_schedule).collect();
-    let file = json!({
-        "cluster": "bench/shop",
-        "app": {"name": "shop", "framework": "cabloy4", "port": port, "health": {"tcp": {}}},
-        "election": {"ttlMs": 10_000},
-        "schedules": schedules,
-    });
-    write(&config.join(AGENT_FILE), &file)?;
-    let _agent = start_agent(settings, &config, port)?;
-    await_status(port, |status| !status.schedules.is_empty()).await?;
+    let schedule = |index| json!({"name": format!("job-{index}"), "every": "1h", "suspend": true, "target": {"http": {"path": "/job"}}});
+    let schedules: Vec<_> = (0..count).map(schedule).collect();
+    let spec = json!({"redis": connection(&server), "agent": {"watchRedis": false}, "schedules": schedules});
+    let shop = &mut settings.shop(StandInApp::default(), &spec)?;
+    let pod = shop.start_pod("web").await?;
+    until_leader(shop, |status| !status.schedules.is_empty()).await?;
 
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+    let address = shop.pod(&pod)?.agent()?.address();
     // The first request connects, and loads the script.
     get(address, "/history").await?;
     let last_hour = format!("/history?since={}", now - SignedDuration::from_hours(1));
@@ -111,18 +98,9 @@ async fn measure(
     Ok(())
 }
 
-fn suspended_schedule(index: i64) -> Value {
-    json!({
-        "name": format!("job-{index}"), "everyMs": 3_600_000, "timeZone": "UTC", "overlap": "Skip", "jitterMs": 0,
-        "timeoutMs": 20_000, "onTimeout": "Fail", "suspend": true,
-        "retry": {"limit": 0, "initialDelayMs": 50, "factor": 2.0, "maxDelayMs": 1_000},
-        "target": {"http": {"path": "/job", "method": "POST"}},
-    })
-}
-
 /// Adds successful runs to the history of a schedule, the oldest first.
 fn push(server: &Redis, index: i64, ends: impl Iterator<Item = Timestamp>) {
-    let key = format!("cabloy:{{bench/shop}}:history:job-{index}:runs");
+    let key = format!("cabloy:{{prod/shop}}:history:job-{index}:runs");
     let mut texts = Vec::new();
     for end in ends {
         let row = Row {

@@ -3,15 +3,9 @@
 use std::time::Duration;
 
 use cabloy_crds::agent_status::AgentStatus;
-use cabloy_testkit::mariadb::MariaDb;
-use cabloy_testkit::pod::{Agent, Pod};
-use cabloy_testkit::redis::Redis;
-use cabloy_testkit::vona::full_app::{self, Project};
-use cabloy_testkit::{cabloy, wait::try_until};
-use cabloy_tests::switchover::Shop;
-use futures::future::try_join_all;
+use cabloy_testkit::pod::Agent;
+use cabloy_tests::shop::{Framework, Project, RealApp, Release, Shop};
 use serde_json::json;
-use tempfile::TempDir;
 
 use crate::Settings;
 use crate::monitor::{self, Rates, Traffic};
@@ -29,8 +23,6 @@ const SPAN: Duration = Duration::from_secs(100);
 /// Time in which the heartbeats slow down to their longest interval.
 const SETTLING: Duration = Duration::from_secs(70);
 
-const TIMEOUT: Duration = Duration::from_mins(5);
-
 /// Writes 10,000 cached values.
 const FILL: &str =
     "for n = 1, 10000 do redis.call('SET', 'cache_shop:' .. ARGV[1] .. ':' .. n, n) end";
@@ -43,33 +35,24 @@ const MANY_WITH_SCRIPTS: &str = "30 pods: the same with the commands inside scri
 const FEW_KEYS: &str = "CPU time in Redis with 300,000 other keys, % of a core";
 const MANY_KEYS: &str = "the same with 3,000,000 keys";
 
-/// An app with its servers. The processes come first, so that they end before their servers and folders.
-struct App {
-    agents: Vec<Agent>,
-    pods: Vec<cabloy::Pod>,
-    redis: Redis,
-    _database: MariaDb,
-    _project: Project,
-    dir: TempDir,
-}
-
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let mut section = Section::new("The cost of an ordinary app in Redis").with_method(METHOD);
-    let alone = App::start(2, 300_000, false).await?;
-    let mut small = App::start(2, 300_000, true).await?;
-    let mut large = App::start(2, 3_000_000, true).await?;
-    let mut wide = App::start(30, 300_000, true).await?;
-    for app in [&mut small, &mut large, &mut wide] {
-        app.start_agents(settings).await?;
+    let alone = start_without_us(settings).await?;
+    let mut watched = [
+        start(settings, 2, 300_000).await?,
+        start(settings, 2, 3_000_000).await?,
+        start(settings, 30, 300_000).await?,
+    ];
+    for shop in &mut watched {
+        shop.roll_out().await?;
+        until_watched(shop).await?;
     }
-    let watched = [&small, &large, &wide];
-    try_join_all(watched.map(App::until_watched)).await?;
     tokio::time::sleep(SETTLING).await;
 
     for _ in 0..settings.rounds {
-        let [alone, small, large, wide] = [&alone, &small, &large, &wide].map(App::traffic);
-        let (alone, small, large, wide) = tokio::try_join!(alone, small, large, wide)?;
+        let [small, large, wide] = watched.each_ref().map(traffic);
+        let (alone, small, large, wide) = tokio::try_join!(traffic(&alone), small, large, wide)?;
         for (traffic, sent, all) in [
             (&small, FEW_PODS, FEW_WITH_SCRIPTS),
             (&wide, MANY_PODS, MANY_WITH_SCRIPTS),
@@ -84,7 +67,9 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         section.record(MANY_KEYS, OURS, (large.cpu - alone.cpu) * 100.0);
     }
     // An agent that has stopped watching would be cheap too.
-    try_join_all(watched.map(App::until_watched)).await?;
+    for shop in &mut watched {
+        until_watched(shop).await?;
+    }
 
     for (goal, what, bound) in [
         ("at most 5 commands a second with 2 pods", FEW_PODS, 5.0),
@@ -104,87 +89,56 @@ fn by_command(rates: &Rates) -> String {
     texts.collect::<Vec<_>>().join(", ")
 }
 
-impl App {
-    async fn start(pod_count: u32, keys: u32, has_preload: bool) -> anyhow::Result<Self> {
-        let dir = TempDir::with_prefix("cabloy-bench-")?;
-        let redis = Redis::start();
-        for batch in 0..keys / 10_000 {
-            let () = redis.run(&["EVAL", FILL, "0", &batch.to_string()]);
-        }
-        let database = full_app::database();
-        let schedules = json!({"fx-probe:tally": {"enable": true}});
-        let mut project = Project::new(&json!({"onions": {"schedule": schedules}}));
-        let boot = json!({"app": "shop", "framework": "vona", "roles": []});
-        let boot = has_preload.then_some(&boot);
+fn release() -> Release {
+    Release::new("1").schedules(&json!({"tally": {"pattern": "0 0 1 1 *"}}))
+}
 
-        let mut pods = Vec::new();
-        for index in 0..pod_count {
-            let state = dir.path().join(format!("state-{index}"));
-            project.env = vec![("CABLOY_STATE_DIR", state.display().to_string())];
-            let mut pod = project.spawn("web", 1, &database, redis.addr(), boot)?;
-            pod.until_ready().await;
-            pods.push(pod);
-        }
-        Ok(Self {
-            agents: Vec::new(),
-            pods,
-            redis,
-            _database: database,
-            _project: project,
-            dir,
-        })
+/// Creates an app whose Redis has this number of other keys. It has no pod yet.
+async fn start(settings: &Settings, pods: usize, keys: u32) -> anyhow::Result<Shop<RealApp>> {
+    let app = RealApp::new(Framework::Vona, Project::default()).await?;
+    for batch in 0..keys / 10_000 {
+        let () = app.redis.run(&["EVAL", FILL, "0", &batch.to_string()]);
     }
+    let mut shop = settings.shop(app, &json!({}))?;
+    shop.deploy(&release());
+    shop.scale("web", pods)?;
+    Ok(shop)
+}
 
-    async fn start_agents(&mut self, settings: &Settings) -> anyhow::Result<()> {
-        let connection = json!({"host": "127.0.0.1", "port": self.redis.addr().port(), "db": 0});
-        let mut shop = Shop::new(&connection)?;
-        shop.reconcile().await?;
-
-        let dir = self.dir.path();
-        for (index, app) in self.pods.iter().enumerate() {
-            let name = format!("web-{index}");
-            let pod = Pod::new(&name, settings.programs.join("cabloy-agent"), dir);
-            let files = shop.agent_files().edit(|file| {
-                if let Some(settings) = file.get_mut("app") {
-                    settings["port"] = json!(app.port());
-                }
-            });
-            files?.mount(pod.config_dir())?;
-            let pod = pod
-                .uid(&name)
-                .state_dir(&dir.join(format!("state-{index}")));
-            self.agents.push(pod.try_start()?);
-        }
-        Ok(())
+/// Starts the same app with neither agents nor preload.
+async fn start_without_us(settings: &Settings) -> anyhow::Result<Shop<RealApp>> {
+    let mut shop = start(settings, 2, 300_000).await?;
+    let port = shop.app.redis.addr().port().to_string();
+    shop.deploy(
+        &release()
+            .env("NODE_OPTIONS", "")
+            .env("REDIS_DEFAULT_PORT", port),
+    );
+    shop.roll_out().await?;
+    for pod in &mut shop.pods {
+        pod.agent = None;
     }
+    Ok(shop)
+}
 
-    async fn traffic(&self) -> anyhow::Result<Traffic> {
-        let agents: Vec<_> = self.agents.iter().map(Agent::pid).collect();
-        monitor::watch(&self.redis, &agents, SPAN).await
-    }
+async fn traffic(shop: &Shop<RealApp>) -> anyhow::Result<Traffic> {
+    let agents = shop.pods.iter().filter_map(|pod| pod.agent.as_ref());
+    let agents: Vec<_> = agents.map(Agent::pid).collect();
+    monitor::watch(&shop.app.redis, &agents, SPAN).await
+}
 
-    /// Waits until all pods are ready, and a leader knows the schedules, the queues and the memory of the roles.
-    async fn until_watched(&self) -> anyhow::Result<()> {
-        let watches = |status: &AgentStatus| {
-            let guard = status.guard.as_ref();
-            let mut servers = status.redis_servers.iter();
-            guard.is_some_and(|guard| !guard.rolling && guard.schedules > 0)
-                && status.counted_queues.is_some_and(|queues| queues > 0)
-                && servers.any(|server| !server.role_memory_bytes.is_empty())
-        };
-        let all = async || {
-            let mut statuses = Vec::new();
-            for agent in &self.agents {
-                statuses.push(agent.status().await);
-            }
-            let are_ready = statuses.iter().all(|status| status.ready);
-            anyhow::ensure!(
-                are_ready && statuses.iter().any(watches),
-                "{}",
-                json!(statuses)
-            );
-            Ok(())
-        };
-        Ok(try_until("a leader that watches", TIMEOUT, all).await?)
-    }
+/// Waits until all pods are ready, and a leader knows the schedules, the queues and the memory of the roles.
+async fn until_watched(shop: &mut Shop<RealApp>) -> anyhow::Result<()> {
+    let watches = |status: &AgentStatus| {
+        let guard = status.guard.as_ref();
+        let mut servers = status.redis_servers.iter();
+        guard.is_some_and(|guard| !guard.rolling && guard.schedules > 0)
+            && status.counted_queues.is_some_and(|queues| queues > 0)
+            && servers.any(|server| !server.role_memory_bytes.is_empty())
+    };
+    shop.until("a leader that watches", |shop| {
+        let ready = shop.agents().filter(|status| status.ready).count();
+        ready == shop.pods.len() && shop.agents().any(watches)
+    })
+    .await
 }

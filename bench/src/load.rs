@@ -39,18 +39,6 @@ pub enum Caller {
     Bare,
 }
 
-/// Returns `count` schedules whose field `rule` has this value.
-pub fn schedules(count: u32, rule: &str, value: &Value, target: &Value) -> Value {
-    let schedule = |index| {
-        json!({
-            "name": format!("schedule-{index}"), rule: value, "timeZone": "UTC", "overlap": "Skip", "jitterMs": 0,
-            "timeoutMs": 60_000, "onTimeout": "Fail", "suspend": false, "target": target,
-            "retry": {"limit": 0, "initialDelayMs": 1_000, "factor": 2.0, "maxDelayMs": 60_000},
-        })
-    };
-    (0..count).map(schedule).collect()
-}
-
 /// Runs of a program during a measurement.
 #[derive(Debug)]
 pub struct Runs {
@@ -167,12 +155,19 @@ impl Caller {
     }
 }
 
+/// Returns a manually written file, because a resource may have only a tenth of these schedules.
 fn agent_file(port: u16, interval: u32) -> Value {
-    let target = json!({"http": {"path": "/run", "method": "POST"}});
+    let schedule = |index| {
+        json!({
+            "name": format!("schedule-{index}"), "everyMs": interval, "timeZone": "UTC", "overlap": "Skip", "jitterMs": 0,
+            "timeoutMs": 60_000, "onTimeout": "Fail", "suspend": false, "target": {"http": {"path": "/run", "method": "POST"}},
+            "retry": {"limit": 0, "initialDelayMs": 1_000, "factor": 2.0, "maxDelayMs": 60_000},
+        })
+    };
     json!({
         "cluster": "bench/agent",
         "app": {"name": "bench", "framework": "vona", "port": port, "health": {"tcp": {}}},
         "election": {"ttlMs": 10_000},
-        "schedules": schedules(SCHEDULES, "everyMs", &json!(interval), &target),
+        "schedules": (0..SCHEDULES).map(schedule).collect::<Value>(),
     })
 }

@@ -28,6 +28,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use cabloy_testkit::cache::checkout;
+use cabloy_tests::shop::{App, Shop};
 use clap::{Parser, ValueEnum};
 
 /// Measures agent and operator beside what people would use instead. All programs run in turn, in several rounds
@@ -95,6 +96,19 @@ struct Settings {
     programs: PathBuf,
 }
 
+impl Settings {
+    fn agent(&self) -> PathBuf {
+        self.programs.join("cabloy-agent")
+    }
+
+    /// Creates a resource whose pods get the optimised agent.
+    fn shop<A: App>(&self, app: A, spec: &serde_json::Value) -> anyhow::Result<Shop<A>> {
+        let mut shop = Shop::apply(app, spec)?;
+        shop.agent_program = self.agent();
+        Ok(shop)
+    }
+}
+
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
     let Args {
@@ -120,7 +134,7 @@ async fn main() -> anyhow::Result<()> {
     for part in &parts {
         let new = match part {
             Part::Node => vec![pods::run(&settings).await?],
-            Part::Idle => vec![idle_app::run(&settings).await?],
+            Part::Idle => vec![Box::pin(idle_app::run(&settings)).await?],
             Part::Ticks => vec![ticks::run(&settings).await?],
             Part::Election => vec![election::run(&settings)?],
             Part::Operator => vec![operator::run(&settings).await?],

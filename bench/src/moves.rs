@@ -37,7 +37,10 @@ const BIG_COPY: &str = "the same for the copy of a hash with a million fields, m
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let script = versioned("script with BullMQ", "bullmq")?;
-    let mut section = Section::new("Moves to another server");
+    let mut section = Section::new("Moves to another server").with_method(
+        "An agent moves plain, delayed and prioritized jobs between two servers on loopback. \
+         The script only reads and adds them, 1,000 at a time.",
+    );
     let jobs = json!({"jobs": {"prefix": "bull_bench:queue"}});
     for _ in 0..settings.rounds {
         let servers = [(); 2].map(|()| {

@@ -5,16 +5,16 @@ use std::path::Path;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::names::{AGENT_FILE, role_file};
-use cabloy_testkit::process::{Process, child_command};
+use cabloy_testkit::process::Process;
 use cabloy_testkit::{http::get, port::free_port, redis::Redis, wait::try_until};
+use cabloy_tests::shop::{StandInApp, connection};
 use serde_json::json;
 use tempfile::TempDir;
 
 use crate::Settings;
 use crate::program::{node, peak_memory};
 use crate::report::{OURS, Section};
-use crate::watching::{await_status, share, write};
+use crate::watching::{share, until_leader};
 
 const TENANTS: u16 = 200;
 const SCHEDULES: u16 = 50;
@@ -33,41 +33,15 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
          during the same minute, each with its own Redis, and one has an agent.",
     );
     let dir = TempDir::with_prefix("cabloy-bench-")?;
-    let port = free_port()?;
-    let config = dir.path().join("config");
     let server = Redis::start();
     let twin = Redis::start();
-    let (_app, app_port) = start_app(&server, &dir.path().join("app.log")).await?;
+    let _app = start_app(&server, &dir.path().join("app.log")).await?;
     let _twin_app = start_app(&twin, &dir.path().join("twin.log")).await?;
-    for role in ["default", "redlock"] {
-        write(
-            &config.join(role_file(role)),
-            &json!({"host": "127.0.0.1", "port": server.addr().port(), "db": 0}),
-        )?;
-    }
-    let file = json!({
-        "cluster": "bench/shop",
-        "app": {"name": "shop", "framework": "vona", "port": app_port, "health": {"tcp": {}}},
-        "election": {"ttlMs": 10_000},
-        "queues": {"role": "default", "prefix": "bull_shop:queue"},
-        "guard": {
-            "role": "default", "prefix": "bull_shop:queue", "queue": "||a-schedule.queue.schedule",
-            "startups": {"role": "default", "keys": "worker_shop:*startupDebounce:*"}
-        },
-    });
-    write(&config.join(AGENT_FILE), &file)?;
+    let spec = json!({"app": {"framework": "vona"}, "redis": connection(&server), "agent": {"watchRedis": false}});
+    let shop = &mut settings.shop(StandInApp::default(), &spec)?;
     for _ in 0..settings.rounds {
-        let mut command = child_command(settings.programs.join("cabloy-agent"));
-        command
-            .args([
-                "run",
-                "--name=bench",
-                &format!("--listen=127.0.0.1:{port}"),
-                "--config-dir",
-            ])
-            .arg(&config);
-        let agent = Process::spawn("agent", command, &dir.path().join("agent.log"))?;
-        await_status(port, |status| {
+        let pod = shop.start_pod("web").await?;
+        until_leader(shop, |status| {
             status.guard.as_ref().is_some_and(|guard| !guard.rolling)
         })
         .await?;
@@ -79,10 +53,11 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
                 .count()
                 == usize::from(SCHEDULES)
         };
-        await_status(port, has_one_row_each).await?;
+        until_leader(shop, has_one_row_each).await?;
         section.record(APP, OURS, alone * 100.0);
         section.record(MORE, OURS, (watched - alone) * 100.0);
-        section.record(MEMORY, OURS, peak_memory(agent.pid())?);
+        section.record(MEMORY, OURS, peak_memory(shop.pod(&pod)?.agent()?.pid())?);
+        shop.kill(&pod)?;
     }
     section.below(
         "native schedules cost Redis less than 2 % of a core",
@@ -99,8 +74,8 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     Ok(section)
 }
 
-/// Returns the app and its port once it has added all schedules.
-async fn start_app(server: &Redis, log: &Path) -> anyhow::Result<(Process, u16)> {
+/// Returns the app once it has added all schedules.
+async fn start_app(server: &Redis, log: &Path) -> anyhow::Result<Process> {
     let port = free_port()?;
     let mut command = node("tenants.js")?;
     command.args([port, server.addr().port(), TENANTS, SCHEDULES].map(|number| number.to_string()));
@@ -109,5 +84,5 @@ async fn start_app(server: &Redis, log: &Path) -> anyhow::Result<(Process, u16)>
         get(SocketAddr::from((Ipv4Addr::LOCALHOST, port)), "/").await
     })
     .await?;
-    Ok((app, port))
+    Ok(app)
 }

@@ -7,12 +7,12 @@ use cabloy_testkit::cache::checkout;
 use cabloy_testkit::npm;
 use cabloy_testkit::process::child_command;
 use cabloy_testkit::redis::Redis;
-use cabloy_tests::switchover::AppMode;
+use cabloy_tests::shop::{AppMode, connection};
 
 use crate::Settings;
 use crate::program::{node, node_with, output};
 use crate::report::{OURS, Section};
-use crate::switchover::{address, new_shop};
+use crate::switchover::new_shop;
 
 const METHOD: &str = "Processes with and without the preload take turns, with ioredis and Redis on loopback. The CPU \
     time is that of 100,000 commands, 50 at a time or in pipelines of 100. Half of them are a GET, and half a SET of \
@@ -59,7 +59,7 @@ async fn measure(settings: &Settings, section: &mut Section) -> anyhow::Result<(
     let mut shop = new_shop(settings, &old)?;
     shop.add_pod(AppMode::Idle).await?;
     // The first pod stays, so the second one borrows until the end.
-    shop.spec["redis"] = address(&new);
+    shop.spec["redis"] = connection(&new);
     shop.add_pod(AppMode::Idle).await?;
     ensure!(!shop.state().open.is_empty(), "there is no switchover");
     let [steady, borrowing] = [0, 1].map(|index| shop.pods[index].preload());

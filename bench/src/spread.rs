@@ -1,25 +1,21 @@
 //! Measures schedules with `runOn: AnyPod`: what eight pods gain, and what another pod costs a run.
 
-use std::fs;
 use std::net::Ipv4Addr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::Router;
 use axum::http::HeaderMap;
-use cabloy_crds::names::{AGENT_FILE, role_file};
-use cabloy_testkit::process::{Process, child_command};
+use cabloy_testkit::process::Group;
 use cabloy_testkit::redis::Redis;
-use cabloy_testkit::wait::try_until;
+use cabloy_tests::shop::{App, Container, Shop, connection};
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::Settings;
-use crate::load::schedules;
 use crate::report::{OURS, Section};
 
 const PODS: usize = 8;
@@ -50,28 +46,25 @@ const METHOD: &str = "Agents and three masters run as processes on loopback. 500
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let mut section = Section::new("Runs on eight pods").with_method(METHOD);
     let target = json!({"http": {"path": "/run", "method": "POST"}});
-    let every = |count, ms: u32, run_on: &str| {
-        let mut list = schedules(count, "everyMs", &json!(ms), &target);
-        for schedule in list.as_array_mut().into_iter().flatten() {
-            schedule["runOn"] = json!(run_on);
-        }
-        list
+    let every = |count: u32, interval: &str, run_on: &str| {
+        let schedule = |index| json!({"name": format!("schedule-{index}"), "every": interval, "runOn": run_on, "target": target});
+        (0..count).map(schedule).collect::<Value>()
     };
     for _ in 0..settings.rounds {
         for (pods, name) in [(PODS, OURS), (1, ONE_POD)] {
-            let app = App::start(settings, pods, every(500, 500, "AnyPod"), pods).await?;
-            let runs = u32::try_from(app.measure().await.len())?;
+            let shop = start(settings, pods, &every(500, "1s", "AnyPod"), pods).await?;
+            let runs = u32::try_from(shop.app.measure().await.len())?;
             section.record(RUNS, name, f64::from(runs) / SPAN.as_secs_f64());
-            drop(app);
+            drop(shop);
 
-            let app = App::start(settings, pods, every(1, 1_000, "Leader"), 1).await?;
-            app.measure().await;
-            section.record(ACTIVE, name, app.active_connections());
+            let shop = start(settings, pods, &every(1, "1s", "Leader"), 1).await?;
+            shop.app.measure().await;
+            section.record(ACTIVE, name, shop.app.active_connections());
         }
         // The two pods get the ticks of one schedule in turn.
-        let app = App::start(settings, 2, every(1, 250, "AnyPod"), 2).await?;
-        let runs = app.measure().await;
-        for (pod, name) in [(1, OURS), (0, ON_LEADER)] {
+        let shop = start(settings, 2, &every(1, "1s", "AnyPod"), 2).await?;
+        let runs = shop.app.measure().await;
+        for (pod, name) in [("web-2", OURS), ("web-1", ON_LEADER)] {
             let mut late: Vec<_> = runs
                 .iter()
                 .filter(|run| run.pod == pod)
@@ -113,47 +106,60 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
 /// A run that an app has finished.
 #[derive(Debug)]
 struct Run {
-    pod: usize,
+    pod: String,
     late_ms: f64,
 }
 
-/// Agents with their apps and three masters. The first agent leads.
-#[derive(Debug)]
-struct App {
-    agents: Vec<Process>,
-    servers: JoinSet<std::io::Result<()>>,
-    runs: Arc<Mutex<Vec<Run>>>,
-    masters: [Redis; 3],
-    dir: TempDir,
+/// Starts `pods` pods, and waits until `working` of them have finished a run. The first one leads.
+async fn start(
+    settings: &Settings,
+    pods: usize,
+    schedules: &Value,
+    working: usize,
+) -> anyhow::Result<Shop<WaitingApp>> {
+    let app = WaitingApp {
+        servers: Mutex::default(),
+        runs: Arc::default(),
+        masters: [(); 3].map(|()| Redis::start()),
+    };
+    let mut shop = settings.shop(app, &json!({"schedules": schedules}))?;
+    for (pods, working) in [(1, 1), (pods, working)] {
+        shop.scale("web", pods)?;
+        shop.roll_out().await?;
+        shop.until("runs", |shop| {
+            let runs = lock(&shop.app.runs);
+            let mut first = shop.pods[..working].iter();
+            first.all(|pod| runs.iter().any(|run| run.pod == pod.name))
+        })
+        .await?;
+    }
+    Ok(shop)
 }
 
-impl App {
-    /// Starts `pods` pods, and waits until `working` of them have finished a run.
-    async fn start(
-        settings: &Settings,
-        pods: usize,
-        schedules: Value,
-        working: usize,
-    ) -> anyhow::Result<Self> {
-        let mut app = Self {
-            agents: Vec::new(),
-            servers: JoinSet::new(),
-            runs: Arc::default(),
-            masters: [(); 3].map(|()| Redis::start()),
-            dir: TempDir::with_prefix("cabloy-bench-")?,
-        };
-        app.add_pod(settings, &schedules).await?;
-        app.until_working(1).await?;
-        for _ in 1..pods {
-            app.add_pod(settings, &schedules).await?;
-        }
-        app.until_working(working).await?;
-        Ok(app)
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// An app whose jobs only wait, with three masters.
+#[derive(Debug)]
+struct WaitingApp {
+    servers: Mutex<JoinSet<std::io::Result<()>>>,
+    runs: Arc<Mutex<Vec<Run>>>,
+    masters: [Redis; 3],
+}
+
+impl App for WaitingApp {
+    fn spec(&self) -> Value {
+        let [a, b, c] = self.masters.each_ref().map(connection);
+        json!({
+            "app": {"framework": "generic", "port": 3000},
+            "redis": {"connections": {"a": a, "b": b, "c": c}, "roles": {"redlock": {"connections": ["a", "b", "c"]}}},
+            "agent": {"maxConcurrentCalls": LIMIT, "election": {"ttl": "3s"}, "watchRedis": false},
+        })
     }
 
-    async fn add_pod(&mut self, settings: &Settings, schedules: &Value) -> anyhow::Result<()> {
-        let pod = self.agents.len();
-        let runs = Arc::clone(&self.runs);
+    fn start(&self, container: &Container<'_>) -> anyhow::Result<Option<Group>> {
+        let (pod, runs) = (container.pod.to_owned(), Arc::clone(&self.runs));
         let work = async move |headers: HeaderMap| {
             let tick = headers
                 .get("ce-time")
@@ -161,61 +167,26 @@ impl App {
             let late = tick.map(|tick| Timestamp::now().duration_since(tick).as_secs_f64());
             sleep(JOB).await;
             let late_ms = late.unwrap_or(f64::NAN) * 1e3;
-            runs.lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .push(Run { pod, late_ms });
+            lock(&runs).push(Run { pod, late_ms });
         };
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let file = json!({
-            "cluster": "bench/spread",
-            "app": {
-                "name": "bench", "framework": "generic", "port": listener.local_addr()?.port(),
-                "health": {"tcp": {}}, "maxConcurrentCalls": LIMIT,
-            },
-            "election": {"ttlMs": 3_000},
-            "schedules": schedules,
-        });
-        self.servers
-            .spawn(axum::serve(listener, Router::new().fallback(work)).into_future());
-
-        let config = self.dir.path().join(pod.to_string());
-        let client =
-            |redis: &Redis| json!({"host": "127.0.0.1", "port": redis.addr().port(), "db": 0});
-        fs::create_dir_all(config.join("redis/redlock"))?;
-        fs::write(
-            config.join(role_file("redlock")),
-            json!(self.masters.each_ref().map(client)).to_string(),
-        )?;
-        fs::write(config.join(AGENT_FILE), file.to_string())?;
-        let mut command = child_command(settings.programs.join("cabloy-agent"));
-        command
-            .args(["run", &format!("--name=pod-{pod}"), "--listen=127.0.0.1:0"])
-            .arg(format!("--config-dir={}", config.display()));
-        self.agents.push(Process::spawn(
-            "agent",
-            command,
-            &config.with_extension("log"),
-        )?);
-        Ok(())
+        let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, container.port))?;
+        listener.set_nonblocking(true)?;
+        let server = axum::serve(
+            TcpListener::from_std(listener)?,
+            Router::new().fallback(work),
+        );
+        lock(&self.servers).spawn(server.into_future());
+        Ok(None)
     }
+}
 
-    async fn until_working(&self, pods: usize) -> anyhow::Result<()> {
-        try_until("runs", Duration::from_mins(1), async || {
-            let runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
-            (0..pods).all(|pod| runs.iter().any(|run| run.pod == pod))
-        })
-        .await?;
-        Ok(())
-    }
-
+impl WaitingApp {
     /// Returns the runs that finish during a measurement.
     async fn measure(&self) -> Vec<Run> {
-        let take =
-            || std::mem::take(&mut *self.runs.lock().unwrap_or_else(PoisonError::into_inner));
         sleep(WARM_UP).await;
-        take();
+        lock(&self.runs).clear();
         sleep(SPAN).await;
-        take()
+        std::mem::take(&mut *lock(&self.runs))
     }
 
     /// Returns the number of connections that have sent a command to the first master during the last measurement.

@@ -4,8 +4,7 @@ use std::time::Instant;
 
 use anyhow::{Context as _, ensure};
 use cabloy_testkit::redis::Redis;
-use cabloy_tests::switchover::{AppMode, Shop};
-use serde_json::{Value, json};
+use cabloy_tests::shop::{AppMode, CheckingApp, Shop, connection};
 
 use crate::Settings;
 use crate::moves::MEMORY_LIMIT;
@@ -109,13 +108,9 @@ fn add_goals(section: &mut Section) {
     }
 }
 
-pub fn address(server: &Redis) -> Value {
-    json!({"host": "127.0.0.1", "port": server.addr().port()})
-}
-
-pub fn new_shop(settings: &Settings, server: &Redis) -> anyhow::Result<Shop> {
-    let mut shop = Shop::new(&address(server))?;
-    shop.agent_program = settings.programs.join("cabloy-agent");
+pub fn new_shop(settings: &Settings, server: &Redis) -> anyhow::Result<Shop<CheckingApp>> {
+    let mut shop = Shop::new(&connection(server))?;
+    shop.agent_program = settings.agent();
     Ok(shop)
 }
 
@@ -150,7 +145,7 @@ async fn measure_rollout(
 
     let started = Instant::now();
     if rollout != Rollout::Restart {
-        shop.spec["redis"] = address(&new);
+        shop.spec["redis"] = connection(&new);
     }
     shop.roll().await?;
     shop.until("the commit", |shop| shop.state().open.is_empty())

@@ -1,20 +1,12 @@
 //! Measures what it costs a Redis server with a million keys that the leader watches its queues and its load.
 
-use std::fs;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::names::{AGENT_FILE, role_file};
-use cabloy_testkit::http::get;
-use cabloy_testkit::port::free_port;
-use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::redis::Redis;
-use cabloy_testkit::wait::try_until;
-use serde_json::{Value, json};
-use tempfile::TempDir;
+use cabloy_tests::shop::{Shop, StandInApp, connection};
+use serde_json::json;
 
 use crate::Settings;
 use crate::report::{OURS, Section};
@@ -38,8 +30,6 @@ const ROUND: Duration = Duration::from_secs(30);
 /// Interval between two samples of the memory.
 const SAMPLE_INTERVAL: Duration = Duration::from_mins(5);
 
-const TIMEOUT: Duration = Duration::from_mins(5);
-
 const IDLE: &str = "Redis without an agent: % of a core";
 const SEARCH: &str = "first search for queues, once for each server: ms of CPU";
 const SAMPLE: &str = "one sample of the memory, with one round of both watches: ms of CPU";
@@ -58,48 +48,36 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     }
     section.record(IDLE, OURS, share(&server, ROUND / 3).await? * 100.0);
 
-    let dir = TempDir::with_prefix("cabloy-bench-")?;
-    let port = free_port()?;
-    let config = dir.path().join("config");
-    let client = json!({"host": "127.0.0.1", "port": server.addr().port(), "db": 0});
-    for role in ["cache", "queue", "redlock"] {
-        write(&config.join(role_file(role)), &client)?;
-    }
-    let mut file = json!({
-        "cluster": "bench/shop",
-        "app": {"name": "shop", "framework": "cabloy4", "port": port, "health": {"tcp": {}}},
-        "election": {"ttlMs": 10_000},
-        "queues": {"role": "queue", "prefix": "bull_shop:queue"},
+    let spec = json!({
+        "app": {"framework": "cabloy4", "healthPath": "/", "warmUp": false}, "redis": connection(&server),
+        "nativeSchedules": "Ignore", "queues": {"watch": true}, "agent": {"watchRedis": false},
     });
-    write(&config.join(AGENT_FILE), &file)?;
+    let shop = &mut settings.shop(StandInApp::default(), &spec)?;
     let before = cpu(&server)?;
-    let _agent = start_agent(settings, &config, port)?;
+    shop.start_pod("web").await?;
     let is_counting = |status: &AgentStatus| status.counted_queues.is_some();
-    await_status(port, is_counting).await?;
+    until_leader(shop, is_counting).await?;
     section.record(SEARCH, OURS, (cpu(&server)? - before) * 1e3);
 
     for _ in 0..settings.rounds {
         // A watch that starts takes a sample at once.
         let before = cpu(&server)?;
-        file["redisLoad"] =
-            json!({"prefixes": {"cache": ["cache_shop:"], "queue": ["bull_shop:"]}});
-        write(&config.join(AGENT_FILE), &file)?;
+        shop.spec["agent"]["watchRedis"] = json!(true);
         let is_watching = |status: &AgentStatus| {
             let mut servers = status.redis_servers.iter();
             is_counting(status)
                 && servers.any(|server| server.role_memory_bytes.contains_key("queue"))
         };
-        await_status(port, is_watching).await?;
+        until_leader(shop, is_watching).await?;
         // Without this pause, rounds of the watches would fall on both ends of the measurement.
         tokio::time::sleep(Duration::from_secs(1)).await;
         let sample = cpu(&server)? - before;
         let total = share(&server, ROUND).await? + sample / SAMPLE_INTERVAL.as_secs_f64();
-        await_status(port, is_watching).await?;
+        until_leader(shop, is_watching).await?;
         section.record(SAMPLE, OURS, sample * 1e3);
         section.record(TOTAL, OURS, total * 100.0);
-        file["redisLoad"] = Value::Null;
-        write(&config.join(AGENT_FILE), &file)?;
-        await_status(port, |status| status.redis_servers.is_empty()).await?;
+        shop.spec["agent"]["watchRedis"] = json!(false);
+        until_leader(shop, |status| status.redis_servers.is_empty()).await?;
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
     let goal = "watching queues and load costs Redis less than 1 % of a core";
@@ -108,34 +86,12 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     Ok(section)
 }
 
-/// Starts an agent with the files in `config`. It writes its log beside that folder.
-pub fn start_agent(settings: &Settings, config: &Path, port: u16) -> anyhow::Result<Process> {
-    let mut command = child_command(settings.programs.join("cabloy-agent"));
-    command
-        .args(["run", "--name=bench"])
-        .arg(format!("--config-dir={}", config.display()))
-        .arg(format!("--listen=127.0.0.1:{port}"));
-    let log = config.with_file_name("agent.log");
-    Ok(Process::spawn("agent", command, &log)?)
-}
-
-/// Replaces a file in one step, so that the agent never reads a part of it.
-pub fn write(path: &Path, json: &Value) -> anyhow::Result<()> {
-    fs::create_dir_all(path.parent().context("no folder")?)?;
-    let new = path.with_extension("new");
-    fs::write(&new, json.to_string())?;
-    Ok(fs::rename(new, path)?)
-}
-
-pub async fn await_status(port: u16, enough: impl Fn(&AgentStatus) -> bool) -> anyhow::Result<()> {
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-    let status = try_until("the report of the leader", TIMEOUT, async || {
-        let text = get(address, "/status").await?;
-        enough(&serde_json::from_str(&text)?)
-            .then_some(())
-            .context(text)
-    });
-    Ok(status.await?)
+pub async fn until_leader(
+    shop: &mut Shop<StandInApp>,
+    enough: impl Fn(&AgentStatus) -> bool,
+) -> anyhow::Result<()> {
+    let has_reported = |shop: &Shop<_>| shop.leader().is_some_and(&enough);
+    shop.until("the report of the leader", has_reported).await
 }
 
 /// Returns the CPU time of a server in seconds. Redis reports it more exactly than the kernel's `stat`.
