@@ -324,4 +324,138 @@ mod tests {
         let findings = diagnosed(&kinds, &agent(&[true], Some("b")));
         assert_eq!(lines(&findings), ["AppUnhealthy", "NoLeader"]);
     }
+
+    #[test]
+    fn a_master_that_answers_counts_for_the_majority_unless_its_problem_blocks() {
+        for (reason, cause) in [
+            (ProblemKind::RedisConfiguration, AppUnhealthy),
+            (ProblemKind::ReadOnlyMaster, Unreachable),
+        ] {
+            let mut agent = agent(&[true, true, false], None);
+            agent.election.as_mut().unwrap().masters[0].problem = Some(Problem {
+                reason,
+                message: String::new(),
+                path: None,
+            });
+            let findings = diagnosed(&[NoLeader, AppUnhealthy, Unreachable], &agent);
+            assert_eq!(findings[2].caused_by.as_deref(), Some(cause.as_str()));
+        }
+    }
+
+    #[test]
+    fn a_cause_says_how_many_schedules_it_stops_if_there_are_any() {
+        for (schedules, expected) in [
+            (0, "down"),
+            (1, "down. Because of this, 1 schedule cannot run"),
+            (2, "down. Because of this, 2 schedules cannot run"),
+        ] {
+            let findings = [NoLeader, AppUnhealthy].map(|kind| Finding::new(kind, "down"));
+            let findings = diagnose(findings.into(), &[&agent(&[true], None)], schedules);
+            assert_eq!(lines(&findings), [expected]);
+        }
+    }
+
+    #[test]
+    fn a_problem_that_lets_pods_lead_does_not_explain_the_lack_of_a_leader() {
+        let kinds = [NotReported, NoLeader, OperatorDown];
+        let findings = diagnosed(&kinds, &agent(&[true], None));
+        assert_eq!(lines(&findings), ["OperatorDown", "NoLeader"]);
+    }
+
+    #[test]
+    fn an_answer_of_an_agent_replaces_the_stored_cause() {
+        let stored = diagnosed(&[NoLeader, AppUnhealthy], &agent(&[true], None));
+        let findings = diagnose(stored, &[&agent(&[true], Some("b"))], 100);
+        assert_eq!(lines(&findings), ["AppUnhealthy", "NoLeader"]);
+    }
+
+    #[test]
+    fn only_an_error_of_a_workload_stands_for_the_lack_of_pods() {
+        for other in [OperatorDown, ProblemKind::OtherDatabase] {
+            let findings = diagnosed(&[ProblemKind::NoPod, other], &agent(&[true], None));
+            assert_eq!(lines(&findings), [other.as_str(), "NoPod"]);
+        }
+    }
+
+    #[test]
+    fn a_hint_shows_if_it_is_about_schedules_or_may_explain_a_problem() {
+        let hints = [NotGuaranteed, PortUnclear, ProblemKind::Suspended];
+        for (problem, expected) in [
+            (TickFailed, &["TickFailed", "Suspended"][..]),
+            (RollingOut, &["RollingOut", "PortUnclear", "Suspended"]),
+        ] {
+            let kinds = [&hints[..], &[problem]].concat();
+            let findings = diagnosed(&kinds, &agent(&[true], Some("b")));
+            assert_eq!(lines(&findings), expected);
+        }
+    }
+
+    #[test]
+    fn in_one_layer_a_problem_that_blocks_comes_before_a_more_severe_one() {
+        let kinds = [RedisFull, ProblemKind::RedisTestFailed, Unreachable];
+        let findings = diagnosed(&kinds, &agent(&[true], Some("b")));
+        assert_eq!(
+            lines(&findings),
+            ["Unreachable", "RedisTestFailed", "RedisFull"]
+        );
+    }
+
+    #[test]
+    fn a_rollout_with_a_pod_that_does_not_work_is_a_problem_and_no_progress() {
+        let stuck = Finding {
+            pod: Some("web-0".into()),
+            ..Finding::new(RollingOut, "web-0 crashes")
+        };
+        let findings = vec![
+            Finding::new(RollingOut, "1 of 2 pods"),
+            Finding::new(TickFailed, "failed"),
+            stuck,
+        ];
+        assert_eq!(
+            lines(&diagnose(findings, &[], 1)),
+            ["web-0 crashes", "failed", "1 of 2 pods"]
+        );
+    }
+
+    #[test]
+    fn a_problem_that_several_agents_report_shows_once_for_each_task() {
+        let failed = |task| Finding::of_task(TickFailed, task, "failed");
+        let findings = diagnose(vec![failed("a"), failed("b"), failed("a")], &[], 2);
+        assert_eq!(findings, [failed("a"), failed("b")]);
+    }
+
+    #[test]
+    fn a_problem_of_an_agent_names_its_place_and_the_task_in_it() {
+        for (path, message, task) in [
+            (None, "bad", None),
+            (Some("redis:6379"), "redis:6379: bad", None),
+            (Some("schedules.pay"), "schedules.pay: bad", Some("pay")),
+            (
+                Some("startups.seed"),
+                "startups.seed: bad",
+                Some("startup/seed"),
+            ),
+        ] {
+            let finding = Finding::from(&Problem {
+                reason: TickFailed,
+                message: "bad".into(),
+                path: path.map(str::to_owned),
+            });
+            assert_eq!(finding.kind(), TickFailed);
+            assert_eq!(finding.message, message);
+            assert_eq!(finding.task.as_deref(), task);
+        }
+    }
+
+    #[test]
+    fn only_a_failed_run_of_a_task_has_a_log_to_read() {
+        let arguments = |kind, task| Finding::of_task(kind, task, "").log_arguments();
+        assert_eq!(arguments(TickFailed, "pay").unwrap(), "logs pay --failed");
+        assert_eq!(
+            arguments(TickFailed, "app/shop.a b").unwrap(),
+            "logs 'app/shop.a b' --failed"
+        );
+        assert_eq!(arguments(TickOverdue, "pay"), None);
+        assert_eq!(Finding::new(TickFailed, "").log_arguments(), None);
+    }
 }

@@ -63,3 +63,55 @@ impl<'a, T: Evaluated> ScheduleView<'a, T> {
         (self.shards.len() > 1).then(|| (same.count(), total as usize))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Evaluated for (&str, Health) {
+        fn name(&self) -> &str {
+            self.0
+        }
+
+        fn health(&self) -> Health {
+            self.1
+        }
+    }
+
+    const LIST: [(&str, Health); 7] = [
+        ("mail", Health::Ok),
+        ("pay.0of4", Health::Ok),
+        ("pay.1of4", Health::Running),
+        ("pay.2of4", Health::Failed),
+        ("pay.3of4", Health::Failed),
+        ("ship.0of2", Health::Ok),
+        ("ship.1of2", Health::Running),
+    ];
+
+    #[test]
+    fn a_schedule_counts_once_and_has_the_state_of_its_first_worst_shard() {
+        let views = ScheduleView::all(&LIST).map(|view| (view.name, view.worst.0));
+        assert_eq!(
+            views.collect::<Vec<_>>(),
+            [("mail", "mail"), ("pay", "pay.2of4"), ("ship", "ship.1of2")]
+        );
+    }
+
+    #[test]
+    fn a_name_selects_a_schedule_with_its_shards_or_one_shard() {
+        for (name, shards) in [("mail", 0..1), ("pay", 1..5), ("pay.1of4", 2..3)] {
+            let view = ScheduleView::named(&LIST, name).unwrap();
+            assert_eq!((view.name, view.shards), (name, &LIST[shards]));
+        }
+        assert!(ScheduleView::named(&LIST, "pa").is_none());
+    }
+
+    #[test]
+    fn several_shards_are_counted_against_all_also_in_a_filtered_list() {
+        let failed = |list, name| ScheduleView::named(list, name)?.count(Health::Failed);
+        assert_eq!(failed(&LIST[..], "pay"), Some((2, 4)));
+        assert_eq!(failed(&LIST[..4], "pay"), Some((1, 4)));
+        assert_eq!(failed(&LIST[..], "pay.2of4"), None);
+        assert_eq!(failed(&LIST[..], "mail"), None);
+    }
+}

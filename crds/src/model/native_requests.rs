@@ -156,4 +156,17 @@ mod tests {
             Some(retry)
         );
     }
+
+    #[test]
+    fn a_native_schedule_is_suspended_by_its_name_or_with_all_native_ones() {
+        for (part, expected) in [
+            ("app/shop.pay", true),
+            ("app/*", true),
+            ("app/shop.mail", false),
+            ("*", false),
+        ] {
+            let suspended = BTreeSet::from([part.to_owned()]);
+            assert_eq!(suspends(&suspended, "app/shop.pay"), expected, "{part}");
+        }
+    }
 }

@@ -455,3 +455,6 @@ pub enum RequestState {
     /// It may not have run, and never will.
     Abandoned,
 }
+
+#[cfg(test)]
+mod tests;

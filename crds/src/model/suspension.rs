@@ -86,3 +86,64 @@ pub fn covers(part: &str, name: &str) -> bool {
     let all = if is_native(name) { ALL_NATIVE } else { ALL };
     part == all || TaskId::parse(part).includes(name)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> Suspensions {
+        Suspensions::of(&BTreeMap::from([(SUSPENDED_BY.into(), text.into())]))
+    }
+
+    /// Returns the annotation for these parts, each with the person who has added it.
+    fn annotation(people: &[(&str, Option<&str>)]) -> Option<String> {
+        let parts: Vec<_> = people.iter().map(|(part, _)| (*part).to_owned()).collect();
+        Suspensions::annotation(&parts, |wanted| {
+            let (_, person) = people.iter().find(|(part, _)| *part == wanted)?;
+            Some(Suspension {
+                by: (*person)?.to_owned(),
+                at: Timestamp::UNIX_EPOCH,
+                reason: None,
+            })
+        })
+    }
+
+    #[test]
+    fn a_star_covers_the_schedules_of_its_kind_and_a_name_its_shards() {
+        let names = ["pay", "pay.0of2", "mail", "app/shop.pay"];
+        for (part, expected) in [
+            ("*", [true, true, true, false]),
+            ("app/*", [false, false, false, true]),
+            ("pay", [true, true, false, false]),
+            ("pay.0of2", [false, true, false, false]),
+            ("app/shop.pay", [false, false, false, true]),
+        ] {
+            assert_eq!(names.map(|name| covers(part, name)), expected, "{part}");
+        }
+    }
+
+    #[test]
+    fn the_parts_of_one_request_share_a_record_and_those_of_kubectl_have_none() {
+        let people = [("a", Some("mei")), ("b", None), ("c", Some("mei"))];
+        assert_eq!(
+            annotation(&people).unwrap(),
+            r#"[{"names":["a","c"],"by":"mei","at":"1970-01-01T00:00:00Z"}]"#
+        );
+        assert_eq!(annotation(&[("b", None)]), None);
+    }
+
+    #[test]
+    fn a_schedule_shows_the_newest_suspension_that_covers_it() {
+        let text = annotation(&[("*", Some("ann")), ("pay", Some("mei"))]);
+        let suspensions = read(&text.unwrap());
+        let person = |name| suspensions.find(name).map(|suspension| &*suspension.by);
+        assert_eq!(person("pay.0of2"), Some("mei"));
+        assert_eq!(person("mail"), Some("ann"));
+        assert_eq!(person("app/shop.pay"), None);
+    }
+
+    #[test]
+    fn invalid_json_counts_as_empty() {
+        assert_eq!(read("mei"), Suspensions::default());
+    }
+}

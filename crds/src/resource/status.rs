@@ -414,3 +414,6 @@ impl RequestStatus {
         ))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,3 +1,6 @@
+mod failures;
+mod reports;
+
 use super::*;
 use crate::reports::agent_status::{DelayedTick, MissedTicks};
 
