@@ -681,9 +681,12 @@ mod resource {
     }
 }
 
-#[cfg(test)]
 #[cfg(feature = "crd")]
+#[cfg(test)]
 mod tests {
+    mod fields;
+    mod reports;
+
     use super::*;
     use crate::CabloyClusterSpec;
     use crate::files::agent_config::AgentFile;

@@ -435,3 +435,38 @@ pub fn fill(text: &str, values: &[&dyn Display]) -> String {
     }
     text
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn results_and_states_of_startup_tasks_have_words() {
+        use Verdict::{Cancelled, Done, Failed, Missed, Unknown};
+        assert_eq!(
+            [Done, Failed, Cancelled, Missed, Unknown].map(|verdict| EN.verdict(verdict)),
+            ["OK", "Failed", "Cancelled", "Missed", "Unknown"]
+        );
+        assert_eq!(EN.startup(StartupState::Pending), "Waiting");
+    }
+
+    #[test]
+    fn each_problem_has_a_chinese_name_and_advice() {
+        for kind in ProblemKind::ALL {
+            assert!(!(ZH.reason)(kind.as_str()).is_ascii(), "{kind}");
+            assert!(!(ZH.advice)(*kind).is_ascii(), "{kind}");
+        }
+    }
+
+    #[test]
+    fn a_reason_of_a_run_is_translated_unless_only_the_app_knows_it() {
+        assert_eq!((ZH.reason)("ServerError"), "服务器错误");
+        assert_eq!((ZH.reason)("OutOfStock"), "OutOfStock");
+    }
+
+    #[test]
+    fn a_language_may_put_the_values_in_another_order() {
+        assert_eq!(fill(EN.are_ok, &[&1, &2]), "1 of 2 schedules ok.");
+        assert_eq!(fill(ZH.are_ok, &[&1, &2]), "2 个任务中有 1 个正常。");
+    }
+}

@@ -653,6 +653,8 @@ pub fn to_text<T: Serialize + ?Sized>(value: &T) -> serde_json::Result<String> {
 
 #[cfg(test)]
 mod tests {
+    mod schedules;
+
     use super::*;
 
     #[test]

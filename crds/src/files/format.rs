@@ -87,4 +87,10 @@ mod tests {
         let file: LeaderFile = read("{}").unwrap();
         assert_eq!(serde_json::to_string(&file).unwrap(), r#"{"format":2}"#);
     }
+
+    #[test]
+    fn a_file_of_the_present_format_is_read_as_it_is() {
+        let text = r#"{"app":{"port":1},"format":2}"#;
+        assert_eq!(json(text).unwrap().to_string(), text);
+    }
 }

@@ -121,3 +121,6 @@ fn has_same_servers(one: &[RedisClient], other: &[RedisClient]) -> bool {
 pub fn unix_time(at: Timestamp) -> u64 {
     u64::try_from(at.as_second()).unwrap_or_default()
 }
+
+#[cfg(test)]
+mod tests;

@@ -74,3 +74,34 @@ impl FailedTickRange {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn range(ticks: u64) -> FailedTickRange {
+        FailedTickRange {
+            first: Timestamp::from_second(10).unwrap(),
+            last: Timestamp::from_second(20).unwrap(),
+            ticks,
+            ..FailedTickRange::default()
+        }
+    }
+
+    #[test]
+    fn a_range_names_up_to_two_ticks_and_counts_more() {
+        let text = |ticks| range(ticks).text(|time| time.as_second().to_string());
+        assert_eq!([1, 2, 3].map(text), ["10", "10, 20", "10 … 20 (3)"]);
+    }
+
+    #[test]
+    fn only_listed_ticks_count() {
+        let mut failed = FailedTicks {
+            unlisted: 7,
+            ..FailedTicks::default()
+        };
+        assert_eq!((failed.count(), failed.is_empty()), (0, true));
+        failed.ranges = vec![range(2), range(3)];
+        assert_eq!((failed.count(), failed.is_empty()), (5, false));
+    }
+}

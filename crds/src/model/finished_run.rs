@@ -172,4 +172,38 @@ mod tests {
         assert_eq!(run.verdict, Verdict::Cancelled);
         assert_eq!(serde_json::to_string(&run).unwrap(), released);
     }
+
+    #[test]
+    fn each_verdict_is_written_as_one_that_released_readers_know() {
+        for (verdict, written) in [
+            (Verdict::Done, "Done"),
+            (Verdict::Failed, "Failed"),
+            (Verdict::Missed, "Unknown"),
+            (Verdict::Unknown, "Unknown"),
+        ] {
+            let json = serde_json::json!(FinishedRun {
+                verdict,
+                ..FinishedRun::done(Timestamp::UNIX_EPOCH)
+            });
+            assert_eq!(json["verdict"], written);
+            let run: FinishedRun = serde_json::from_value(json).unwrap();
+            assert_eq!(run.verdict.as_str(), written);
+        }
+    }
+
+    #[test]
+    fn a_run_of_a_trigger_or_of_a_backfill_is_manual() {
+        for (trigger, backfill, expected) in [
+            (None, None, false),
+            (Some("a"), None, true),
+            (None, Some("a"), true),
+        ] {
+            let run = FinishedRun {
+                trigger: trigger.map(str::to_owned),
+                backfill: backfill.map(str::to_owned),
+                ..FinishedRun::done(Timestamp::UNIX_EPOCH)
+            };
+            assert_eq!(run.is_manual(), expected, "{run:?}");
+        }
+    }
 }

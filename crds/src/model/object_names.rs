@@ -168,4 +168,12 @@ mod tests {
     fn names_of_config_maps_are_lower_case() {
         assert_eq!(role_config_map("shop", "cacheA"), "shop-redis-cachea");
     }
+
+    #[test]
+    fn objects_of_a_resource_keep_their_released_names() {
+        assert_eq!(agent_config_map("shop"), "shop-agent");
+        assert_eq!(signing_secret("shop"), "shop-signing");
+        assert_eq!(boot_prefix("shop"), "shop-boot-");
+        assert_eq!(prefix(), "cabloy.io/");
+    }
 }

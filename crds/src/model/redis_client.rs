@@ -329,4 +329,23 @@ mod tests {
         assert_eq!(client.files(), ["/s/shop-redis/host", "/s/shop-redis/port"]);
         assert_eq!(serde_json::to_string(&client).unwrap(), text);
     }
+
+    #[test]
+    fn each_file_of_a_client_with_sentinels_can_get_another_path() {
+        let file = |path| serde_json::json!({"$file": path});
+        let json = serde_json::json!({
+            "sentinels": [{"host": "a", "port": 1}, {"host": "b", "port": 2}], "name": "main",
+            "db": 3, "sentinelPassword": file("/sentinel"), "username": file("/user"),
+            "password": file("/old"),
+            "tls": {"ca": file("/ca"), "cert": file("/cert"), "key": file("/key")},
+        });
+        let role: RoleFile = serde_json::from_value(json).unwrap();
+        let paths = BTreeMap::from([("/old".to_owned(), "/new".to_owned())]);
+        let client = role.clients()[0].with_paths(&paths);
+        assert_eq!(client.server(), "main@a:1,b:2/3");
+        assert_eq!(
+            client.files(),
+            ["/sentinel", "/user", "/new", "/ca", "/cert", "/key"]
+        );
+    }
 }

@@ -147,3 +147,38 @@ pub fn named_paths(fields: &Value) -> BTreeMap<String, String> {
     });
     paths.collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_redis_secret_of_a_pod_has_a_path_that_names_it() {
+        let source = |name| {
+            let items = json!([{"key": "pass", "path": "default/password"}]);
+            json!({"secret": {"name": name, "items": items}})
+        };
+        let fields = json!({"spec": {"volumes": [
+            {"name": "other", "projected": {"sources": [source("other")]}},
+            {"name": SECRETS_VOLUME, "projected": {"sources": [{"configMap": {}}, source("redis")]}},
+        ]}});
+        let own = "/etc/cabloy/secrets/default/password";
+        let named = "/etc/cabloy/former-secrets/redis/pass";
+        assert_eq!(
+            named_paths(&fields),
+            BTreeMap::from([(own.to_owned(), named.to_owned())])
+        );
+        assert_eq!([own, named].map(secret_name), [None, Some("redis")]);
+    }
+
+    #[test]
+    fn a_connection_gets_another_id_with_another_role_or_login() {
+        let id = |role, user| {
+            let client = json!({"host": "redis", "port": 6379, "db": 0, "username": user});
+            let connection = json!({"role": role, "client": client});
+            RoleConnection::deserialize(connection).unwrap().id()
+        };
+        assert_ne!(id("queue", "shop"), id("cache", "shop"));
+        assert_ne!(id("queue", "shop"), id("queue", "mall"));
+    }
+}

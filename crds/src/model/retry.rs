@@ -101,4 +101,17 @@ mod tests {
             [1_000, 2_000, 4_000, 5_000, 5_000]
         );
     }
+
+    #[test]
+    fn retry_after_waits_at_most_a_day_and_is_ignored_beyond_a_year() {
+        let day = 86_400_000;
+        for (requested, granted) in [
+            (5_000, Some(5_000)),
+            (day + 1, Some(day)),
+            (365 * day, Some(day)),
+            (365 * day + 1, None),
+        ] {
+            assert_eq!(granted_delay_ms(requested), granted, "{requested}");
+        }
+    }
 }

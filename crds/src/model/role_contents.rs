@@ -229,4 +229,38 @@ mod tests {
             }
         }
     }
+
+    #[test]
+    fn the_framework_decides_whether_the_keys_of_a_role_may_be_lost() {
+        for (framework, role, must_be_kept, may_be_lost) in [
+            (Framework::Vona, "cache", true, false),
+            (Framework::Cabloy4, "cache", false, true),
+            (Framework::Cabloy4, "queue", true, false),
+            (Framework::Cabloy4, "limiter", false, true),
+            (Framework::Cabloy4, "own", false, false),
+        ] {
+            let contents = RoleContents::of(framework, role);
+            assert_eq!(contents.must_be_kept(), must_be_kept, "{contents:?}");
+            assert_eq!(contents.may_be_lost(), may_be_lost, "{contents:?}");
+        }
+    }
+
+    #[test]
+    fn the_roles_model_and_worker_have_their_special_meaning_only_in_vona() {
+        let contents = |role| RoleContents::of(Framework::Cabloy4, role);
+        assert_eq!(contents("model"), RoleContents::Cache);
+        assert_eq!(contents("worker"), RoleContents::Unknown);
+    }
+
+    #[test]
+    fn only_some_clients_of_a_framework_have_a_prefix() {
+        for (framework, client, prefix) in [
+            (Framework::Cabloy4, "auth", Some("auth_shop:")),
+            (Framework::Cabloy4, "limiter", None),
+            (Framework::Vona, "model", Some("model_shop:")),
+            (Framework::Generic, "cache", None),
+        ] {
+            assert_eq!(usual_prefix(framework, "shop", client).as_deref(), prefix);
+        }
+    }
 }

@@ -153,3 +153,36 @@ pub struct MoveDetails {
     #[serde(skip_serializing_if = "is_default")]
     pub needs_confirmation: bool,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_move_ends_when_it_is_done_and_one_of_jobs_only_after_a_final_search() {
+        let jobs = MovedData::Jobs {
+            prefix: "bull".into(),
+        };
+        let keys = MovedData::Keys {
+            patterns: Vec::new(),
+        };
+        for (data, done, has_searched, expected) in [
+            (&jobs, true, true, true),
+            (&jobs, true, false, false),
+            (&jobs, false, true, false),
+            (&keys, true, false, true),
+            (&keys, false, false, false),
+        ] {
+            let progress = RoleMoveProgress {
+                done,
+                details: has_searched.then(MoveDetails::default),
+                ..RoleMoveProgress::default()
+            };
+            assert_eq!(
+                progress.is_verified(data),
+                expected,
+                "{data:?} {progress:?}"
+            );
+        }
+    }
+}

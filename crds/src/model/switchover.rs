@@ -436,3 +436,6 @@ impl FinishedSwitchover {
         parts.join("; ")
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -199,4 +199,24 @@ mod tests {
         assert_eq!(included("pay"), [true, true, true, false, false]);
         assert_eq!(included("pay.1of2"), [false, true, false, false, false]);
     }
+
+    #[test]
+    fn the_name_in_the_resource_has_no_shard_and_no_prefix_of_startup_tasks() {
+        for (text, name) in [
+            ("pay.1of2", "pay"),
+            ("startup/pay", "pay"),
+            ("app/shop.1of2", "app/shop.1of2"),
+        ] {
+            assert_eq!(TaskId::parse(text).name(), name);
+        }
+    }
+
+    #[test]
+    fn a_revision_names_its_rerun_after_a_tilde() {
+        for (text, rerun) in [("v42", None), ("v42~again", Some("again"))] {
+            let revision = TaskRevision { code: "v42", rerun };
+            assert_eq!(TaskRevision::parse(text), revision);
+            assert_eq!(revision.to_string(), text);
+        }
+    }
 }

@@ -198,4 +198,32 @@ mod tests {
         let json = serde_json::to_string(&activity).unwrap();
         assert_eq!(serde_json::from_str::<Activity>(&json).unwrap(), activity);
     }
+
+    #[test]
+    fn a_slot_shows_a_failure_before_a_cancelled_run_and_then_the_newer_one() {
+        let failed = (Verdict::Failed, at(1_110));
+        for (other, is_shown) in [
+            ((Verdict::Cancelled, at(1_120)), false),
+            ((Verdict::Missed, at(1_105)), false),
+            ((Verdict::Missed, at(1_120)), true),
+        ] {
+            for runs in [[failed, other], [other, failed]] {
+                let mut activity = Activity::default();
+                let rows = runs.map(|(result, end)| Row::new(result, end));
+                activity.add(&query(false), "report", rows.into());
+                let expected = if is_shown { other } else { failed };
+                assert_eq!(activity.lanes["report"].others[&1], expected, "{runs:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_filter_finds_a_part_of_a_name_in_any_case() {
+        let query = Query {
+            name: " STOCK ".into(),
+            ..query(false)
+        };
+        assert!(query.matches("app/shop.reStock"));
+        assert!(!query.matches("report"));
+    }
 }

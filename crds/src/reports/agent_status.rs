@@ -621,3 +621,36 @@ pub enum StartupState {
     /// All attempts failed.
     Failed,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_login_without_an_error_verifies_a_connection() {
+        let refused = Problem {
+            reason: ProblemKind::WrongPassword,
+            message: String::new(),
+            path: None,
+        };
+        for (partial, error, expected) in [
+            (false, None, true),
+            (true, None, false),
+            (false, Some(refused), false),
+        ] {
+            assert_eq!(ConnectionTest { partial, error }.is_verified(), expected);
+        }
+    }
+
+    #[test]
+    fn runs_with_any_result_place_missed_ticks_among_the_results() {
+        let missed = MissedTicks {
+            last: Timestamp::UNIX_EPOCH,
+            ticks: 1,
+            done: 2,
+            failed: 3,
+            cancelled: 4,
+        };
+        assert_eq!(missed.runs_before(), 9);
+    }
+}

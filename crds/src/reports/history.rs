@@ -164,3 +164,86 @@ impl History {
         self.rows.sort_by_key(|row| Reverse(row.end));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(second: i64) -> Timestamp {
+        Timestamp::from_second(second).unwrap()
+    }
+
+    fn run(tick: i64, trigger: Option<&str>, backfill: Option<&str>) -> FinishedRun {
+        FinishedRun {
+            trigger: trigger.map(str::to_owned),
+            backfill: backfill.map(str::to_owned),
+            ..FinishedRun::done(at(tick))
+        }
+    }
+
+    fn history(ticks: &[i64]) -> History {
+        let rows = ticks.iter().map(|tick| Row::from(&run(*tick, None, None)));
+        History {
+            rows: rows.collect(),
+            problem: None,
+        }
+    }
+
+    #[test]
+    fn a_reported_result_gets_a_row_unless_its_run_has_one() {
+        let id = Some("a");
+        for (stored, reported, rows) in [
+            (run(1, None, None), run(1, None, None), 1),
+            (run(1, None, None), run(2, None, None), 2),
+            (run(1, None, None), run(1, None, id), 2),
+            (run(1, None, id), run(2, None, id), 2),
+            // Two leaders have accepted the same trigger at different times.
+            (run(1, id, None), run(2, id, None), 1),
+            (run(1, id, None), run(1, Some("b"), None), 2),
+        ] {
+            let mut history = history(&[]);
+            history.rows.push(Row::from(&stored));
+            history.add_reported(std::slice::from_ref(&reported), &[]);
+            assert_eq!(history.rows.len(), rows, "{stored:?} {reported:?}");
+        }
+    }
+
+    #[test]
+    fn reported_missed_ticks_stand_between_the_runs_and_several_have_their_number() {
+        let missed = [(4, 2), (2, 1)].map(|(last, ticks)| MissedTicks {
+            last: at(last),
+            ticks,
+            done: 1,
+            failed: 0,
+            cancelled: 0,
+        });
+        let mut history = history(&[5, 1]);
+        history.add_reported(&[], &missed);
+        let rows = history
+            .rows
+            .iter()
+            .map(|row| (row.result, row.tick, row.ticks));
+        assert_eq!(
+            rows.collect::<Vec<_>>(),
+            [
+                (Verdict::Done, Some(at(5)), None),
+                (Verdict::Missed, Some(at(4)), Some(2)),
+                (Verdict::Missed, Some(at(2)), None),
+                (Verdict::Done, Some(at(1)), None),
+            ]
+        );
+    }
+
+    #[test]
+    fn the_runs_of_shards_form_one_list_with_the_first_problem() {
+        let mut all = History::default();
+        for (name, ticks) in [("a", &[3, 1][..]), ("b", &[2])] {
+            let mut shard = history(ticks);
+            shard.problem = Some(format!("{name} is incomplete"));
+            all.add_shard(name, shard);
+        }
+        let shards = all.rows.iter().filter_map(|row| row.shard.as_deref());
+        assert_eq!(shards.collect::<Vec<_>>(), ["a", "b", "a"]);
+        assert_eq!(all.problem.unwrap(), "a is incomplete");
+    }
+}

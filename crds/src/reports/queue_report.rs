@@ -182,3 +182,65 @@ impl QueueCounts {
         self.stuck.extend(stuck);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a queue whose numbers all grow with `size`.
+    fn mail(tenant: Option<&str>, size: u64) -> QueueCounts {
+        QueueCounts {
+            name: "shop.mail".into(),
+            tenant: tenant.map(str::to_owned),
+            backlog: size,
+            waiting: 2 * size,
+            active: 3 * size,
+            delayed: 4 * size,
+            completed: 5 * size,
+            failed: 6 * size,
+            failed_last_hour: 7 * size,
+            waiting_children: 8 * size,
+            ..QueueCounts::default()
+        }
+    }
+
+    #[test]
+    fn the_jobs_of_tenants_add_up_unless_each_keeps_its_row() {
+        let tenants = [mail(Some("a"), 3), mail(Some("b"), 2)];
+        assert_eq!(QueueReport::new(tenants.clone(), true).queues, tenants);
+        assert_eq!(QueueReport::new(tenants, false).queues, [mail(None, 5)]);
+    }
+
+    #[test]
+    fn a_sum_shows_the_worst_of_its_tenants() {
+        let failing = |seconds: u8, limit| QueueCounts {
+            oldest_seconds: Some(seconds.into()),
+            last_failure: Some(JobFailure {
+                at: Timestamp::from_second(seconds.into()).unwrap(),
+                message: "no stock".into(),
+            }),
+            limit: Some(limit),
+            paused: true,
+            serial: true,
+            more_failed: true,
+            ..mail(None, 0)
+        };
+        let worst = failing(9, QueueLimit::RateLimit);
+        let milder = failing(1, QueueLimit::Concurrency);
+        let report = QueueReport::new([worst.clone(), milder, mail(None, 0)], false);
+        assert_eq!(report.queues, [worst]);
+    }
+
+    #[test]
+    fn stuck_queues_come_first_and_then_those_with_the_most_waiting_jobs() {
+        let mut tenants = [("a", 2), ("b", 3), ("c", 1)].map(|(name, size)| mail(Some(name), size));
+        tenants[2].stuck = vec!["c".into()];
+        let report = QueueReport::new(tenants, true);
+        let order = report
+            .queues
+            .iter()
+            .filter_map(|queue| queue.tenant.as_deref());
+        assert_eq!(order.collect::<Vec<_>>(), ["c", "b", "a"]);
+        assert_eq!(report.backlog, 6);
+    }
+}

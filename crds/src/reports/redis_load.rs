@@ -79,3 +79,24 @@ impl ServerLoad {
 pub fn percent(part: u64, all: u64) -> Option<u64> {
     part.saturating_mul(100).checked_div(all)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shares_of_the_memory_are_rounded_to_steps_of_5_and_the_largest_comes_first() {
+        let bytes = [("auth", 20), ("cache", 30), ("io", 220), ("queue", 730)];
+        let mut load = ServerLoad {
+            role_memory_bytes: bytes.map(|(role, bytes)| (role.to_owned(), bytes)).into(),
+            ..ServerLoad::default()
+        };
+        assert_eq!(
+            load.memory_shares(),
+            [("queue", 75), ("io", 20), ("cache", 5)]
+        );
+
+        load.role_memory_bytes = [("io".to_owned(), 0)].into();
+        assert!(load.memory_shares().is_empty());
+    }
+}

@@ -129,4 +129,15 @@ mod tests {
         assert_eq!(requests["cpu"].0, "1");
         assert_eq!(requests["memory"].0, "32Mi");
     }
+
+    #[test]
+    fn pods_get_an_agent_unless_the_resource_refuses() {
+        let enabled = |text| {
+            serde_json::from_str::<super::Agent>(text)
+                .unwrap()
+                .enabled()
+        };
+        assert!(enabled("{}"));
+        assert!(!enabled(r#"{"enabled": false}"#));
+    }
 }

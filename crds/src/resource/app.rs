@@ -195,3 +195,41 @@ pub struct ConfigSource {
     /// Secret in this namespace.
     pub secret_ref: SecretRef,
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn app(framework: &str, mut fields: Value) -> App {
+        fields["framework"] = json!(framework);
+        serde_json::from_value(fields).unwrap()
+    }
+
+    #[test]
+    fn only_vona_merges_its_configuration_and_only_on_request() {
+        assert!(app("vona", json!({"configMerge": true})).config_merge());
+        assert!(!app("vona", json!({})).config_merge());
+        assert!(!app("cabloy4", json!({"configMerge": true})).config_merge());
+    }
+
+    #[test]
+    fn only_cabloy4_is_warmed_up_unless_the_resource_refuses() {
+        assert!(app("cabloy4", json!({})).warm_up());
+        assert!(!app("cabloy4", json!({"warmUp": false})).warm_up());
+        assert!(!app("vona", json!({"warmUp": true})).warm_up());
+    }
+
+    #[test]
+    fn an_app_has_the_name_of_the_resource_and_the_port_of_its_framework_by_default() {
+        for (framework, fields, name, port) in [
+            ("cabloy4", json!({}), "shop", 7002),
+            ("vona", json!({}), "shop", 7102),
+            ("vona", json!({"name": "mall", "port": 80}), "mall", 80),
+        ] {
+            let app = app(framework, fields);
+            assert_eq!((app.name("shop"), app.port()), (name, port));
+        }
+    }
+}

@@ -445,3 +445,50 @@ pub enum DataMove {
     /// The data stays on the old server.
     None,
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_host_with_its_fields_is_the_short_form_of_the_default_connection() {
+        let fields = json!({
+            "host": "redis", "port": 6380, "db": 1, "username": "shop", "tls": {},
+            "passwordSecretRef": {"name": "redis", "key": "password"},
+        });
+        let short = Redis::deserialize(&fields).unwrap();
+        let long = Redis::deserialize(json!({"connections": {"default": fields}})).unwrap();
+        assert_eq!(json!(long.default_connection()), fields);
+        assert_eq!(short.expand(), long);
+        assert_eq!(long.clone().expand(), long);
+    }
+
+    #[test]
+    fn a_secret_has_the_parts_that_the_connection_lacks_unless_it_lists_its_keys() {
+        let secret = json!({"name": "redis"});
+        let listed = json!({"name": "redis", "keys": {"host": "address"}});
+        let sentinel = json!({"masterName": "main", "nodes": []});
+        for (fields, expected) in [
+            (json!({"secretRef": secret}), "host port password"),
+            (json!({"secretRef": secret, "port": 1}), "host password"),
+            (json!({"secretRef": secret, "host": "a"}), "password"),
+            (
+                json!({"secretRef": secret, "sentinel": sentinel}),
+                "password",
+            ),
+            (json!({"secretRef": listed}), "address"),
+            (json!({"host": "a"}), ""),
+        ] {
+            let connection = Connection::deserialize(&fields).unwrap();
+            let parts = [
+                connection.secret_key(|keys| &keys.host),
+                connection.secret_key(|keys| &keys.port),
+                connection.secret_key(|keys| &keys.password),
+            ];
+            let keys: Vec<_> = parts.into_iter().flatten().map(|part| part.key).collect();
+            assert_eq!(keys.join(" "), expected, "{fields}");
+        }
+    }
+}

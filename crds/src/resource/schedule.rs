@@ -200,3 +200,18 @@ pub struct StartupTask {
     /// Target of the task: either `http` or `bean`.
     pub target: StartupTarget,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn agents_run_a_schedule_with_shards_under_the_names_of_these() {
+        let names = |shards: Option<i32>| {
+            let json = serde_json::json!({"name": "pay", "shards": shards, "target": {}});
+            Schedule::deserialize(json).unwrap().names()
+        };
+        assert_eq!(names(None), ["pay"]);
+        assert_eq!(names(Some(2)), ["pay.0of2", "pay.1of2"]);
+    }
+}

@@ -91,3 +91,22 @@ impl WorkloadKind {
         self.into()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_workload_is_a_deployment_that_may_lead_by_default() {
+        let other = json!({"name": "a", "kind": "DaemonSet", "elect": false});
+        for (fields, kind, elect) in [
+            (json!({"name": "a"}), "Deployment", true),
+            (other, "DaemonSet", false),
+        ] {
+            let workload = Workload::deserialize(fields).unwrap();
+            assert_eq!((workload.kind().as_str(), workload.elect()), (kind, elect));
+        }
+    }
+}

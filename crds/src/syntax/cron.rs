@@ -514,4 +514,73 @@ mod tests {
             assert_eq!(warnings(clear), "", "{clear}");
         }
     }
+
+    #[test]
+    fn a_step_beyond_the_months_gets_a_warning_without_a_unit() {
+        let text = "0 0 1 */18 *";
+        assert_eq!(
+            parse(text).unwrap().warnings(text),
+            [
+                "the step 18 is beyond the field month, so it runs more often than written: write an \
+              interval in every instead of cron"
+            ]
+        );
+    }
+
+    #[test]
+    fn a_range_passes_the_end_of_its_field_only_with_valid_ends_and_a_step() {
+        for (written, portable) in [
+            ("0 23-0 * * *", Some("0 0 23,0 * * *")),
+            ("0 24-0 * * *", None),
+            ("0 9 31-1 * *", Some("0 0 9 31,1 * *")),
+            ("0 9 31-0 * *", None),
+            ("0 9 * * 8-1", None),
+            ("0 22-2/0 * * *", None),
+            ("0 22-+2 * * *", None),
+        ] {
+            let cron = parse(written).ok();
+            assert_eq!(cron.as_ref().map(Cron::portable), portable, "{written}");
+        }
+    }
+
+    #[test]
+    fn days_with_letters_are_listed_apart_from_the_numbers() {
+        use SpecialDay::{Last, LastOf, LastWeekday, Nearest, Nth};
+        for (written, expected) in [
+            ("0 9 1,15 * MON", &[][..]),
+            ("0 9 L * *", &[Last]),
+            ("0 9 LW * *", &[LastWeekday]),
+            ("0 9 15W * *", &[Nearest(15)]),
+            ("0 9 * * FRIL", &[LastOf(5)]),
+            ("0 9 * * 7L", &[LastOf(0)]),
+            ("0 9 * * 7#2", &[Nth(2, 0)]),
+            ("0 9 * * MON-TUE#3", &[Nth(3, 1), Nth(3, 2)]),
+        ] {
+            let fields = parse(written).unwrap().fields();
+            assert_eq!(fields.special_days, expected, "{written}");
+        }
+    }
+
+    #[test]
+    fn a_letter_in_another_place_of_a_day_is_refused() {
+        for written in [
+            "0 9 L5 * *",
+            "0 9 5LW * *",
+            "0 9 * * L5",
+            "0 9 * * LL",
+            "0 9 * * 1-5L",
+        ] {
+            assert!(parse(written).is_err(), "{written}");
+        }
+    }
+
+    #[test]
+    fn an_interval_ticks_at_its_next_multiple_since_the_epoch() {
+        let at = |millisecond| Timestamp::from_millisecond(millisecond).unwrap();
+        for (now, next) in [(-1, 0), (0, 1_500), (2_999, 3_000), (3_000, 4_500)] {
+            assert_eq!(next_multiple(1_500, at(now)), Some(at(next)));
+        }
+        assert_eq!(next_multiple(0, at(0)), None);
+        assert_eq!(next_multiple(i64::MAX, at(0)), None);
+    }
 }

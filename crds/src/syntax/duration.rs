@@ -177,4 +177,14 @@ mod tests {
             assert!(text.parse::<Duration>().is_err(), "{text}");
         }
     }
+
+    #[test]
+    fn days_are_written_as_hours_and_no_time_as_seconds() {
+        for (text, seconds, written) in [("2d", 172_800, "48h"), ("0ms", 0, "0s")] {
+            let duration: Duration = text.parse().unwrap();
+            assert_eq!(duration, Duration::from_secs(seconds));
+            assert_eq!(StdDuration::from(duration).as_secs(), seconds);
+            assert_eq!(duration.to_string(), written);
+        }
+    }
 }

@@ -231,4 +231,13 @@ mod tests {
         let received: ForeignText = serde_json::from_str(r#""redis://:s3cret@db""#).unwrap();
         assert_eq!(serde_json::json!(received), "redis://***@db");
     }
+
+    #[test]
+    fn a_distant_at_sign_does_not_end_a_password() {
+        // The `@` follows 128 or 129 bytes after the scheme.
+        let words = |length| format!(" {}@db", "x".repeat(length));
+        let shown = |length| String::from(filtered(&format!("redis://:s3c{}", words(length))));
+        assert_eq!(shown(123), "redis://***@db");
+        assert_eq!(shown(124), format!("redis://***{}", words(124)));
+    }
 }

@@ -42,3 +42,17 @@ impl<'de> Deserialize<'de> for JsonText {
         Value::deserialize(deserializer).map(Self::from)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn white_space_and_the_order_of_keys_do_not_count() {
+        let read = |text| serde_json::from_str::<JsonText>(text).unwrap();
+        let body = read(r#"{ "b": [1, 2], "a": null }"#);
+        assert_eq!(body.as_str(), r#"{"a":null,"b":[1,2]}"#);
+        assert_eq!(body, read(r#"{"a":null,"b":[1,2]}"#));
+        assert_ne!(body, read(r#"{"a":null,"b":[2,1]}"#));
+    }
+}

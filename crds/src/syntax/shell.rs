@@ -19,3 +19,23 @@ pub fn quoted(word: &str) -> String {
     }
     format!("'{escaped}'")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_word_is_quoted_unless_each_shell_reads_it_as_text() {
+        for (word, expected) in [
+            ("app/shop.pay_2-a:b@c", "app/shop.pay_2-a:b@c"),
+            ("", "''"),
+            ("a $b;*", "'a $b;*'"),
+            ("订单", "'订单'"),
+            ("it's", r"'it'\''s'"),
+            (r"a\b", r"'a'\\'b'"),
+            ("a\u{3}\r\nb", "'a\nb'"),
+        ] {
+            assert_eq!(quoted(word), expected);
+        }
+    }
+}

@@ -137,4 +137,13 @@ mod tests {
             );
         }
     }
+
+    #[test]
+    fn a_period_includes_its_first_and_its_last_day() {
+        let days: Days = "2026-12-31/2027-01-01".parse().unwrap();
+        assert_eq!(
+            days.each().collect::<Vec<_>>(),
+            [date(2026, 12, 31), date(2027, 1, 1)]
+        );
+    }
 }

@@ -262,3 +262,67 @@ pub struct BroadcastTarget {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<JsonText>,
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn header(name: &str, value: &Value) -> Header {
+        serde_json::from_value(json!({"name": name, "value": value})).unwrap()
+    }
+
+    #[test]
+    fn the_kind_of_a_target_decides_whether_a_call_can_be_repeated_and_who_transmits_it() {
+        // Each kind reads its own fields.
+        let fields = |idempotent| {
+            json!({
+                "path": "/", "method": "POST", "idempotent": idempotent, "module": "", "name": "",
+                "tenants": [], "role": "io", "prefix": "", "queue": "", "queueName": "",
+                "subdomain": "", "channel": "", "broadcastName": "",
+            })
+        };
+        for (kind, declared, is_idempotent, role) in [
+            ("http", false, false, None),
+            ("http", true, true, None),
+            ("bean", false, true, None),
+            ("warmUp", false, true, None),
+            ("queue", false, true, Some("io")),
+            ("broadcast", true, false, Some("io")),
+        ] {
+            let target: Target = serde_json::from_value(json!({kind: fields(declared)})).unwrap();
+            assert_eq!(target.is_idempotent(), is_idempotent, "{kind}");
+            assert_eq!(target.role(), role, "{kind}");
+        }
+    }
+
+    #[test]
+    fn an_invalid_header_says_what_to_write() {
+        for (name, value, expected) in [
+            ("", "a", "without a colon"),
+            ("X-Key:", "a", "without a colon"),
+            ("CE-Id", "a", "the agent sets this header itself"),
+            ("Idempotency-Key", "a", "the agent sets this header itself"),
+            ("X-SHOP", "a", "listed twice"),
+            ("X-Key", "a\nb", "one line"),
+        ] {
+            let list = [header("X-Shop", &json!("a")), header(name, &json!(value))];
+            let invalid: Vec<_> = Header::invalid(&list).collect();
+            assert!(
+                matches!(invalid[..], [(1, fix)] if fix.contains(expected)),
+                "{name}: {invalid:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_value_may_end_with_a_newline_or_be_in_a_file() {
+        let list = [
+            header("X-Shop", &json!("a b\n")),
+            header("X_Key.2", &json!({"$file": "/key"})),
+        ];
+        assert_eq!(Header::invalid(&list).next(), None);
+        assert_eq!(list.each_ref().map(Header::file), [None, Some("/key")]);
+    }
+}

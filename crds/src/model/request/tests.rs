@@ -128,7 +128,7 @@ fn only_a_request_that_starts_runs_has_a_receipt_and_takes_a_new_id() {
 fn an_annotation_lists_each_request_once_and_without_white_space() {
     let annotations = annotations(SUSPEND, " pay, mail,,pay ,\n");
     assert_eq!(
-        Vec::from_iter(parts(&annotations, SUSPEND)),
+        parts(&annotations, SUSPEND).collect::<Vec<_>>(),
         ["pay", "mail"]
     );
     assert_eq!(parts(&annotations, TRIGGER).count(), 0);
