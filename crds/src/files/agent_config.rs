@@ -540,7 +540,7 @@ impl Schedule {
         let Some(cron) = &self.cron else {
             return self.every_ms >= Some(3_600_000);
         };
-        if ["@minutely", "@secondly"].contains(&cron.as_str()) {
+        if ["@minutely", "@secondly"].contains(&cron.trim()) {
             return false;
         }
 

@@ -46,6 +46,7 @@ fn a_schedule_is_rare_if_it_ticks_at_most_once_an_hour() {
         (json!({"cron": "* 30 3 * * *"}), false),
         (json!({"cron": "@minutely"}), false),
         (json!({"cron": "@secondly"}), false),
+        (json!({"cron": " @minutely "}), false),
     ] {
         assert_eq!(schedule(&fields).is_rare(), expected, "{fields}");
     }
