@@ -460,6 +460,13 @@ mod tests {
 
     #[test]
     fn a_reason_of_a_run_is_translated_unless_only_the_app_knows_it() {
+        let of_agents = "Refused Forbidden BadRequest Unavailable TooManyRequests ConnectionBroke \
+            NoConnection NotStarted Busy NobodyListens Cancelled DeadlineExceeded AppFailed \
+            UnreadableResult UnreadableState UnclearAnswer Skipped NoResult Gone \
+            NotInThisVersion Interrupted PodEnded StaleToken";
+        for reason in of_agents.split(' ') {
+            assert!(!(ZH.reason)(reason).is_ascii(), "{reason}");
+        }
         assert_eq!((ZH.reason)("ServerError"), "服务器错误");
         assert_eq!((ZH.reason)("OutOfStock"), "OutOfStock");
     }

@@ -787,4 +787,12 @@ mod tests {
             "\"TickFailed\""
         );
     }
+
+    #[test]
+    fn each_kind_is_found_by_its_name_also_one_that_no_condition_shows() {
+        for kind in ProblemKind::ALL.iter().chain([&ProblemKind::OperatorDown]) {
+            assert_eq!(ProblemKind::named(kind.as_str()), Some(*kind));
+        }
+        assert_eq!(ProblemKind::named("FromTheFuture"), None);
+    }
 }

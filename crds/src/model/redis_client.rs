@@ -348,4 +348,14 @@ mod tests {
             ["/sentinel", "/user", "/new", "/ca", "/cert", "/key"]
         );
     }
+
+    #[test]
+    fn masters_with_an_address_and_a_user_in_the_resource_have_no_files() {
+        let master =
+            |host| serde_json::json!({"host": host, "port": 1, "db": 0, "username": "shop"});
+        let role = RoleFile::deserialize(serde_json::json!([master("a"), master("b")])).unwrap();
+        let servers: Vec<_> = role.clients().iter().map(RedisClient::server).collect();
+        assert_eq!(servers, ["a:1/0", "b:1/0"]);
+        assert!(role.clients()[0].files().is_empty());
+    }
 }
