@@ -79,3 +79,33 @@ pub(crate) fn some_of(names: &[&str]) -> String {
         _ => names.join(", "),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quote_is_cut_after_130_characters() {
+        let longest = "中".repeat(130);
+        assert_eq!(shortened(&longest), longest);
+        assert_eq!(shortened(&"中".repeat(131)), longest + "...");
+    }
+
+    #[test]
+    fn a_name_is_suggested_for_a_small_mistake_or_its_first_three_letters() {
+        let all = "write one of timeout, passwordSecretRef";
+        for (name, advice) in [
+            ("TimeOut", "did you mean timeout?"),
+            ("tymeaut", "did you mean timeout?"),
+            ("tymeaux", all),
+            ("pas", "did you mean passwordSecretRef?"),
+            ("pa", all),
+        ] {
+            assert_eq!(
+                instead(name, ["timeout", "passwordSecretRef"]),
+                advice,
+                "{name}"
+            );
+        }
+    }
+}

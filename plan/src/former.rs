@@ -116,3 +116,20 @@ pub(crate) fn has_no_trace(
         || results.any(|run| run.backfill.as_deref() == id);
     report.requests.is_none() && !has_activity && now.duration_since(since) > DELIVERY_TIMEOUT
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn agents_know_switchovers_from_release_0_3_0() {
+        for (tag, is_earlier) in [
+            ("0.1.0-alpha.2", true),
+            ("v0.2.0", true),
+            ("0.3.0", false),
+            ("0.10.0", false),
+        ] {
+            assert_eq!(knows_no_switchover(tag), is_earlier, "{tag}");
+        }
+    }
+}

@@ -284,3 +284,6 @@ fn remove_key(object: &mut Value, key: &str) {
         object.remove(key);
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -170,6 +170,36 @@ mod tests {
         );
     }
 
+    #[test]
+    fn a_text_is_parsable_up_to_125_levels_and_80_000_lines() {
+        let nested = |depth| format!("{}{}", "[".repeat(depth), "]".repeat(depth));
+        assert!(is_parsable(&nested(125)));
+        assert!(!is_parsable(&nested(126)));
+        for (lines, fits) in [(80_000, true), (80_001, false)] {
+            let list = json!(vec![0; lines - 2]).to_string();
+            assert_eq!(is_parsable(&list), fits);
+            assert_eq!(check(&list).is_ok(), fits);
+        }
+    }
+
+    #[test]
+    fn a_long_list_outside_a_body_is_named_too() {
+        for (spec, start) in [
+            (
+                json!({ "schedules": [{ "tenants": vec![""; MAX_LINES] }] }),
+                "schedules[0].tenants: has 80002 of",
+            ),
+            (json!({ "workloads": vec![0; MAX_LINES] }), "workloads"),
+            (
+                json!({ "startups": vec![json!([]); MAX_LINES] }),
+                "startups",
+            ),
+        ] {
+            let error = check(&spec.to_string()).unwrap_err().to_string();
+            assert!(error.starts_with(start), "{error}");
+        }
+    }
+
     proptest! {
         #[test]
         fn lines_are_those_of_indented_json(value in r#"[\[\]{},"\\a]{0,5}"#.prop_map(Value::from).prop_recursive(4, 30, 4, |inner| {

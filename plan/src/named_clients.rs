@@ -104,3 +104,46 @@ fn prefix(boot: &BootFile, name: &str, written: Option<&str>) -> Option<String> 
         Some(written) => Some(written.to_owned()),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{build::wanted_clients, validate::tests::sound};
+
+    #[test]
+    fn without_a_default_connection_only_the_listed_roles_have_clients() {
+        let on_one = json!({ "connection": "one" });
+        let redis = json!({ "connections": { "one": { "host": "one" } }, "roles": { "cache": on_one, "redlock": on_one } });
+        for app in [
+            json!({ "framework": "cabloy4" }),
+            json!({ "framework": "vona", "configMerge": true }),
+        ] {
+            let clients = wanted_clients(&sound(&json!({ "app": app, "redis": redis })));
+            assert_eq!(
+                Vec::from_iter(clients.keys()),
+                ["cache", "redlock"],
+                "{app}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_written_prefix_replaces_the_usual_one_except_in_the_names_of_locks() {
+        let boot = json!({ "app": "shop", "framework": "cabloy4", "roles": [] });
+        let boot = serde_json::from_value(boot).unwrap();
+        for (name, written, expected) in [
+            ("cache", None, Some("cache_shop:")),
+            ("cache", Some("own:"), Some("own:")),
+            ("cache", Some(""), None),
+            ("redlock", Some("own:"), Some("own:redlock_shop:")),
+        ] {
+            assert_eq!(
+                prefix(&boot, name, written).as_deref(),
+                expected,
+                "{name} {written:?}"
+            );
+        }
+    }
+}

@@ -271,4 +271,69 @@ mod tests {
             assert_eq!((pod.is_overdue, pod.is_lost), expected, "after {second} s");
         }
     }
+
+    fn read(pod: serde_json::Value) -> Option<AgentPod> {
+        AgentPod::of(&serde_json::from_value(pod).unwrap(), Timestamp::UNIX_EPOCH)
+    }
+
+    #[test]
+    fn a_pod_that_has_ended_does_not_count() {
+        for (phase, counts) in [("Running", true), ("Succeeded", false), ("Failed", false)] {
+            let pod = read(serde_json::json!({ "status": { "phase": phase } }));
+            assert_eq!(pod.is_some(), counts, "{phase}");
+        }
+    }
+
+    #[test]
+    fn no_other_condition_shows_that_a_pod_was_ready() {
+        let scheduled = serde_json::json!({ "type": "PodScheduled", "status": "True" });
+        let pod = read(serde_json::json!({ "status": { "conditions": [scheduled] } }));
+        assert!(!pod.unwrap().was_ready);
+    }
+
+    #[test]
+    fn an_agent_has_an_address_only_while_it_runs() {
+        for (state, address) in [("running", Some("10.0.0.7:7070")), ("waiting", None)] {
+            let agent = serde_json::json!({ "name": AGENT_CONTAINER, "state": { state: {} } });
+            let status = serde_json::json!({ "podIP": "10.0.0.7", "initContainerStatuses": [{ "name": "seed" }, agent] });
+            let pod = read(serde_json::json!({ "status": status })).unwrap();
+            assert_eq!(pod.address(), address.map(|text| text.parse().unwrap()));
+        }
+    }
+
+    #[test]
+    fn the_spec_of_a_pod_names_its_node_and_the_image_of_its_agent() {
+        let pod = read(serde_json::json!({
+            "metadata": { "name": "web-0" },
+            "spec": { "nodeName": "n2", "initContainers": [
+                { "name": "seed", "image": "seed:1" }, { "name": AGENT_CONTAINER, "image": "agent:1" },
+            ] },
+        }))
+        .unwrap();
+        assert!(pod.scheduled);
+        assert_eq!(pod.agent_image.as_deref(), Some("agent:1"));
+        let lost = pod.as_lost();
+        assert_eq!([lost.pod, lost.node], ["web-0", "n2"]);
+    }
+
+    #[test]
+    fn only_a_started_container_has_a_start_and_a_digest_which_no_mirror_changes() {
+        let start: Timestamp = "2026-01-01T00:00:00Z".parse().unwrap();
+        for image_id in [
+            "mirror.example/shop@sha256:1a",
+            "docker://sha256:1a",
+            "sha256:1a",
+        ] {
+            let pod = read(serde_json::json!({ "status": { "containerStatuses": [
+                { "name": "app", "imageID": image_id, "state": { "running": { "startedAt": start } } },
+                { "name": "proxy", "imageID": "", "state": { "waiting": {} } },
+            ] } }))
+            .unwrap();
+            assert_eq!(
+                pod.image_digests,
+                [("app".into(), "sha256:1a".into())].into()
+            );
+            assert_eq!(pod.container_starts, [("app".into(), start)].into());
+        }
+    }
 }

@@ -34,3 +34,63 @@ fn user_fields(template: &Value) -> [Value; 3] {
         template["spec"].clone(),
     ]
 }
+
+#[cfg(test)]
+mod tests {
+    use cabloy_crds::{names::AGENT_CONTAINER, object_names::BOOT_CONFIG_MAP};
+
+    use super::*;
+
+    fn release(image: &str) -> Value {
+        json!({ "metadata": { "labels": { "app": "web" } }, "spec": { "containers": [{ "name": "app", "image": image }] } })
+    }
+
+    #[test]
+    fn the_earlier_release_is_the_newest_revision_that_differs_in_what_the_user_wrote() {
+        let live = LiveWorkload(json!({ "spec": { "template": release("shop:3") } }));
+        for (part, field, value, expected) in [
+            (
+                "spec",
+                "initContainers",
+                json!([{ "name": AGENT_CONTAINER }]),
+                2,
+            ),
+            (
+                "metadata",
+                "annotations",
+                json!({ BOOT_CONFIG_MAP: "shop-boot-1a" }),
+                2,
+            ),
+            (
+                "metadata",
+                "annotations",
+                json!({ RESTARTED_AT: "2026-01-01T00:00:00Z" }),
+                2,
+            ),
+            (
+                "metadata",
+                "labels",
+                json!({ "app": "web", "pod-template-hash": "7d" }),
+                2,
+            ),
+            (
+                "metadata",
+                "labels",
+                json!({ "app": "web", "team": "pay" }),
+                3,
+            ),
+            ("metadata", "annotations", json!({ "checksum": "1a" }), 3),
+            ("spec", "initContainers", json!([{ "name": "seed" }]), 3),
+        ] {
+            let mut third = release("shop:3");
+            third[part][field] = value.clone();
+            let revisions = [(2, release("shop:2")), (3, third), (1, release("shop:1"))];
+            assert_eq!(
+                earlier_release(&live, &revisions),
+                Some(expected),
+                "{value}"
+            );
+        }
+        assert_eq!(earlier_release(&live, &[(1, release("shop:3"))]), None);
+    }
+}

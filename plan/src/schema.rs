@@ -421,4 +421,20 @@ mod tests {
             ]
         );
     }
+
+    #[test]
+    fn a_range_includes_its_ends() {
+        for (schema, expected) in [
+            (json!({ "minimum": 2 }), ["must be at least 2", "", "", ""]),
+            (json!({ "maximum": 3 }), ["", "", "", "must be at most 3"]),
+            (
+                json!({ "minimum": 2, "maximum": 3 }),
+                ["must be between 2 and 3", "", "", "must be between 2 and 3"],
+            ),
+        ] {
+            let messages = [1, 2, 3, 4]
+                .map(|number| out_of_range(&schema, &json!(number)).unwrap_or_default());
+            assert_eq!(messages, expected);
+        }
+    }
 }

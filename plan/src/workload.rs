@@ -374,33 +374,4 @@ pub(crate) fn has_name(item: &Value, name: &str) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_deployment_is_rolled_out_when_its_rollout_is() {
-        let web = WorkloadRef {
-            kind: WorkloadKind::Deployment,
-            name: "web".into(),
-        };
-        for (observed, updated, is_done) in [("2", 3, true), ("1", 3, false), ("2", 2, false)] {
-            let mut live = LiveWorkload(json!({
-                "metadata": { "generation": 2 }, "spec": { "replicas": 0 }, "status": { "observedGeneration": 2 },
-            }));
-            let status = json!({
-                "workloadObservedGeneration": observed, "replicas": 3, "updatedReplicas": updated, "availableReplicas": 3,
-            });
-            live.add_rollouts(
-                &web,
-                &[(
-                    web.clone(),
-                    json!({ "spec": { "replicas": 3 }, "status": status }),
-                )],
-            );
-            assert_eq!(
-                (live.replicas(web.kind), live.is_rolled_out(web.kind)),
-                (3, is_done)
-            );
-        }
-    }
-}
+mod tests;

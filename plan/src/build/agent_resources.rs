@@ -109,3 +109,52 @@ fn value(Quantity(text): &Quantity) -> Option<f64> {
     };
     Some(number.parse::<f64>().ok()? * factor)
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn each_unit_of_a_quantity_has_its_size() {
+        for (text, number) in [
+            ("2000m", 2_u64),
+            ("2k", 2_000),
+            ("2M", 2_000_000),
+            ("2G", 2_000_000_000),
+            ("2Ki", 2 << 10),
+            ("2Mi", 2 << 20),
+            ("2Gi", 2 << 30),
+        ] {
+            let exceeds =
+                |number: u64| is_above(&Quantity(text.into()), &Quantity(number.to_string()));
+            assert!(exceeds(number - 1) && !exceeds(number), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_quota_is_used_up_only_if_the_pod_would_fit_without_the_others() {
+        for (refusal, requested, is_used_up) in [
+            ("exceeded quota", "limits.cpu=600m", true),
+            ("exceeded quota", "limits.cpu=1,pods=1", true),
+            ("exceeded quota", "pods=1,limits.cpu=1100m", false),
+            ("failed quota", "limits.cpu=600m", false),
+        ] {
+            let message = format!(
+                "{refusal}: team, requested: {requested}, used: limits.cpu=500m, limited: limits.cpu=1"
+            );
+            assert_eq!(is_quota_used_up(&message), is_used_up, "{message}");
+        }
+    }
+
+    #[test]
+    fn the_agent_does_not_decide_the_class_of_a_pod_with_resources_of_its_own() {
+        let resources = json!({ "limits": { "cpu": "1", "memory": "1Gi" } });
+        let agent = json!({ "name": "cabloy-agent" });
+        let mut pod = json!({ "containers": [{ "name": "app", "resources": resources }] });
+        assert!(breaks_guaranteed_qos(&agent, &pod));
+        pod["resources"] = resources;
+        assert!(!breaks_guaranteed_qos(&agent, &pod));
+    }
+}

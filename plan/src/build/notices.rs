@@ -155,3 +155,23 @@ pub enum WorkloadNotice {
         grace: i64,
     },
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_names_the_setting_that_helps() {
+        let of_agent = "; write what the namespace asks for in agent.resources";
+        let of_pod = "; raise the resources of the whole pod by those of the agent";
+        for (message, hint) in [
+            ("must specify limits.cpu for: cabloy-agent", of_agent),
+            ("minimum memory usage per Container is 128Mi", of_agent),
+            ("spec.resources.requests[memory]: Invalid value", of_pod),
+            ("must specify limits.cpu for: nginx", ""),
+            ("the image of cabloy-agent is not signed", ""),
+        ] {
+            assert_eq!(refusal_hint(message), hint, "{message}");
+        }
+    }
+}

@@ -1,4 +1,5 @@
 mod images;
+mod objects;
 mod startups;
 
 use std::{fmt::Write as _, path::Path, sync::Arc};

@@ -180,4 +180,58 @@ mod tests {
             assert_eq!(workload_problems(&observed).len(), expected);
         }
     }
+
+    #[test]
+    fn the_failure_of_a_rollout_counts_only_after_the_controller_has_seen_the_newest_template() {
+        for (generation, expected) in [(1, &["quota"][..]), (2, &[])] {
+            let mut observed = rolling_out();
+            let live = observed.workloads.values_mut().flatten().next().unwrap();
+            let failure = json!({"type": "ReplicaFailure", "status": "True", "message": "quota"});
+            live.0["metadata"]["generation"] = json!(generation);
+            live.0["status"] = json!({"observedGeneration": 1, "conditions": [failure]});
+            let problems = workload_problems(&observed);
+            let messages: Vec<_> = problems
+                .iter()
+                .map(|problem| problem.message.as_str())
+                .collect();
+            assert_eq!(messages, expected);
+        }
+    }
+
+    #[test]
+    fn a_workload_or_a_pod_that_is_deleted_has_no_problem() {
+        let mut observed = rolling_out();
+        observed.pods[0].fault = Some("Unschedulable".into());
+        let mut without_workload = observed.clone();
+        without_workload.workloads.clear();
+        assert_eq!(workload_problems(&without_workload), []);
+        observed.pods[0].terminating = true;
+        assert_eq!(workload_problems(&observed), []);
+    }
+
+    #[test]
+    fn a_pod_that_was_ready_counts_only_while_a_running_agent_finds_its_app_unhealthy() {
+        let unhealthy = Problem {
+            reason: ProblemKind::AppUnhealthy,
+            message: "refused".into(),
+            path: None,
+        };
+        for (agent_runs, problems, expected) in [
+            (true, vec![unhealthy.clone()], 1),
+            (false, vec![unhealthy], 0),
+            (true, vec![], 0),
+        ] {
+            let mut observed = rolling_out();
+            observed.at += USUAL_START;
+            observed.pods[0].was_ready = true;
+            observed.pods[0].agent_runs = agent_runs;
+            let status = AgentStatus {
+                ready: true,
+                problems,
+                ..AgentStatus::default()
+            };
+            observed.reports = [(String::new(), PollResult::Answered(Arc::new(status)))].into();
+            assert_eq!(workload_problems(&observed).len(), expected);
+        }
+    }
 }

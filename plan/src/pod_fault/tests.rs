@@ -205,3 +205,56 @@ fn a_crash_explains_a_run_unless_it_is_part_of_a_quick_loop_or_a_deploy() {
         assert_eq!(termination_of(&deleted(pod), NOW), None);
     }
 }
+
+#[test]
+fn an_evicted_pod_quotes_its_kubelet() {
+    let evicted = pod(&json!({"reason": "Evicted", "message": "The node was low on memory."}));
+    let expected = "the pod was Evicted: The node was low on memory";
+    assert_eq!(cause(&evicted).as_deref(), Some(expected));
+}
+
+#[test]
+fn a_secret_or_config_map_that_is_a_volume_of_its_own_is_named_too() {
+    let mut pod = with_unmet_condition("Pending", "PodReadyToStartContainers", "", 60);
+    pod.spec.as_mut().unwrap().volumes = serde_json::from_value(json!([
+        {"name": "a", "secret": {"secretName": "tls"}},
+        {"name": "b", "secret": {"secretName": "extra", "optional": true}},
+        {"name": "c", "secret": {}},
+        {"name": "d", "configMap": {"name": "nginx"}},
+    ]))
+    .unwrap();
+    let cause = cause(&pod).unwrap();
+    assert!(
+        cause.contains("a volume (Secret tls, ConfigMap nginx),"),
+        "{cause}"
+    );
+}
+
+#[test]
+fn a_container_that_waits_for_its_restart_is_in_a_crash_loop_with_any_exit_code() {
+    for code in [0, 1] {
+        let pod = with_container(&json!({
+            "name": "app",
+            "state": {"waiting": {"reason": "CrashLoopBackOff"}},
+            "lastState": {"terminated": {"exitCode": code}},
+        }));
+        let expected = format!(
+            "pod web-0: CrashLoopBackOff: the app exited with code {code}; its log: kubectl logs \
+             web-0 --container app --namespace prod"
+        );
+        assert_eq!(describe(&pod, NOW), Some(expected));
+    }
+}
+
+#[test]
+fn a_lack_of_memory_explains_a_run_even_in_a_quick_loop_and_names_the_limit() {
+    let mut app = restarted(9, 1, 1);
+    app["lastState"]["terminated"]["reason"] = json!("OOMKilled");
+    let mut pod = with_container(&app);
+    pod.spec.as_mut().unwrap().containers[0].resources =
+        serde_json::from_value(json!({"limits": {"memory": "256Mi"}})).unwrap();
+    assert_eq!(
+        termination_of(&pod, NOW).unwrap().message,
+        "the app was OOMKilled: raise its memory limit of 256Mi, or let it use less"
+    );
+}

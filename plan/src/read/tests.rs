@@ -162,3 +162,130 @@ fn a_stored_resource_may_have_newer_fields_but_must_keep_the_rules() {
         [0, 1]
     );
 }
+
+#[test]
+fn a_mistake_beside_the_spec_names_its_place() {
+    let deep = (0..126).fold(json!(1), |inner, _| json!([inner]));
+    for (field, value, start) in [
+        (
+            "apiVersion",
+            json!("cabloy.io/v1"),
+            "apiVersion: write cabloy.io/v1alpha1",
+        ),
+        ("metadata", Value::Null, "metadata.name: is missing"),
+        (
+            "metadata",
+            json!({ "name": "shop", "generation": "x" }),
+            "metadata: has a field that",
+        ),
+        ("metadata", deep, "metadata: is too large or too deep"),
+        ("schedules", json!([]), "schedules: belongs into spec"),
+        (
+            "conditions",
+            json!([]),
+            "conditions: there is no such field beside spec",
+        ),
+    ] {
+        let mut object = shop(&json!({}));
+        object[field] = value;
+        let errors = errors(&object);
+        assert!(errors.starts_with(start), "{start}: {errors}");
+    }
+}
+
+#[test]
+fn keys_and_values_of_all_annotations_have_at_most_256_kib() {
+    let with_size = |size: usize| {
+        let mut object = shop(&json!({}));
+        object["metadata"]["annotations"] = json!({ "a": "xy", "note": "x".repeat(size - 7) });
+        errors(&object)
+    };
+    assert_eq!(with_size(262_144), "");
+    assert_eq!(
+        with_size(262_145),
+        "metadata.annotations: have 262145 bytes, and Kubernetes allows 262144: remove some"
+    );
+}
+
+#[test]
+fn a_value_of_another_type_is_answered_with_the_form_to_write() {
+    for (object, start) in [
+        (
+            shop(&json!({ "schedules": {} })),
+            "schedules: must be a list",
+        ),
+        (
+            shop(&json!({ "redis": { "roles": 1 } })),
+            "redis.roles: must be names with values",
+        ),
+        (
+            schedule(&json!({ "cron": [] })),
+            "schedules[job].cron: must be text",
+        ),
+        (
+            schedule(&json!({ "shards": "2" })),
+            "schedules[job].shards: must be a whole number",
+        ),
+        (
+            schedule(&json!({ "overlap": false })),
+            "schedules[job].overlap: must be one of Skip",
+        ),
+    ] {
+        let errors = errors(&object);
+        assert!(errors.starts_with(start), "{start}: {errors}");
+    }
+}
+
+#[test]
+fn an_item_is_named_by_its_index_unless_its_name_is_a_plain_word() {
+    let longest = "a".repeat(63);
+    for (name, shown) in [
+        (json!("job-2"), "job-2"),
+        (json!(longest), &longest),
+        (json!("a".repeat(64)), "0"),
+        (json!("2nd"), "0"),
+        (json!("a.b"), "0"),
+        (Value::Null, "0"),
+    ] {
+        let errors = errors(&schedule(&json!({ "name": name, "timeout": "2d" })));
+        assert!(
+            errors.contains(&format!("schedules[{shown}].timeout: ")),
+            "{errors}"
+        );
+    }
+}
+
+#[test]
+fn a_key_of_digits_is_not_shown_as_an_index() {
+    let errors = errors(&shop(
+        &json!({ "redis": { "host": "redis", "roles": { "1": {} } } }),
+    ));
+    assert!(
+        errors.starts_with("redis.roles.1: names of roles"),
+        "{errors}"
+    );
+}
+
+#[test]
+fn at_most_50_errors_are_reported() {
+    let unknown: Value = (0..60).map(|index| (format!("x{index}"), index)).collect();
+    let job = schedule(&json!({}))["spec"]["schedules"][0].take();
+    for spec in [
+        unknown,
+        json!({ "schedules": vec![1; 60] }),
+        json!({ "schedules": vec![job; 60] }),
+    ] {
+        assert_eq!(errors(&shop(&spec)).lines().count(), 50);
+    }
+}
+
+#[test]
+fn a_stored_resource_has_the_path_and_the_metadata_of_a_cabloy_cluster() {
+    assert_eq!(StoredCluster::kind(&()), "CabloyCluster");
+    assert_eq!(
+        StoredCluster::url_path(&(), Some("prod")),
+        "/apis/cabloy.io/v1alpha1/namespaces/prod/cabloyclusters"
+    );
+    let stored: StoredCluster = serde_json::from_str(&shop(&json!({})).to_string()).unwrap();
+    assert_eq!(stored.meta().name.as_deref(), Some("shop"));
+}

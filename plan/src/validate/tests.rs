@@ -1,3 +1,6 @@
+mod beyond_schema;
+mod sizes;
+
 use cabloy_crds::{
     CabloyCluster,
     agent_config::{OrFile, RedisClient},

@@ -1,3 +1,6 @@
+mod notices;
+mod patches;
+
 use std::{collections::BTreeMap, sync::Arc};
 
 use cabloy_crds::{

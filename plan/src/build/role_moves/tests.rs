@@ -1,8 +1,10 @@
 //! Tests of edits of Redis, from their test to the end of their moves.
 
 mod old_servers;
+mod ownership;
 mod progress;
 mod secrets;
+mod stages;
 mod switchovers;
 mod wrong_edits;
 

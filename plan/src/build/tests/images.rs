@@ -122,3 +122,66 @@ fn a_port_on_which_the_app_has_answered_stays_known() {
     app.observed.reports.clear();
     assert_eq!(app.file().operator_state.answered_ports, [7002].into());
 }
+
+/// Returns an app that was migrated on build `a`, and whose pod `b1` is warned of.
+fn warned() -> App {
+    let mut app = App::new(everything(), "shop:staging");
+    app.run(&["a1"]);
+    app.succeed_in("a1", None);
+    assert_eq!(app.run(&["a1", "b1"]), ["b1"]);
+    app
+}
+
+#[test]
+fn only_a_started_pod_of_the_newest_revision_is_warned_of() {
+    let changes: [fn(&mut ObservedState); 5] = [
+        |observed| observed.pods[1].image_digests.clear(),
+        |observed| observed.pods[1].terminating = true,
+        |observed| observed.agent_file = None,
+        |observed| {
+            observed.revisions.push(revision("next", 2, "shop:staging"));
+            observed.pods[1].revision = "next".into();
+        },
+        |observed| {
+            let file = observed.agent_file.as_mut().unwrap();
+            file.revisions.get_mut("new").unwrap().outdated = true;
+        },
+    ];
+    for (index, change) in changes.iter().enumerate() {
+        let mut app = warned();
+        change(&mut app.observed);
+        assert_eq!(app.warnings(), NONE, "{index}");
+    }
+}
+
+#[test]
+fn the_build_of_a_task_is_forgotten_with_its_last_revision() {
+    let mut app = warned();
+    app.observed.revisions = vec![revision("next", 2, "shop:2")];
+    assert_eq!(app.file().operator_state.startup_images, BTreeMap::new());
+}
+
+#[test]
+fn the_oldest_pod_stands_for_one_that_is_gone() {
+    let mut app = App::new(everything(), "shop:staging");
+    app.run(&["a1", "b1"]);
+    assert_eq!(app.succeed_in("gone", None), ["b1"]);
+}
+
+#[test]
+fn the_oldest_pod_stands_for_one_that_no_report_of_the_success_names() {
+    let mut app = App::new(everything(), "shop:staging");
+    app.run(&["a1", "b1"]);
+    let revision = app.file().revisions["new"].startups["migrate"].clone();
+    let startups = json!([
+        {"name": "seed", "revision": revision, "state": "Done", "attempt": 1, "pod": "b1"},
+        {"name": "migrate", "revision": revision, "state": "Running", "attempt": 1, "pod": "b1"},
+        {"name": "migrate", "revision": revision, "state": "Done", "attempt": 1},
+    ]);
+    let status = AgentStatus {
+        startups: serde_json::from_value(startups).unwrap(),
+        ..AgentStatus::default()
+    };
+    app.observed = pod_with(status, app.observed);
+    assert_eq!(app.run(&["a1", "b1"]), ["b1"]);
+}

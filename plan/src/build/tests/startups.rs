@@ -146,3 +146,53 @@ fn a_task_that_a_pod_has_left_to_another_workload_is_no_success_of_its_own() {
     );
     assert_eq!(state(true), json!([{}, {}]));
 }
+
+/// Returns the report of an agent in a pod of revision `hash` about one task.
+fn reporting(hash: &str, task: &str, revision: &str, state: &str) -> AgentStatus {
+    let task = json!({"name": task, "revision": revision, "state": state, "attempt": 1});
+    let mut status = AgentStatus {
+        startups: vec![serde_json::from_value(task).unwrap()],
+        ..AgentStatus::default()
+    };
+    status.revision.hash = hash.into();
+    status
+}
+
+#[test]
+fn a_task_that_agents_have_started_under_the_hash_of_their_pods_keeps_that_revision() {
+    let after = |task, state| {
+        let status = reporting("new", task, "new", state);
+        file(&everything(), &pod_with(status, observed()))
+    };
+    assert_eq!(migration(&after("migrate", "Running"), "new"), "new");
+    assert_ne!(migration(&after("migrate", "Running"), "old"), "old");
+    assert_ne!(migration(&after("warm", "Running"), "new"), "new");
+
+    let mut silent = observed();
+    silent.agent_file = Some(after("migrate", "Done"));
+    assert_eq!(migration(&file(&everything(), &silent), "new"), "new");
+}
+
+#[test]
+fn a_task_of_each_pod_has_succeeded_in_a_workload_only_when_a_pod_of_it_is_done() {
+    for (hash, state, expected) in [
+        ("new", "Done", json!({"warm": ["web"]})),
+        ("new", "Running", json!({})),
+        ("unknown", "Done", json!({})),
+    ] {
+        let (spec, observed) = with_worker(1);
+        let observed = pod_with(reporting(hash, "warm", "", state), observed);
+        let succeeded = file(&spec, &observed).operator_state.pod_startups;
+        assert_eq!(json!(succeeded), expected, "{hash} {state}");
+    }
+}
+
+#[test]
+fn agents_learn_of_a_workload_without_replicas_if_an_argo_rollout_runs_its_template() {
+    for (index, count) in [(0, 0), (1, 2)] {
+        let (spec, mut observed) = with_worker(0);
+        let reference = sound(&spec).workloads[index].reference.clone();
+        observed.rollouts.push((reference, json!({})));
+        assert_eq!(file(&spec, &observed).workloads.len(), count);
+    }
+}

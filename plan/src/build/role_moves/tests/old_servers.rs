@@ -11,7 +11,7 @@ use crate::Obstacle;
 
 impl World {
     /// Returns an app after an edit from `a` to `b`, with one new pod.
-    fn borrowing() -> Self {
+    pub(super) fn borrowing() -> Self {
         let mut world = Self::running(&json!({}));
         world.edit_field("/redis/host", json!("b"));
         world.start();
@@ -213,4 +213,17 @@ fn a_switchover_that_was_given_up_is_forgotten_when_no_role_wants_its_server() {
     assert_eq!(world.planned.switchovers.state.given_up.len(), 1);
     world.edit_field("/redis/host", json!("c"));
     assert_eq!(world.planned.switchovers.state.given_up, []);
+}
+
+#[test]
+fn sign_ins_with_move_copy_wait_for_a_person_in_a_plain_rollout() {
+    let redis = json!({ "host": "a", "roles": { "auth": { "move": "Copy" } } });
+    let mut world = World::running(&json!({ "redis": redis }));
+    world.edit_field("/redis/host", json!("b"));
+    world.agents_see(|progress| progress.old_server_refusal = Some("it is full".into()));
+    world.roll();
+    world.with_jobs.clear();
+    world.report();
+    world.reconcile();
+    assert_eq!(world.moves("auth"), ["a b"]);
 }

@@ -95,3 +95,53 @@ fn a_finished_move_does_not_claim_that_no_job_stays_if_some_do() {
         );
     }
 }
+
+#[test]
+fn a_finished_move_frees_a_server_that_no_role_needs_unless_an_agent_warns() {
+    for (warning, end) in [
+        (None, "; the app does not need the old server any more"),
+        (Some("2 keys stay"), "; none stays; 2 keys stay"),
+    ] {
+        let redis = json!({ "host": "main", "roles": { "queue": { "host": "a" } } });
+        let mut world = World::running(&json!({ "redis": redis }));
+        world.details.as_mut().unwrap().warning = warning.map(str::to_owned);
+        world.edit_field("/redis/roles/queue/host", json!("b"));
+        world.roll();
+        world.reconcile();
+        world.report();
+        world.reconcile();
+        let notice = world.notices.last().unwrap();
+        assert!(notice.note.ends_with(end), "{notice:?}");
+        assert_eq!(notice.is_warning, warning.is_some());
+    }
+}
+
+#[test]
+fn a_move_from_a_server_that_no_pod_has_worked_with_ends_when_an_agent_finds_nothing_there() {
+    for (error, left, end) in [
+        (None, 0, None),
+        (Some("no connection"), 5, None),
+        (Some("no connection"), 0, Some(MoveEnd::NeverUsed)),
+    ] {
+        let mut world = World::with_moved_role("queue");
+        world.start();
+        world.edit_field("/redis/roles/queue/host", json!("c"));
+        world.roll();
+        let from_b = RoleMoveProgress {
+            id: world.planned.open[1].id,
+            moved: 0,
+            error: error.map(str::to_owned),
+            ..world.unfinished(left)
+        };
+        world.observed.leader = Some(Arc::new(AgentStatus {
+            moves: vec![from_b],
+            ..AgentStatus::default()
+        }));
+        world.reconcile();
+        assert_eq!(
+            world.planned.former.first().map(|server| server.end),
+            end,
+            "{error:?} {left}"
+        );
+    }
+}

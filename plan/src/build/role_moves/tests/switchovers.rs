@@ -18,7 +18,7 @@ impl World {
     }
 
     /// Returns an app that may commit its switchover from `a` to `b`.
-    fn permitted() -> Self {
+    pub(super) fn permitted() -> Self {
         let mut world = Self::running(&json!({}));
         world.edit_field("/redis/host", json!("b"));
         world.roll();
@@ -45,7 +45,7 @@ impl World {
         open
     }
 
-    fn active(&self, client: &str) -> Option<String> {
+    pub(super) fn active(&self, client: &str) -> Option<String> {
         let active = self.planned.switchovers.state.active.get(client)?;
         Some(active.location.server.replace(":6379", ""))
     }
@@ -96,7 +96,7 @@ impl World {
     }
 }
 
-fn committed(progress: &mut SwitchoverProgress) {
+pub(super) fn committed(progress: &mut SwitchoverProgress) {
     progress.commit = Some(Commit {
         pause_ms: Some(93),
         copied: 12,
@@ -112,7 +112,7 @@ pub(super) fn outage(seconds: u64) -> Outage {
     }
 }
 
-fn masters(names: &[&str]) -> Value {
+pub(super) fn masters(names: &[&str]) -> Value {
     let connections = ["a", "b", "c", "d"].map(|host| (host, json!({ "host": host })));
     let mut connections = BTreeMap::from(connections);
     connections.insert("default", json!({ "host": "main" }));

@@ -1,7 +1,8 @@
 //! Tests of the test before a switch.
 
 use cabloy_crds::agent_status::{ConnectionTest, Problem, TESTS_CONNECTIONS};
-use cabloy_crds::{problem::ProblemKind, redis_edit::EditStep};
+use cabloy_crds::redis_edit::{EditStep, TestFailure};
+use cabloy_crds::{problem::ProblemKind, switchover::Stage};
 
 use super::*;
 
@@ -40,6 +41,26 @@ impl World {
         status.config.hash = Some("loaded".to_owned());
         self.observed.reports = [("1".to_owned(), PollResult::Answered(Arc::new(status)))].into();
         self.reconcile();
+    }
+
+    /// Lets the agent of this app test each later edit.
+    fn with_tests(mut self) -> Self {
+        self.tests_edits = true;
+        self.answer(false, None);
+        self
+    }
+
+    /// Changes the last answer of the first pod, and reconciles.
+    fn change_answer(&mut self, change: impl Fn(&mut AgentStatus)) {
+        let mut status = self.observed.reports["1"].status().unwrap().clone();
+        change(&mut status);
+        self.observed.reports = [("1".to_owned(), PollResult::Answered(Arc::new(status)))].into();
+        self.reconcile();
+    }
+
+    fn failure(&self) -> Option<&TestFailure> {
+        let test = self.file().operator_state.redis.test.as_ref()?;
+        test.failure.as_ref()
     }
 
     fn file(&self) -> &AgentFile {
@@ -186,4 +207,190 @@ fn a_revert_writes_the_template_of_the_working_pods_even_after_an_upgrade_of_the
         template["metadata"]["annotations"]["cabloy.io/boot"],
         json!(boot)
     );
+}
+
+fn with_password(host: &str) -> Value {
+    json!({ "host": host, "passwordSecretRef": { "name": "login", "key": "password" } })
+}
+
+fn about_password(reason: ProblemKind) -> Problem {
+    Problem {
+        reason,
+        message: "it fails".into(),
+        path: Some("/etc/cabloy/secrets/default/password".into()),
+    }
+}
+
+#[test]
+fn without_agents_an_edit_applies_at_once() {
+    let mut world = World::edited("b");
+    assert!(!world.has_switched());
+    world.edit_field("/agent", json!({ "enabled": false }));
+    assert_eq!(world.step, Some(EditStep::Switch));
+}
+
+#[test]
+fn an_edit_waits_one_minute_for_running_agents_that_the_operator_has_not_polled_yet() {
+    let mut world = World::new("a").with_tests();
+    world.observed.reports.clear();
+    world.observed.pods[0].agent_runs = true;
+    world.observed.pods[0].ip = Some([10, 0, 0, 7].into());
+    world.edit_field("/redis/host", json!("b"));
+    world.observed.at += SignedDuration::from_secs(58);
+    world.reconcile();
+    assert!(!world.has_switched(), "59 s have passed");
+    world.reconcile();
+    assert!(world.has_switched());
+    assert_eq!(world.file().unverified[0].blocks, Blocks::Pods);
+}
+
+#[test]
+fn a_failure_stays_while_a_restarted_agent_has_no_result() {
+    let mut world = World::edited("typo");
+    world.answer(false, Some("no such host"));
+    let failure = world.failure().cloned().unwrap();
+    world.observed.at += SignedDuration::from_hours(1);
+    world.change_answer(|status| status.connection_tests.clear());
+    assert_eq!(world.failure(), Some(&failure));
+    assert!(!world.has_switched());
+}
+
+#[test]
+fn a_failure_names_a_missing_secret_and_whether_it_may_pass() {
+    let advice = "create Secret login with a value for key password, or correct its name";
+    for (reason, end, is_transient) in [
+        (ProblemKind::MissingSecret, advice, false),
+        (ProblemKind::WrongPassword, "it fails", false),
+        (ProblemKind::Loading, "it fails", true),
+    ] {
+        let mut world = World::new("a").with_tests();
+        world.edit_field("/redis", with_password("b"));
+        world.answer(false, Some("refused"));
+        world.change_answer(|status| {
+            for test in status.connection_tests.values_mut() {
+                test.error = Some(about_password(reason));
+            }
+        });
+        let failure = world.failure().unwrap();
+        assert!(failure.message.ends_with(end), "{failure:?}");
+        assert_eq!(failure.is_transient, is_transient, "{reason}");
+    }
+}
+
+#[test]
+fn a_new_agent_that_loads_nothing_without_its_secret_fails_the_test() {
+    let mut world = World::new("a").with_tests();
+    world.edit_field("/redis", with_password("b"));
+    world.answer(true, None);
+    world.start();
+    world.stop_oldest();
+    world.observed.pods[0].uid = "1".into();
+    world.change_answer(|status| {
+        status.connection_tests.clear();
+        status.config.hash = None;
+        status.problems = vec![about_password(ProblemKind::MissingSecret)];
+    });
+    let failure = world.failure().unwrap();
+    assert!(
+        failure.message.contains("create Secret login"),
+        "{failure:?}"
+    );
+}
+
+#[test]
+fn an_untried_connection_is_listed_until_an_agent_has_used_it() {
+    let mut world = World::edited("b");
+    world.answer(true, None);
+    assert_eq!(world.step, Some(EditStep::Test));
+    world.answer(false, None);
+    assert_eq!(world.file().unverified, []);
+    assert_eq!(world.step, Some(EditStep::Switch));
+}
+
+#[test]
+fn a_reverted_connection_is_forgotten_when_no_pod_or_revision_has_it() {
+    let mut world = World::edited("b");
+    world.answer(true, None);
+    world.edit_field("/redis/host", json!("a"));
+    assert!(world.file().unverified[0].withdrawn);
+    world.reconcile();
+    assert_eq!(world.file().unverified, []);
+}
+
+#[test]
+fn without_a_ready_pod_an_edit_blocks_nothing_and_its_server_counts_as_unused() {
+    let mut world = World::new("a").with_tests();
+    world.observed.pods.clear();
+    world.edit_field("/redis/host", json!("typo"));
+    assert_eq!(world.file().unverified[0].blocks, Blocks::Nothing);
+    assert_eq!(world.step, Some(EditStep::Switch));
+
+    world.start();
+    world.reconcile();
+    world.edit_field("/redis/host", json!("b"));
+    let jobs = world
+        .planned
+        .open
+        .iter()
+        .filter(|open| open.role == "queue");
+    let unused: Vec<_> = jobs.map(|open| (open.from.server(), open.unused)).collect();
+    assert_eq!(
+        unused,
+        [("a:6379/0".into(), false), ("typo:6379/0".into(), true)]
+    );
+}
+
+#[test]
+fn an_edit_that_other_fields_need_is_not_held_but_keeps_its_pods_unready() {
+    let redis = json!({ "connections": { "a": { "host": "a" } }, "roles": { "cache": { "connection": "a" } } });
+    let mut world = World::running(&json!({ "redis": redis })).with_tests();
+    world.spec["nativeSchedules"] = json!("Guard");
+    world.edit_field("/redis", json!({ "host": "a" }));
+    assert!(world.has_switched());
+    assert_eq!(world.file().unverified[0].blocks, Blocks::Pods);
+}
+
+#[test]
+fn a_held_edit_does_not_bring_vona_the_merge_that_only_it_needs() {
+    let mut world = World::running(&json!({ "app": { "framework": "vona" } })).with_tests();
+    world.edit_field("/redis/roles", json!({ "queue": { "host": "typo" } }));
+    world.answer(false, Some("no such host"));
+    assert_eq!(world.step, Some(EditStep::Test));
+    assert!(!world.has_switched());
+}
+
+#[test]
+fn agents_test_only_the_old_servers_that_a_role_leaves() {
+    let redis = json!({ "host": "main", "roles": { "io": { "host": "a" } } });
+    let mut world = World::running(&json!({ "redis": redis })).with_tests();
+    world.edit_field("/redis/roles/io/host", json!("b"));
+    let entries = world.file().unverified.iter();
+    let tested: Vec<_> = entries
+        .map(|entry| (entry.connection.client.server(), entry.is_borrowed))
+        .collect();
+    assert_eq!(
+        tested,
+        [("b:6379/0".into(), false), ("a:6379/0".into(), true)]
+    );
+}
+
+#[test]
+fn a_switchover_waits_for_its_own_untried_connection_but_not_for_a_held_edit() {
+    let mut world = World::running(&json!({})).with_tests();
+    world.edit_field("/redis/host", json!("b"));
+    world.answer(true, None);
+    world.answer(true, None);
+    assert!(world.has_switched());
+    world.start();
+    world.stop_oldest();
+    world.reconcile();
+    assert_eq!(world.open().stage, Stage::Borrowing);
+
+    world.become_ready();
+    world.observed.pods[0].uid = "1".into();
+    world.answer(false, None);
+    world.edit_field("/redis/host", json!("c"));
+    assert_eq!(world.step, Some(EditStep::Test));
+    assert_eq!(world.open().to.server, "b:6379/0");
+    assert_eq!(world.open().stage, Stage::Announced);
 }

@@ -1,0 +1,123 @@
+//! When the user gets a notice about a workload, and when not.
+
+use cabloy_crds::agent_status::Problem;
+
+use super::*;
+
+impl World {
+    fn notices(&self, spec: &Value) -> Vec<WorkloadNotice> {
+        match self.plan(&sound(spec)).0 {
+            WorkloadPlan::Apply { notes, .. } => notes,
+            WorkloadPlan::Skip(blocked) => panic!("{blocked}"),
+        }
+    }
+}
+
+fn injected_revision(owner: &str) -> ObservedRevision {
+    ObservedRevision {
+        owner: owner.into(),
+        boot: Some("mall-boot-1a".into()),
+        ..ObservedRevision::default()
+    }
+}
+
+#[test]
+fn a_database_in_the_manifest_matters_only_to_vona_and_only_if_it_is_not_0() {
+    for (framework, db, expected) in [
+        ("vona", "3", vec![WorkloadNotice::OtherDatabase(3)]),
+        ("vona", "0", vec![]),
+        ("cabloy4", "3", vec![]),
+    ] {
+        let mut world =
+            World::with_app(&json!({ "env": [{ "name": "REDIS_DEFAULT_DB", "value": db }] }));
+        let validated = sound(&json!({ "app": { "framework": framework } }));
+        assert_eq!(world.reconcile(&validated), expected, "{framework} {db}");
+    }
+}
+
+#[test]
+fn variables_from_sources_that_the_operator_cannot_read_are_reported() {
+    for (sources, notice) in [
+        (
+            json!([{ "secretRef": { "name": "env" } }]),
+            WorkloadNotice::EnvFrom,
+        ),
+        (json!([]), WorkloadNotice::ImageNodeOptions),
+    ] {
+        let world = World::with_app(&json!({ "envFrom": sources }));
+        assert_eq!(world.notices(&json!({})), [notice]);
+    }
+}
+
+#[test]
+fn the_flags_of_the_image_are_mentioned_only_until_the_first_rollout_has_finished() {
+    for (owners, updated, is_mentioned) in [
+        (&["uid-of-other"][..], 2, true),
+        (&["uid-of-web"], 1, true),
+        (&["uid-of-web"], 2, false),
+        (&["uid-of-web", "uid-of-web"], 1, false),
+    ] {
+        let mut world = World::with_app(&json!({}));
+        world.live.0["status"] =
+            json!({ "observedGeneration": 1, "updatedReplicas": updated, "availableReplicas": 2 });
+        world.observed.revisions = owners.iter().copied().map(injected_revision).collect();
+        let notices = world.notices(&json!({}));
+        assert_eq!(
+            notices.contains(&WorkloadNotice::ImageNodeOptions),
+            is_mentioned,
+            "{owners:?} {updated}"
+        );
+    }
+}
+
+#[test]
+fn an_emptied_list_is_reported_until_the_next_change_after_its_repair() {
+    let emptied = |owner| ObservedRevision {
+        emptied_list: Some("env".into()),
+        ..injected_revision(owner)
+    };
+    let mut world = World::with_app(&json!({}));
+    world.observed.revisions = vec![emptied("uid-of-web"), injected_revision("uid-of-web")];
+    assert_eq!(
+        world.notices(&json!({})),
+        [WorkloadNotice::ListEmptied("env".into())]
+    );
+    world
+        .observed
+        .revisions
+        .extend([injected_revision("uid-of-web"), emptied("uid-of-other")]);
+    assert_eq!(world.notices(&json!({})), []);
+}
+
+#[test]
+fn a_changed_secret_rolls_the_pods_with_its_own_notice_unless_it_has_locked_the_agent_out() {
+    for (has_new_address, reason, expected) in [
+        (
+            false,
+            ProblemKind::Timeout,
+            vec![WorkloadNotice::SecretsChanged],
+        ),
+        (
+            true,
+            ProblemKind::Timeout,
+            vec![WorkloadNotice::SecretAddressChanged],
+        ),
+        (false, ProblemKind::WrongPassword, vec![]),
+    ] {
+        let (pod, (uid, report)) = pod_of("a", STARTED, LATER, None);
+        let mut status = report.status().unwrap().clone();
+        status.config.has_new_address = has_new_address;
+        status.problems.push(Problem {
+            reason,
+            message: String::new(),
+            path: None,
+        });
+        let mut world = World::with_app(&json!({}));
+        world.observed = observed_with([(pod, (uid, PollResult::Answered(Arc::new(status))))]);
+        assert_eq!(world.reconcile(&sound(&json!({}))), expected);
+        assert_eq!(
+            world.live.secrets_changed_at().is_some(),
+            !expected.is_empty()
+        );
+    }
+}
