@@ -115,7 +115,8 @@ mod tests {
     #[test]
     fn without_a_default_connection_only_the_listed_roles_have_clients() {
         let on_one = json!({ "connection": "one" });
-        let redis = json!({ "connections": { "one": { "host": "one" } }, "roles": { "cache": on_one, "redlock": on_one } });
+        let roles = json!({ "cache": on_one, "redlock": on_one });
+        let redis = json!({ "connections": { "one": { "host": "one" } }, "roles": roles });
         for app in [
             json!({ "framework": "cabloy4" }),
             json!({ "framework": "vona", "configMerge": true }),

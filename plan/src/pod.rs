@@ -295,7 +295,9 @@ mod tests {
     fn an_agent_has_an_address_only_while_it_runs() {
         for (state, address) in [("running", Some("10.0.0.7:7070")), ("waiting", None)] {
             let agent = serde_json::json!({ "name": AGENT_CONTAINER, "state": { state: {} } });
-            let status = serde_json::json!({ "podIP": "10.0.0.7", "initContainerStatuses": [{ "name": "seed" }, agent] });
+            let containers = serde_json::json!([{ "name": "seed" }, agent]);
+            let status =
+                serde_json::json!({ "podIP": "10.0.0.7", "initContainerStatuses": containers });
             let pod = read(serde_json::json!({ "status": status })).unwrap();
             assert_eq!(pod.address(), address.map(|text| text.parse().unwrap()));
         }
@@ -334,6 +336,16 @@ mod tests {
                 [("app".into(), "sha256:1a".into())].into()
             );
             assert_eq!(pod.container_starts, [("app".into(), start)].into());
+        }
+    }
+
+    #[test]
+    fn a_pod_has_10_seconds_to_end_and_5_minutes_until_it_is_lost() {
+        for (deleted, expected) in [(-10, (false, false)), (-300, (true, false))] {
+            let deleted = Timestamp::from_second(deleted).unwrap();
+            let pod =
+                read(serde_json::json!({ "metadata": { "deletionTimestamp": deleted } })).unwrap();
+            assert_eq!((pod.is_overdue, pod.is_lost), expected, "{deleted}");
         }
     }
 }

@@ -42,7 +42,8 @@ mod tests {
     use super::*;
 
     fn release(image: &str) -> Value {
-        json!({ "metadata": { "labels": { "app": "web" } }, "spec": { "containers": [{ "name": "app", "image": image }] } })
+        let app = json!({ "name": "app", "image": image });
+        json!({ "metadata": { "labels": { "app": "web" } }, "spec": { "containers": [app] } })
     }
 
     #[test]

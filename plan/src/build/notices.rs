@@ -174,4 +174,17 @@ mod tests {
             assert_eq!(refusal_hint(message), hint, "{message}");
         }
     }
+
+    #[test]
+    fn a_skipped_workload_has_the_state_that_the_reference_names() {
+        let text = String::new;
+        for (blocked, state) in [
+            (Blocked::AlreadyClaimed(text()), "AlreadyClaimed"),
+            (Blocked::PortConflict(text()), "NameConflict"),
+            (Blocked::InjectionForbidden, "WorkloadRefused"),
+            (Blocked::PodsRefused(text()), "WorkloadRefused"),
+        ] {
+            assert_eq!(blocked.kind().as_str(), state);
+        }
+    }
 }

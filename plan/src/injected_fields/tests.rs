@@ -21,11 +21,12 @@ fn fields() -> InjectedFields {
         { "name": "CABLOY_BOOT_DIR", "value": BOOT_DIR },
         { "name": "NODE_OPTIONS", "value": "--require /etc/cabloy/boot/preload.cjs" },
     ]);
+    let app = json!({ "name": "app", "env": env, "volumeMounts": [{ "name": BOOT_VOLUME }], "lifecycle": pause() });
     InjectedFields(json!({
         "metadata": { "labels": { CLUSTER_LABEL: "shop" }, "annotations": { BOOT_CONFIG_MAP: "shop-boot-1a" } },
         "spec": {
             "initContainers": [{ "name": AGENT_CONTAINER }],
-            "containers": [{ "name": "app", "env": env, "volumeMounts": [{ "name": BOOT_VOLUME }], "lifecycle": pause() }],
+            "containers": [app],
             "volumes": [
                 { "name": CONFIG_VOLUME, "projected": { "sources": [{ "configMap": {} }] } },
                 { "name": BOOT_VOLUME }, { "name": "cabloy-app-config-0" }, { "name": "cabloy-header-secret-0" },

@@ -289,3 +289,15 @@ fn a_stored_resource_has_the_path_and_the_metadata_of_a_cabloy_cluster() {
     let stored: StoredCluster = serde_json::from_str(&shop(&json!({})).to_string()).unwrap();
     assert_eq!(stored.meta().name.as_deref(), Some("shop"));
 }
+
+#[test]
+fn a_file_whose_body_is_too_deep_is_refused_with_that_field() {
+    let body = (0..121).fold(json!(1), |inner, _| json!([inner]));
+    let errors = errors(&schedule(
+        &json!({ "target": { "http": { "path": "/", "body": body } } }),
+    ));
+    assert!(
+        errors.starts_with("schedules[job].target.http.body: has 121 levels"),
+        "{errors}"
+    );
+}

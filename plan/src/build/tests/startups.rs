@@ -196,3 +196,14 @@ fn agents_learn_of_a_workload_without_replicas_if_an_argo_rollout_runs_its_templ
         assert_eq!(file(&spec, &observed).workloads.len(), count);
     }
 }
+
+#[test]
+fn the_file_lists_the_last_32_finished_revisions_of_a_task() {
+    let revisions: Vec<_> = (0..33).map(|number| format!("r{number}")).collect();
+    let mut before = file(&everything(), &observed());
+    before.operator_state.startups = [("migrate".into(), revisions[..32].to_vec())].into();
+    let mut observed = pod_with(reporting("new", "migrate", "r32", "Done"), observed());
+    observed.agent_file = Some(before);
+    let finished = file(&everything(), &observed).operator_state.startups;
+    assert_eq!(finished["migrate"], revisions[1..]);
+}

@@ -81,3 +81,14 @@ fn the_tenants_of_a_schedule_count_once_for_each_shard() {
     let start = "schedules[s].tenants: is the largest part of the app's files, 805 of";
     assert!(warnings[0].starts_with(start), "{warnings:?}");
 }
+
+#[test]
+fn headers_may_name_16_secrets() {
+    let with_secret = |number| {
+        let from = json!({ "secretKeyRef": { "name": format!("s{number}"), "key": "k" } });
+        let http = json!({ "path": "/", "headers": [{ "name": "A", "valueFrom": from }] });
+        json!({ "name": format!("a{number}"), "every": "5s", "target": { "http": http } })
+    };
+    let schedules: Value = (0..16).map(with_secret).collect();
+    assert_eq!(warnings_of(&json!({ "schedules": schedules })), [""; 0]);
+}

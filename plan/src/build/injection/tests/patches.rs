@@ -123,3 +123,32 @@ fn only_a_revert_brings_back_the_fields_of_the_working_pods() {
         );
     }
 }
+
+#[test]
+fn the_agent_gets_a_user_of_its_own_only_in_a_pod_that_runs_as_root() {
+    for (of_pod, of_agent) in [(Some(0), Some(65_532)), (Some(1_000), None), (None, None)] {
+        let mut world = World::with_app(&json!({}));
+        world.live.0["spec"]["template"]["spec"]["securityContext"] =
+            json!({ "runAsUser": of_pod });
+        world.reconcile(&sound(&json!({})));
+        assert_eq!(
+            world.agent()["securityContext"]["runAsUser"].as_i64(),
+            of_agent
+        );
+    }
+}
+
+#[test]
+fn a_container_keeps_the_configuration_if_a_deploy_empties_one_of_its_lists() {
+    for list in ["env", "volumeMounts"] {
+        let mut world = World::with_app(&json!({}));
+        world.reconcile(&sound(&json!({})));
+        let containers = &mut world.live.0["spec"]["template"]["spec"]["containers"];
+        containers[0][list].take();
+        containers
+            .as_array_mut()
+            .unwrap()
+            .insert(0, json!({ "name": "proxy" }));
+        assert_eq!(configured(&mut world).0, "app", "{list}");
+    }
+}

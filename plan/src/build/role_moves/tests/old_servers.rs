@@ -227,3 +227,47 @@ fn sign_ins_with_move_copy_wait_for_a_person_in_a_plain_rollout() {
     world.reconcile();
     assert_eq!(world.moves("auth"), ["a b"]);
 }
+
+#[test]
+fn the_copy_of_sign_ins_in_a_plain_rollout_empties_the_caches_and_reports_its_keys() {
+    let redis = json!({ "host": "a", "roles": { "queue": { "host": "jobs" } } });
+    let mut world = World::running(&json!({ "redis": redis }));
+    // Only such a server answers in a report.
+    world.with_jobs.insert("a:6379/0".into());
+    world.edit_field("/redis/host", json!("b"));
+    world.agents_see(|progress| progress.old_server_refusal = Some("it is full".into()));
+    let open = world
+        .planned
+        .open
+        .iter()
+        .filter(|open| !open.emptied.is_empty());
+    let emptied: Vec<_> = open
+        .map(|open| format!("{} {}", open.role, open.emptied.join(" ")))
+        .collect();
+    assert_eq!(emptied, ["auth summer_shop:"]);
+
+    world.roll();
+    world.reconcile();
+    world.report();
+    world.reconcile();
+    let copied = world
+        .notices
+        .iter()
+        .find(|notice| notice.reason == "KeysCopied");
+    assert_eq!(
+        copied.unwrap().note,
+        "role auth: 12 keys were copied from a:6379/0 to b:6379/0"
+    );
+}
+
+#[test]
+fn a_switchover_that_was_given_up_is_remembered_until_another_one_goes_to_its_server() {
+    let mut world = World::running(&json!({}));
+    world.edit_field("/redis/roles", json!({ "io": { "host": "b" } }));
+    world.agents_see(|progress| progress.old_server_refusal = Some("it is full".into()));
+    world.edit_field("/redis/roles/cache", json!({ "host": "c" }));
+    assert_eq!(world.planned.switchovers.state.given_up.len(), 1);
+    world.edit_field("/redis/roles/cache/host", json!("b"));
+    assert_eq!(world.open().to.server, "b:6379/0");
+    assert_eq!(world.planned.switchovers.state.given_up, []);
+}

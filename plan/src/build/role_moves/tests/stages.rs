@@ -2,7 +2,7 @@
 
 use cabloy_crds::names::BOOT_FILE;
 use cabloy_crds::redis_edit::EditStep;
-use cabloy_crds::switchover::{Outage, OutageCause, Stage};
+use cabloy_crds::switchover::{Delay, Outage, OutageCause, Stage};
 
 use super::switchovers::{committed, masters, outage};
 use super::*;
@@ -181,4 +181,65 @@ fn the_reports_give_the_furthest_copy_and_the_longest_outage_of_any_agent() {
     assert_eq!(reports.copied(), Some(12));
     assert_eq!(reports.longest_old_server_outage(), Some(&outage(9)));
     assert_eq!(reports.old_server_outage(), None, "one agent reaches it");
+}
+
+#[test]
+fn a_confirmation_ends_the_doubt_about_the_switchover_with_its_role_and_id() {
+    let mut world = World::with_io_on_b();
+    let doubt = Delay::OwnershipUnclear("prod/other uses the same keys".into());
+    world.agents_see(|progress| progress.delay = Some(doubt.clone()));
+    let reports = crate::SwitchoverReports::of(&world.observed, world.open());
+    assert_eq!(reports.delay(), Some(&doubt));
+
+    let id = world.open().id;
+    for (role, named, is_confirmed) in
+        [("io", id, true), ("io", id - 1, false), ("auth", id, false)]
+    {
+        let mut validated = sound(&world.spec);
+        validated.requests.confirmed_moves = [(role.into(), named)].into();
+        let moves = build(&validated, &world.observed, &settings())
+            .unwrap()
+            .moves;
+        assert_eq!(
+            moves.switchovers.state.open[0].is_confirmed, is_confirmed,
+            "{role}/{named}"
+        );
+    }
+}
+
+#[test]
+fn switchovers_and_moves_of_one_edit_have_different_ids() {
+    let mut world = World::running(&json!({}));
+    let roles =
+        json!({ "io": { "host": "b" }, "cache": { "host": "c" }, "queue": { "host": "d" } });
+    world.edit_field("/redis/roles", roles);
+    let of_switchovers = world.all_open().iter().map(|open| open.id);
+    let of_moves = world.planned.open.iter().map(|open| open.id);
+    let ids: BTreeSet<_> = of_switchovers.chain(of_moves).collect();
+    assert_eq!(ids.len(), 3, "{ids:?}");
+}
+
+#[test]
+fn clients_that_a_pod_switches_together_are_given_up_together() {
+    let mut world = World::running(&json!({}));
+    let on_b = json!({ "host": "b" });
+    world.edit_field("/redis/roles", json!({ "io": on_b, "limiter": on_b }));
+    world.start();
+    world.edit_field("/redis/roles/limiter/host", json!("c"));
+    let of_io = world
+        .all_open()
+        .iter()
+        .find(|open| open.has_client("io"))
+        .unwrap()
+        .id;
+    world.agents_see(|progress| {
+        if progress.id == of_io {
+            progress.obstacle = Some("no scripts".into());
+        }
+    });
+    assert_eq!(world.all_open(), []);
+    assert_eq!(
+        world.inexact("limiter"),
+        Some(&Obstacle::Reported("no scripts".into()))
+    );
 }

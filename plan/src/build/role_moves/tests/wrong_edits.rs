@@ -394,3 +394,29 @@ fn a_switchover_waits_for_its_own_untried_connection_but_not_for_a_held_edit() {
     assert_eq!(world.open().to.server, "b:6379/0");
     assert_eq!(world.open().stage, Stage::Announced);
 }
+
+#[test]
+fn other_edits_wait_for_the_first_result_of_a_test_but_not_for_one_that_fails() {
+    let mut world = World::edited("typo");
+    world.edit_field(
+        "/workloads",
+        json!([{ "name": "web", "nodeOptions": "--trace-warnings" }]),
+    );
+    assert!(!world.has_switched());
+    world.answer(false, Some("no such host"));
+    assert!(
+        world.has_switched(),
+        "the pods restart with their old server"
+    );
+    assert_eq!(world.file().moves, []);
+}
+
+#[test]
+fn the_revert_of_an_untried_secret_restarts_no_working_pod() {
+    let mut world = World::new("a").with_tests();
+    world.edit_field("/redis", with_password("b"));
+    world.answer(true, None);
+    world.start();
+    world.edit_field("/redis", json!({ "host": "a" }));
+    assert!(!world.has_switched());
+}
