@@ -400,3 +400,6 @@ fn call_request(task: &Task, uid: &str, attempt: Attempt, now: Timestamp) -> Cal
         target: task.startup.target.clone(),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -278,3 +278,36 @@ fn a_task_has_a_start_only_while_it_runs() {
     assert_eq!(status(&file, &open).start, Some(at(40)));
     assert_eq!(status(&file, &failed("r1")).start, None);
 }
+
+#[test]
+fn a_new_pod_starts_a_round_instead_of_a_retry_unless_the_app_never_got_the_attempt() {
+    let mut file = file(&[("a", "web", 1, "r1")]);
+    file.startups[0].retry.limit = 5;
+    assert_eq!(step(&file, "a", 50, &[failed("r1")]), "Own(Claim(3))");
+    assert_eq!(step(&file, "a", 51, &[failed("r1")]), "StartRound");
+    let unsent = record(
+        "r1",
+        "web",
+        Some(("NotStarted", "NoConnection")),
+        &Value::Null,
+    );
+    assert_eq!(step(&file, "a", 51, &[unsent]), "Own(Claim(3))");
+}
+
+#[test]
+fn a_worker_without_the_route_shows_the_failure_of_web_and_is_asked_again_if_web_leaves() {
+    let mut file = file(&[("a", "web", 1, "r1"), ("w", "worker", 1, "r1")]);
+    let routing = json!({"routing": {
+        "callee": {"workload": "web", "revision": "a"},
+        "lacking": [{"workload": "worker", "revision": "w"}],
+    }});
+    let records = [record(
+        "r1",
+        "web",
+        Some(("Failed", "ServerError")),
+        &routing,
+    )];
+    assert_eq!(step(&file, "w", 51, &records), "Failed");
+    file.workloads.remove("web");
+    assert_eq!(step(&file, "w", 51, &records), "StartRound");
+}
