@@ -4,7 +4,12 @@ mod cancellation;
 mod edits;
 mod failed_ticks;
 mod pause;
+mod repairs;
 mod requests;
+mod rewind;
+mod status;
+mod stops;
+mod stored_state;
 
 use cabloy_crds::agent_config::{Backfill, Cancel, CatchUp, Retry, Trigger};
 use cabloy_crds::enums::{CatchUpPolicy, OnTimeout, Overlap};

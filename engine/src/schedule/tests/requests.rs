@@ -76,3 +76,13 @@ fn a_period_includes_its_start_but_not_its_end() {
     let ticks: Vec<_> = timetable.ticks(at(1_000), at(3_000)).take(5).collect();
     assert_eq!(ticks, [at(1_000), at(2_000)]);
 }
+
+#[test]
+fn at_most_a_hundred_triggers_run_at_once() {
+    let ids: Vec<_> = (100..=200).map(|id: u32| id.to_string()).collect();
+    let ids: Vec<_> = ids.iter().map(String::as_str).collect();
+    let mut active = active(triggers(every(60_000), &ids), 500);
+    assert_eq!(claims(&mut active, 600).len(), 100);
+    end(&mut active, 700, OutcomeKind::Done);
+    assert_eq!(claims(&mut active, 700), ["200"]);
+}
