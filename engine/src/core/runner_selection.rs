@@ -308,4 +308,21 @@ mod tests {
             Placement::Runner(_)
         ));
     }
+
+    #[test]
+    fn the_wait_for_first_answers_starts_again_after_a_gap_or_if_the_clock_is_set_back() {
+        let at = |ms| Timestamp::from_millisecond(ms).unwrap();
+        for (now, wake) in [
+            (5_999, 6_000),
+            (6_000, 7_000),
+            (6_999, 7_999),
+            (7_000, 7_100),
+            (4_000, 4_100),
+        ] {
+            let mut runner_pool = RunnerPool::default();
+            runner_pool.start_discovery_if_due(at(5_000));
+            runner_pool.start_discovery_if_due(at(now));
+            assert_eq!(runner_pool.wake(at(now)), Some(at(wake)), "{now}");
+        }
+    }
 }

@@ -1,7 +1,12 @@
 //! Tests of the core over several terms. The test decides when the ledger acknowledges writes.
 
+mod edits;
+mod fixtures;
 mod long_jobs;
 mod missing_routes;
+mod other_leaders;
+mod runners;
+mod startups;
 mod writes;
 
 use std::time::Duration;
@@ -12,6 +17,7 @@ use serde_json::json;
 
 use cabloy_redlock::ledger::{FinishError, Put, PutError};
 
+use self::fixtures::{HOUR, RUN, hourly, on_workers};
 use super::*;
 use crate::result_write::ResultWrite;
 use crate::runs::OutcomeKind;

@@ -1,3 +1,5 @@
+mod messages;
+
 use serde_json::json;
 
 use super::*;
@@ -8,9 +10,8 @@ fn at(second: i64) -> Timestamp {
     Timestamp::from_second(second).unwrap()
 }
 
-/// Returns the answers to these starts of a runner that has issued ticket 1 at second 100.
-fn answers(starts: &[Start]) -> Vec<&'static str> {
-    let file = serde_json::from_value(json!({
+fn file() -> AgentFile {
+    serde_json::from_value(json!({
         "cluster": "prod/shop", "election": {"ttlMs": 1000},
         "app": {"name": "shop", "framework": "generic", "port": 1, "health": {"tcp": {}}},
         "schedules": [{
@@ -19,7 +20,12 @@ fn answers(starts: &[Start]) -> Vec<&'static str> {
             "retry": {"limit": 0, "initialDelayMs": 1, "factor": 1.0, "maxDelayMs": 1},
         }],
     }))
-    .unwrap();
+    .unwrap()
+}
+
+/// Returns the answers to these starts of a runner that has issued ticket 1 at second 100.
+fn answers(starts: &[Start]) -> Vec<&'static str> {
+    let file = file();
     let context = RunnerContext {
         clock: Instant::default(),
         now: at(100),

@@ -1,98 +1,11 @@
 //! Long jobs meet deploys, full pods and repairs.
 
-use cabloy_crds::agent_config::{Backfill, Revision, Schedule};
-use cabloy_crds::enums::{OnInterrupt, OnTimeout, RunOn};
-use cabloy_crds::schedule_state::{Health, evaluate_report};
+use cabloy_crds::agent_config::{Backfill, Schedule};
+use cabloy_crds::enums::OnInterrupt;
+use cabloy_crds::schedule_state::Health;
 
 use super::*;
-use crate::any_pod::{Answer, Envelope, Message};
-
-const HOUR: i64 = 3_600_000;
-
-/// Starts a term with an hourly schedule that has no retry.
-fn hourly(edit: impl FnOnce(&mut AgentFile)) -> Term {
-    let mut file = Arc::unwrap_or_clone(file(&[]));
-    let schedule = &mut file.schedules[0];
-    (schedule.every_ms, schedule.timeout_ms) = (Some(3_600_000), 1_800_000);
-    (schedule.retry.limit, schedule.on_timeout) = (0, OnTimeout::Fail);
-    edit(&mut file);
-    let mut term = Term::start(Arc::new(file), Records::new(), 500);
-    term.step(Event::GateOpen);
-    term.take();
-    term
-}
-
-impl Term {
-    fn pass(&mut self, until: i64) {
-        self.wake(until);
-        self.take();
-    }
-
-    fn edit(&mut self, change: impl FnOnce(&mut AgentFile)) {
-        let mut file = AgentFile::clone(&self.core.file);
-        change(&mut file);
-        self.step(Event::Files(Arc::new(file)));
-        self.take();
-    }
-
-    fn successor(&self, now: i64) -> Self {
-        let mut next = Self::start(self.core.file.clone(), self.records.clone(), now);
-        next.core.config.member.pod = format!("p{now}");
-        next.step(Event::GateOpen);
-        next.take();
-        next
-    }
-
-    /// Ends the last call, and returns its key and attempt.
-    fn answer(&mut self, kind: OutcomeKind) -> String {
-        let call = self.calls.pop().unwrap();
-        self.end(&call, kind);
-        self.pass(self.now + 100);
-        format!(
-            "{}#{}",
-            &call.run["1970-01-01T".len()..],
-            call.attempt.number
-        )
-    }
-
-    fn health(&self) -> Vec<Health> {
-        self.core
-            .schedules()
-            .map(|report| evaluate_report(&report, at(self.now)).health)
-            .collect()
-    }
-
-    fn offer(&mut self, pod: &str, revision: &str) {
-        let [process, pod, uid, revision] = [pod, pod, pod, revision].map(str::to_owned);
-        let member = Member {
-            process,
-            pod,
-            uid,
-            revision,
-            workload: "worker".to_owned(),
-            ..Member::default()
-        };
-        self.step(Event::Message(Box::new(Message::Available(Answer {
-            member,
-            discovery_at: at(self.now),
-            ticket: 1,
-            is_failing: false,
-        }))));
-    }
-
-    /// Lets runners answer the discoveries of one second. Returns the messages to single ones.
-    fn with_runners(&mut self, runners: &[(&str, &str)]) -> Vec<(String, Message)> {
-        for (pod, revision) in runners {
-            self.offer(pod, revision);
-        }
-        self.pass(self.now + 1_000);
-        let sent = self.others.drain(..).filter_map(|action| match action {
-            Action::Send(Envelope { to, message }) => Some((to?, message)),
-            _ => None,
-        });
-        sent.collect()
-    }
-}
+use crate::any_pod::Message;
 
 fn period(id: &str, from: i64, to: i64) -> Backfill {
     Backfill {
@@ -101,27 +14,6 @@ fn period(id: &str, from: i64, to: i64) -> Backfill {
         to: at(to),
         accepted_at: None,
     }
-}
-
-fn on_workers() -> Term {
-    let mut term = hourly(|file| {
-        let schedule = &mut file.schedules[0];
-        (schedule.run_on, schedule.workloads, schedule.on_interrupt) =
-            (RunOn::AnyPod, vec!["worker".to_owned()], OnInterrupt::Retry);
-        file.revisions.insert(
-            "old".to_owned(),
-            Revision {
-                outdated: true,
-                ..Revision::default()
-            },
-        );
-    });
-    term.pass(HOUR - 1_000);
-    assert!(matches!(
-        term.with_runners(&[("a", "old")])[..],
-        [(_, Message::Start(_))]
-    ));
-    term
 }
 
 #[test]

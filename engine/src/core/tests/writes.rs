@@ -213,3 +213,36 @@ fn ticks_that_are_skipped_while_throttled_are_saved_within_a_second() {
     // The call of `a` takes all capacity, so its skipped ticks are saved at once. The tick of `b` has waited since 600.
     assert_eq!(saved, ["a 900", "a 1200", "a 1500", "b 1600", "a 1800"]);
 }
+
+#[test]
+fn only_a_success_of_the_leaders_own_call_for_a_schedule_is_saved_with_the_state() {
+    let own = calling(1).calls.remove(0);
+    assert!(own.is_saved_with_state(OutcomeKind::Done));
+    assert!(!own.is_saved_with_state(OutcomeKind::Failed));
+
+    let of_task = CallRequest {
+        kind: Kind::Startup,
+        ..own.clone()
+    };
+    let mut of_runner = own;
+    of_runner.attempt.nonce = any_pod::nonce("runner", 1, "x");
+    for call in [of_task, of_runner] {
+        assert!(!call.is_saved_with_state(OutcomeKind::Done), "{call:?}");
+    }
+}
+
+#[test]
+fn a_save_that_fails_is_repeated_unless_its_schedule_was_removed() {
+    let mut term = calling(2);
+    term.succeed(0, 1_001);
+    term.lose();
+    term.wake(1_026);
+    assert_eq!(term.written(), ["m/s000"]);
+
+    let mut fewer = AgentFile::clone(&term.core.file);
+    fewer.schedules.remove(0);
+    term.step(Event::Files(Arc::new(fewer)));
+    term.lose();
+    term.wake(1_100);
+    assert_eq!(term.written(), [""; 0]);
+}
