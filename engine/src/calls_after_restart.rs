@@ -350,4 +350,24 @@ mod tests {
         );
         assert!(!left(open, 500, &ended(99)));
     }
+
+    #[test]
+    fn only_outside_kubernetes_a_process_with_another_uid_recovers_by_the_name_of_its_pod() {
+        let records = [record("s/knows/1970-01-01T00:00:01Z", "former", vec![])];
+        for (environment, pod, calls) in [
+            (RuntimeEnvironment::OutsideKubernetes(String::new()), "p", 1),
+            (RuntimeEnvironment::OutsideKubernetes(String::new()), "q", 0),
+            (RuntimeEnvironment::Pod(PLACE.into()), "p", 0),
+        ] {
+            let process = Process {
+                pod,
+                uid: "u",
+                environment: &environment,
+                nonces: "later",
+            };
+            let recovered =
+                recoverable_calls(&records, &file(), process, Rules::default(), at(500));
+            assert_eq!(recovered.len(), calls, "{environment:?} {pod}");
+        }
+    }
 }

@@ -291,4 +291,64 @@ mod tests {
         monitor.finish_round(of_leader(3, 7));
         assert!(monitor.is_outdated(5), "it has still not caught up");
     }
+
+    fn leader(version: u64, token: u64) -> OwnState {
+        OwnState {
+            is_leading: true,
+            ..follower(version, token)
+        }
+    }
+
+    #[test]
+    fn a_leader_announces_its_version_every_ten_seconds_and_only_reads_once_it_is_outdated() {
+        let intervals = [leader(5, 1), follower(5, 1)].map(|own| own.interval().as_secs());
+        assert_eq!(intervals, [10, 5]);
+
+        let mut monitor = VersionMonitor::default();
+        assert_eq!(
+            monitor.start_round(leader(5, 1), at(0)),
+            Some(of_leader(1, 5))
+        );
+        monitor.finish_round(Announcements {
+            leader: None,
+            follower: Some(6),
+        });
+        assert_eq!(
+            monitor.start_round(leader(5, 1), at(10)),
+            Some(Announcements::default())
+        );
+    }
+
+    #[test]
+    fn the_wait_of_a_follower_starts_again_after_it_has_led() {
+        let mut monitor = VersionMonitor::default();
+        let rounds = [
+            (0, follower(6, 1)),
+            (10, leader(6, 2)),
+            (40, follower(6, 3)),
+            (80, follower(6, 3)),
+        ];
+        let announced =
+            rounds.map(|(second, own)| round(&mut monitor, own, second, of_leader(1, 5)));
+        assert_eq!(announced, [None, None, None, Some(6)]);
+    }
+
+    #[test]
+    fn of_two_masters_the_later_term_and_the_higher_version_of_a_follower_count() {
+        let one = Announcements {
+            follower: Some(9),
+            ..of_leader(1, 7)
+        };
+        let other = Announcements {
+            follower: Some(8),
+            ..of_leader(2, 6)
+        };
+        assert_eq!(
+            one.merge(other),
+            Announcements {
+                follower: Some(9),
+                ..other
+            }
+        );
+    }
 }

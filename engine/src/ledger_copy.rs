@@ -166,3 +166,6 @@ impl LedgerCopy {
         offered.into()
     }
 }
+
+#[cfg(test)]
+mod tests;

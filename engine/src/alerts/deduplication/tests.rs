@@ -1,4 +1,6 @@
 mod contents;
+mod problems;
+mod schedules;
 
 use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
 use cabloy_crds::agent_config::AgentFile;

@@ -175,3 +175,42 @@ fn a_missing_route_raises_an_alert_only_if_all_workloads_lack_it() {
     let message = answer_404("web", 2).remove(0).message;
     assert!(message.contains("asked: web, worker"), "{message}");
 }
+
+#[test]
+fn a_migration_is_not_reported_for_the_failure_of_another_task() {
+    let mut world = World::new(0);
+    world.migrate("v1", 1, OutcomeKind::Rejected);
+    world.file.startups[0].name = "seed".to_owned();
+    assert_eq!(world.items(5), []);
+}
+
+#[test]
+fn an_open_migration_raises_an_alert_only_if_it_is_silent_and_not_known_to_be_done() {
+    for (misses, done, alerts) in [(3, "r0", 1), (2, "r0", 0), (3, "r1", 0)] {
+        let mut run = Run::new("u/migrate/r1".to_owned());
+        let attempt = Attempt {
+            number: 1,
+            nonce: "n".to_owned(),
+            deadline: at(600),
+        };
+        run.claim(
+            attempt,
+            ClaimData {
+                sends_heartbeats: true,
+                ..ClaimData::default()
+            },
+        );
+        let mut run = run.observed();
+        let mut heartbeats = HeartbeatMonitor::default();
+        run.watch(&mut heartbeats, at(30));
+        for _ in 0..misses {
+            heartbeats.read(Some(&["n".to_owned()].into()));
+        }
+        run.watch(&mut heartbeats, at(45));
+
+        let mut world = World::new(0);
+        world.runs.insert(run.id.clone(), run);
+        world.file.operator_state.startups = [("migrate".to_owned(), vec![done.to_owned()])].into();
+        assert_eq!(world.items(45).len(), alerts, "{misses} {done}");
+    }
+}
