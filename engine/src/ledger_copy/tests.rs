@@ -52,7 +52,7 @@ fn offer(copy: &LedgerCopy) -> Arc<[Arc<Record>]> {
 fn an_open_call_is_offered_as_a_claim_that_the_next_leader_waits_for() {
     let mut copy = LedgerCopy::default();
     copy.open(&call("x"), 7);
-    assert_eq!(Vec::from_iter(copy.open_calls()), ["x"]);
+    assert_eq!(copy.open_calls().collect::<Vec<_>>(), ["x"]);
     let record = Arc::clone(&offer(&copy)[0]);
     assert_eq!((&*record.id, record.token, record.seq), ("s/a/t/x", 7, 0));
     let run = Run::from_record(&record);

@@ -318,4 +318,24 @@ mod tests {
             "no more are there"
         );
     }
+
+    #[test]
+    fn schedules_with_the_same_expression_keep_their_own_time_zones() {
+        let mut timetables = Timetables::default();
+        let first_ticks = ["UTC", "Asia/Shanghai", "UTC"].map(|zone| {
+            let schedule = Schedule {
+                cron: Some("0 9 * * *".to_owned()),
+                every_ms: None,
+                time_zone: zone.to_owned(),
+                ..every(1)
+            };
+            let timetable = timetables.of(&schedule).unwrap();
+            timetable
+                .next_after(Timestamp::UNIX_EPOCH)
+                .unwrap()
+                .as_second()
+                / 3_600
+        });
+        assert_eq!(first_ticks, [9, 1, 9]);
+    }
 }

@@ -134,3 +134,20 @@ fn shards_leave_capacity_raise_no_alarm_and_stay_accepted() {
     );
     assert_eq!(&*term.successor(HOUR + 600_000).calls[0].name, "s.3of4");
 }
+
+#[test]
+fn a_shard_may_take_the_last_slot_if_no_other_shard_runs() {
+    let mut term = hourly(|file| {
+        let whole = file.schedules[0].clone();
+        let named = |name: &str| Schedule {
+            name: name.to_owned(),
+            ..whole.clone()
+        };
+        file.schedules = ["a", "s.0of2", "s.1of2"].map(named).into();
+        file.app.max_concurrent_calls = 2;
+    });
+    term.pass(HOUR);
+    assert_eq!(term.called(), ["a", "s.0of2"]);
+    term.answer(OutcomeKind::Done);
+    assert_eq!(term.called(), ["a", "s.1of2"]);
+}

@@ -1,10 +1,12 @@
 //! A leader follows the calls of earlier terms.
 
+use cabloy_crds::agent_config::Trigger;
 use cabloy_crds::agent_status::Verdict;
 use cabloy_crds::enums::OnInterrupt;
 use cabloy_redlock::ledger::ReadError;
 
 use super::*;
+use crate::runs::INTERRUPTED;
 
 const DEADLINE: i64 = HOUR + 1_800_000;
 
@@ -200,11 +202,7 @@ fn an_outdated_leader_makes_the_retry_if_its_term_has_not_ended_after_a_second()
     assert_eq!(term.called(), ["a"]);
 
     // The retry of its own attempt does not wait.
-    term.end_with_reason(
-        &term.calls[0].clone(),
-        OutcomeKind::Failed,
-        crate::runs::INTERRUPTED,
-    );
+    term.end_with_reason(&term.calls[0].clone(), OutcomeKind::Failed, INTERRUPTED);
     term.take();
     assert_eq!(term.called(), ["a", "a"]);
     let requests = term
@@ -212,4 +210,26 @@ fn an_outdated_leader_makes_the_retry_if_its_term_has_not_ended_after_a_second()
         .iter()
         .filter(|update| **update == EngineUpdate::NewerPodWanted);
     assert_eq!(requests.count(), 1);
+}
+
+#[test]
+fn an_outdated_leader_retries_its_own_trigger_while_another_pod_runs_a_tick() {
+    let mut first = hourly(|file| {
+        file.schedules[0].on_interrupt = OnInterrupt::Retry;
+        file.revisions.get_mut("h").unwrap().outdated = true;
+    });
+    first.pass(HOUR);
+    let mut term = first.successor(HOUR + 1_000);
+    term.now += 5_000;
+    let trigger = Trigger {
+        id: "x".to_owned(),
+        accepted_at: None,
+    };
+    term.edit(|file| file.schedules[0].triggers.push(trigger));
+    let call = term.calls.remove(0);
+    term.end_with_reason(&call, OutcomeKind::Failed, INTERRUPTED);
+    term.take();
+    assert_eq!(term.answer(OutcomeKind::Done), "x#2");
+    let is_reported = |update: &EngineUpdate| matches!(update, EngineUpdate::RunFinished { id, .. } if id == "s/a/t/x");
+    assert!(term.updates.iter().any(is_reported));
 }

@@ -197,3 +197,44 @@ fn a_finished_task_stays_finished_if_the_file_has_no_revisions() {
     term.pass(60_000);
     assert_eq!(term.deleted(), [""; 0]);
 }
+
+#[test]
+fn the_finished_run_of_a_release_that_has_left_the_file_is_deleted() {
+    let mut first = migrating(&["migrate"]);
+    first.answer(OutcomeKind::Done);
+    let mut term = Term::start(file(&[]), first.records, 0);
+    term.pass(30_000);
+    term.pass(60_000);
+    assert_eq!(term.deleted(), [MIGRATION]);
+}
+
+#[test]
+fn replies_about_a_task_that_was_removed_meanwhile_change_nothing() {
+    for was_read in [false, true] {
+        let first = migrating(&["migrate"]);
+        let mut term = Term::start(file(&["migrate"]), first.records.clone(), 1_000);
+        term.pass(1_250);
+        term.record_result(&first.calls[0], OutcomeKind::Done);
+        if was_read {
+            term.reply_to_read();
+        }
+        term.step(Event::Files(file(&[])));
+        term.reply_to_read();
+        term.step(Event::Confirmed {
+            id: MIGRATION.to_owned(),
+            answer: Ok(()),
+        });
+        assert_eq!((term.says_done(MIGRATION), term.others.len()), (false, 0));
+    }
+}
+
+#[test]
+fn an_abandoned_claim_of_a_removed_task_is_never_called() {
+    let mut term = Term::start(file(&["migrate"]), Records::new(), 0);
+    term.step(Event::Files(file(&[])));
+    term.step(Event::AbandonClaims);
+    assert!(term.core.is_settled());
+    term.step(Event::StopClaiming);
+    term.take();
+    assert_eq!(term.calls, []);
+}

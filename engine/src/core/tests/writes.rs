@@ -246,3 +246,22 @@ fn a_save_that_fails_is_repeated_unless_its_schedule_was_removed() {
     term.wake(1_100);
     assert_eq!(term.written(), [""; 0]);
 }
+
+#[test]
+fn the_waiting_state_of_a_removed_schedule_is_not_saved() {
+    let mut term = calling(3);
+    for call in 0..3 {
+        term.succeed(call, 1_001);
+    }
+    term.edit(|file| _ = file.schedules.remove(1));
+    term.wake(1_026);
+    assert_eq!(term.written(), ["m/s002"]);
+}
+
+#[test]
+fn a_second_report_of_a_finished_call_changes_nothing() {
+    let mut term = calling(1);
+    term.succeed(0, 1_001);
+    term.end(&term.calls[0].clone(), OutcomeKind::Failed);
+    assert_eq!((term.status().done, term.status().failed), (1, 0));
+}

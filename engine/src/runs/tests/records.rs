@@ -114,3 +114,12 @@ fn a_404_counts_as_not_started_only_if_the_app_has_another_workload() {
         assert_eq!(answer.kind, expected, "{reason} {workload}");
     }
 }
+
+#[test]
+fn a_read_during_the_own_claim_does_not_replace_the_read_after_its_deadline() {
+    let mut run = Run::new("s/a/1".into());
+    claim(&mut run, 1, 1_000);
+    run.ledger_read(at(1_000));
+    let next = run.observed().next(&policy(0, OnTimeout::Fail), at(1_000));
+    assert_eq!(next, NextStep::ReadLedger);
+}

@@ -134,3 +134,10 @@ fn a_suspension_holds_at_most_a_thousand_ticks() {
     active.update(suspended(schedule), at(3_000_000)).unwrap();
     assert_eq!(active.status().waiting, 1_000);
 }
+
+#[test]
+fn a_waiting_tick_is_not_held_when_the_clock_is_set_back() {
+    let mut active = with_waiting_ticks(&with(Overlap::BufferAll));
+    end(&mut active, 1_500, OutcomeKind::Done);
+    assert_eq!(drive(&mut active, 1_500), [2_000]);
+}

@@ -106,3 +106,16 @@ fn ticks_of_a_time_without_a_leader_fill_the_queue_up_to_twice_its_limit() {
         (1_999, 3)
     );
 }
+
+#[test]
+fn a_tick_that_is_skipped_behind_a_throttled_one_is_saved_a_second_later() {
+    let mut active = active(every(10_000), 500);
+    for now in [10_000, 11_000] {
+        active.step(at(now));
+    }
+    assert_eq!(active.take_unsaved().unwrap().accepted, [at(10_000)].into());
+    for (now, is_saved) in [(20_000, false), (20_999, false), (21_000, true)] {
+        active.step(at(now));
+        assert_eq!(active.take_unsaved().is_some(), is_saved, "{now}");
+    }
+}

@@ -214,3 +214,27 @@ fn an_open_migration_raises_an_alert_only_if_it_is_silent_and_not_known_to_be_do
         assert_eq!(world.items(45).len(), alerts, "{misses} {done}");
     }
 }
+
+#[test]
+fn a_failed_migration_is_reported_although_its_claim_cannot_be_read() {
+    let mut run = Run::new("u/migrate/r1".to_owned());
+    run.read(&Record {
+        id: run.id.clone(),
+        attempt: 3,
+        token: 1,
+        seq: 1,
+        nonce: "n".to_owned(),
+        data: json!("text").into(),
+        results: Vec::new(),
+    });
+    run.ledger_read(at(5));
+    let mut world = World::new(0);
+    world.runs.insert(run.id.clone(), run);
+    let item = world.items(5).remove(0);
+    assert_eq!(
+        (&*item.reason, item.attempts),
+        ("DeadlineExceeded", Some(3))
+    );
+    let command = "cabloy run startup/migrate --namespace prod --app shop";
+    assert_eq!(item.command_line("prod", "shop").unwrap(), command);
+}

@@ -147,3 +147,33 @@ fn a_line_names_the_log_only_of_a_finished_run_that_the_app_has_got() {
         assert_eq!(item.log_command("prod", "shop").as_deref(), expected);
     }
 }
+
+#[test]
+fn a_list_that_a_repair_has_emptied_raises_no_alert() {
+    let mut world = World::new(1);
+    world.list(10, true);
+    world.reports[0].failed_ticks.ranges.clear();
+    assert_eq!(world.items(25), []);
+}
+
+#[test]
+fn a_reminder_that_did_not_fit_comes_with_the_next_message() {
+    let mut world = World::new(1);
+    world.finish(0, 1, "Failed", &Value::Null);
+    world.items(5);
+    let before = world.log.clone();
+    let items = world.items(DAY + 5);
+    world.log.requeue(&items, &before);
+    assert_eq!(world.lines(DAY + 10), ["Failed s0"]);
+}
+
+#[test]
+fn the_alert_of_a_schedule_that_this_agent_cannot_use_stays_open() {
+    let mut world = World::new(1);
+    world.finish(0, 1, "Failed", &Value::Null);
+    world.items(5);
+    let unusable = world.file.schedules.remove(0);
+    world.file.unusable_schedules.extend([unusable.name]);
+    assert_eq!(world.items(3_600), []);
+    assert_eq!(world.log.open.keys().collect::<Vec<_>>(), ["s0"]);
+}

@@ -31,7 +31,7 @@ impl Pod {
     }
 
     fn wait(&mut self, ms: u64) {
-        self.clock = Instant::default() + Duration::from_millis(ms);
+        self.clock = self.clock + Duration::from_millis(ms);
     }
 
     fn handle(&mut self, message: Message) -> Option<RunnerAction> {
