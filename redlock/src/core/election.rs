@@ -809,7 +809,7 @@ impl Core {
                 self.nodes[id].lease = None;
                 // PROTOCOL 1: renewing needs a promise equal to the token, so this node must grant it first.
                 if reply.intact && reply.promised != token {
-                    self.request_grant_in_term(id);
+                    self.request_grant_in_term(id, token);
                 }
                 self.update_lease();
                 self.resign_if_outvoted();
@@ -832,10 +832,7 @@ impl Core {
 
     /// Requests a grant from a node whose promise is not this term's token. A node with a higher promise can only
     /// grant a new token.
-    pub(super) fn request_grant_in_term(&mut self, id: NodeId) {
-        let Some(term_token) = self.term_token() else {
-            return;
-        };
+    pub(super) fn request_grant_in_term(&mut self, id: NodeId, term_token: u64) {
         let node = &self.nodes[id];
         if node.grant_pending {
             return;

@@ -480,11 +480,9 @@ impl Core {
             // one. If a majority has a higher one, the term ends.
             (Some(Operation::Put(_) | Operation::Delete(_)), _) if !reply.accepted => {
                 if reply.intact
-                    && self
-                        .term_token()
-                        .is_some_and(|token| reply.promised != token)
+                    && let Some(token) = self.term_token().filter(|token| reply.promised != *token)
                 {
-                    self.request_grant_in_term(id);
+                    self.request_grant_in_term(id, token);
                 }
                 self.resign_if_outvoted();
             }
@@ -581,12 +579,10 @@ impl Core {
                 item.claim = false;
                 item.acks = Acks::default();
                 item.refused = Some(result);
+                let correction = item.record.clone();
                 for node in 0..self.nodes.len() {
-                    let Some(Operation::Put(items)) = self.operations.get(&op) else {
-                        return;
-                    };
                     let entry = Entry {
-                        record: items[index].record.clone(),
+                        record: correction.clone(),
                         claim: false,
                     };
                     let part = OperationPart::Items(Arc::new([(index, seq)]));

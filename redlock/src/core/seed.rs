@@ -408,7 +408,7 @@ impl Core {
             }
             Some(reply) if reply.intact && reply.promised < token => {
                 // This node has not promised the leader's token yet. Request a grant, and seed later.
-                self.request_grant_in_term(from);
+                self.request_grant_in_term(from, token);
                 return self.retry_seed_later(id);
             }
             _ => {}
