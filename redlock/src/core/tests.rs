@@ -1,9 +1,26 @@
-//! Tests of the core with a few nodes and without message loss. The simulator covers faults.
+//! Tests of the core with a few nodes. Here no message is lost. The stories in the submodules script single faults, and
+//! the simulator combines them.
+
+mod bootstraps;
+mod campaigns;
+mod followers;
+mod reads;
+#[cfg(feature = "controls")]
+mod removed_rules;
+mod results;
+mod script;
+mod seeds;
+mod terms;
+mod writes;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::json;
 
+use self::script::{
+    ALL, CLAIM_TIME, Change, Filter, GRANTS, MARKS, NANO, NODE_TIMEOUT, NOTHING, PUTS, READS,
+    RESEND, SEEDS, done, millis, record, rival,
+};
 use super::*;
 use crate::model::{ModelNode, NodeState};
 
@@ -264,8 +281,14 @@ struct TestCluster {
     nodes: Vec<ModelNode>,
     now: Instant,
     timers: BTreeMap<Timer, Instant>,
+    jitters: BTreeMap<Timer, Duration>,
     updates: Vec<ElectionUpdate>,
     reports: Vec<Action>,
+    /// All commands so far.
+    sent: Vec<(NodeId, Request)>,
+    /// Selects the commands that wait in `held` until the test delivers or loses them.
+    holds: Filter,
+    held: Vec<(CallId, NodeId, Request)>,
 }
 
 impl TestCluster {
@@ -281,6 +304,19 @@ impl TestCluster {
 
     /// Starts this process of the pod.
     fn of(
+        process: &str,
+        nodes: Vec<ModelNode>,
+        now: Instant,
+        min_token: u64,
+        durable: bool,
+    ) -> Self {
+        let mut cluster = Self::connected(process, nodes, now, min_token, durable);
+        cluster.campaign();
+        cluster
+    }
+
+    /// Starts an agent that is no candidate yet.
+    fn connected(
         process: &str,
         nodes: Vec<ModelNode>,
         now: Instant,
@@ -308,8 +344,12 @@ impl TestCluster {
             nodes,
             now,
             timers,
+            jitters: BTreeMap::new(),
             updates,
             reports,
+            sent: Vec::new(),
+            holds: NOTHING,
+            held: Vec::new(),
         };
         for node in 0..cluster.nodes.len() {
             cluster.step(Event::NodeConnected {
@@ -318,7 +358,6 @@ impl TestCluster {
                 hides_restarts: cluster.nodes[node].hides_run_id,
             });
         }
-        cluster.step(Event::SetCandidacy(Candidacy::Candidate));
         cluster
     }
 
@@ -341,13 +380,21 @@ impl TestCluster {
                         request,
                         ..
                     } => {
+                        self.sent.push((node, request.clone()));
+                        if (self.holds)(node, &request) {
+                            self.held.push((call, node, request));
+                            continue;
+                        }
                         let (reply, _) = self.nodes[node].apply(self.now, &request);
                         events.push_back(Event::Reply {
                             call,
                             result: Ok(reply),
                         });
                     }
-                    Action::SetTimer { timer, at, .. } => _ = self.timers.insert(timer, at),
+                    Action::SetTimer { timer, at, jitter } => {
+                        self.timers.insert(timer, at);
+                        self.jitters.insert(timer, jitter);
+                    }
                     Action::Notify(update) => self.updates.push(update),
                     report => self.reports.push(report),
                 }
