@@ -431,3 +431,6 @@ impl ModelNode {
         current
     }
 }
+
+#[cfg(test)]
+mod tests;

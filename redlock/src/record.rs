@@ -320,3 +320,6 @@ impl RunResult {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

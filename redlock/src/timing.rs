@@ -66,3 +66,29 @@ impl Timing {
         self.ttl / 3
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_are_fractions_of_the_ttl_within_their_bounds() {
+        // Validity, margin, timeouts for the lock and the ledger, and the time between renewals.
+        for (ttl, expected) in [
+            (200, [196, 20, 50, 50, 66]),
+            (2_400, [2_374, 120, 300, 480, 800]),
+            (9_000, [8_908, 450, 500, 1_800, 3_000]),
+        ] {
+            let ttl = Duration::from_millis(ttl);
+            let timing = Timing { ttl };
+            let times = [
+                timing.validity(),
+                timing.margin(),
+                timing.node_timeout(),
+                timing.ledger_timeout(),
+                timing.renewal(),
+            ];
+            assert_eq!(times.map(|time| time.as_millis()), expected);
+        }
+    }
+}

@@ -1,5 +1,9 @@
 //! Tests of agents that move the ledger between simulated nodes. Messages take a millisecond, and none is lost.
 
+mod moves;
+#[cfg(feature = "controls")]
+mod removed_rules;
+
 use std::time::Duration;
 
 use serde_json::json;
@@ -38,16 +42,22 @@ struct World {
     down: BTreeSet<(Epoch, usize)>,
     agents: Vec<Agent>,
     last_op: OpId,
+    rules: Rules,
 }
 
 impl World {
     fn new(agents: usize, sets: &[(Epoch, usize)]) -> Self {
+        Self::with_rules(Rules::default(), agents, sets)
+    }
+
+    fn with_rules(rules: Rules, agents: usize, sets: &[(Epoch, usize)]) -> Self {
         let mut world = Self {
             now: Instant::from_nanos(1_000_000_000),
             nodes: BTreeMap::new(),
             down: BTreeSet::new(),
             agents: Vec::new(),
             last_op: 0,
+            rules,
         };
         for agent in 0..agents {
             world.add(agent, sets);
@@ -82,7 +92,7 @@ impl World {
             nodes: 0,
             timing,
             min_token: 0,
-            rules: Rules::default(),
+            rules: self.rules,
         };
         let mut sets = NodeSets::new(config);
         let actions = sets.set_list(self.now, list.clone());
@@ -349,7 +359,10 @@ fn ledger() -> Vec<(String, bool)> {
 
 /// Returns agents with a leader in set 1. It has started two runs and finished one.
 fn at_work(agents: usize, nodes: usize) -> (World, usize) {
-    let mut world = World::new(agents, &[(1, nodes)]);
+    start_work(World::new(agents, &[(1, nodes)]))
+}
+
+fn start_work(mut world: World) -> (World, usize) {
     let leader = world.leads_in(1);
     for run in ["done", "open"] {
         assert_eq!(world.claim(leader, run), Ok(()));
