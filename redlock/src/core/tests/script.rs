@@ -1,4 +1,4 @@
-//! Steps for stories with faults. A story holds some commands back, and then delivers, loses or changes them one by one.
+//! Steps for stories with faults. A story holds commands back, and then delivers, loses or changes them one by one.
 
 use super::*;
 use crate::message::Entry;
