@@ -61,6 +61,8 @@ pub(super) struct Bootstrap {
     /// Token that the intact nodes grant.
     token: u64,
     owner: Owner,
+    /// Nodes that were asked for a grant. Each may hold this agent's lock, even if it has not replied.
+    possible_holders: BTreeSet<NodeId>,
     /// Nodes that have not replied in this round.
     pending: BTreeSet<NodeId>,
     /// What the first round found on each node.
@@ -508,11 +510,14 @@ impl Core {
         let nodes: Vec<_> = (0..self.nodes.len())
             .filter(|id| self.nodes[*id].connected)
             .collect();
+        let is_intact = |id: &NodeId| self.nodes[*id].amnesiac_since.is_none();
+        let possible_holders = nodes.iter().copied().filter(is_intact).collect();
         self.phase = Phase::Bootstrapping(Bootstrap {
             round,
             mark: mark.clone(),
             token,
             owner,
+            possible_holders,
             pending: nodes.iter().copied().collect(),
             nodes: BTreeMap::new(),
             merged: Records::new(),
@@ -710,14 +715,12 @@ impl Core {
         let Phase::Bootstrapping(bootstrap) = mem::replace(&mut self.phase, Phase::Waiting) else {
             return;
         };
-        for (id, found) in bootstrap.nodes {
-            if found.intact {
-                let request = Request::Release {
-                    owner: bootstrap.owner.clone(),
-                    publish: false,
-                };
-                self.send(id, request, Purpose::Release);
-            }
+        for id in bootstrap.possible_holders {
+            let request = Request::Release {
+                owner: bootstrap.owner.clone(),
+                publish: false,
+            };
+            self.send(id, request, Purpose::Release);
         }
         self.back_off();
     }

@@ -162,6 +162,14 @@ fn a_candidate_that_withdraws_ends_its_bootstrap() {
 }
 
 #[test]
+fn a_failed_bootstrap_frees_a_lock_whose_grant_is_still_in_flight() {
+    let mut cluster = bootstrapping(ALL);
+    cluster.lose(0);
+    cluster.resume();
+    assert_eq!(cluster.lock_owner(1), None);
+}
+
+#[test]
 fn a_reply_to_an_earlier_bootstrap_does_not_count() {
     let mut cluster = bootstrapping(MARKS);
     cluster.lose(0);
