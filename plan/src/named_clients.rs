@@ -123,7 +123,7 @@ mod tests {
         ] {
             let clients = wanted_clients(&sound(&json!({ "app": app, "redis": redis })));
             assert_eq!(
-                Vec::from_iter(clients.keys()),
+                clients.keys().collect::<Vec<_>>(),
                 ["cache", "redlock"],
                 "{app}"
             );

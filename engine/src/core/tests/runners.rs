@@ -10,13 +10,13 @@ use crate::any_pod::{Envelope, Message};
 /// Returns a term one second before the tick of these schedules. They run on any pod of `workloads`.
 fn spread(names: &[&str], workloads: &[&str], limit: u32) -> Term {
     let mut term = hourly(|file| {
-        let named = |name: &&str| Schedule {
+        let schedule_of = |name: &&str| Schedule {
             name: (*name).to_owned(),
             run_on: RunOn::AnyPod,
             workloads: workloads.iter().map(ToString::to_string).collect(),
             ..file.schedules[0].clone()
         };
-        file.schedules = names.iter().map(named).collect();
+        file.schedules = names.iter().map(schedule_of).collect();
         file.app.max_concurrent_calls = limit;
     });
     term.pass(HOUR - 1_000);

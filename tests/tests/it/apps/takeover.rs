@@ -74,10 +74,10 @@ async fn a_takeover_puts_one_tick_at_risk(framework: Framework) -> Result<()> {
 
     // An old pod adds it again, and the agent removes it. At a tick, the new pod would remove it too, perhaps sooner.
     first_revision.release = release(&rare);
-    let undone = shop.start_pod_of(first_revision)?;
-    shop.until_ready(&undone).await?;
+    let reverted = shop.start_pod_of(first_revision)?;
+    shop.until_ready(&reverted).await?;
     // On a busy machine, the lease can pass to the other agent.
-    let agents = [shop.pod(&new)?.agent()?, shop.pod(&undone)?.agent()?];
+    let agents = [shop.pod(&new)?.agent()?, shop.pod(&reverted)?.agent()?];
     cabloy_testkit::wait::until("the removal", cabloy_testkit::pod::SOON, async || {
         removed(agents[0]).await + removed(agents[1]).await >= 1.0 && !shop.app.is_stored("night")
     })

@@ -1,4 +1,4 @@
-//! A release reaches web and a worker, also if they are paused, scaled or undone.
+//! A release reaches web and a worker, also after a pause, a change of the replicas or an undo.
 
 use cabloy_testkit::redis::Redis;
 use cabloy_tests::shop::{App, StandInApp, connection};
