@@ -43,6 +43,8 @@ async fn no_schedule_is_lost_in_rolling_updates(framework: Framework) -> Result<
     });
     let shop = &mut Shop::apply(app.with_known_tenants(), &spec)?;
     let mut old = start(shop, 1).await?;
+    // Vona deletes each schedule before it adds it. The guard learns those of the old release only from a later poll.
+    until_all_run_twice(shop, 1).await?;
     for number in 2..2 + rounds() {
         until_rolled_out(shop).await?;
         let new = start(shop, number).await?;
