@@ -699,14 +699,15 @@ impl Core {
 
     /// Ends the bootstrap after the seeds. A campaign follows at once, unless too many of them failed.
     fn end_bootstrap(&mut self) {
-        self.phase = Phase::Waiting;
         let amnesiac = self
             .nodes
             .iter()
             .filter(|node| node.amnesiac_since.is_some())
             .count();
         if self.nodes.len() - amnesiac < self.majority() {
-            self.back_off();
+            self.abort_bootstrap();
+        } else {
+            self.phase = Phase::Waiting;
         }
     }
 

@@ -170,6 +170,15 @@ fn a_failed_bootstrap_frees_a_lock_whose_grant_is_still_in_flight() {
 }
 
 #[test]
+fn a_bootstrap_whose_seeds_fail_frees_its_lock() {
+    let mut cluster = bootstrapping(SEEDS);
+    assert!(cluster.lock_owner(1).is_some());
+    cluster.lose(0);
+    cluster.lose(2);
+    assert_eq!(cluster.lock_owner(1), None);
+}
+
+#[test]
 fn a_reply_to_an_earlier_bootstrap_does_not_count() {
     let mut cluster = bootstrapping(MARKS);
     cluster.lose(0);
@@ -191,7 +200,7 @@ fn a_campaign_follows_the_seeds_at_once_only_if_a_majority_has_state() {
     cluster.sent.clear();
     cluster.lose(0);
     cluster.lose(2);
-    assert_eq!(cluster.sent, []);
+    assert_eq!(cluster.sent_to(ALL), [1], "only the lock is released");
     cluster.resume();
     cluster.wait(millis(5));
     assert!(cluster.core.term_token().is_some());
