@@ -40,7 +40,7 @@ test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modu
 # WITHOUT='e2e-simulator e2e-operations' leaves some out. CONTRIBUTING.md says which change calls for which part.
 WITHOUT ?=
 each-part-of = $(each-of) $(filter-out $(WITHOUT),$(1))
-E2E_TESTS = e2e-unit e2e-features e2e-timing e2e-alerts e2e-prometheus
+E2E_TESTS = e2e-unit e2e-features e2e-timing e2e-monitoring
 e2e: build-e2e ## Runs the long tests, with real apps and a Kubernetes node. Needs root on Debian, and Go.
 	@$(call each-part-of,e2e-simulator $(E2E_TESTS) e2e-operations)
 # The GitHub workflow runs this target, e2e-simulator and e2e-operations.
@@ -77,7 +77,8 @@ e2e-latency: build
 e2e-soak: build build-optimized ## Runs a thousand schedules for a minute, while leaders are killed.
 	$(ignored) --profile e2e -E 'test(/^soak::/)'
 PROMETHEUS_TESTS = tests/monitoring/alerts.test.mjs tests/monitoring/prometheus.test.mjs
-e2e-monitoring: e2e-alerts e2e-prometheus ## Tests the alerts and the Grafana dashboard with Prometheus.
+e2e-monitoring: ## Tests the alerts and the Grafana dashboard with Prometheus.
+	@$(call each-part-of,e2e-alerts e2e-prometheus)
 e2e-alerts e2e-prometheus: e2e-%: tests/monitoring/node_modules/.package-lock.json
 	tests/repeat-after-clock-step.sh node --test --test-reporter=spec tests/monitoring/$*.test.mjs
 e2e-prometheus: build
@@ -92,7 +93,7 @@ NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 
 	operations-cabloy4 operations-vona operations-nodes newest-cabloy4 newest-vona each-world each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-rust test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
-	e2e-core e2e-apps e2e-latency e2e-soak e2e-monitoring e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
+	e2e-core e2e-apps e2e-latency e2e-soak e2e-alerts e2e-prometheus e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly: ## Runs the variants of the long tests, and new seeds. Takes hours.
 	@echo "nightly: SEED=$(NIGHT)"
 	@SEED=$(NIGHT) $(each-of) $(NIGHTLY:%=nightly-%)
