@@ -46,9 +46,6 @@ pub use self::deployment::{Release, Revision};
 pub use self::pod::LocalPod;
 pub use self::real_app::{Framework, Project, RealApp, StoredSchedule};
 
-/// Timeout for a step. A switchover waits 10 s, and the copy of a million keys takes longer.
-const TIMEOUT: Duration = Duration::from_mins(3);
-
 /// Key that signs the agents' calls. The operator would draw one.
 const KEY: &str = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD";
 
@@ -228,9 +225,22 @@ impl<A: App> Shop<A> {
         what: &str,
         look: impl Fn(&Self) -> R,
     ) -> Result<R::Value> {
+        self.until_within(A::TIMEOUT, what, look).await
+    }
+
+    /// Does the same with another timeout than the app's.
+    ///
+    /// # Errors
+    /// See [`Self::until`].
+    pub async fn until_within<R: Probe>(
+        &mut self,
+        timeout: Duration,
+        what: &str,
+        look: impl Fn(&Self) -> R,
+    ) -> Result<R::Value> {
         // An invalid spec fails at once.
         self.accepted_spec()?;
-        let reached = try_until(what, TIMEOUT, async || {
+        let reached = try_until(what, timeout, async || {
             self.reconcile().await?;
             look(self).seen().map_err(anyhow::Error::msg)
         })
@@ -244,7 +254,8 @@ impl<A: App> Shop<A> {
         let open = self.file().map(|file| &file.switchovers.open);
         let agents: Vec<_> = self.agents().collect();
         let logs: Vec<_> = self.pods.iter().map(LocalPod::logs).collect();
-        format!("{}\n{}\n{}", json!(open), json!(agents), logs.join("\n"))
+        let (app, logs) = (self.app.describe(), logs.join("\n"));
+        format!("{}\n{}\n{app}\n{logs}", json!(open), json!(agents))
     }
 
     /// Returns `agent.json` and `leader.json`.

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::Duration;
 
 use anyhow::Result;
 use cabloy_crds::agent_status::AgentStatus;
-use cabloy_testkit::pod::Apps;
+use cabloy_testkit::cabloy::BOOT;
+use cabloy_testkit::pod::{Apps, SOON};
 use cabloy_testkit::process::Group;
 use cabloy_testkit::redis::Redis;
 use rustix::process::Signal;
@@ -14,6 +16,12 @@ use serde_json::{Value, json};
 
 /// The image of all workloads.
 pub trait App {
+    /// Timeout for a step of a test.
+    const TIMEOUT: Duration = BOOT;
+
+    /// Timeout for the end of the app.
+    const STOP_TIMEOUT: Duration = SOON;
+
     /// Returns the fields of the spec that describe the app.
     fn spec(&self) -> Value;
 
@@ -31,6 +39,11 @@ pub trait App {
     /// Returns whether the probes of a pod succeed.
     fn is_ready(&self, _pod: &str, agent: Option<&AgentStatus>) -> bool {
         agent.is_some_and(|agent| agent.ready)
+    }
+
+    /// Returns what the app itself knows about a failure of a test.
+    fn describe(&self) -> String {
+        String::new()
     }
 }
 

@@ -39,6 +39,10 @@ pub struct CheckingApp {
 }
 
 impl App for CheckingApp {
+    /// A switchover waits 10 s, and the copy of a million keys takes longer.
+    const TIMEOUT: Duration = Duration::from_mins(3);
+    const STOP_TIMEOUT: Duration = Self::TIMEOUT;
+
     fn spec(&self) -> Value {
         json!({"app": {"framework": "vona", "configMerge": true}})
     }
@@ -56,6 +60,11 @@ impl App for CheckingApp {
 
     fn is_ready(&self, pod: &str, _agent: Option<&AgentStatus>) -> bool {
         self.audit.run(&["SISMEMBER", "started", pod])
+    }
+
+    fn describe(&self) -> String {
+        let first_wrong: Vec<String> = self.audit.run(&["LRANGE", "wrong", "0", "4"]);
+        format!("{first_wrong:?}")
     }
 }
 
@@ -103,9 +112,12 @@ impl Shop<CheckingApp> {
     /// # Errors
     /// The app does not end, or fails.
     pub async fn stop_pod(&mut self, index: usize) -> Result<()> {
-        let (pod, logs) = (self.pods[index].name.clone(), self.pods[index].logs());
-        let status = self.terminate(&pod).await?;
-        ensure!(status.success(), "{status} after {logs}");
+        let pod = self.pods[index].name.clone();
+        self.drain(&pod)?;
+        self.signal_app(&pod)?;
+        let status = self.until_app_ends(&pod).await?;
+        ensure!(status.success(), "{status}: {}", self.describe());
+        self.terminate(&pod).await?;
         Ok(())
     }
 

@@ -154,7 +154,9 @@ impl LocalPod {
     }
 
     pub(super) fn signal_app(&self, signal: Signal) {
-        if let Some(app) = &self.app {
+        if let Some(app) = &self.app
+            && self.exit_status.is_none()
+        {
             // This fails only if the process has ended.
             let _ = app.leader().signal(signal);
         }

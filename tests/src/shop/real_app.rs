@@ -70,7 +70,7 @@ pub struct StoredSchedule {
     pub tenant: String,
     /// Its name in the module.
     pub name: String,
-    /// Its interval in milliseconds, or its cron pattern.
+    /// Its interval in milliseconds, or its cron pattern. It is empty if Redis has only the name.
     pub timetable: String,
 }
 
@@ -258,7 +258,10 @@ impl RealApp {
                 let hash = format!("{set}:{member}");
                 let (every, pattern): (Option<String>, _) =
                     self.redis.run(&["HMGET", &hash, "every", "pattern"]);
-                (rest.strip_prefix("schedule.")?, every.or(pattern)?)
+                (
+                    rest.strip_prefix("schedule.")?,
+                    every.or(pattern).unwrap_or_default(),
+                )
             }
         };
         Some(StoredSchedule {

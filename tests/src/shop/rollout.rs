@@ -156,16 +156,16 @@ impl<A: App> Shop<A> {
         Ok(())
     }
 
-    /// Ends a pod as kubelet does. Its app must end by itself. Returns how it has ended.
+    /// Ends a pod as kubelet does. Its app must end by itself.
     ///
     /// # Errors
     /// The app does not end.
-    pub async fn terminate(&mut self, pod: &str) -> Result<ExitStatus> {
+    pub async fn terminate(&mut self, pod: &str) -> Result<()> {
         self.drain(pod)?;
         self.signal_app(pod)?;
-        let status = self.until_app_ends(pod).await?;
+        self.until_app_ends(pod).await?;
         self.pods.remove(self.position(pod)?).stop_agent().await;
-        Ok(status)
+        Ok(())
     }
 
     /// Kills the processes of a pod, and removes it.
@@ -192,8 +192,12 @@ impl<A: App> Shop<A> {
     /// It does not end.
     pub async fn until_app_ends(&mut self, pod: &str) -> Result<ExitStatus> {
         let exit_status = |shop: &Self| shop.pod(pod).ok()?.exit_status;
-        self.until(&format!("the app of {pod} to end"), exit_status)
-            .await
+        self.until_within(
+            A::STOP_TIMEOUT,
+            &format!("the app of {pod} to end"),
+            exit_status,
+        )
+        .await
     }
 
     /// Starts the app of a pod again after it has ended, as kubelet does.

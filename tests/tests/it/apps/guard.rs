@@ -1,6 +1,7 @@
 //! Native schedules in pods whose framework writes them itself. Without the guard they are lost, and with it they stay.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_tests::shop::{StoredSchedule, connection};
@@ -31,7 +32,10 @@ async fn no_schedule_is_lost_in_rolling_updates(framework: Framework) -> Result<
     let project = Project {
         tenants: &["acme"],
         workers: 2,
-        debounce_ms: NO_DEBOUNCE,
+        debounce_ms: match framework {
+            Framework::Cabloy4 => Project::default().debounce_ms,
+            Framework::Vona => NO_DEBOUNCE,
+        },
     };
     let app = RealApp::new(framework, project).await?;
     // The night gives the queues and the ledger an older Redis than the caches of Vona can use.
@@ -69,7 +73,8 @@ async fn without_the_guard_a_rolling_update_loses_schedules(framework: Framework
     until_all_run_twice(shop, 1).await?;
     start(shop, 2).await?;
     let has_lost = |shop: &Shop| !wanted(shop, 2).is_subset(&shop.app.stored_schedules());
-    shop.until("a schedule to be lost", has_lost).await?;
+    shop.until_within(soon(shop), "a schedule to be lost", has_lost)
+        .await?;
     restart(shop, &old).await?;
     shop.terminate(&old).await?;
     assert!(has_lost(shop), "{:?}", shop.app.stored_schedules());
@@ -107,7 +112,7 @@ async fn without_the_guard_a_quick_replacement_loses_both(framework: Framework) 
     let new = start(shop, 2).await?;
     // Vona keeps a schedule with another interval, but skips its ticks.
     let is_kept = |name: &str| framework == Framework::Vona && CHANGED.contains(&name);
-    shop.until("the old schedules to go", |shop| {
+    shop.until_within(soon(shop), "the old schedules to go", |shop| {
         let mut stored = shop.app.stored_schedules().into_iter();
         stored.all(|schedule| is_kept(&schedule.name))
     })
@@ -197,25 +202,40 @@ async fn delete_until_restored(shop: &mut Shop, name: &str) -> Result<()> {
     .await
 }
 
+/// Returns the timeout for a step that takes a few ticks.
+fn soon(shop: &Shop) -> Duration {
+    match shop.app.framework() {
+        Framework::Cabloy4 => Duration::from_mins(2),
+        Framework::Vona => Duration::from_mins(1),
+    }
+}
+
+/// Waits until exactly the schedules of a release have run twice more.
 async fn until_all_run_twice(shop: &mut Shop, number: u64) -> Result<()> {
-    let runs = |shop: &Shop| -> Vec<_> {
-        let all = wanted(shop, number).into_iter();
-        all.map(|one| shop.app.ticks(&one.name, &one.tenant).len())
-            .collect()
-    };
-    let before = runs(shop);
-    shop.until("all schedules to run twice", |shop| {
-        let mut counts = runs(shop).into_iter().zip(&before);
-        let have_run = counts.all(|(now, before)| now >= before + 2);
+    let wanted = wanted(shop, number).into_iter();
+    let wanted: BTreeSet<_> = wanted
+        .map(|one| json!([one.tenant, one.name]).to_string())
+        .collect();
+    let before = shop.app.work("tick").len();
+    shop.until_within(soon(shop), "all schedules to run twice", |shop| {
+        let (mut once, mut twice) = (BTreeSet::new(), BTreeSet::new());
+        for run in &shop.app.work("tick")[before..] {
+            let schedule = json!([run.more["tenant"], run.more["schedule"]]).to_string();
+            if !once.insert(schedule.clone()) {
+                twice.insert(schedule);
+            }
+        }
         let stored = shop.app.stored_schedules();
-        have_run.then_some(()).ok_or(format!("{stored:?}"))
+        (twice == wanted)
+            .then_some(())
+            .ok_or(format!("{twice:?} of {stored:?}"))
     })
     .await
 }
 
 /// A worker deletes a schedule of the old code only when its next tick comes.
 async fn until_only_its_schedules_are_stored(shop: &mut Shop, number: u64) -> Result<()> {
-    shop.until("the old schedules to go", |shop| {
+    shop.until_within(soon(shop), "the old schedules to go", |shop| {
         let stored = shop.app.stored_schedules();
         let is_exact = stored == wanted(shop, number);
         is_exact.then_some(()).ok_or(format!("{stored:?}"))

@@ -86,7 +86,12 @@ async fn schedules_end_at_their_limit_or_date(framework: Framework) -> Result<()
 /// `BullMQ` 2 starts its whole wait again on each new connection, so here it would never see that a tick is due.
 async fn a_worker_that_keeps_losing_its_connection_is_woken(framework: Framework) -> Result<()> {
     let schedules = json!({"report": {"pattern": "*/5 * * * * *"}});
-    let (shop, _ledger) = &mut start(framework, &schedules).await?;
+    // With the link, the preload's own repair could hide the fault.
+    let release = Release::new("1")
+        .schedules(&schedules)
+        .without_link_to_agent();
+    let app = RealApp::new(framework, Project::default()).await?;
+    let (shop, _ledger) = &mut native_work::start(app, release).await?;
     until_report(shop, "report", Health::Ok, |_| true).await?;
 
     let before = shop.app.runs("report").len();

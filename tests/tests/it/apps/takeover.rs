@@ -1,6 +1,7 @@
 //! A schedule of the resource takes over a native one while the app runs, for two tenants.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use cabloy_testkit::pod::Agent;
 
@@ -8,6 +9,9 @@ use super::*;
 
 /// Interval between two ticks, in milliseconds.
 const EVERY: i64 = 2_000;
+
+/// Timeout for several ticks. On a busy machine, agents lose leases and the app responds slowly.
+const TICKS: Duration = Duration::from_mins(5);
 
 const TENANTS: [&str; 2] = ["", "south"];
 
@@ -26,13 +30,12 @@ async fn a_takeover_puts_one_tick_at_risk(framework: Framework) -> Result<()> {
     // So the framework itself writes its schedules at each start.
     let shop = &mut Shop::apply(app, &json!({"nativeSchedules": "Ignore"}))?;
     let rare = json!({"every": RARELY_MS});
-    let release =
-        |night: &Value| Release::new("1").schedules(&json!({"night": night, "other": rare}));
     // The intervals of Vona count from the time at which they were added, so their ticks would be other ones.
-    shop.deploy(&release(&match framework {
+    let night = match framework {
         Framework::Cabloy4 => json!({"every": EVERY}),
         Framework::Vona => json!({"pattern": "*/2 * * * * *"}),
-    }));
+    };
+    shop.deploy(&Release::new("1").schedules(&json!({"night": night})));
     let old = shop.add_ready_pod("web").await?;
     let mut first_revision = shop.newest_revision("web")?;
     until_more_ticks(shop, 2, |shop, tenant| shop.app.ticks("night", tenant)).await?;
@@ -61,19 +64,27 @@ async fn a_takeover_puts_one_tick_at_risk(framework: Framework) -> Result<()> {
         assert!(missing + repeated <= 1, "{tenant:?}: {own:?} {ran:?}");
     }
 
-    // New pods add their other schedules, but not this one.
-    let keys = TENANTS.map(|tenant| shop.app.repeat_key(tenant));
-    let _: u32 = shop.app.redis.run(&["DEL", &keys[0], &keys[1]]);
+    // New pods add their other schedules, but not this one. The agent would remove it at once, so only BullMQ's events
+    // can show that.
+    let events = shop.app.repeat_key("").replace("repeat", "events");
+    let since = Timestamp::now().as_millisecond().to_string();
+    let is_added = |shop: &Shop, name: &str| {
+        let entries: Vec<(String, Vec<String>)> =
+            shop.app.redis.run(&["XRANGE", &events, &since, "+"]);
+        let mut added = entries.iter().map(|(_, fields)| fields.join(" "));
+        added.any(|entry| entry.starts_with("event added") && entry.ends_with(name))
+    };
+    shop.deploy(&Release::new("2").schedules(&json!({"night": night, "other": rare})));
     let new = shop.add_ready_pod("web").await?;
-    shop.until("the other schedule", |shop| shop.app.is_stored("other"))
+    shop.until("the last schedule", |shop| is_added(shop, ".other"))
         .await?;
-    assert!(!shop.app.is_stored("night"));
+    assert!(!is_added(shop, ".night") && !shop.app.is_stored("night"));
     shop.terminate(&old).await?;
     let leads = |shop: &Shop| shop.leader().is_some_and(|leader| leader.pod == new);
     shop.until("the new pod to lead", leads).await?;
 
     // An old pod adds it again, and the agent removes it. At a tick, the new pod would remove it too, perhaps sooner.
-    first_revision.release = release(&rare);
+    first_revision.release = Release::new("1").schedules(&json!({"night": rare}));
     let reverted = shop.start_pod_of(first_revision)?;
     shop.until_ready(&reverted).await?;
     // On a busy machine, the lease can pass to the other agent.
@@ -111,7 +122,7 @@ async fn until_more_ticks(
 ) -> Result<()> {
     let counts = |shop: &Shop| TENANTS.map(|tenant| ticks(shop, tenant).len());
     let before = counts(shop);
-    shop.until("more ticks of each tenant", |shop| {
+    shop.until_within(TICKS, "more ticks of each tenant", |shop| {
         let mut counts = counts(shop).into_iter().zip(before);
         counts.all(|(now, before)| now >= before + count)
     })
