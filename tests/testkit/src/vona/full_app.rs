@@ -10,11 +10,11 @@ use std::path::Path;
 use std::process::Command;
 
 use rustix::process::Signal;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tempfile::TempDir;
 
 use super::{APP, FIXTURE, node};
-use crate::cabloy::{Launch, Pod, merge, preload};
+use crate::cabloy::{Launch, Pod, preload};
 use crate::mariadb::{self, MariaDb};
 use crate::port::free_port;
 use crate::process::{Group, child_command};
@@ -118,24 +118,10 @@ impl Project {
         database: &MariaDb,
         redis: SocketAddr,
     ) -> Pod {
-        serving(name, self.spawn(name, workers, database, redis, None)).await
-    }
-
-    /// Starts a pod with the operator's preload script, and waits until it serves. `boot` is merged into a `boot.json`
-    /// without roles.
-    ///
-    /// # Panics
-    /// It does not serve in time.
-    pub async fn start_preloaded(
-        &self,
-        name: &str,
-        database: &MariaDb,
-        redis: SocketAddr,
-        boot: &Value,
-    ) -> Pod {
-        let mut all = json!({"app": APP, "framework": "vona", "configMerge": true, "roles": []});
-        merge(&mut all, boot);
-        serving(name, self.spawn(name, 1, database, redis, Some(&all))).await
+        let pod = self.spawn(name, workers, database, redis, None);
+        let mut pod = pod.unwrap_or_else(|error| panic!("{name}: {error:#}"));
+        pod.until_ready().await;
+        pod
     }
 
     /// Starts a pod without waiting. With `boot`, it has the preload script.
@@ -195,11 +181,4 @@ impl Project {
             .env("FX_EVENTS", launch.home.join("events"));
         command
     }
-}
-
-/// Waits until a started pod serves.
-async fn serving(name: &str, pod: anyhow::Result<Pod>) -> Pod {
-    let mut pod = pod.unwrap_or_else(|error| panic!("{name}: {error:#}"));
-    pod.until_ready().await;
-    pod
 }
