@@ -235,10 +235,15 @@ impl ActiveSchedule {
             state.open.extend(records.keys().filter_map(RunKey::tick));
         }
         for (run_key, record) in records {
-            let claimed = record
-                .data
-                .parse::<ClaimData>()
-                .map_or(now, |claim| claim.at);
+            let claim = record.data.parse::<ClaimData>().ok();
+            let claimed = claim.as_ref().map_or(now, |claim| claim.at);
+            // The first claim of a new schedule can be stored although its first state was lost. That attempt may
+            // still run, so the next tick must see it.
+            let may_run =
+                record.results.is_empty() && claim.is_some_and(|claim| claim.deadline > now);
+            if unsaved && may_run {
+                state.open.extend(run_key.tick());
+            }
             // A late write can bring a deleted record back, and a state that was created after the claim does not know
             // that its run has finished.
             let is_forgotten =

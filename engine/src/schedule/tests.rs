@@ -321,6 +321,15 @@ fn an_earlier_run_is_not_retried_beside_a_later_one() {
 }
 
 #[test]
+fn a_first_run_holds_the_next_tick_although_the_first_state_was_never_saved() {
+    for (deadline, next) in [(9_000, &NOTHING[..]), (1_200, &[2_000])] {
+        let records = [(tick(1_000), record(1_000, deadline, vec![]))].into();
+        let (mut active, _) = ActiveSchedule::new(every(1_000), None, records, at(1_200)).unwrap();
+        assert_eq!(drive(&mut active, 2_000), next, "deadline {deadline}");
+    }
+}
+
+#[test]
 fn finished_ticks_stay_finished_when_a_stale_record_returns() {
     let mut first = active(every(1_000), 500);
     drive(&mut first, 1_000);

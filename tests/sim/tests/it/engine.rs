@@ -216,15 +216,19 @@ fn a_wait_for_another_revision_ends_although_the_clock_is_corrected_at_its_deadl
     holds_with_seed(907);
 }
 
+#[test]
+fn the_first_run_of_a_schedule_has_no_overlap_although_its_first_state_is_lost() {
+    let mut rules = RuleSets::with_engine();
+    rules.spreads = true;
+    holds_in(1_798_947_933_002_398, rules);
+}
+
 fn holds_with_seed(seed: u64) {
-    let (_, found) = run_all(
-        seed..seed + 1,
-        None,
-        RuleSets::with_engine(),
-        Check::All,
-        |_| true,
-        |_| {},
-    );
+    holds_in(seed, RuleSets::with_engine());
+}
+
+fn holds_in(seed: u64, rules: RuleSets) {
+    let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
     assert!(found.is_none(), "{found:?}");
 }
 
