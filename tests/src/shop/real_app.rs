@@ -319,6 +319,15 @@ impl App for RealApp {
         container.run(command)
     }
 
+    /// Shows whether each pod has finished the startups of each tenant.
+    fn describe(&self) -> String {
+        let work = fs::read_to_string(self.shared.path().join("work")).unwrap_or_default();
+        let others = work
+            .lines()
+            .filter(|line| !line.contains(r#""kind":"tick""#));
+        others.collect::<Vec<_>>().join("\n")
+    }
+
     fn stop_signal(&self) -> Signal {
         match self.framework() {
             Framework::Cabloy4 => Signal::TERM,
