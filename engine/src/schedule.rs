@@ -238,16 +238,18 @@ impl ActiveSchedule {
             let claim = record.data.parse::<ClaimData>().ok();
             let claimed = claim.as_ref().map_or(now, |claim| claim.at);
             // The first claim of a new schedule can be stored although its first state was lost. That attempt may
-            // still run, so the next tick must see it.
+            // still run, so its record must stay.
             let may_run =
                 record.results.is_empty() && claim.is_some_and(|claim| claim.deadline > now);
-            if unsaved && may_run {
+            let is_first_run = unsaved && may_run;
+            if is_first_run {
                 state.open.extend(run_key.tick());
             }
             // A late write can bring a deleted record back, and a state that was created after the claim does not know
             // that its run has finished.
-            let is_forgotten =
-                claimed < state.created && manual::is_not_requested(&run_key, &schedule, &state);
+            let is_forgotten = !is_first_run
+                && claimed < state.created
+                && manual::is_not_requested(&run_key, &schedule, &state);
             if (state.is_finished(&run_key) || is_forgotten)
                 && rules.hold(Rule::FinishedStaysFinished)
             {

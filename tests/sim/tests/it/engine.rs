@@ -223,6 +223,13 @@ fn the_first_run_of_a_schedule_has_no_overlap_although_its_first_state_is_lost()
     holds_in(1_798_947_933_002_398, rules);
 }
 
+#[test]
+fn a_manual_run_starts_once_although_the_first_state_is_lost_and_the_next_leader_has_old_files() {
+    let mut rules = RuleSets::with_engine();
+    rules.spreads = true;
+    holds_in(1_798_948_365_016_130, rules);
+}
+
 fn holds_with_seed(seed: u64) {
     holds_in(seed, RuleSets::with_engine());
 }
