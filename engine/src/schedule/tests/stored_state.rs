@@ -53,12 +53,16 @@ fn ticks_before_a_newer_record_run_only_if_the_saved_state_has_the_same_timetabl
 #[test]
 fn the_record_of_a_trigger_that_is_older_than_the_state_and_left_the_file_is_deleted() {
     let run_key = RunKey::Trigger("x".to_owned());
-    for (claimed, requested, is_deleted) in
-        [(4_999, "y", true), (5_000, "y", false), (4_999, "x", false)]
-    {
+    for (claimed, deadline, requested, is_deleted) in [
+        (4_999, 5_000, "y", true),
+        (5_000, 5_000, "y", false),
+        (4_999, 5_000, "x", false),
+        // It may still run, and this leader may only have older files.
+        (4_999, 5_001, "y", false),
+    ] {
         let stored = Record {
             id: run_key.record_id("a"),
-            ..record(claimed, 9_000, vec![])
+            ..record(claimed, deadline, vec![])
         };
         let records = [(run_key.clone(), stored)].into();
         let schedule = triggers(every(60_000), &[requested]);
@@ -67,7 +71,7 @@ fn the_record_of_a_trigger_that_is_older_than_the_state_and_left_the_file_is_del
         assert_eq!(
             actions.contains(&deletion),
             is_deleted,
-            "{claimed} {requested}"
+            "{claimed} {deadline} {requested}"
         );
     }
 }
