@@ -16,6 +16,8 @@ fi
 # The compiler counts branches only with an unstable option.
 export RUSTC_BOOTSTRAP=1
 mkdir -p target/coverage
+# LLVM reads each test program that it finds, also that of an earlier version of a file.
+cargo llvm-cov clean --workspace
 for crate; do
     cargo llvm-cov --locked --package "cabloy-$crate" --lib --branch --json \
         --output-path "target/coverage/$crate.json" -- --quiet
