@@ -396,6 +396,12 @@ problems! {
         /// Run `kubectl rollout restart`, so that all pods have the new build, and then `cabloy run startup/NAME`. Give
         /// each build its own tag. See `docs/guides/migrations.md#image-tags`.
         ImageChanged: Warning, App, Operator, WorkAtRisk, None;
+        /// A pod without the agent was ready before a startup task of its release was done. The warning stays for an
+        /// hour, and makes no condition False.
+        ///
+        /// Read the app's log for requests that failed, and retry the failed jobs. See
+        /// `docs/reference/workloads.md#new-workloads`.
+        StartupBypassed: Warning, App, Operator, WorkAtRisk, None, [Urgent];
         /// A startup that the app itself declares has failed. The message says whether the pod is unready, takes no
         /// jobs of a tenant, or works without that startup because of `app.optionalStartups`.
         ///
@@ -683,6 +689,11 @@ problems! {
         ///
         /// Run `cabloy resume NAME` when one should run again, or remove `suspend: true`.
         Suspended: Hint, Schedules, Schedule, None, None;
+        /// The resource was deleted and created again, so its suspensions have ended. The warning stays for an hour,
+        /// and makes no condition False.
+        ///
+        /// Run `cabloy suspend NAME` again if a schedule must not run. Deploy without `kubectl replace --force`.
+        SuspensionLost: Warning, Schedules, Operator, WorkAtRisk, None, [Urgent];
         /// A schedule is disabled until it is edited. The app has answered its call with status 410.
         ///
         /// Edit the schedule, or remove it.

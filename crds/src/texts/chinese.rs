@@ -89,6 +89,8 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::RunSilent => "执行已失联",
         ProblemKind::StartupSilent => "启动任务已失联",
         ProblemKind::ImageChanged => "同一镜像标签下出现了新的构建",
+        ProblemKind::StartupBypassed => "没有 Agent 的 Pod 在启动任务完成前已就绪",
+        ProblemKind::SuspensionLost => "资源被重新创建，任务的暂停已失效",
         ProblemKind::TicksMissed => "错过调度",
         ProblemKind::TickOverdue => "逾期未执行",
         ProblemKind::ClockAhead => "任务状态超前于时钟",
@@ -192,6 +194,8 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::StartupFailed => {
             "请排除故障后重新发布，或者回滚。除非 retry.limit 为 0，新建的 Pod 会重新尝试该启动任务。"
         }
+        Kind::StartupBypassed => "请在应用日志中查找失败的请求，并重试失败的作业。",
+        Kind::SuspensionLost => "如果任务仍不应执行，请再次暂停它。",
         Kind::ImageChanged => {
             "请先重启所有 Pod，再重新执行该启动任务，并为每次构建使用不同的镜像标签。"
         }
