@@ -123,12 +123,13 @@ function hookQueues(methods, drain) {
   const fetch = methods._getNextJob ? '_getNextJob' : 'getNextJob';
   const isHeld = worker => drain.draining || Boolean(drain.startups && drain.startups.holds(worker.name));
   const takingOwn = new WeakSet();
-  const takeOwnJob = async (worker, token, take) => {
+  const running = new Set();
+  const takeOwnJob = async (worker, take) => {
     const ids = drain.startups && !takingOwn.has(worker) ? drain.startups.allowedJobs(worker.name, drain.draining) : [];
     if (ids.length === 0) return undefined;
     takingOwn.add(worker);
     try {
-      const search = await drain.count('pendingPops', () => takeOneOf(worker, ids, token, take));
+      const search = await drain.count('pendingPops', () => takeOneOf(worker, ids, running, take));
       drain.startups.ownJobs.update(worker.name, search);
       return search.job;
     } finally {
@@ -138,12 +139,11 @@ function hookQueues(methods, drain) {
 
   patch('jobs at shutdown', () => methods, fetch, async (getNextJob, args, worker) => {
     // The options follow the token. BullMQ 5 has its connections before both.
-    const token = args.find(arg => typeof arg === 'string');
-    const position = args.indexOf(token) + 1;
+    const position = args.findIndex(arg => typeof arg === 'string') + 1;
     const options = args[position];
     while (isHeld(worker) && !worker.closing) {
       args[position] = { block: false };
-      const job = await takeOwnJob(worker, token, getNextJob);
+      const job = await takeOwnJob(worker, getNextJob);
       args[position] = options;
       if (job || (options && options.block === false)) return job;
       await new Promise(resolve => setTimeout(resolve, DRAIN_POLL_MS));
@@ -160,7 +160,8 @@ function hookQueues(methods, drain) {
     // The end of a job can return the next one.
     const fetchNext = args[2] || (() => true);
     args[2] = () => !isHeld(worker) && fetchNext();
-    return drain.count('jobs', processJob);
+    if (args[0]) running.add(args[0]);
+    return drain.count('jobs', processJob).finally(() => running.delete(args[0]));
   });
 }
 
