@@ -19,6 +19,8 @@ const ORDERS_TIMEOUT_MS = 15000;
  * @property {boolean} [watches] Whether the agent watches native work. Otherwise the app is left alone.
  * @property {boolean} [ready] Whether the pod is ready.
  * @property {boolean} [outdated] Whether the workload has a newer revision.
+ * @property {import('./schedule-rules.cjs').Release} [release] That of this pod. Agents up to 0.4.0 do not say.
+ * @property {number} [releasesChangedAt] Last time at which a release got its first pod, or lost its last one.
  * @property {boolean} [leads] Whether the agent of this pod leads. Agents up to 0.2.0 do not say.
  * @property {string[]} [suspended] Schedules whose ticks must not run. `app/*` means all.
  * @property {string[]} [tenants] Tenants to start.
@@ -28,13 +30,9 @@ const ORDERS_TIMEOUT_MS = 15000;
  */
 
 class AgentLink {
-  /**
-   * @param {() => object} report Returns the state of this process.
-   * @param {() => void} [onOrders]
-   */
-  constructor(report, onOrders = () => {}) {
+  /** @param {() => object} report Returns the state of this process. */
+  constructor(report) {
     this.report = report;
-    this.onOrders = onOrders;
     /** @type {Orders} They stay in force while the agent restarts. */
     this.orders = {};
     /** @type {net.Socket | undefined} */
@@ -76,7 +74,6 @@ class AgentLink {
       rest = lines.pop() || '';
       if (lines.length === 0) return;
       this.orders = JSON.parse(lines[lines.length - 1]);
-      this.onOrders();
     });
   }
 }

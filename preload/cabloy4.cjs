@@ -3,7 +3,7 @@
 
 const crypto = require('crypto');
 const { findTickError, keepDueTick, redisOf } = require('./bullmq.cjs');
-const { onWorkerClass, patch } = require('./hooks.cjs');
+const { expectMethods, onWorkerClass, patch } = require('./hooks.cjs');
 const { Startups } = require('./startups.cjs');
 const { hookTicks } = require('./workers.cjs');
 
@@ -28,7 +28,7 @@ const repeatKey = (queues, jobName, repeat) => queues._getRepeatKey(jobName, { .
  * @param {any} queues
  * @param {{module: string, name: string, config: any}} schedule
  * @param {string} subdomain
- * @returns {import('./schedules.cjs').Stored}
+ * @returns {import('./schedule-store.cjs').Stored}
  */
 function storedSchedule(queues, { module, name, config: { repeat } }, subdomain) {
   const jobName = `${subdomain}.${module}.${name}`;
@@ -38,16 +38,28 @@ function storedSchedule(queues, { module, name, config: { repeat } }, subdomain)
   const key = repeatKey(queues, jobName, repeat);
   /** @type {(listed: string[]) => string[]} Each timetable has its own key. */
   const otherVersions = listed => listed.filter(other => other !== key && other.startsWith(`${jobName}:`));
+  /** @type {(tick: string | number) => string} */
+  const jobId = tick => `repeat:${md5(`${jobName}${repeat.jobId || ''}${md5(key)}`)}:${tick}`;
+  const runNow = () => queue.add(jobName, job, { jobId: jobId(Date.now()), removeOnComplete: true });
   return {
     queue,
     key,
-    jobId: tick => `repeat:${md5(`${jobName}${repeat.jobId || ''}${md5(key)}`)}:${tick}`,
+    options: key.slice(jobName.length),
+    jobId,
+    runNow,
     async compare(listed) {
       if (otherVersions(listed).length > 0) return 'different';
       return listed.includes(key) ? 'same' : 'missing';
     },
     validate: async () => findTickError(await queue.repeat, repeat),
-    add: () => queues._queuePush(job, false),
+    async add() {
+      const added = await queues._queuePush(job, false);
+      // With `immediately`, the job gets the ID of a tick that may have run already. Then BullMQ 2 adds nothing.
+      const found = added && repeat.immediately && await queue.getJob(added.id);
+      if (!found || found.timestamp === added.timestamp || !found.processedOn) return;
+      await queues._queuePush({ ...job, jobOptions: { repeat: { ...repeat, immediately: false }, prevMillis: added.opts.prevMillis } }, false);
+      await runNow();
+    },
     async removeOthers() {
       const listed = await (await redisOf(queue)).zrange(queue.toKey('repeat'), 0, -1);
       for (const other of otherVersions(listed)) {
@@ -77,6 +89,10 @@ async function hasBothVersions(queues, job, repeat) {
  */
 function adapterOf(app) {
   const { name, meta } = app;
+  expectMethods('lost schedules', () => meta.queue, ['_getQueue', '_getRepeatKey', '_queuePush']);
+  expectMethods('lost schedules', () => meta.util, ['executeBean']);
+  expectMethods('skipped ticks', () => meta.queue, ['_getRepeatKey']);
+  expectMethods('tenants', () => meta.util, ['executeBean']);
   /** @type {(job: any) => string | undefined} */
   const scheduleOf = ({ data: info }) => (
     info && info.module === 'a-base' && info.queueName === 'schedule' ? `${info.data.module}.${info.data.name}` : undefined

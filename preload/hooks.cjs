@@ -16,6 +16,7 @@ const LOSSES = {
   tenants: 'tenants are not started before their first request',
   ticks: 'native schedules cannot be suspended',
   'skipped ticks': 'a skipped tick counts as done',
+  'foreign ticks': 'a pod loses the ticks of schedules that only other pods have',
   'lost schedules': 'a pod that is not ready writes schedules, and those that Redis has lost are not added again',
   'held jobs': 'a pod that is not ready takes jobs',
   'jobs at shutdown': 'a deploy cuts off running jobs',
@@ -78,6 +79,12 @@ function attempt(part, use) {
     giveUp([part], error);
     return undefined;
   }
+}
+
+/** @type {(part: Part, ownerOf: () => any, names: string[]) => void} Gives the part up unless all these methods exist. */
+function expectMethods(part, ownerOf, names) {
+  const lacking = attempt(part, () => names.find(name => typeof ownerOf()[name] !== 'function'));
+  if (lacking) giveUp([part], `${lacking} is no function`);
 }
 
 /**
@@ -162,4 +169,4 @@ function onClient(hook) {
   onNew('Redis settings', isClass, client => client.options && hook(client));
 }
 
-module.exports = { attempt, giveUp, log, messageOf, missing, onClient, onNew, onWorkerClass, patch, reportMissing };
+module.exports = { attempt, expectMethods, giveUp, log, messageOf, missing, onClient, onNew, onWorkerClass, patch, reportMissing };

@@ -1,240 +1,305 @@
-// Compares the schedules that the app declares with those in Redis, and adds again what is missing.
+// Keeps the app's schedules in Redis as the ready pods declare them, in place of the framework.
 //
-// A schedule is a chain: the worker that takes a tick adds the next job. If somebody removes the schedule, its queue or
-// just that job, it never runs again. A lease lets one process do the comparison for all that have the same code.
+// The framework writes all of them at each start. So a release that never becomes ready would change the schedules of
+// the old pods, and in Vona each start would delete a due tick. This loop compares them with Redis when the releases
+// change, and once a minute. `schedule-rules.cjs` decides what it does then.
 'use strict';
 
+const { AsyncResource } = require('async_hooks');
 const crypto = require('crypto');
+const os = require('os');
 const { isPodDraining } = require('./drain.cjs');
 const { attempt, log, messageOf, missing } = require('./hooks.cjs');
+const { CONFIRM_MS, nextStep } = require('./schedule-rules.cjs');
+const { isRefused, ScheduleStore } = require('./schedule-store.cjs');
 
-/** Interval between two comparisons. Tests set a shorter one. */
+/** Interval between two comparisons while nothing changes. Tests set a shorter one. */
 const INTERVAL_MS = Number(process.env.CABLOY_RECONCILE_MS) || 60000;
 
 /** Interval between two tries for a lease that another process holds. The processes beside the leader try each time. */
 const STANDBY_MS = 5 * INTERVAL_MS;
 
-/** Time for which a gap must last. A worker, a pod that becomes ready and the agent's guard each close theirs sooner. */
-const CONFIRM_MS = 3000;
-
 /** Interval between two checks whether a comparison is due. */
 const POLL_MS = 1000;
+
+/** Delay after a new error. */
+const RETRY_MS = 10000;
+
+/** Time after which the lock of a dead process ends, and a slow tenant no longer delays the others. */
+const LOCK_MS = 15000;
 
 /** Maximum number of schedules in each list of a report. */
 const MAX_REPORTED = 20;
 
-/** Takes or renews the lease, and returns its holder. */
-const LEASE = `local holder = redis.call('GET', KEYS[1]) or ARGV[1]
-if holder == ARGV[1] then redis.call('SET', KEYS[1], holder, 'PX', ARGV[2]) end
-return holder`;
+/** Stands for all schedules in a failure. */
+const ALL = '*';
+
+/** @typedef {import('./schedule-store.cjs').Declared} Declared */
+/** @typedef {import('./schedule-store.cjs').Observed & {since: number, wasStored: boolean, step: import('./schedule-rules.cjs').Step}} Entry */
 
 /**
- * @typedef {object} Declared A schedule in the app's code.
- * @property {string} name `<module>.<name>`.
- * @property {{limit?: number, endDate?: string | number | Date}} repeat Repeat options of BullMQ.
- * @property {(tenant: string) => Stored} of
+ * @typedef {object} Tenant
+ * @property {string} name
+ * @property {number} [dueAt] Time of the next comparison. Absent if nothing is open.
+ * @property {boolean} [isBusy]
+ * @property {Map<string, Entry>} entries Last comparison of each schedule.
+ * @property {Set<string>} settled Schedules that this process has dealt with since its release was rolled out.
+ * @property {Map<string, unknown>} errors By schedule.
  */
-
-/**
- * @typedef {object} Stored Where Redis has that schedule for one tenant.
- * @property {any} queue Queue of BullMQ.
- * @property {string} key Member of the queue's set `repeat`.
- * @property {(tick: string) => string} jobId
- * @property {(listed: string[]) => Promise<'missing' | 'same' | 'different'>} compare Gets the members of that set.
- * @property {() => Promise<unknown>} validate Resolves to the error if BullMQ would refuse the repeat options.
- * @property {(exists: boolean) => Promise<unknown>} add Adds the schedule, or the next job of one that exists.
- * @property {() => Promise<unknown>} removeOthers Removes other versions of the schedule. A tick that is due stays.
- */
-
-/** @typedef {{tick: string | null}} Gap The tick whose job is gone, or null if the whole schedule is. */
 
 /** @type {(ms: number) => Promise<void>} */
 const sleep = ms => new Promise(resolve => { setTimeout(resolve, ms).unref(); });
 
-/** @type {(repeat: Declared['repeat']) => boolean} */
-const hasEnded = ({ endDate }) => Boolean(endDate && new Date(endDate).getTime() <= Date.now());
+/** @type {(value: unknown) => string} */
+const digest = value => crypto.createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
 
-/**
- * @param {any} job
- * @returns {Promise<boolean>} Whether the job waits or runs.
- */
-async function isPending(job) {
-  if (job.finishedOn) return false;
-  try {
-    return await job.getState() !== 'unknown';
-  } catch (error) {
-    // BullMQ searches its lists with LPOS, which an ACL may refuse.
-    if (/NOPERM|ACL|can't run this command/.test(String(error))) return true;
-    throw error;
-  }
-}
-
-/**
- * @param {any} redis
- * @param {Declared} schedule
- * @param {string} tenant
- * @returns {Promise<Gap | undefined>} Nothing if the schedule has a next job, or has ended.
- */
-async function findGap(redis, { repeat, of }, tenant) {
-  if (hasEnded(repeat)) return undefined;
-  const { queue, key, jobId } = of(tenant);
-  const tick = await redis.zscore(queue.toKey('repeat'), key);
-  if (tick === null) return { tick };
-  if (await redis.zscore(queue.toKey('delayed'), jobId(tick)) !== null) return undefined;
-
-  const job = await queue.getJob(jobId(tick));
-  if (job && await isPending(job)) return undefined;
-  if (repeat.limit === undefined) return { tick };
-  // BullMQ 2 counts the runs only in the jobs. Without the job, more runs than the limit would be the worse mistake.
-  const count = job ? job.opts.repeat.count : await redis.hget(queue.toKey(`repeat:${key}`), 'ic');
-  return count !== null && Number(count) < repeat.limit ? { tick } : undefined;
-}
-
-class ScheduleReconciler {
+class Schedules {
   /** @param {import('./startups.cjs').Startups} startups */
   constructor(startups) {
     this.startups = startups;
-    this.id = crypto.randomBytes(16).toString('hex');
-    this.dueAt = Date.now() + INTERVAL_MS;
-    /** Key of the lease that another process held at the last try, and the time of the next try. */
-    this.standby = { key: '', until: 0 };
-    /** @type {any} Client of role `queue`. */
-    this.redis = undefined;
-    /** @type {string | undefined} */
-    this.incarnation = undefined;
-    /** @type {Date | undefined} */
-    this.restoredAt = undefined;
-    /** @type {string[]} Schedules that were added at that time. */
-    this.restored = [];
-    /** @type {{schedule: string, message: string}[]} Schedules that the last comparison could not add. */
-    this.failures = [];
-    this.run();
+    /** @type {Map<string | undefined, () => Promise<unknown>>} Startups of the framework that were left out, by tenant. */
+    this.deferred = new Map();
+    /** @type {Map<string, Tenant>} */
+    this.tenants = new Map();
+    this.hasListedTenants = false;
+    /** @type {Declared[] | undefined} */
+    this.declared = undefined;
+    /** @type {Record<string, string> | undefined} */
+    this.digests = undefined;
+    /** @type {ScheduleStore | undefined} */
+    this.store = undefined;
+    /** @type {import('./agent.cjs').Orders} Those of the last round. */
+    this.orders = {};
+    /** @type {{dueAt: number, lostKey?: string, lostAt?: number}} */
+    this.lease = { dueAt: Date.now() + INTERVAL_MS };
+    /** @type {Map<string, number>} Time at which each lost schedule was added again. */
+    this.restored = new Map();
+    /** @type {string | undefined} Error of the last round, outside all tenants. */
+    this.error = undefined;
+  }
+
+  /** @returns {boolean} Whether this class writes the schedules, and not the framework. */
+  isInCharge() {
+    return Boolean(this.startups.link.orders.watches) && !missing.has('lost schedules') && !missing.has('startups');
+  }
+
+  /** @returns {boolean} A terminating pod gets no new files, so it may never learn that it is outdated. */
+  mayWrite() {
+    return Boolean(this.startups.link.orders.ready) && this.startups.hasBeenReady() && !isPodDraining();
+  }
+
+  /** @returns {import('./schedule-rules.cjs').Release} Agents up to 0.4.0 name no release, so the pod's name stands in. */
+  ownRelease() {
+    const { release = { revision: os.hostname().replace(/-[^-]*$/, '') }, outdated } = this.startups.link.orders;
+    return { ...release, outdated, schedules: this.digests };
+  }
+
+  /** @returns {ScheduleStore} */
+  openStore() {
+    const { adapter } = this.startups;
+    // A server that has restarted may be empty.
+    const compareNow = () => { this.lease = { dueAt: Date.now() }; };
+    this.store = this.store || new ScheduleStore(adapter.redis().on('ready', compareNow), `bull_${adapter.name}:queue`);
+    return this.store;
+  }
+
+  /** @type {(tenant: string | undefined, load: () => Promise<unknown>) => Promise<unknown>} Replaces the startup `load`. */
+  async defer(tenant, load) {
+    const { adapter, link } = this.startups;
+    await link.firstOrders();
+    if (!this.isInCharge()) return load();
+    const invalid = adapter.checkSchedules && await adapter.checkSchedules(String(tenant))
+      .catch(error => log(`warning: schedules cannot be checked before the pod is ready: ${error}`));
+    this.declared = this.declared || attempt('lost schedules', adapter.declared);
+    if (!this.declared) return load();
+
+    // Vona finds its context in the asynchronous storage.
+    const context = new AsyncResource('cabloy');
+    this.deferred.set(tenant, () => context.runInAsyncScope(load));
+    // The app may repeat the startup for tenants that it has added.
+    this.hasListedTenants = false;
+    if (invalid) throw invalid;
+    return undefined;
+  }
+
+  /** @param {string | undefined} tenant Lets the framework write its schedules after all. */
+  async runDeferred(tenant) {
+    const load = this.deferred.get(tenant);
+    if (load) await load().then(() => this.deferred.delete(tenant), error => log(`warning: the app cannot write its schedules: ${error}`));
   }
 
   /** @returns {object} Fields of the report for the agent. */
   report() {
+    if (!this.isInCharge()) return {};
+    const waiting = new Set();
+    /** @type {{schedule: string, tenant?: string, message: string}[]} */
+    const failures = this.error ? [{ schedule: ALL, message: this.error }] : [];
+    for (const { name: tenant, dueAt, isBusy, entries, errors } of this.tenants.values()) {
+      if (dueAt || isBusy) entries.forEach(({ step }, name) => step === 'wait' && waiting.add(name));
+      errors.forEach((error, schedule) => failures.push({ schedule, tenant, message: messageOf(error) }));
+    }
+    const restoredAt = Math.max(...this.restored.values());
     return {
-      restoredAt: this.restoredAt,
-      restored: this.restored.slice(0, MAX_REPORTED),
-      missingSchedules: this.failures.slice(0, MAX_REPORTED),
+      writesSchedules: true,
+      schedules: this.declared && this.declared.map(({ name }) => name),
+      scheduleDigests: this.digests,
+      waitingSchedules: [...waiting].slice(0, MAX_REPORTED),
+      missingSchedules: failures.slice(0, MAX_REPORTED),
+      restoredAt: this.restored.size > 0 ? new Date(restoredAt) : undefined,
+      restored: [...this.restored].filter(([, at]) => restoredAt - at < LOCK_MS).map(([name]) => name).slice(0, MAX_REPORTED),
     };
   }
 
   async run() {
     for (;;) {
-      await sleep(POLL_MS);
-      if (!this.isDue()) continue;
-      this.dueAt = Date.now() + INTERVAL_MS;
-      await this.compare().catch(error => {
-        log(`warning: schedules cannot be compared with Redis: ${error}`);
-        this.failures = [{ schedule: '*', message: messageOf(error) }];
-      });
+      await sleep(this.error ? RETRY_MS : POLL_MS);
+      this.error = await this.round().then(() => undefined, messageOf);
+      if (this.error) log(`warning: schedules cannot be compared with Redis: ${this.error}`);
     }
   }
 
-  /** @returns {boolean} */
-  isDue() {
-    const { adapter, link } = this.startups;
-    const { watches, ready, outdated, takenOver, incarnation } = link.orders;
-    // During a rollout, old code does not decide which schedules exist. A terminating pod may not know that it is old.
-    if (!watches || !ready || outdated || isPodDraining() || missing.has('lost schedules') || !adapter.isUp()) {
-      this.failures = [];
-      return false;
-    }
-    // A server that has restarted may be empty.
-    const compareSoon = () => {
-      this.dueAt = 0;
-      this.standby.until = 0;
-    };
-    if (!this.redis) this.redis = attempt('lost schedules', () => adapter.redis().on('ready', compareSoon));
-    if (!this.redis) return false;
-    if (takenOver) return Date.now() >= this.dueAt;
-
-    // Agents of 0.2.0 do not say which schedules they remove on purpose, but they say when Redis was emptied.
-    const wasEmptied = Boolean(this.incarnation && incarnation && incarnation !== this.incarnation);
-    this.incarnation = incarnation || this.incarnation;
-    return wasEmptied;
-  }
-
-  /** @returns {Declared[]} Schedules of the app that no schedule of the resource has replaced. */
-  wanted() {
-    const { adapter, link } = this.startups;
-    const declared = attempt('lost schedules', adapter.declared) || [];
-    return declared.filter(({ name }) => !(link.orders.takenOver || []).includes(name));
-  }
-
-  async compare() {
-    const { started, writer } = this.startups;
-    const declared = this.wanted().filter(({ name }) => !writer.waiting.has(name));
-    const tenants = [...started].filter(tenant => !writer.isPending(tenant)).sort();
-    if (declared.length === 0 || tenants.length === 0 || !await this.holdsLease(declared, tenants)) {
-      this.failures = [];
+  async round() {
+    const { adapter, link: { orders }, started } = this.startups;
+    if (!this.isInCharge()) {
+      for (const tenant of this.deferred.keys()) await this.runDeferred(tenant);
+      if (this.deferred.size > 0) throw new Error('the framework has not written them');
       return;
     }
-
-    /** @type {Map<string, string>} */
-    const failures = new Map();
-    /** @type {(schedule: Declared, tenant: string) => (error: unknown) => undefined} */
-    const recordFailure = ({ name }, tenant) => error => {
-      log(`warning: schedule ${name}${tenant && ` of tenant ${tenant}`} cannot be added again: ${error}`);
-      failures.set(name, messageOf(error));
-      return undefined;
-    };
-
-    const gaps = [];
-    for (const tenant of tenants) {
-      for (const schedule of declared) {
-        const gap = await findGap(this.redis, schedule, tenant).catch(recordFailure(schedule, tenant));
-        if (gap) gaps.push({ schedule, tenant, gap });
-      }
+    if (!this.mayWrite()) {
+      this.tenants.forEach(tenant => { tenant.dueAt = undefined; });
+      this.orders = { ...this.orders, ready: false };
+      return;
     }
-    if (gaps.length > 0) await sleep(CONFIRM_MS);
-
-    /** @type {Set<string>} */
-    const restored = new Set();
-    for (const { schedule, tenant, gap } of gaps) {
-      if (await this.close(schedule, tenant, gap).catch(recordFailure(schedule, tenant))) restored.add(schedule.name);
+    started.forEach(name => this.addTenant(name));
+    try {
+      if (adapter.listTenants && !this.hasListedTenants) (await adapter.listTenants()).forEach(name => this.addTenant(name));
+      this.hasListedTenants = true;
+    } finally {
+      if (this.tenants.size > 0) await this.reconcileTenants(orders);
     }
-    this.failures = [...failures].map(([schedule, message]) => ({ schedule, message }));
-    if (restored.size === 0) return;
-    this.restored = [...restored];
-    this.restoredAt = new Date();
-    log(`Redis had lost these schedules, and they were added again: ${this.restored.join(', ')}`);
   }
 
-  /**
-   * Adding a schedule with `every` runs it at once, so two processes must not do that for the same gap.
-   * @param {Declared[]} declared
-   * @param {string[]} tenants
-   * @returns {Promise<boolean>}
-   */
-  async holdsLease(declared, tenants) {
-    const work = crypto.createHash('sha256').update(JSON.stringify([declared, tenants])).digest('hex').slice(0, 16);
-    const key = `${declared[0].of(tenants[0]).queue.opts.prefix}:cabloy-agent:reconciler:${work}`;
-    const { standby, startups } = this;
-    if (startups.link.orders.leads === false && standby.key === key && Date.now() < standby.until) return false;
-    const holds = await this.redis.eval(LEASE, 1, key, this.id, INTERVAL_MS + CONFIRM_MS) === this.id;
-    this.standby = { key, until: holds ? 0 : Date.now() + STANDBY_MS };
+  /** @param {string} name */
+  addTenant(name) {
+    if (!this.tenants.has(name)) this.tenants.set(name, { name, dueAt: Date.now(), entries: new Map(), settled: new Set(), errors: new Map() });
+  }
+
+  /** @param {import('./agent.cjs').Orders} orders */
+  async reconcileTenants(orders) {
+    const { adapter, started } = this.startups;
+    this.declared = this.declared || attempt('lost schedules', adapter.declared) || [];
+    const wanted = this.declared.filter(({ name }) => !(orders.takenOver || []).includes(name));
+    /** @type {(orders: import('./agent.cjs').Orders) => string} */
+    const inputsOf = given => JSON.stringify([given.ready, given.outdated, given.releasesChangedAt, given.takenOver, given.incarnation]);
+    if (inputsOf(orders) !== inputsOf(this.orders)) {
+      const [first] = this.tenants.keys();
+      this.digests = attempt('lost schedules', () => Object.fromEntries(wanted.map(({ name, of }) => [name, digest(of(first).options)])));
+      if (!this.digests) return;
+      for (const tenant of this.tenants.values()) {
+        tenant.dueAt = Date.now();
+        // An undo rolls this release out again.
+        if (this.orders.outdated && !orders.outdated) tenant.settled.clear();
+        (orders.takenOver || []).forEach(name => tenant.entries.delete(name));
+      }
+      this.orders = orders;
+    }
+
+    // Agents of 0.2.0 do not say which schedules they remove on purpose, but only when Redis was emptied.
+    const hasLease = Boolean(orders.takenOver) && wanted.length > 0 && await this.takeLeaseIfDue(wanted);
+    for (const tenant of this.tenants.values()) {
+      const isDue = (hasLease && started.has(tenant.name)) || (tenant.dueAt !== undefined && Date.now() >= tenant.dueAt);
+      if (isDue && !tenant.isBusy) await Promise.race([this.reconcile(tenant, wanted), sleep(LOCK_MS)]);
+    }
+  }
+
+  /** @type {(wanted: Declared[]) => Promise<boolean>} One process makes the regular comparison for all with its code. */
+  async takeLeaseIfDue(wanted) {
+    const { lease, startups: { link, started } } = this;
+    if (Date.now() < lease.dueAt) return false;
+    const key = `reconciler:${digest([wanted, [...started].sort()])}`;
+    const standsBy = link.orders.leads === false && lease.lostKey === key && Date.now() < Number(lease.lostAt) + STANDBY_MS;
+    lease.dueAt = Date.now() + INTERVAL_MS;
+    if (standsBy) return false;
+    const holds = await this.openStore().lock(key, INTERVAL_MS + CONFIRM_MS);
+    Object.assign(lease, { lostKey: holds ? undefined : key, lostAt: Date.now() });
     return holds;
   }
 
-  /**
-   * @param {Declared} schedule
-   * @param {string} tenant
-   * @param {Gap} gap
-   * @returns {Promise<boolean>} Whether the gap was still there, and the schedule has a next job again.
-   */
-  async close(schedule, tenant, gap) {
-    const now = await findGap(this.redis, schedule, tenant);
-    if (!now || now.tick !== gap.tick || this.startups.link.orders.outdated || isPodDraining()) return false;
-    await schedule.of(tenant).add(gap.tick !== null);
+  /** @type {(tenant: Tenant, wanted: Declared[]) => Promise<void>} Its errors stay with the tenant. */
+  async reconcile(tenant, wanted) {
+    Object.assign(tenant, { isBusy: true, dueAt: undefined });
+    /** @type {Tenant['errors']} */
+    const errors = new Map();
+    try {
+      const lock = `writer:${tenant.name}`;
+      // Vona runs a schedule with `every` whenever it is written, so only one process may write it.
+      if ((await this.plan(tenant, wanted, errors)).length > 0 && await this.openStore().lock(lock, LOCK_MS)) {
+        for (const [schedule, entry] of await this.plan(tenant, wanted, errors)) {
+          if (this.mayWrite()) await this.apply(tenant, schedule, entry).catch(error => errors.set(schedule.name, error));
+        }
+        await this.openStore().unlock(lock);
+      }
+    } catch (error) {
+      errors.set(ALL, error);
+    }
 
-    const after = await findGap(this.redis, schedule, tenant);
-    if (!after || after.tick !== gap.tick) return true;
-    // Its last tick before that date is over.
-    if (schedule.repeat.endDate) return false;
-    throw new Error('BullMQ adds no job for its repeat options');
+    const fresh = [...errors].filter(([name, error]) => String(error) !== String(tenant.errors.get(name)));
+    fresh.forEach(([name, error]) => log(`warning: schedule ${name}${tenant.name && ` of tenant ${tenant.name}`} cannot be written: ${error}`));
+    // No retry helps against these, but the framework's own way may work.
+    const isStuck = [...errors].some(([name, error]) => !tenant.settled.has(name) && (error instanceof TypeError || isRefused(error)));
+    if (isStuck && this.mayWrite()) await this.runDeferred(this.deferred.has(undefined) ? undefined : tenant.name);
+
+    const isOpen = !errors.has(ALL) && [...tenant.entries].some(([name, { step }]) => step !== 'keep' && !errors.has(name));
+    if (isOpen) tenant.dueAt = tenant.dueAt || Date.now() + CONFIRM_MS;
+    else if (errors.size > 0) tenant.dueAt = tenant.dueAt || Date.now() + (fresh.length > 0 ? RETRY_MS : INTERVAL_MS);
+    Object.assign(tenant, { isBusy: false, errors });
+  }
+
+  /** @type {(tenant: Tenant, wanted: Declared[], errors: Tenant['errors']) => Promise<[Declared, Entry][]>} Returns the writes. */
+  async plan({ name: tenant, entries, settled }, wanted, errors) {
+    const sets = new Map();
+    /** @type {[Declared, Entry][]} */
+    const found = [];
+    for (const schedule of wanted) {
+      try {
+        const { state, tick } = await this.openStore().observe(schedule, tenant, sets);
+        const last = entries.get(schedule.name);
+        const since = last && last.step !== 'keep' && last.state === state && last.tick === tick ? last.since : Date.now();
+        found.push([schedule, { state, tick, since, wasStored: state !== 'missing' || Boolean(last && last.wasStored), step: 'keep' }]);
+      } catch (error) {
+        errors.set(schedule.name, error);
+      }
+    }
+
+    const needsPeers = found.some(([, { state }]) => state !== 'same');
+    const peers = needsPeers ? await this.openStore().peers() : { releases: [], revisions: [], outdated: [] };
+    const isTenantEmpty = found.every(([, { state }]) => state === 'missing');
+    for (const [{ name, repeat: { endDate, immediately = false } }, entry] of found) {
+      const hasEnded = Boolean(endDate && new Date(endDate).getTime() <= Date.now());
+      const facts = { ...entry, name, isTenantEmpty, hasEnded, immediately, ageMs: Date.now() - entry.since, isSettled: settled.has(name) };
+      entry.step = nextStep(facts, this.ownRelease(), peers);
+      entries.set(name, entry);
+      if (entry.step === 'keep') settled.add(name);
+    }
+    return found.filter(([, { step }]) => !['keep', 'confirm', 'wait'].includes(step));
+  }
+
+  /** @type {(tenant: Tenant, schedule: Declared, entry: Entry) => Promise<void>} */
+  async apply({ name: tenant, settled }, schedule, entry) {
+    const { name, repeat, of } = schedule;
+    const { step } = entry;
+    if (step === 'remove') {
+      await of(tenant).removeOthers();
+    } else if (step !== 'run' && await this.openStore().write(schedule, tenant, entry) && step === 'restore') {
+      log(`schedule ${name}${tenant && ` of tenant ${tenant}`} was missing in Redis, and is added again`);
+      this.restored.set(name, Date.now());
+    }
+    // BullMQ itself runs such a schedule when it is written.
+    const run = async () => step === 'run' && of(tenant).runNow();
+    if (repeat.immediately) await this.openStore().oncePerRollout(`${name} ${tenant}`, this.ownRelease(), run);
+    Object.assign(entry, { step: 'keep', wasStored: true });
+    settled.add(name);
   }
 }
 
-module.exports = { findGap, hasEnded, INTERVAL_MS, LEASE, MAX_REPORTED, ScheduleReconciler };
+module.exports = { Schedules };

@@ -2,10 +2,9 @@
 'use strict';
 
 const { AgentLink } = require('./agent.cjs');
-const { attempt, giveUp, log, messageOf, missing, reportMissing } = require('./hooks.cjs');
+const { attempt, log, messageOf, missing, reportMissing } = require('./hooks.cjs');
 const { OwnJobs } = require('./own-jobs.cjs');
-const { ScheduleWriter } = require('./schedule-writer.cjs');
-const { ScheduleReconciler } = require('./schedules.cjs');
+const { Schedules } = require('./schedules.cjs');
 const { collectQueueNames } = require('./workers.cjs');
 
 /** Interval between two searches for work. */
@@ -25,7 +24,7 @@ const START_TIMEOUT_MS = 30000;
  * @property {() => string[]} mainTenants Tenants of which one must start before the process serves.
  * @property {(tenant: string) => Promise<boolean>} start Resolves to false if the tenant is unknown or disabled.
  * @property {string} scheduleStartup Name of the startup with which the framework writes its schedules.
- * @property {() => import('./schedules.cjs').Declared[]} declared Schedules that the app adds for each tenant.
+ * @property {() => import('./schedule-store.cjs').Declared[]} declared Schedules that the app adds for each tenant.
  * @property {(tenant: string) => Promise<unknown>} [checkSchedules] Resolves to the error with which that startup would fail.
  * @property {() => Promise<string[]>} [listTenants] Tenants that get schedules even if they do not start.
  * @property {() => any} queues The framework's client for queues.
@@ -58,9 +57,9 @@ class Startups {
     this.wasReady = false;
     this.queueNames = collectQueueNames();
     this.ownJobs = new OwnJobs(() => !this.hasBeenReady() && (this.link.awaitsOrders() || Boolean(this.link.orders.watches)));
-    this.writer = new ScheduleWriter(this);
-    this.schedules = new ScheduleReconciler(this);
-    this.link = new AgentLink(() => this.report(), () => this.writer.wake());
+    this.schedules = new Schedules(this);
+    this.link = new AgentLink(() => this.report());
+    this.schedules.run();
     this.scheduleRound();
   }
 
@@ -73,7 +72,7 @@ class Startups {
   async ofStartup(startup, tenant, run) {
     const id = JSON.stringify([startup, tenant]);
     try {
-      const result = await (startup === this.adapter.scheduleStartup ? this.writer.defer(tenant, run) : run());
+      const result = await (startup === this.adapter.scheduleStartup ? this.schedules.defer(tenant, run) : run());
       this.skipped.delete(id);
       return result;
     } catch (error) {
@@ -171,7 +170,7 @@ class Startups {
    */
   allowedJobs(queue, isDraining) {
     const awaited = this.awaitedJobs(queue);
-    return isDraining ? awaited : [...new Set([...awaited, ...this.ownJobs.of(queue)])];
+    return isDraining ? awaited : [...new Set([...this.ownJobs.of(queue), ...awaited])];
   }
 
   /**
@@ -199,7 +198,6 @@ class Startups {
       workers: this.adapter.workers,
       queues: this.queueNames(),
       ...reportMissing(),
-      ...this.writer.report(),
       ...this.schedules.report(),
     };
   }
@@ -233,9 +231,7 @@ class Startups {
       this.closed.add(tenant);
       this.failures.delete(tenant);
     } catch (error) {
-      if (this.failures.has(tenant)) return;
-      if (error instanceof TypeError) giveUp(['tenants'], error);
-      else this.fail('a-instance', tenant, error);
+      if (!this.failures.has(tenant)) this.fail('a-instance', tenant, error);
     }
   }
 

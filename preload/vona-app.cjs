@@ -3,7 +3,7 @@
 
 const { isDeepStrictEqual } = require('util');
 const { findTickError, keepDueTick, redisOf } = require('./bullmq.cjs');
-const { attempt, messageOf, patch } = require('./hooks.cjs');
+const { attempt, expectMethods, messageOf, patch } = require('./hooks.cjs');
 const { Startups } = require('./startups.cjs');
 
 const SCHEDULE_STARTUP = 'a-schedule:loadSchedules';
@@ -58,11 +58,18 @@ async function adoptNextJob(queue, key) {
  * @returns {import('./startups.cjs').Adapter}
  */
 function adapterOf(app) {
+  expectMethods('lost schedules', () => service(app, 'queue'), ['getQueue', 'prepareJobInfo']);
+  expectMethods('lost schedules', () => service(app, 'schedule'), ['getScheduleKey', 'addSchedule']);
+  expectMethods('lost schedules', () => app.bean.executor, ['newCtx']);
+  expectMethods('skipped ticks', () => app.bean.onion.schedule, ['getOnionsEnabledCached']);
+  expectMethods('tenants', () => service(app, 'instance'), ['instanceStartupIsolate']);
+  /** @type {Map<string, string>} Templates in Redis that are as declared, by key. A context costs a tenant's database. */
+  const verified = new Map();
   /** @type {(instanceName: string | null, use: () => any) => Promise<any>} */
   const withContext = (instanceName, use) => app.bean.executor.newCtx(use, { dbInfo: { level: 1 }, instanceName });
   /** @type {() => {name: string, beanOptions: any}[]} */
   const declared = () => app.bean.onion.schedule.getOnionsEnabledCached();
-  /** @type {(name: string, options: any, tenant: string) => import('./schedules.cjs').Stored} */
+  /** @type {(name: string, options: any, tenant: string) => import('./schedule-store.cjs').Stored} */
   function stored(name, { queue: ownQueue, repeat, templateOptions, dbInfo }, tenant) {
     const queueName = ownQueue || 'a-schedule:schedule';
     const queue = service(app, 'queue').getQueue(queueName, tenant);
@@ -70,19 +77,26 @@ function adapterOf(app) {
     const write = () => withContext(tenant, () => service(app, 'schedule').addSchedule(name, tenant));
     /** @type {(template: any) => unknown} The parts of a schedule's jobs that the app declares, as Redis has them. */
     const declaredParts = ({ data: { options }, opts = {} }) => JSON.parse(JSON.stringify([options.jobOptions.repeat, options.dbInfo.clientName, opts]));
+    // These options include `nativeScheduleHistory`.
+    const opts = { ...queue.jobsOpts, ...merged(service(app, 'schedule').scope.config.schedule.templateOptions, templateOptions) };
     return {
       queue,
       key,
+      options: [repeat, dbInfo, opts],
       jobId: tick => `repeat:${key}:${tick}`,
       async compare(listed) {
         if (!listed.includes(key)) return 'missing';
+        const text = String(await (await redisOf(queue)).hmget(queue.toKey(`repeat:${key}`), 'data', 'opts'));
+        if (verified.get(key) === text) return 'same';
         const { template } = await queue.getJobScheduler(key) || {};
         if (!template || !template.data) return 'different';
         const data = await withContext(tenant, () => service(app, 'queue').prepareJobInfo(queueName, {}, { dbInfo, jobOptions: { repeat } }));
-        // These options include `nativeScheduleHistory`.
-        const opts = { ...queue.jobsOpts, ...merged(service(app, 'schedule').scope.config.schedule.templateOptions, templateOptions) };
-        return isDeepStrictEqual(declaredParts(template), declaredParts({ data, opts })) ? 'same' : 'different';
+        if (!isDeepStrictEqual(declaredParts(template), declaredParts({ data, opts }))) return 'different';
+        // Another process may have written between the two reads.
+        if (text.startsWith(JSON.stringify(template.data))) verified.set(key, text);
+        return 'same';
       },
+      runNow: async () => queue.add(key, (await queue.getJobScheduler(key)).template.data, { ...opts, jobId: `repeat:${key}:${Date.now()}` }),
       validate: () => findRepeatError(queue, repeat),
       async add(exists) {
         // Vona deletes a schedule before it adds it. One whose last tick is over would vanish instead of having ended.

@@ -2,12 +2,41 @@
 'use strict';
 
 const os = require('os');
-const { redisOf } = require('./bullmq.cjs');
-const { attempt, giveUp, log, onNew, patch } = require('./hooks.cjs');
+const { redisOf, requeue } = require('./bullmq.cjs');
+const { attempt, log, missing, onNew, patch } = require('./hooks.cjs');
+const { tickStep } = require('./schedule-rules.cjs');
 const { isDuplicate } = require('./tick-claims.cjs');
 
 /** Maximum number of queues in a report. If a process has more, the agents scan Redis for them. */
 const MAX_QUEUES = 2000;
+
+/** Pause of a worker that has requeued a tick, in which another one takes it. */
+const REQUEUE_PAUSE_MS = 500;
+
+/** Time for which a process remembers such a tick. */
+const REMEMBER_MS = 600000;
+
+/** @type {Map<string, {since: number, step: string}>} Last decision about each tick that this code cannot run, by ID. */
+const foreignTicks = new Map();
+
+/** @type {(job: any) => boolean} Whether it is no manual run. */
+const isTick = job => job.id.startsWith('repeat:');
+
+/** @type {(orders: import('./agent.cjs').Orders, job: any, schedule: string) => boolean} */
+const isSuspended = ({ suspended = [] }, job, schedule) => isTick(job) && suspended.some(name => name === 'app/*' || name === `app/${schedule}`);
+
+/** @type {(startups: import('./startups.cjs').Startups, job: any) => Promise<boolean>} Whether another pod should run it. */
+async function isForOtherPod({ adapter, link, schedules }, job) {
+  const name = schedules.isInCharge() && attempt('ticks', () => adapter.scheduleOf(job));
+  if (!name || !schedules.declared || schedules.declared.some(own => own.name === name)) return false;
+  if (isSuspended(link.orders, job, name) || (link.orders.takenOver || []).includes(name)) return false;
+  const last = foreignTicks.get(job.id);
+  if (!last) setTimeout(id => foreignTicks.delete(id), REMEMBER_MS, job.id).unref();
+  const since = last && last.step !== 'requeue' ? last.since : Date.now();
+  const step = tickStep({ name, unclaimedMs: Date.now() - since }, schedules.ownRelease(), await schedules.openStore().peers());
+  foreignTicks.set(job.id, { since, step });
+  return step === 'requeue' || step === 'offer';
+}
 
 /**
  * Adds an event that names this pod, so that people find the log of the job. BullMQ's readers ignore such an event.
@@ -25,18 +54,18 @@ async function announce(job) {
  * @param {() => Promise<unknown>} run
  */
 async function runJob({ adapter, link }, job, run) {
-  const { watches, outdated, suspended = [] } = link.orders;
+  const { watches, outdated } = link.orders;
   const schedule = watches && attempt('ticks', () => adapter.scheduleOf(job));
   if (!schedule) return run();
-  if (job.opts.repeat && suspended.some(name => name === 'app/*' || name === `app/${schedule}`)) return 'cabloy:suspended';
+  if (isSuspended(link.orders, job, schedule)) return 'cabloy:suspended';
   if (job.opts.repeat && await isDuplicate(job, schedule)) return 'cabloy:duplicate';
-  const isAccepted = await adapter.accept(job).catch(error => {
-    if (error instanceof TypeError) giveUp(['skipped ticks'], error);
-    else log(`warning: the app may skip a tick of ${schedule} unnoticed: ${error}`);
+  const isAccepted = missing.has('skipped ticks') || await adapter.accept(job).catch(error => {
+    log(`warning: the app may skip a tick of ${schedule} unnoticed: ${error}`);
     return true;
   });
-  // Old code does not decide which schedules have retired.
-  if (!isAccepted && outdated) return 'cabloy:skipped';
+  // Old code lets the framework delete a schedule only if it knows that no pod declares it.
+  const foreign = foreignTicks.get(job.id);
+  if (!isAccepted && outdated && !(foreign && foreign.step === 'retire')) return 'cabloy:skipped';
   announce(job).catch(error => log(`warning: the history will not name the pod of a run of ${schedule}: ${error}`));
   const result = await run();
   return isAccepted ? result : 'cabloy:retired';
@@ -48,6 +77,19 @@ async function runJob({ adapter, link }, job, run) {
  */
 function hookTicks(methods, startups) {
   patch('ticks', () => methods, 'callProcessJob', (run, [job]) => runJob(startups, job, run));
+  // This method adds the next tick. So a tick that returns before it is as if nobody had taken it, and none piles up.
+  patch('foreign ticks', () => methods, 'nextJobFromJobData', async (proceed, [data, id], worker) => {
+    if (!data || !/^(repeat:|cabloy~)/.test(id)) return proceed();
+    const job = attempt('foreign ticks', () => worker.createJob(data, id));
+    try {
+      if (!job || !await isForOtherPod(startups, job)) return proceed();
+      await requeue(worker, id, 'back');
+    } catch (error) {
+      log(`warning: job ${id} cannot be left to another pod: ${error}`);
+      return proceed();
+    }
+    return new Promise(resolve => { setTimeout(resolve, REQUEUE_PAUSE_MS); });
+  });
 }
 
 /**

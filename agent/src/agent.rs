@@ -209,10 +209,10 @@ impl Agent {
         tasks.spawn_duty(native::guard::Guard::new(&pod), &native.guard);
         tasks.spawn_duty(native::takeover::Remover::new(&pod), &native.takeover);
         tasks.spawn_duty(native::queues::QueueWatch::new(&pod), &native.queues);
-        let (listed_sender, listed_queues) = watch::channel(0);
+        let (reply_sender, replies) = watch::channel(native::guard::heartbeat::Reply::default());
         tasks.spawn_graceful(
             "heartbeat",
-            native::guard::heartbeat::send_heartbeats(pod.clone(), listed_sender, end.clone()),
+            native::guard::heartbeat::send_heartbeats(pod.clone(), reply_sender, end.clone()),
         );
         if let Some(dir) = state_dir {
             tasks.spawn(
@@ -220,7 +220,7 @@ impl Agent {
                 native::suspensions_and_tenants::serve_processes(
                     pod.clone(),
                     dir.to_owned(),
-                    listed_queues,
+                    replies,
                 ),
             );
         }

@@ -4,7 +4,7 @@
 //! they fail.
 //!
 //! * [`guard`] restores them during rollouts, and `results` watches their runs. Both read the [`schedules`] in Redis.
-//! * `pod_reports` tells the leader the state of the app in all pods.
+//! * `pod_reports` tells the leader the state of the app in all pods, and `releases` tells all pods who declares what.
 //! * `suspensions_and_tenants` tells the app's processes what to suspend, start and restore. The agent itself stops no
 //!   native tick: the preload does, in `preload/workers.cjs`.
 //! * [`takeover`] replaces a native schedule by a schedule of the resource.
@@ -15,6 +15,7 @@
 pub mod guard;
 mod pod_reports;
 pub(crate) mod queues;
+mod releases;
 mod results;
 mod role_client;
 mod schedule_error;

@@ -32,6 +32,8 @@ pub struct ObservedRevision {
     pub hash: String,
     /// Revision number. Newer revisions have higher numbers.
     pub number: u64,
+    /// Time of its creation. A rollback does not change it.
+    pub created: Option<Timestamp>,
     /// Boot `ConfigMap` of the pods.
     pub boot: Option<String>,
     /// Names and images of the containers.

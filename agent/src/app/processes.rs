@@ -57,6 +57,10 @@ pub(crate) struct DesiredState {
     pub ready: bool,
     pub outdated: bool,
     pub leads: bool,
+    /// Release of this pod, as its heartbeat lists it.
+    pub release: serde_json::Value,
+    /// Time of the last change of that list. The processes then compare their schedules with Redis.
+    pub releases_changed_at: i64,
     /// Native schedules whose ticks must not run. `preload/workers.cjs` skips them.
     pub suspended: BTreeSet<String>,
     pub tenants: BTreeSet<String>,
@@ -92,7 +96,9 @@ pub(crate) struct ProcessReport {
     writes_schedules: bool,
     /// Names of all schedules of the app, if the preload writes them.
     pub schedules: Option<BTreeSet<String>>,
-    /// New schedules that start when the old pods are gone.
+    /// Digest of the options of each schedule, once the pod has been ready. Preloads up to 0.4.0 do not say.
+    pub schedule_digests: Option<BTreeMap<String, String>>,
+    /// New schedules that wait for the end of the rollout.
     pub waiting_schedules: BTreeSet<ForeignText>,
     /// Names of the queues that it has opened. Empty if it has too many, or a preload up to 0.2.0.
     queues: Vec<String>,
@@ -103,6 +109,7 @@ pub(crate) struct ProcessReport {
 pub(crate) struct MissingSchedule {
     /// `<module>.<name>`, or `*` if the whole comparison has failed.
     pub schedule: ForeignText,
+    pub tenant: Option<ForeignText>,
     pub message: ForeignText<300>,
 }
 

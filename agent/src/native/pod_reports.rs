@@ -25,6 +25,14 @@ const MAX_NAMED: usize = 5;
 /// Time for which restored schedules are reported.
 const RESTORE_SHOWN_FOR: SignedDuration = SignedDuration::from_mins(1);
 
+/// Who has lost a schedule.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum LossCause {
+    Redis,
+    /// Pods with other code have run, and may have deleted it.
+    Unknown,
+}
+
 /// State of the app in one pod.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -37,7 +45,7 @@ pub(crate) struct PodReport {
     restored: bool,
     /// Names of those schedules. Agents up to 0.2.0 leave them out.
     restored_schedules: BTreeSet<String>,
-    /// New schedules that start when the old pods are gone.
+    /// New schedules that wait for the end of the rollout.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     waiting_schedules: BTreeSet<String>,
     /// Further problems of the processes. The leader reports them, so that they reach the receivers too.
@@ -119,13 +127,23 @@ impl PodReport {
             add(ProblemKind::WorkerDied, message, None);
         }
         let missing = reports().flat_map(|report| &report.missing_schedules);
-        for MissingSchedule { schedule, message } in missing.take(MAX_NAMED) {
+        for MissingSchedule {
+            schedule,
+            tenant,
+            message,
+        } in missing.take(MAX_NAMED)
+        {
             let name = native_name(schedule);
-            let error = one_line(message);
+            let error = match tenant {
+                Some(tenant) if !tenant.is_empty() => {
+                    one_line(&format!("tenant {tenant}: {message}"))
+                }
+                _ => one_line(message),
+            };
             let message = if name == ALL_NATIVE {
                 format!("the app cannot check whether Redis has its schedules: {error}")
             } else {
-                format!("Redis lacks the schedule, and the app cannot add it: {error}")
+                format!("Redis may lack the schedule, and the app cannot add it: {error}")
             };
             add(ProblemKind::ScheduleMissing, message, Some(name));
         }
@@ -188,7 +206,7 @@ impl PodReports {
                 .all(|report| suspends(&report.suspended, name))
     }
 
-    /// Returns one problem for each failed startup, one if schedules were restored, and those that the pods have found.
+    /// Returns one problem for each failed startup, and those that the pods have found.
     pub(super) fn problems(&self) -> Vec<Problem> {
         let mut startups = BTreeMap::new();
         for report in &self.0 {
@@ -203,27 +221,6 @@ impl PodReports {
         }
         let mut problems: Vec<_> = startups.values().map(FailedStartup::problem).collect();
 
-        if self.0.iter().any(|report| report.restored) {
-            let names = self
-                .0
-                .iter()
-                .flat_map(|report| report.restored_schedules.clone());
-            let names: BTreeSet<_> = names.collect();
-            let what = if names.is_empty() {
-                "its schedules".to_owned()
-            } else {
-                list(&names)
-            };
-            problems.push(Problem {
-                reason: ProblemKind::SchedulesRestored,
-                message: format!(
-                    "Redis had lost native schedules, and the app has added {what} again: the \
-                     ticks in between are lost, and so are waiting jobs if a queue was emptied"
-                ),
-                path: None,
-            });
-        }
-
         problems.extend(self.waiting_schedules());
 
         // All pods of a release have the same problem, so the first one stands for the others.
@@ -237,6 +234,35 @@ impl PodReports {
         problems
     }
 
+    pub(super) fn has_restored(&self) -> bool {
+        self.0.iter().any(|report| report.restored)
+    }
+
+    pub(super) fn restored(&self, cause: LossCause) -> Problem {
+        let names = self.0.iter().flat_map(|report| &report.restored_schedules);
+        let names: BTreeSet<_> = names.collect();
+        let what = if names.is_empty() {
+            "its schedules".to_owned()
+        } else {
+            list(names)
+        };
+        let message = match cause {
+            LossCause::Redis => format!(
+                "Redis had lost native schedules, and the app has added {what} again: the ticks in \
+                 between are lost, and so are waiting jobs if a queue was emptied"
+            ),
+            LossCause::Unknown => format!(
+                "a pod with other code may have deleted native schedules, and the app has added \
+                 {what} again: the ticks in between are lost"
+            ),
+        };
+        Problem {
+            reason: ProblemKind::SchedulesRestored,
+            message,
+            path: None,
+        }
+    }
+
     fn waiting_schedules(&self) -> Option<Problem> {
         let names = self.0.iter().flat_map(|report| &report.waiting_schedules);
         let names: BTreeSet<_> = names.collect();
@@ -246,7 +272,7 @@ impl PodReports {
         Some(Problem {
             reason: ProblemKind::ScheduleWaiting,
             message: format!(
-                "the old pods lack {}, which will start when the last of them has ended",
+                "the old pods lack {}, which will start when they have ended, or beside them if they stay",
                 list(names)
             ),
             path: None,
@@ -322,7 +348,18 @@ mod tests {
             report.add_problems(&processes, Instant::now() + age);
             serde_json::from_value(json!(report)).unwrap()
         });
-        PodReports(reports.into()).problems()
+        let reports = PodReports(reports.into());
+        let restored = reports
+            .has_restored()
+            .then(|| reports.restored(LossCause::Redis));
+        restored.into_iter().chain(reports.problems()).collect()
+    }
+
+    #[test]
+    fn the_error_of_a_schedule_names_its_tenant() {
+        let failure = json!({"schedule": "shop.bill", "tenant": "north", "message": "no database"});
+        let problems = problems(&[json!({"missingSchedules": [failure]})], Duration::ZERO);
+        assert!(problems[0].message.ends_with("tenant north: no database"));
     }
 
     #[test]

@@ -33,7 +33,8 @@ use self::next_ticks::{TenantQueue, time};
 use self::schedule_state::{Observed, ScheduleRecord, Suspension};
 pub(super) use self::wake_worker::WAKE_AFTER_MS;
 use self::wake_worker::wake_idle_worker;
-use super::pod_reports::PodReports;
+use super::pod_reports::{LossCause, PodReports};
+use super::releases::Releases;
 use super::schedules::saved_hash::SavedHash;
 use super::schedules::state::{GuardState, Revisions, Snapshot};
 use super::schedules::store::Keys;
@@ -54,6 +55,9 @@ const MAX_RESULTS_PER_ROUND: usize = 20_000;
 
 /// With more queues than this, the events of a newly found queue are read from now on, not from their start.
 const MAX_QUEUES_WITH_PAST_EVENTS: usize = 10;
+
+/// Longest time from the loss of a schedule to the end of the warning about it, in milliseconds.
+const MAX_LOSS_AGE_MS: i64 = 7 * 60_000;
 
 /// Inputs from the current poll of the guard.
 pub(super) struct PollContext<'a> {
@@ -161,6 +165,25 @@ async fn poll_and_save(
     Ok(results)
 }
 
+async fn loss_cause(
+    connection: &mut Connection,
+    context: &PollContext<'_>,
+) -> RedisResult<LossCause> {
+    let snapshot = context.snapshot;
+    let revisions = snapshot.last_heartbeats.keys();
+    let recent: Vec<_> = revisions
+        .filter(|hash| snapshot.is_alive(hash, snapshot.now - MAX_LOSS_AGE_MS))
+        .collect();
+    if Releases::read(connection, context.keys)
+        .await?
+        .agree(&recent)
+    {
+        Ok(LossCause::Redis)
+    } else {
+        Ok(LossCause::Unknown)
+    }
+}
+
 /// Records and cursors. One write saves both, so each result counts once, also after a change of the leader.
 #[derive(Default)]
 pub(super) struct ResultWatch {
@@ -226,12 +249,16 @@ impl ResultWatch {
                 self.records.remove(&name);
             }
         }
-        self.drop_removed_schedules(context, &mut observations);
+        self.drop_removed_schedules(connection, context, &mut observations)
+            .await?;
         self.add_and_remove_records(&observations, now);
         self.record_finished_jobs(finished, &observations);
         let schedules = self.update_records(context, &observations, &pod_reports, now);
 
         let mut problems = pod_reports.problems();
+        if pod_reports.has_restored() {
+            problems.push(pod_reports.restored(loss_cause(connection, context).await?));
+        }
         problems.extend(coverage::problems(context, &schedules, observations.len()));
         Ok(Results {
             schedules,
@@ -287,24 +314,35 @@ impl ResultWatch {
     }
 
     /// Drops the schedules that a release has removed. Redis keeps each of them until its next tick.
-    fn drop_removed_schedules(
+    async fn drop_removed_schedules(
         &mut self,
+        connection: &mut Connection,
         context: &PollContext<'_>,
         observations: &mut BTreeMap<String, Observed>,
-    ) {
-        let Some(declared) = context.declared() else {
-            return;
+    ) -> RedisResult<()> {
+        let Some(mut declared) = context.declared() else {
+            return Ok(());
         };
-        // Another workload may have other code.
-        if context.revisions.newest.len() == 1 {
-            let has_old_pods = context.snapshot.has_old_pods(context.revisions);
-            observations.retain(|name, _| {
-                let still_runs = has_old_pods && self.records.contains_key(name);
-                declared.contains(name) || still_runs
-            });
+        let mut names = observations.keys().chain(self.records.keys());
+        if names.all(|name| declared.contains(name)) {
+            return Ok(());
         }
+
+        let running: Vec<_> = context.snapshot.running_revisions().collect();
+        let mut has_unknown_code = false;
+        if running.len() > 1 {
+            let releases = Releases::read(connection, context.keys).await?;
+            declared.extend(releases.names().into_iter().map(|name| native_name(name)));
+            has_unknown_code = !running.iter().all(|hash| releases.has_revision(hash));
+        }
+        let has_several_workloads = context.revisions.newest.len() > 1;
+        observations.retain(|name, _| {
+            let may_still_run = has_several_workloads || self.records.contains_key(name);
+            declared.contains(name) || (has_unknown_code && may_still_run)
+        });
         self.records
             .retain(|name, _| declared.contains(name) || observations.contains_key(name));
+        Ok(())
     }
 
     fn add_and_remove_records(

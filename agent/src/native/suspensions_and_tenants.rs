@@ -11,10 +11,13 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::{AgentFile, Target};
 use cabloy_crds::enums::Framework;
+use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use super::guard::heartbeat::Reply;
 use super::queues::TenantReader;
+use super::releases::Release;
 use crate::app::processes::{self, DesiredState};
 use crate::circuit_breaker::OptionalTask;
 use crate::pod::Pod;
@@ -25,19 +28,19 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// Publishes the desired state to all processes. It is `None` until the files are loaded.
 type DesiredStateSender = watch::Sender<Option<DesiredState>>;
 
-/// Serves the app's processes forever. `listed_queues` is the length of the leader's list of queues.
+/// Serves the app's processes forever. `replies` are those to the pod's heartbeats.
 pub(crate) async fn serve_processes(
     pod: Arc<Pod>,
     state_dir: PathBuf,
-    listed_queues: watch::Receiver<usize>,
+    replies: watch::Receiver<Reply>,
 ) {
     let desired = watch::Sender::new(None);
     match processes::listen(&state_dir) {
         Ok(listener) => {
             tokio::join!(
                 processes::serve(listener, &pod.processes, &desired),
-                follow_files(&pod, &desired),
-                follow_redis(&pod, &desired, &listed_queues)
+                follow_files(&pod, &desired, replies.clone()),
+                follow_redis(&pod, &desired, &replies)
             );
         }
         Err(error) => tracing::warn!(%error, "the app's processes cannot report their startups"),
@@ -69,18 +72,25 @@ fn update(desired: &DesiredStateSender, edit: impl FnOnce(&mut DesiredState)) {
     });
 }
 
-/// Sets the parts of the desired state that need no Redis.
-async fn follow_files(pod: &Pod, desired: &DesiredStateSender) {
+/// Sets the parts of the desired state that need no command of their own in Redis.
+async fn follow_files(
+    pod: &Pod,
+    desired: &DesiredStateSender,
+    mut replies: watch::Receiver<Reply>,
+) {
     let mut config = pod.config.clone();
     let mut gate = pod.gate.subscribe();
     let mut processes = pod.processes.subscribe();
     loop {
         if let Some(loaded) = pod.loaded() {
             apply_file(pod, &loaded.file, desired);
+            let changed_at = replies.borrow().releases_changed_at;
+            update(desired, |desired| desired.releases_changed_at = changed_at);
         }
         tokio::select! {
             Ok(()) = config.changed() => {}
             Ok(()) = gate.changed() => {}
+            Ok(()) = replies.changed() => {}
             Ok(()) = processes.changed() => {}
         }
     }
@@ -105,6 +115,7 @@ fn apply_file(pod: &Pod, file: &AgentFile, desired: &DesiredStateSender) {
         desired.watches = watches;
         desired.ready = ready;
         desired.outdated = outdated;
+        desired.release = json!(Release::new(&pod.identity, file, None));
         desired
             .optional_startups
             .clone_from(&file.app.optional_startups);
@@ -114,11 +125,7 @@ fn apply_file(pod: &Pod, file: &AgentFile, desired: &DesiredStateSender) {
 }
 
 /// Sets in the desired state whether this agent leads, and the tenants, which come from Redis.
-async fn follow_redis(
-    pod: &Pod,
-    desired: &DesiredStateSender,
-    listed_queues: &watch::Receiver<usize>,
-) {
+async fn follow_redis(pod: &Pod, desired: &DesiredStateSender, replies: &watch::Receiver<Reply>) {
     let mut changes = desired.subscribe();
     let mut tenants = TenantReader::default();
     loop {
@@ -139,7 +146,7 @@ async fn follow_redis(
         let has_processes = !pod.processes.borrow().reports.is_empty();
         let _running = pod.breakers.start(OptionalTask::PodReports).await;
         if has_processes && current.ready && starts_tenants(&loaded.file) {
-            let entry_count = *listed_queues.borrow();
+            let entry_count = replies.borrow().listed_queues;
             let read = tenants.read_if_changed(&pod.connections, &loaded, entry_count);
             if let Some(names) = read.await {
                 update(desired, |desired| desired.tenants = names);

@@ -423,6 +423,18 @@ pub struct Revision {
     /// Place of the revision in the history of its workload. Only revisions with startup tasks need it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<RevisionPosition>,
+    /// Age of its code, which compares across workloads. Only apps with native schedules need it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_seen: Option<FirstSeen>,
+}
+
+/// When the code of a revision first appeared, in seconds since the Unix epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FirstSeen {
+    /// Creation of the first revision with the same image, in any workload.
+    pub image: i64,
+    /// Creation of this revision.
+    pub revision: i64,
 }
 
 /// Place of a revision in the history of its workload.

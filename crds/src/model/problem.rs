@@ -719,13 +719,15 @@ problems! {
         /// the limits. See `docs/reference/limits.md#fixed-limits` and
         /// `docs/guides/environments.md#share-the-keys-on-purpose`.
         NotWatched: Hint, Schedules, Leader, None, None;
-        /// Redis has lost native schedules, and the app has added them again. The ticks in between are lost, and so are
-        /// waiting jobs if a queue was emptied. The warning disappears after one minute.
+        /// Redis has lost native schedules, or a pod with other code has deleted them. The app has added them again. The
+        /// ticks in between are lost, and so are waiting jobs if a queue was emptied.
+        /// The warning disappears after one minute.
         ///
         /// If a lost tick matters, start a run with `cabloy run`. The message names the schedules. See
         /// `docs/guides/native-schedules.md#if-redis-loses-a-schedule`.
         SchedulesRestored: Warning, Schedules, Leader, WorkAtRisk, None, [Urgent];
-        /// A release adds a native schedule, which the old pods cannot run. It starts when the last of them has ended.
+        /// A release adds a native schedule, which the old pods cannot run. It starts when the last of them has ended,
+        /// or beside them after 45 s.
         ///
         /// Wait for the end of the rollout. See `docs/guides/native-schedules.md#during-a-deploy`.
         ScheduleWaiting: Hint, Schedules, Leader, None, None;

@@ -261,8 +261,12 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::InstanceLocked => "请在应用中启用或配置该租户。",
         Kind::NotGuarded | Kind::NotTakenOver => "请检查 app.name 和 Redis 用户的权限。",
         Kind::NotWatched => "本页不显示这些任务，暂停对它们也无效。",
-        Kind::ScheduleWaiting => "旧 Pod 无法执行这个任务。最后一个旧 Pod 结束后，它会自动开始。",
-        Kind::SchedulesRestored => "Redis 丢失过这些任务。请检查这段时间的任务是否需要补执行。",
+        Kind::ScheduleWaiting => {
+            "旧 Pod 无法执行这个任务。最后一个旧 Pod 结束后，或者等待 45 秒后，它会自动开始。"
+        }
+        Kind::SchedulesRestored => {
+            "Redis 丢失过这些任务，或者其他版本的 Pod 删除过它们。请检查这段时间的任务是否需要补执行。"
+        }
         Kind::OperatorDown => "应用和任务照常运行，但修改和手动请求要等 operator 恢复。",
         Kind::TicksNotRepeated | Kind::Other => "",
     }

@@ -17,7 +17,7 @@ use super::secret_names::SecretNames;
 use super::startup_images;
 use super::startup_revisions::{finished_startups, succeeded_pod_startups, task_revisions};
 use super::workload_problems::workload_problems;
-use super::workload_revisions::{is_newest, owner, position};
+use super::workload_revisions::{first_seen, is_newest, owner, position};
 use crate::request_receipts::settle_requests;
 use crate::terminations::most_recent;
 use crate::{
@@ -275,6 +275,7 @@ fn revisions(
                 port,
                 startups,
                 position,
+                first_seen: first_seen(validated, observed, revision),
             },
         );
     }

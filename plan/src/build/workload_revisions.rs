@@ -3,7 +3,7 @@
 //! During a rollout, pods of several revisions run side by side. Their ports and startup tasks may differ, so the
 //! operator needs to know whose revision each is, which image it runs, and whether a newer one replaces it.
 
-use cabloy_crds::agent_config::RevisionPosition;
+use cabloy_crds::agent_config::{FirstSeen, RevisionPosition};
 
 use super::containers;
 use crate::{
@@ -44,6 +44,31 @@ pub(super) fn position(
         // An Argo Rollout has numbers of its own.
         owner: revision.rollout.as_ref().unwrap_or(&revision.owner).clone(),
         number: revision.number,
+    })
+}
+
+/// Returns the age of a revision's code. A restart, or a further workload with a known image, makes that no newer.
+pub(super) fn first_seen(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    revision: &ObservedRevision,
+) -> Option<FirstSeen> {
+    validated.guard.as_ref()?;
+    let image_of = |revision| app_container(validated, observed, revision).map(|(_, image)| image);
+    let image = image_of(revision);
+    let revisions = observed.revisions.iter();
+    let same_image = revisions.filter(|other| image_of(other) == image);
+    let times = same_image.filter_map(|other| {
+        // Kubernetes deletes old revisions, so the file remembers the time of the first one.
+        let file = observed.agent_file.as_ref();
+        match file.and_then(|file| file.revisions.get(&other.hash)?.first_seen) {
+            Some(known) => Some(known.image),
+            None => Some(other.created?.as_second()),
+        }
+    });
+    Some(FirstSeen {
+        image: times.min()?,
+        revision: revision.created?.as_second(),
     })
 }
 

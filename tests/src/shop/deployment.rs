@@ -7,6 +7,7 @@ use cabloy_crds::object_names::BOOT_CONFIG_MAP;
 use cabloy_crds::resource::WorkloadKind;
 use cabloy_plan::{LiveWorkload, ObservedRevision, WorkloadRef};
 use cabloy_testkit::cache::sha256;
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
 /// What a user writes into the app's container.
@@ -50,6 +51,7 @@ pub struct Revision {
     /// The operator's part of the pod template.
     pub(super) injected: Value,
     number: u64,
+    created: Timestamp,
 }
 
 impl Revision {
@@ -96,13 +98,17 @@ impl Deployment {
         }
         let number = self.newest().map_or(1, |newest| newest.number + 1);
         // Kubernetes gives the `ReplicaSet` of an earlier template the next number.
-        self.revisions.retain(|revision| revision.hash != hash);
+        let earlier = self
+            .revisions
+            .extract_if(.., |revision| revision.hash == hash)
+            .next();
         self.revisions.push(Revision {
             workload: self.name.clone(),
             release: self.release.clone(),
             hash,
             injected: self.injected.clone(),
             number,
+            created: earlier.map_or_else(Timestamp::now, |earlier| earlier.created),
         });
         true
     }
@@ -137,6 +143,7 @@ impl Deployment {
             owner: self.name.clone(),
             hash: revision.hash.clone(),
             number: revision.number,
+            created: Some(revision.created),
             boot: revision.boot_config_map(),
             containers: vec![("app".to_owned(), revision.release.image())],
             ..ObservedRevision::default()

@@ -16,6 +16,15 @@ impl<A: App> Shop<A> {
         }
     }
 
+    /// Gives one workload this release. It starts no pod.
+    ///
+    /// # Errors
+    /// There is no such workload.
+    pub fn deploy_to(&mut self, workload: &str, release: &Release) -> Result<()> {
+        self.deployment(workload)?.release = release.clone();
+        Ok(())
+    }
+
     /// Does `kubectl rollout undo`. It starts no pod.
     ///
     /// # Errors

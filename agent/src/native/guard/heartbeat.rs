@@ -17,6 +17,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::announcer::Reply;
 use self::announcer::{Announcement, Announcer};
 use super::startup_flags::{self, AppPhase};
 use crate::bullmq::scan::Scan;
@@ -24,6 +25,7 @@ use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
 use crate::log::OrLog as _;
 use crate::native::pod_reports::PodReport;
+use crate::native::releases::Release;
 use crate::native::role_client::{RoleClient, RoleError};
 use crate::native::schedules::store::Keys;
 use crate::pod::{Identity, Pod};
@@ -39,10 +41,10 @@ const MAX_SCANS_OF_FIRST_POD: usize = 1_000;
 /// capacity of Redis.
 const MAX_SCANS: usize = 100;
 
-/// Sends heartbeats until `stop`. Their replies have the length of the leader's list of queues, for `listed_queues`.
+/// Sends heartbeats until `stop`, and publishes their `replies`.
 pub(crate) async fn send_heartbeats(
     pod: Arc<Pod>,
-    listed_queues: watch::Sender<usize>,
+    replies: watch::Sender<Reply>,
     stop: CancellationToken,
 ) {
     let mut config = pod.config.clone();
@@ -50,7 +52,7 @@ pub(crate) async fn send_heartbeats(
     let mut sender = HeartbeatSender {
         pod: &pod,
         announcer: Announcer::default(),
-        listed_queues,
+        replies,
         is_first_pod: None,
         scan: Scan::default(),
     };
@@ -87,7 +89,7 @@ pub(crate) async fn send_heartbeats(
         let last = Announcement {
             is_starting: false,
             is_steady: false,
-            ..announcement(&pod, guard)
+            ..announcement(&pod, &loaded, guard)
         };
         let sent = sender.announcer.announce(&pod, &loaded, guard, last).await;
         sent.or_log("send the last heartbeat");
@@ -95,12 +97,13 @@ pub(crate) async fn send_heartbeats(
 }
 
 /// Returns what the leader must know of this pod now.
-fn announcement(pod: &Pod, guard: &GuardConfig) -> Announcement {
+fn announcement(pod: &Pod, loaded: &LoadedConfig, guard: &GuardConfig) -> Announcement {
     let phase = AppPhase::of(&pod.app.borrow());
     let is_healthy = phase == AppPhase::Healthy;
     let is_draining = *pod.draining.borrow();
     let is_steady = is_healthy && !is_draining && !pod.is_outdated();
 
+    let release = release(pod, loaded, phase);
     let processes = pod.processes.borrow();
     let suspended = guard.requests.suspended.clone();
     let mut report = PodReport::new(&pod.identity.pod, &processes, suspended, is_healthy);
@@ -119,13 +122,27 @@ fn announcement(pod: &Pod, guard: &GuardConfig) -> Announcement {
         },
         queues: processes.queues(),
         protects_schedules: processes.protect_schedules(),
+        release,
     }
+}
+
+/// Returns `None` if the app takes ticks without saying which schedules it has.
+fn release(pod: &Pod, loaded: &LoadedConfig, phase: AppPhase) -> Option<Release> {
+    let is_ready = pod.is_ready() && !*pod.draining.borrow();
+    let processes = pod.processes.borrow();
+    let schedules = if is_ready && (processes.have_started() || phase == AppPhase::Healthy) {
+        let mut reports = processes.reports.values();
+        Some(reports.find_map(|report| report.schedule_digests.clone())?)
+    } else {
+        None
+    };
+    Some(Release::new(&pod.identity, &loaded.file, schedules))
 }
 
 struct HeartbeatSender<'a> {
     pod: &'a Pod,
     announcer: Announcer,
-    listed_queues: watch::Sender<usize>,
+    replies: watch::Sender<Reply>,
     /// Whether this is the first pod of its revision, and has yet to remove the old flags. `None` until known.
     is_first_pod: Option<bool>,
     /// Search for startup flags.
@@ -141,12 +158,15 @@ impl HeartbeatSender<'_> {
         guard: &GuardConfig,
     ) -> Result<(), RoleError> {
         let phase = AppPhase::of(&self.pod.app.borrow());
-        let announcement = announcement(self.pod, guard);
+        let announcement = announcement(self.pod, loaded, guard);
         let reply = self
             .announcer
             .announce(self.pod, loaded, guard, announcement)
             .await?;
-        self.listed_queues.send_replace(reply.listed_queues);
+        if *self.replies.borrow() != reply {
+            tracing::debug!(?reply, "the heartbeat has another reply");
+            self.replies.send_replace(reply);
+        }
 
         let is_first_pod = match self.is_first_pod {
             Some(is_first_pod) => is_first_pod,

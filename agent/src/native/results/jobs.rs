@@ -31,6 +31,9 @@ const MANUAL_ID_PREFIX: &str = "cabloy~";
 /// Event with which `preload/workers.cjs` names the pod of a job.
 const POD_EVENT: &str = "cabloy:pod";
 
+/// Event with which `preload/bullmq.cjs` returns a job that its pod has not started.
+const REQUEUED_EVENT: &str = "cabloy:requeued";
+
 pub(super) struct FinishedJob {
     pub job: NativeJob,
     pub outcome: JobOutcome,
@@ -98,6 +101,10 @@ impl JobReader<'_> {
                 let at = time(event.at());
                 if event.kind == "active" {
                     self.cursor.record_start(event.job_id, at);
+                } else if event.kind == REQUEUED_EVENT {
+                    if let Some((_, attempts)) = self.cursor.started.get_mut(&event.job_id) {
+                        *attempts = attempts.saturating_sub(1);
+                    }
                 } else if event.kind == POD_EVENT {
                     self.cursor.pods.insert(event.job_id, event.text);
                 } else if let Some(outcome) = outcome_of(&event) {

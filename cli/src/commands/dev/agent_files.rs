@@ -106,6 +106,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         outdated: false,
         port: None,
         position: None,
+        first_seen: None,
         startups: once
             .map(|task| (task.name.clone(), laptop.started.clone()))
             .collect(),

@@ -216,6 +216,7 @@ pub fn replica_set(set: &ReplicaSet) -> Option<ObservedRevision> {
         hash: set.labels().get(hash)?.clone(),
         // A new ReplicaSet has no number for a moment. The next event contains it.
         number: revision_number(set, set.annotations().get(number)?)?,
+        created: set.creation_timestamp().map(|time| time.0),
         boot: replica_set_boot(set),
         containers: containers
             .map(|container| {
@@ -244,6 +245,7 @@ pub fn controller_revision(revision: &ControllerRevision) -> Option<ObservedRevi
             _ => revision.labels().get("controller-revision-hash")?.clone(),
         },
         number: u64::try_from(revision.revision).ok()?,
+        created: revision.creation_timestamp().map(|time| time.0),
         boot: controller_revision_boot(revision),
         containers: items_of(&template["spec"]["containers"])
             .map(|container| (text(&container["name"]), text(&container["image"])))

@@ -103,6 +103,24 @@ fn with_worker(replicas: u32) -> (Value, ObservedState) {
 }
 
 #[test]
+fn a_revision_is_as_old_as_the_first_one_with_its_image_also_after_that_is_deleted() {
+    let (spec, mut observed) = with_worker(1);
+    observed.revisions[2].containers[0].1 = "shop:1".into();
+    for (revision, second) in observed.revisions.iter_mut().zip([10, 20, 30]) {
+        revision.created = jiff::Timestamp::from_second(second).ok();
+    }
+    let ages =
+        |file: &AgentFile| json!(["new", "worker"].map(|hash| file.revisions[hash].first_seen));
+    let expected = json!([{"image": 20, "revision": 20}, {"image": 10, "revision": 30}]);
+    let first = file(&spec, &observed);
+    assert_eq!(ages(&first), expected);
+
+    observed.agent_file = Some(first);
+    observed.revisions.remove(0);
+    assert_eq!(ages(&file(&spec, &observed)), expected);
+}
+
+#[test]
 fn agents_learn_of_a_second_workload_only_while_it_has_replicas() {
     let workloads = |replicas| {
         let (spec, observed) = with_worker(replicas);

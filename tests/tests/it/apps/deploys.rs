@@ -11,8 +11,8 @@ use super::*;
 const TENANTS: [&str; 2] = ["", "north"];
 
 /// Timetables that have no tick in common.
-const EVEN: &str = "*/2 * * * * *";
-const ODD: &str = "1-59/2 * * * * *";
+pub const EVEN: &str = "*/2 * * * * *";
+pub const ODD: &str = "1-59/2 * * * * *";
 
 /// Number of jobs that the old pod adds while the new one is not ready.
 const MAILS: usize = 20;
@@ -45,15 +45,13 @@ async fn a_deploy_harms_neither_jobs_nor_schedules(framework: Framework) -> Resu
     shop.app.fail(&[])?;
     runs_on(shop, "stock", "r1", ODD).await?;
     until_problem(shop, ProblemKind::ScheduleWaiting, "extra").await?;
-    let is_removed = |shop: &Shop| !shop.app.is_stored("prices");
-    shop.until("the removed schedule to go", is_removed).await?;
+    assert!(shop.app.runs("extra").is_empty());
 
     shop.undo("web")?;
     runs_on(shop, "stock", "r2", EVEN).await?;
-    until_problem(shop, ProblemKind::ScheduleWaiting, "prices").await?;
     shop.undo("web")?;
     runs_on(shop, "stock", "r1", ODD).await?;
-    assert!(shop.app.runs("extra").is_empty());
+    assert!(shop.app.is_stored("prices"), "the old pod declares it");
     assert_nothing_has_failed(shop, &old);
 
     shop.terminate(&old).await?;
@@ -63,6 +61,7 @@ async fn a_deploy_harms_neither_jobs_nor_schedules(framework: Framework) -> Resu
         let names: BTreeSet<_> = schedules.map(|schedule| &schedule.name).collect();
         let is_complete = names.contains(&native("extra"))
             && !names.contains(&native("prices"))
+            && !shop.app.is_stored("prices")
             && !has_problem(shop, ProblemKind::ScheduleWaiting, "extra");
         is_complete.then_some(())
     })
@@ -203,7 +202,7 @@ async fn until_migration(shop: &mut Shop, tag: &str) -> Result<()> {
 }
 
 /// Waits until the last two ticks of each tenant are new and follow `timetable`, and the release has run such a tick.
-async fn runs_on(shop: &mut Shop, name: &str, tag: &str, timetable: &str) -> Result<()> {
+pub async fn runs_on(shop: &mut Shop, name: &str, tag: &str, timetable: &str) -> Result<()> {
     let since = Timestamp::now().as_millisecond();
     let fits = |tick: i64| tick > since && (tick % 2_000 == 0) == (timetable == EVEN);
     shop.until(&format!("{name} to run in {tag} at {timetable}"), |shop| {
@@ -219,7 +218,7 @@ async fn runs_on(shop: &mut Shop, name: &str, tag: &str, timetable: &str) -> Res
     .await
 }
 
-fn assert_nothing_has_failed(shop: &Shop, pod: &str) {
+pub fn assert_nothing_has_failed(shop: &Shop, pod: &str) {
     let status = shop.status(pod).unwrap();
     let mut problems = status.problems.iter().chain(&status.more_problems);
     let has_only_hints = problems.all(|problem| problem.reason.severity() == Severity::Hint);

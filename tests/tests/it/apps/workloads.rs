@@ -1,5 +1,7 @@
 //! A release reaches web and a worker, also after a pause, a change of the replicas or an undo.
 
+mod mixed_releases;
+
 use cabloy_testkit::redis::Redis;
 use cabloy_tests::shop::{App, StandInApp, connection};
 

@@ -14,13 +14,17 @@ use super::HEARTBEAT_INTERVAL;
 use crate::bullmq::registry;
 use crate::config::files::LoadedConfig;
 use crate::native::queues::list_key;
+use crate::native::releases::{Release, Releases};
 use crate::native::role_client::{RoleClient, RoleError};
-use crate::native::schedules::store::Keys;
+use crate::native::schedules::{state::POD_TIMEOUT_MS, store::Keys};
 use crate::pod::Pod;
 use crate::redis::dial::Connection;
 
 /// Longest interval between two heartbeats. A pod that is killed counts as running for that much longer.
 const MAX_INTERVAL: Duration = Duration::from_mins(1);
+
+/// The same while releases have different timetables. If the newest one ends, the others must notice that soon.
+const MAX_INTERVAL_IN_CONFLICT: Duration = Duration::from_secs(10);
 
 /// Time to remember a pod after its last heartbeat, in milliseconds.
 const POD_RETENTION_MS: i64 = 3_600_000;
@@ -43,12 +47,17 @@ pub(super) struct Announcement {
     pub queues: BTreeSet<String>,
     /// Whether the preload protects the schedules in a rollout. `None` while that is unknown.
     pub protects_schedules: Option<bool>,
+    pub release: Option<Release>,
 }
 
 /// Reply to a heartbeat.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Reply {
-    /// Number of other pods whose apps are in their startups.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Reply {
+    /// Time of the last change of the releases. One may have come and gone since the last heartbeat.
+    pub releases_changed_at: i64,
+    /// Whether they have different timetables.
+    has_conflict: bool,
+    /// Number of other pods whose apps are in their startups. Only a pod that starts itself counts them.
     pub other_starting_pods: u64,
     /// Length of the leader's list of queues.
     pub listed_queues: usize,
@@ -62,6 +71,8 @@ pub(super) struct Reply {
 pub(super) struct Announcer {
     /// `None` at first, and after an error.
     last: Option<Sent>,
+    /// Release under which Redis lists this pod.
+    listed: Option<Release>,
 }
 
 /// Heartbeat that Redis has.
@@ -111,7 +122,10 @@ impl Announcer {
         let last = self.last.take();
         let unchanged = last.as_ref().filter(|last| last.says(&announcement));
         let unchanged_interval = unchanged.map(|last| last.interval);
-        let interval = next_interval(unchanged_interval, &announcement);
+        let mut interval = next_interval(unchanged_interval, &announcement);
+        if unchanged.is_some_and(|last| last.reply.has_conflict) {
+            interval = interval.min(MAX_INTERVAL_IN_CONFLICT);
+        }
         let registers = last.as_ref().is_none_or(|last| {
             last.must_register || last.announcement.queues != announcement.queues
         });
@@ -127,6 +141,7 @@ impl Announcer {
         let at = Instant::now();
         let heartbeat = Heartbeat {
             announcement: &announcement,
+            listed: self.listed.as_ref(),
             interval,
             registers,
             is_repeated: unchanged_interval.is_some(),
@@ -136,6 +151,11 @@ impl Announcer {
         let has_lost_registry =
             reply.registered_queues < registered_before || (!registers && reply.added_queues > 0);
 
+        // This heartbeat may be the first to learn of the conflict.
+        if reply.has_conflict {
+            interval = interval.min(MAX_INTERVAL_IN_CONFLICT);
+        }
+        self.listed.clone_from(&announcement.release);
         self.last = Some(Sent {
             announcement,
             reply,
@@ -159,6 +179,7 @@ fn next_interval(unchanged: Option<Duration>, announcement: &Announcement) -> Du
 
 struct Heartbeat<'a> {
     announcement: &'a Announcement,
+    listed: Option<&'a Release>,
     interval: Duration,
     /// Whether it carries the names of all queues. Otherwise it has the first one, as a sample.
     registers: bool,
@@ -179,6 +200,7 @@ impl Heartbeat<'_> {
             report,
             queues,
             protects_schedules,
+            release,
             ..
         } = self.announcement;
         let keys = Keys::new(guard, loaded.file.app.framework);
@@ -201,8 +223,9 @@ impl Heartbeat<'_> {
         call.key(&["pods", "since", "starting", "notes"].map(|name| keys.agent_key(name)))
             .key(keys.registry_key())
             .key(list)
-            .key(keys.agent_key("changes"))
-            .key(keys.agent_key("protected"));
+            .key(
+                &["changes", "protected", "releases", "outdated"].map(|name| keys.agent_key(name)),
+            );
         call.arg(pod.identity.environment.hash())
             .arg(&pod.identity.uid)
             .arg(u8::from(*is_starting))
@@ -211,16 +234,35 @@ impl Heartbeat<'_> {
             .arg(ahead.as_millis().to_string())
             .arg(report)
             .arg(registry_ttl)
-            .arg(protection);
+            .arg(protection)
+            .arg(POD_TIMEOUT_MS);
+        let member = |release: &Release| serde_json::json!(release).to_string();
+        let release = release.as_ref();
+        call.arg(release.map(member).unwrap_or_default())
+            .arg(self.listed.map(member).unwrap_or_default())
+            .arg(
+                release
+                    .and_then(Release::outdated_member)
+                    .unwrap_or_default(),
+            );
         if self.registers {
             call.arg(queues);
         } else {
             call.arg(queues.first());
         }
         let written = call.invoke_async(&mut client.connection).await;
-        let (other_starting_pods, added_queues, registered_queues, listed_queues) =
-            written.map_err(|error| client.error(&error))?;
+        let (
+            other_starting_pods,
+            added_queues,
+            registered_queues,
+            listed_queues,
+            members,
+            releases_changed_at,
+        ) = written.map_err(|error| client.error(&error))?;
+        let members: Vec<String> = members;
         Ok(Reply {
+            releases_changed_at,
+            has_conflict: Releases::parse(&members).conflict(),
             other_starting_pods,
             listed_queues,
             registered_queues,

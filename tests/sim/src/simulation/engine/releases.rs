@@ -159,6 +159,7 @@ impl Releases {
                 let revision = Revision {
                     outdated: release != self.current(),
                     port: None,
+                    first_seen: None,
                     startups: tasks
                         .map(|task| (task, program.task_revision(release)))
                         .collect(),

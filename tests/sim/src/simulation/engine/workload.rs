@@ -176,6 +176,7 @@ pub(crate) fn revision(number: u64, startups: &[Startup]) -> Revision {
         outdated: false,
         port: None,
         position: None,
+        first_seen: None,
         startups,
     }
 }

@@ -1,0 +1,130 @@
+// Decides what a process does with a schedule, and with a tick that its code cannot run. No I/O.
+//
+// Several releases can share the queues for long: a paused worker, a canary, a stuck rollout. Each process applies these
+// rules to the same list of releases, so all agree on one owner of each schedule, and none overwrites another.
+'use strict';
+
+/** Time for which a difference must last. A worker, another writer and the agent's guard each end theirs sooner. */
+const CONFIRM_MS = 3000;
+
+/** Time that the owner has to add a schedule. It may not serve that tenant. */
+const OWNER_TIMEOUT_MS = 10000;
+
+/** Longest wait of a new schedule for old pods. Those of 0.4.0 would lose its ticks, so they get the time of a rollout. */
+const ROLLOUT_TIMEOUT_MS = { listed: 45000, unlisted: 600000 };
+
+/** Time for which a tick that nobody declares stays in its queue. After an outage, pods need a moment to list themselves. */
+const UNCLAIMED_MS = { allKnown: 5000, someUnknown: 30000 };
+
+/**
+ * @typedef {object} Release Pods with the same code, as `agent/src/native/releases.rs` lists them.
+ * @property {string} revision
+ * @property {string} [workload]
+ * @property {boolean} [outdated] Whether the workload has a newer revision.
+ * @property {{image: number, revision: number}} [since] Seconds at which both first appeared. Absent until the operator has seen it.
+ * @property {Record<string, string>} [schedules] Digest of each schedule's options. Absent if the pods are not ready.
+ */
+
+/**
+ * @typedef {object} Peers The pods that take ticks from this server.
+ * @property {Release[]} releases In the order in which they were listed.
+ * @property {string[]} revisions All that have pods. Pods of 0.4.0 and earlier are not among `releases`.
+ * @property {string[][]} outdated Names of the schedules of each outdated release, also of 0.4.0.
+ */
+
+/**
+ * @typedef {object} Facts What a process knows of one schedule of one tenant.
+ * @property {string} name
+ * @property {'missing' | 'different' | 'jobless' | 'same'} state `jobless`: Redis has the schedule, but not its next job.
+ * @property {number} ageMs Time since this process first saw that state.
+ * @property {boolean} wasStored Whether this process has ever seen the schedule in Redis.
+ * @property {boolean} isSettled Whether it has dealt with the schedule since its release was rolled out.
+ * @property {boolean} isTenantEmpty Whether all schedules of the tenant are missing.
+ * @property {boolean} hasEnded
+ * @property {boolean} immediately
+ */
+
+/** @typedef {'keep' | 'confirm' | 'wait' | 'run' | 'add' | 'restore' | 'replace' | 'remove'} Step */
+
+/** @type {(release: Release, name: string) => string | undefined} */
+const digestOf = ({ schedules }, name) => schedules && schedules[name];
+
+/** @type {(peers: Peers) => boolean} */
+const hasUnlisted = ({ releases, revisions }) => revisions.some(hash => !releases.some(({ revision }) => revision === hash));
+
+/** @type {(one: Release, other: Release) => number} The image counts first, so a restart makes old code no newer. */
+function byAge({ since: one }, { since: other }) {
+  if (!one || !other) return Number(!one) - Number(!other);
+  return one.image - other.image || one.revision - other.revision;
+}
+
+/** @type {(facts: Facts, own: Release, peers: Peers) => boolean} Whether Redis must have the timetable of this process. */
+function isOwner({ name, state, isSettled }, own, peers) {
+  const declaring = peers.releases.filter(release => digestOf(release, name));
+  const isListed = declaring.some(release => release.revision === own.revision && digestOf(release, name) === digestOf(own, name));
+  // The newer pods may be invisible here.
+  if (own.outdated && (!isListed || hasUnlisted(peers))) return false;
+  // Nobody yields to a process that is not listed, so it overwrites only once.
+  if (!isListed && isSettled && state === 'different') return false;
+  if (!isListed) declaring.push(own);
+
+  // After an undo, the older code has the newer revision.
+  const current = declaring.filter(({ outdated }) => !outdated).map(({ workload }) => workload);
+  const [newest] = declaring.filter(({ outdated, workload }) => !outdated || !current.includes(workload)).sort(byAge).slice(-1);
+  return digestOf(newest, name) === digestOf(own, name) && (!own.outdated || newest.revision === own.revision);
+}
+
+/** @type {(facts: Facts, own: Release, peers: Peers) => boolean} */
+function waitsForRollout({ name, ageMs, wasStored, immediately }, own, peers) {
+  if (wasStored) return false;
+  const oldPodsLackIt = peers.outdated.some(names => !names.includes(name));
+  if (oldPodsLackIt && hasUnlisted(peers)) return ageMs < ROLLOUT_TIMEOUT_MS.unlisted;
+  const isBeingUndone = Boolean(own.outdated) && peers.releases.some(release => release.schedules && !digestOf(release, name));
+  return (oldPodsLackIt || isBeingUndone) && !immediately && ageMs < ROLLOUT_TIMEOUT_MS.listed;
+}
+
+/** @type {(facts: Facts, own: Release, peers: Peers) => Step} */
+function nextStep(facts, own, peers) {
+  const { state, ageMs, wasStored, isSettled, isTenantEmpty, hasEnded, immediately } = facts;
+  if (hasEnded && state !== 'different') return 'keep';
+  if (state === 'same') return immediately && !isSettled && !own.outdated ? 'run' : 'keep';
+  if (state === 'missing' && waitsForRollout(facts, own, peers)) return 'wait';
+
+  if (!isOwner(facts, own, peers)) {
+    // The owner may have removed it on purpose.
+    if (state !== 'missing' || (wasStored && !isTenantEmpty)) return 'keep';
+    if (ageMs < OWNER_TIMEOUT_MS) return 'confirm';
+  }
+  if ((isSettled || state === 'jobless') && ageMs < CONFIRM_MS) return 'confirm';
+  if (state === 'different') return hasEnded ? 'remove' : 'replace';
+  return wasStored && isSettled ? 'restore' : 'add';
+}
+
+/**
+ * Decides about a tick of a schedule that this process lacks. With `retire`, the framework deletes the schedule.
+ * @type {(tick: {name: string, unclaimedMs: number}, own: Release, peers: Peers) => 'requeue' | 'offer' | 'skip' | 'retire'}
+ */
+function tickStep({ name, unclaimedMs }, own, peers) {
+  if (peers.releases.some(release => digestOf(release, name))) return 'requeue';
+  const isKnown = (/** @type {string} */ hash) => peers.releases.some(({ revision, schedules }) => revision === hash && schedules);
+  const areAllKnown = [own.revision, ...peers.revisions].every(isKnown);
+  if (unclaimedMs < (areAllKnown ? UNCLAIMED_MS.allKnown : UNCLAIMED_MS.someUnknown)) return 'offer';
+  return own.outdated && (hasUnlisted(peers) || !isKnown(own.revision)) ? 'skip' : 'retire';
+}
+
+/**
+ * Workloads that get the same image, or that are restarted in the same minute, make one rollout.
+ * @type {(own: Release, rolledOut: Release[]) => boolean} `rolledOut` has the last release of each workload.
+ */
+function startsRollout({ revision, workload, since }, rolledOut) {
+  const previous = rolledOut.find(release => release.workload === workload);
+  if (previous && previous.revision === revision) return false;
+  if (!since) return true;
+  const isRestart = Boolean(previous && previous.since && previous.since.image === since.image);
+  return !rolledOut.some(other => {
+    if (other === previous || !other.since || other.since.image !== since.image) return false;
+    return !isRestart || Math.abs(other.since.revision - since.revision) < 60;
+  });
+}
+
+module.exports = { CONFIRM_MS, nextStep, startsRollout, tickStep };

@@ -1,0 +1,142 @@
+// Reads and writes native schedules in Redis, and reads which pods share them.
+//
+// A schedule is a chain: the worker that takes a tick adds the next job. If somebody removes the schedule, its queue or
+// just that job, it never runs again.
+'use strict';
+
+const { startsRollout } = require('./schedule-rules.cjs');
+
+/** Time after its heartbeat for which a pod counts as running. */
+const POD_TIMEOUT_MS = 10000;
+
+/** Number of a queue's delayed jobs that one command reads. A later job is looked up by itself. */
+const MAX_DELAYED = 500;
+
+/** Takes or renews a lease, and returns its holder. */
+const LEASE = `local holder = redis.call('GET', KEYS[1]) or ARGV[1]
+if holder == ARGV[1] then redis.call('SET', KEYS[1], holder, 'PX', ARGV[2]) end
+return holder`;
+
+const UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end";
+
+/** @typedef {import('./schedule-rules.cjs').Release} Release */
+
+/**
+ * @typedef {object} Declared A schedule in the app's code.
+ * @property {string} name `<module>.<name>`.
+ * @property {{limit?: number, endDate?: string | number | Date, immediately?: boolean}} repeat Repeat options of BullMQ.
+ * @property {(tenant: string) => Stored} of
+ */
+
+/**
+ * @typedef {object} Stored Where Redis has that schedule for one tenant.
+ * @property {any} queue Queue of BullMQ.
+ * @property {string} key Member of the queue's set `repeat`.
+ * @property {unknown} options All that `compare` compares.
+ * @property {(tick: string | number) => string} jobId
+ * @property {(listed: string[]) => Promise<'missing' | 'same' | 'different'>} compare Gets the members of that set.
+ * @property {() => Promise<unknown>} validate Resolves to the error if BullMQ would refuse the repeat options.
+ * @property {(exists: boolean) => Promise<unknown>} add Adds the schedule, or the next job of one that exists.
+ * @property {() => Promise<unknown>} runNow Adds one tick beside the timetable.
+ * @property {() => Promise<unknown>} removeOthers Removes other versions of the schedule. A tick that is due stays.
+ */
+
+/** @typedef {{state: import('./schedule-rules.cjs').Facts['state'], tick?: string}} Observed `tick` lacks its job. */
+
+/** @type {(error: unknown) => boolean} */
+const isRefused = error => /NOPERM|ACL|can't run this command/.test(String(error));
+
+/** @type {(job: any) => Promise<boolean>} Whether the job waits or runs. */
+async function isPending(job) {
+  if (job.finishedOn) return false;
+  try {
+    return await job.getState() !== 'unknown';
+  } catch (error) {
+    // BullMQ searches its lists with LPOS, which an ACL may refuse.
+    if (isRefused(error)) return true;
+    throw error;
+  }
+}
+
+class ScheduleStore {
+  /**
+   * @param {any} redis Client of role `queue`.
+   * @param {string} prefix Prefix of the keys of all queues.
+   */
+  constructor(redis, prefix) {
+    this.redis = redis;
+    this.prefix = `${prefix}:cabloy-agent:`;
+    this.id = require('crypto').randomBytes(16).toString('hex');
+  }
+
+  /** @type {(name: string, ms: number) => Promise<boolean>} */
+  async lock(name, ms) {
+    return await this.redis.eval(LEASE, 1, this.prefix + name, this.id, ms) === this.id;
+  }
+
+  /** @param {string} name */
+  async unlock(name) {
+    await this.redis.eval(UNLOCK, 1, this.prefix + name, this.id);
+  }
+
+  /** @returns {Promise<import('./schedule-rules.cjs').Peers>} */
+  async peers() {
+    /** @type {(name: string, from: number) => Promise<string[]>} */
+    const read = (name, from) => this.redis.zrangebyscore(this.prefix + name, from, '+inf');
+    const [seconds, micros] = await this.redis.time();
+    const now = seconds * 1000 + micros / 1000;
+    const [releases, pods, outdated] = await Promise.all([read('releases', 0), read('pods', now - POD_TIMEOUT_MS), read('outdated', now)]);
+    const revisions = [...new Set(pods.map(member => member.split(' ')[0]))];
+    return {
+      releases: releases.map(text => JSON.parse(text)).filter(({ revision }) => revisions.includes(revision)),
+      revisions,
+      outdated: outdated.map(text => JSON.parse(text)),
+    };
+  }
+
+  /** @type {(schedule: Declared, tenant: string, sets: Map<unknown, string[][]>) => Promise<Observed>} `sets` is a cache. */
+  async observe({ repeat, of }, tenant, sets) {
+    const { queue, key, jobId, compare } = of(tenant);
+    const [ticks, delayed] = sets.get(queue) || /** @type {string[][]} */ (await Promise.all([
+      this.redis.zrange(queue.toKey('repeat'), 0, -1, 'WITHSCORES'),
+      this.redis.zrange(queue.toKey('delayed'), 0, MAX_DELAYED),
+    ]));
+    sets.set(queue, [ticks, delayed]);
+    const state = await compare(ticks.filter((_, index) => index % 2 === 0));
+    const tick = ticks[ticks.indexOf(key) + 1];
+    if (state !== 'same' || delayed.includes(jobId(tick))) return { state };
+
+    const job = await queue.getJob(jobId(tick));
+    if (job && await isPending(job)) return { state };
+    if (repeat.limit === undefined) return { state: 'jobless', tick };
+    // BullMQ 2 counts the runs only in the jobs. Without the job, more runs than the limit would be the worse mistake.
+    const count = job ? job.opts.repeat.count : await this.redis.hget(queue.toKey(`repeat:${key}`), 'ic');
+    return count !== null && Number(count) < repeat.limit ? { state: 'jobless', tick } : { state };
+  }
+
+  /** @type {(schedule: Declared, tenant: string, before: Observed) => Promise<boolean>} Whether it has a next job now. */
+  async write(schedule, tenant, before) {
+    const stored = schedule.of(tenant);
+    const invalid = await stored.validate();
+    if (invalid) throw invalid;
+    if (before.state === 'different') await stored.removeOthers();
+    await stored.add(before.state === 'jobless');
+
+    const after = await this.observe(schedule, tenant, new Map());
+    if (after.state !== 'missing' && (after.state !== 'jobless' || after.tick !== before.tick)) return true;
+    // The timetable has no tick left before its end.
+    if (schedule.repeat.endDate) return false;
+    throw new Error('BullMQ adds no job for its repeat options');
+  }
+
+  /** @type {(field: string, own: Release, run: () => Promise<unknown>) => Promise<void>} The caller has the lock. */
+  async oncePerRollout(field, { revision, workload, since }, run) {
+    const own = { revision, workload, since };
+    /** @type {Release[]} */
+    const rolledOut = JSON.parse(await this.redis.hget(`${this.prefix}rollouts`, field) || '[]');
+    if (startsRollout(own, rolledOut)) await run();
+    await this.redis.hset(`${this.prefix}rollouts`, field, JSON.stringify([...rolledOut.filter(other => other.workload !== workload), own]));
+  }
+}
+
+module.exports = { isRefused, ScheduleStore };

@@ -1,0 +1,138 @@
+// Pods that run the preload's real loop, second by second, against a model of Redis, BullMQ and the agents' heartbeats.
+import { EventEmitter } from 'node:events';
+import { createRequire } from 'node:module';
+
+const require = createRequire(import.meta.url);
+require('../../preload/hooks.cjs').log = () => {};
+const { tickStep } = require('../../preload/schedule-rules.cjs');
+const { Schedules } = require('../../preload/schedules.cjs');
+
+export class World {
+  now = 1e12;
+  pods = [];
+  /** Timetables by `<tenant>/<name>`. */
+  stored = new Map();
+  /** Errors by tenant. */
+  errors = new Map();
+  /** Each write and each extra run, as `<tenant>/<name> <timetable or now>`. */
+  writes = [];
+  commands = 0;
+  keys = new Map();
+  /** Last heartbeat by pod. */
+  heartbeats = new Map();
+  releases = [];
+  changedAt = 0;
+
+  constructor(tenants = ['']) {
+    this.tenants = tenants;
+    Date.now = () => this.now;
+  }
+
+  alive() {
+    return [...this.heartbeats.values()].filter(({ until }) => until > this.now).map(({ release }) => release);
+  }
+
+  connect() {
+    const commands = {
+      time: () => [this.now / 1000, 0],
+      hget: (key, field) => this.keys.get(key + field),
+      hset: (key, field, value) => this.keys.set(key + field, value),
+      eval: (_script, _count, key, id, ms) => {
+        const held = this.keys.get(key);
+        if (held?.until > this.now && held.id !== id) return held.id;
+        this.keys.set(key, { id, until: this.now + (ms ?? 0) });
+        return id;
+      },
+      zrange: key => (key === 'repeat' ? [...this.stored.keys()].flatMap(name => [name, '1']) : ['job']),
+      zrangebyscore: key => ({
+        releases: this.releases,
+        pods: this.alive().map(({ revision }) => `${revision} uid`),
+        outdated: this.alive().filter(({ outdated, schedules }) => outdated && schedules).map(({ schedules }) => JSON.stringify(Object.keys(schedules))),
+      })[key.split(':').pop()],
+    };
+    const client = new EventEmitter();
+    for (const [name, run] of Object.entries(commands)) {
+      client[name] = async (...args) => {
+        this.commands += 1;
+        return run(...args);
+      };
+    }
+    return client;
+  }
+
+  write(key, timetable) {
+    this.stored.set(key, timetable);
+    this.writes.push(`${key} ${timetable}`);
+  }
+
+  /** `code` has the timetables by name. The schedule `rates` has `immediately`. */
+  start(release, code) {
+    const queue = { toKey: name => name };
+    const declared = Object.entries(code).map(([name, every]) => ({
+      name,
+      repeat: { every, immediately: name === 'rates' },
+      of: tenant => {
+        const key = `${tenant}/${name}`;
+        const compare = async () => {
+          if (this.errors.has(tenant)) throw this.errors.get(tenant);
+          if (!this.stored.has(key)) return 'missing';
+          return this.stored.get(key) === every ? 'same' : 'different';
+        };
+        return {
+          queue, key, compare, options: every, jobId: () => 'job', validate: async () => {},
+          add: async () => this.write(key, every),
+          runNow: async () => this.writes.push(`${key} now`),
+          removeOthers: async () => this.stored.delete(key),
+        };
+      },
+    }));
+    const orders = { watches: true, ready: true, outdated: false, leads: false, takenOver: [], release };
+    const loop = new Schedules({
+      adapter: { name: 'shop', declared: () => declared, redis: () => this.connect() },
+      link: { get orders() { return { ...orders }; }, firstOrders: async () => {} },
+      started: new Set(this.tenants),
+      hasBeenReady: () => true,
+    });
+    const pod = {
+      release, code, orders, loop,
+      round: () => loop.round(),
+      foreignTick: async tick => tickStep(tick, loop.ownRelease(), await loop.openStore().peers()),
+    };
+    this.pods.push(pod);
+    return pod;
+  }
+
+  stop(pod) {
+    pod.orders.ready = false;
+    this.beat(pod);
+    this.pods = this.pods.filter(other => other !== pod);
+  }
+
+  /** As `announcer.rs` and `announce.lua`. */
+  beat(pod) {
+    const { outdated, ready } = pod.orders;
+    const release = { ...pod.release, outdated, schedules: ready ? pod.loop.digests : undefined };
+    const last = this.heartbeats.get(pod);
+    const isSteady = ready && !outdated && JSON.stringify(last?.release) === JSON.stringify(release);
+    if (isSteady && this.now < last.at + last.interval) return;
+    const entries = this.alive().flatMap(({ schedules = {} }) => Object.entries(schedules));
+    const hasConflict = new Set(entries.map(String)).size > new Map(entries).size;
+    const interval = isSteady ? Math.min(2 * last.interval, hasConflict ? 10000 : 60000) : 1000;
+    this.heartbeats.set(pod, { release, interval, at: this.now, until: this.now + interval + 9000 });
+
+    const members = this.alive().map(alive => JSON.stringify(alive));
+    const releases = [...new Set([...this.releases.filter(member => members.includes(member)), ...members])];
+    if (String(releases) !== String(this.releases)) this.changedAt += 1;
+    this.releases = releases;
+    pod.orders.releasesChangedAt = this.changedAt;
+  }
+
+  async pass(seconds, eachSecond = async () => {}) {
+    for (let second = 0; second < seconds; second += 1) {
+      this.now += 1000;
+      for (const pod of this.pods) await pod.round();
+      for (const pod of this.pods) this.beat(pod);
+      await eachSecond();
+    }
+  }
+}

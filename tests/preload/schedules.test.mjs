@@ -1,0 +1,107 @@
+// Single stories of the loop that keeps native schedules in Redis.
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import rules from '../../preload/schedule-rules.cjs';
+import { World } from './schedule-world.mjs';
+
+const release = (workload, image, revision = image) => ({ workload, revision: `${workload}${revision}`, since: { image, revision } });
+
+for (const error of [new Error('no database'), new TypeError('odd data')]) {
+  test(`the ${error.name} of one tenant is reported for it, and delays no other`, async () => {
+    const world = new World(['a', 'b', 'c']);
+    world.errors.set('b', error);
+    const { loop } = world.start(release('web', 1), { bill: 1 });
+    await world.pass(1);
+    assert.deepEqual(world.writes, ['a/bill 1', 'c/bill 1']);
+    assert.deepEqual(loop.report().missingSchedules, [{ schedule: 'bill', tenant: 'b', message: error.message }]);
+
+    world.errors.clear();
+    await world.pass(10);
+    assert.deepEqual([world.stored.size, loop.report().missingSchedules], [3, []]);
+  });
+}
+
+test('without the guard, the framework writes each tenant once, also after an error', async () => {
+  const { loop, orders } = new World().start(release('web', 1), { bill: 1 });
+  const calls = [];
+  await loop.defer('a', async () => assert.notEqual(calls.push('a'), 1));
+  await loop.defer('b', async () => calls.push('b'));
+  orders.watches = false;
+  await assert.rejects(loop.round());
+  await loop.round();
+  await loop.round();
+  assert.deepEqual(calls, ['a', 'b', 'a']);
+});
+
+test('if Redis refuses our commands, the framework writes, and the report has the refusal', async () => {
+  const world = new World();
+  world.errors.set('', new Error('NOPERM zrange'));
+  const { loop } = world.start(release('web', 1), { bill: 1 });
+  await loop.defer('', async () => world.write('/bill', 1));
+  await world.pass(100);
+  assert.deepEqual([world.writes, loop.report().missingSchedules[0].message], [['/bill 1'], 'NOPERM zrange']);
+});
+
+test('a schedule with immediately runs once for each rollout', async () => {
+  const world = new World();
+  for (const [what, next, runs] of [
+    ['the first pod', release('web', 0), 1],
+    ['its worker', release('worker', 0), 0],
+    ['a second pod', release('web', 0), 0],
+    ['a deploy', release('web', 100), 1],
+    ['the worker follows later', release('worker', 100, 200), 0],
+    ['a restart', release('worker', 100, 300), 1],
+    ['web restarts with it', release('web', 100, 301), 0],
+    ['an undo', release('web', 0), 1],
+  ]) {
+    world.start(next, { rates: 1 });
+    await world.pass(70);
+    assert.equal(world.writes.splice(0).length, runs, what);
+  }
+});
+
+test('a lost schedule returns, and is reported', async () => {
+  const world = new World();
+  const { loop } = world.start(release('web', 1), { bill: 1 });
+  await world.pass(10);
+  world.stored.clear();
+  await world.pass(60);
+  assert.deepEqual([world.writes.length, loop.report().restored], [2, ['bill']]);
+});
+
+test('an idle process without the lease asks for it every five minutes, unless its agent leads or does not say', async () => {
+  for (const [leads, requests] of [[false, 2], [true, 10], [undefined, 10]]) {
+    const world = new World();
+    world.start(release('web', 1), { bill: 1, mail: 1 });
+    world.start(release('web', 1), { bill: 1, mail: 1 }).orders.leads = leads;
+    await world.pass(30);
+    world.commands = 0;
+    await world.pass(600);
+    // Each minute, the holder renews the lease, and reads two sets.
+    assert.equal(world.commands, 30 + requests);
+  }
+});
+
+test('a new tenant has another lease, so it ends the standby', async () => {
+  const world = new World();
+  const [, { loop }] = [0, 1].map(() => world.start(release('web', 1), { bill: 1 }));
+  await world.pass(70);
+  loop.startups.started.add('north');
+  await world.pass(5);
+  world.stored.delete('north/bill');
+  await world.pass(60);
+  assert(world.stored.has('north/bill'));
+});
+
+test('pods of 0.4.0 keep their timetable after a rollback, and lose no tick', () => {
+  const own = { ...release('web', 1), schedules: { bill: 'a' } };
+  const old = { ...own, outdated: true };
+  const beside = (listed, outdated = []) => [listed, { releases: [listed], revisions: ['web1', 'former'], outdated }];
+  const facts = { name: 'bill', ageMs: 60000 };
+  assert.equal(rules.nextStep({ ...facts, state: 'different' }, ...beside(old)), 'keep');
+  assert.equal(rules.nextStep({ ...facts, state: 'different' }, ...beside(own)), 'replace');
+  assert.equal(rules.nextStep({ ...facts, state: 'missing' }, ...beside(own, [[]])), 'wait');
+  assert.equal(rules.nextStep({ ...facts, state: 'missing', ageMs: 600000 }, ...beside(own, [[]])), 'add');
+  assert.equal(rules.tickStep({ name: 'mail', unclaimedMs: 20000 }, ...beside(own)), 'offer');
+  assert.equal(rules.tickStep({ name: 'mail', unclaimedMs: 30000 }, ...beside(old)), 'skip');
+});

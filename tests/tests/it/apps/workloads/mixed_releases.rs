@@ -1,0 +1,107 @@
+//! Workloads with different code share their schedules for long: a paused worker, and a canary.
+
+use std::time::Duration;
+
+use crate::apps::deploys::{EVEN, ODD, assert_nothing_has_failed, runs_on};
+use crate::apps::*;
+
+stories! {
+    the_ready_pods_of_all_workloads_decide_the_schedules: cabloy4, vona;
+}
+
+fn release(tag: &str, patterns: &[(&str, &str)]) -> Release {
+    let mut schedules = json!({"rates": {"pattern": "0 3 29 2 *", "immediately": true}});
+    for (name, pattern) in patterns {
+        schedules[name] = json!({"pattern": pattern});
+    }
+    Release::new(tag).schedules(&schedules)
+}
+
+async fn the_ready_pods_of_all_workloads_decide_the_schedules(framework: Framework) -> Result<()> {
+    let project = Project {
+        tenants: &["north"],
+        ..Project::default()
+    };
+    let app = RealApp::new(framework, project).await?.with_known_tenants();
+    let workloads =
+        json!([{"name": "web"}, {"name": "worker", "elect": false}, {"name": "canary"}]);
+    let shop = &mut Shop::apply(app, &json!({"workloads": workloads}))?;
+    shop.quick_duties = &["queues"];
+    shop.scale("canary", 0)?;
+    shop.deploy(&release("1", &[("stock", EVEN), ("prices", EVEN)]));
+    shop.roll_out().await?;
+    runs_on(shop, "stock", "1", EVEN).await?;
+    assert_rollouts(shop, 1);
+
+    a_paused_worker_loses_no_tick(shop).await?;
+    assert_rollouts(shop, 2);
+    a_withdrawn_canary_leaves_nothing_behind(shop).await?;
+    assert_rollouts(shop, 3);
+    assert_nothing_has_failed(shop, &shop.leader().unwrap().pod);
+    shop.app.check_no_job_ran_twice()?;
+
+    shop.app.redis.flush();
+    until_problem(
+        shop,
+        ProblemKind::SchedulesRestored,
+        "a pod with other code",
+    )
+    .await
+}
+
+/// The schedule with `immediately` counts them.
+fn assert_rollouts(shop: &Shop, count: usize) {
+    for tenant in shop.app.tenants() {
+        assert_eq!(shop.app.ticks("rates", tenant).len(), count, "{tenant:?}");
+    }
+}
+
+async fn a_paused_worker_loses_no_tick(shop: &mut Shop) -> Result<()> {
+    shop.pause("worker")?;
+    shop.deploy(&release("2", &[("stock", ODD), ("extra", EVEN)]));
+    shop.roll_out().await?;
+    runs_on(shop, "extra", "2", EVEN).await?;
+
+    let since = Timestamp::now().as_millisecond();
+    for (name, offset) in [("extra", 0), ("prices", 0), ("stock", 1_000)] {
+        for tenant in shop.app.tenants() {
+            let ticks = shop.until("six ticks", |shop| {
+                let mut ticks = shop.app.ticks(name, tenant);
+                ticks.retain(|tick| *tick > since);
+                ticks.first_chunk::<6>().copied()
+            });
+            let ticks = ticks.await?;
+            let found = (ticks[0] % 2_000, ticks[5] - ticks[0]);
+            assert_eq!(found, (offset, 10_000), "{name}: {ticks:?}");
+        }
+        let report = until_report(shop, name, Health::Ok, |_| true).await?;
+        assert!(report.results.iter().all(|result| result.attempts == 1));
+    }
+
+    shop.scale("worker", 0)?;
+    shop.roll_out().await?;
+    until_gone(shop, "prices").await
+}
+
+async fn a_withdrawn_canary_leaves_nothing_behind(shop: &mut Shop) -> Result<()> {
+    let patterns = [("stock", EVEN), ("extra", EVEN), ("trial", EVEN)];
+    shop.deploy_to("canary", &release("3", &patterns))?;
+    let canary = shop.add_ready_pod("canary").await?;
+    runs_on(shop, "stock", "2", EVEN).await?;
+    runs_on(shop, "trial", "3", EVEN).await?;
+
+    shop.kill(&canary)?;
+    until_gone(shop, "trial").await?;
+    runs_on(shop, "stock", "2", ODD).await
+}
+
+async fn until_gone(shop: &mut Shop, name: &str) -> Result<()> {
+    shop.until_within(Duration::from_mins(1), &format!("{name} to go"), |shop| {
+        let is_shown = shop
+            .leader()?
+            .all_schedules()
+            .any(|row| row.name == native(name));
+        (!is_shown && !shop.app.is_stored(name)).then_some(())
+    })
+    .await
+}
