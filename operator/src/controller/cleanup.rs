@@ -49,6 +49,9 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// `ConfigMaps` before resources.
 const RESTORE_TIME: SignedDuration = SignedDuration::from_hours(1);
 
+/// Time for which a restored workload waits for its resource. It is short, because a copy uses the original's Redis.
+const WORKLOAD_RESTORE_TIME: SignedDuration = SignedDuration::from_mins(3);
+
 /// Last state of the resources that the watch has shown, by namespace and name.
 #[derive(Clone, Debug, Default)]
 pub struct SeenResources(Arc<Mutex<HashMap<(String, String), Seen>>>);
@@ -99,6 +102,19 @@ struct Orphan {
     uid: String,
     /// Whether the workload keeps the injected fields, if [`SeenResources`] does not know the resource.
     keeps_fields: bool,
+    created: Timestamp,
+    /// Generation of the workload.
+    generation: i64,
+}
+
+impl Orphan {
+    /// Returns whether the workload has just been created with its claim, so that a restore may still bring the
+    /// resource. That has been absent at least since `absent_since`.
+    fn awaits_resource(&self, absent_since: Timestamp, now: Timestamp) -> bool {
+        // An injection raises the generation.
+        let is_copy = self.generation == 1 || self.created > absent_since;
+        is_copy && now.duration_since(self.created) < WORKLOAD_RESTORE_TIME
+    }
 }
 
 /// Removes objects and fields that deleted resources leave behind.
@@ -108,6 +124,8 @@ pub struct Cleanup {
     /// Resources that exist or have existed.
     pub seen: SeenResources,
     pub recorder: Recorder,
+    /// Start of the watches.
+    pub started: Timestamp,
 }
 
 impl Cleanup {
@@ -136,6 +154,12 @@ impl Cleanup {
                 .retain(|_, seen| Timestamp::now().duration_since(seen.at) < RESTORE_TIME);
         }
         for orphan in orphans {
+            let seen = self.seen.get(&orphan.cluster);
+            let absent_since = seen.map_or(self.started, |seen| seen.at);
+            if orphan.awaits_resource(absent_since, Timestamp::now()) {
+                tracing::debug!(workload = %orphan.workload, "waits for the resource: it may come");
+                continue;
+            }
             if let Err(error) = self
                 .release(&orphan)
                 .instrument(cleanup_span(&orphan.cluster))
@@ -326,6 +350,8 @@ where
             },
             uid: workload.uid()?,
             keeps_fields: annotations.contains_key(ON_DELETION),
+            created: workload.creation_timestamp()?.0,
+            generation: workload.metadata.generation.unwrap_or_default(),
         })
     };
     store
@@ -377,4 +403,37 @@ fn unused_config_maps(stores: &Stores, seen: &SeenResources) -> Vec<(ClusterRef,
         names.extend(old.map(|map| (cluster.clone(), map.name_any())));
     }
     names
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_workload_that_was_created_with_its_claim_waits_three_minutes() {
+        let at = |second| Timestamp::from_second(second).unwrap();
+        for (name, generation, absent_since, now, expected) in [
+            ("restored before the operator", 1, 5, 179, true),
+            ("restored and scaled", 2, -5, 179, true),
+            ("no resource has come", 1, -5, 180, false),
+            ("the resource was deleted", 2, 5, 6, false),
+        ] {
+            let orphan = Orphan {
+                cluster: ClusterRef::default(),
+                workload: WorkloadRef {
+                    kind: WorkloadKind::Deployment,
+                    name: "web".into(),
+                },
+                uid: String::new(),
+                keeps_fields: false,
+                created: at(0),
+                generation,
+            };
+            assert_eq!(
+                orphan.awaits_resource(at(absent_since), at(now)),
+                expected,
+                "{name}"
+            );
+        }
+    }
 }

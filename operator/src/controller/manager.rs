@@ -76,6 +76,7 @@ pub async fn run(
         stores: stores.clone(),
         seen,
         recorder: recorder.clone(),
+        started: jiff::Timestamp::now(),
     }
     .run()
     .instrument(tracing::info_span!("cleanup"));

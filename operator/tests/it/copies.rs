@@ -3,7 +3,7 @@
 use cabloy_testkit::wait::until;
 use serde_json::{Value, json};
 
-use crate::harness::{SOON, Stage, agent, boot, deployment, shop};
+use crate::harness::{Operator, SOON, Stage, agent, boot, deployment, shop};
 
 /// Returns an injected Deployment as `kubectl get` prints it, and its spec before the injection.
 async fn exported(stage: &Stage) -> (Value, Value) {
@@ -22,14 +22,45 @@ fn without_identity(mut object: Value) -> Value {
     object
 }
 
+/// Ends the wait of a copy for its resource. A new operator cannot tell an edited copy from a workload that it injected.
+async fn end_wait(stage: &mut Stage, name: &str) {
+    for replicas in ["--replicas=2", "--replicas=1"] {
+        stage
+            .kubectl(&["scale", "deployment", name, replicas])
+            .await;
+    }
+    stage.operator.process.kill();
+    stage.operator = Operator::start(stage.cluster, &stage.namespace, "1.0.0").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_workload_that_is_restored_before_its_resource_keeps_the_fields() {
+    let stage = Stage::set("early").await;
+    let (web, _) = exported(&stage).await;
+    stage
+        .kubectl(&["delete", "deployment/web", "cabloycluster/shop"])
+        .await;
+    stage.apply(&web).await;
+    until("a round of the cleanup", SOON, async || {
+        stage
+            .operator
+            .process
+            .log_tail(50)
+            .contains("waits for the resource")
+    })
+    .await;
+    assert_eq!(stage.get("deployment", "web").await["spec"], web["spec"]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_that_no_resource_lists_loses_the_fields_with_an_event() {
-    let stage = Stage::set("copy").await;
+    let mut stage = Stage::set("copy").await;
     let (mut copy, own) = exported(&stage).await;
-    let other = Stage::set("copy-elsewhere").await;
-    for (stage, name) in [(&other, "web"), (&stage, "web-copy")] {
+    let mut other = Stage::set("copy-elsewhere").await;
+    for (stage, name) in [(&mut other, "web"), (&mut stage, "web-copy")] {
         copy["metadata"]["name"] = json!(name);
         stage.apply(&copy).await;
+        end_wait(stage, name).await;
         stage
             .await_event("FieldsRemoved", &format!("Deployment {name}: "))
             .await;
@@ -70,7 +101,7 @@ async fn a_restore_that_starts_with_config_maps_loses_none() {
     let (web, _) = exported(&stage).await;
     let resource = without_identity(stage.get("cabloycluster", "shop").await);
     let before = stage.config_maps().await;
-    let target = Stage::set("restore").await;
+    let mut target = Stage::set("restore").await;
     for name in before.keys() {
         let map = without_identity(stage.get("configmap", name).await);
         // Velero restores the managed fields too.
@@ -84,6 +115,7 @@ async fn a_restore_that_starts_with_config_maps_loses_none() {
         orphan["metadata"]["labels"] = json!({ "cabloy.io/claimed-by": "gone" });
         orphan["metadata"]["annotations"] = json!({ "cabloy.io/cluster": "gone" });
         target.apply(&orphan).await;
+        end_wait(&mut target, name).await;
         target.await_event("FieldsRemoved", name).await;
     }
     assert_eq!(
