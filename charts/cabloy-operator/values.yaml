@@ -62,6 +62,8 @@ rbac:
   create: true
   # Add permissions for CabloyClusters to the built-in roles view, edit and admin.
   aggregate: true
+  # Let the operator scale ReplicaSets and evict pods, to stop the pods that a new Deployment starts without the agent.
+  scaleReplicaSets: true
 
 serviceAccount:
   create: true

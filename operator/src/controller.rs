@@ -179,31 +179,32 @@ async fn run_steps(
     };
 
     // An invalid resource keeps its last valid configuration. Requests in its annotations still reach the agents.
-    let refuse = async |errors: &[ValidationError]| {
+    let refuse = async |errors: &[ValidationError], observed: &ObservedState| {
         tracing::debug!(
             errors = errors.len(),
             "keeps the last configuration: the resource is invalid"
         );
-        if let Some(files) = block_in_place(|| build_requests(identity, requests, &observed)) {
-            let applied = apply::apply(client, &context.cache, identity, &observed, files).await?;
+        if let Some(files) = block_in_place(|| build_requests(identity, requests, observed)) {
+            let applied = apply::apply(client, &context.cache, identity, observed, files).await?;
             metrics.record_writes("objects", applied.writes);
         }
         let refused = status::Outcome::Refused(errors);
-        status_writer::update_status(resource, identity, &observed, &refused, context).await
+        status_writer::update_status(resource, identity, observed, &refused, context).await
     };
 
     // 2. validate
     let validated = block_in_place(|| validate(resource, &spec?, requests, identity, context));
     let validated = match validated {
         Ok(validated) => validated,
-        Err(errors) => return refuse(&errors).await,
+        Err(errors) => return refuse(&errors, &observed).await,
     };
     let validated = block_in_place(|| cabloy_plan::test_edit(validated, requests, &observed));
     status_log::redis_edit(&validated.redis_edit);
+    observed.ungated = dereference::ungated::read(client, &validated, &observed).await?;
 
     // 3. build
     let prepared = match block_in_place(|| cabloy_plan::build(&validated, &observed, settings)) {
-        Err(BuildError::TooLarge(error)) => return refuse(&[error]).await,
+        Err(BuildError::TooLarge(error)) => return refuse(&[error], &observed).await,
         built => built?,
     };
 
@@ -211,9 +212,12 @@ async fn run_steps(
     let applied = apply::apply(client, &context.cache, identity, &observed, prepared).await?;
     metrics.record_writes("objects", applied.writes);
     record_applied(context, identity, &applied);
+    let stopped = apply::ungated::stop(client, &validated, &observed, &applied).await;
 
     // 5. status
+    // A retry would not repeat the notices, so they come before the error.
     status_writer::publish_notices(identity, &applied, context).await;
+    metrics.record_writes("objects", stopped?);
     let outcome = status::Outcome::Applied(&validated, &applied);
     let next =
         status_writer::update_status(resource, identity, &observed, &outcome, context).await?;

@@ -7,6 +7,7 @@ mod app_port;
 mod boot_config_map;
 mod containers;
 mod former_secrets;
+mod incidents;
 mod injection;
 mod master_sets;
 mod notices;

@@ -26,6 +26,7 @@ mod request_receipts;
 mod rollback;
 mod schema;
 pub mod terminations;
+pub mod ungated;
 mod validate;
 mod workload;
 
@@ -39,7 +40,7 @@ pub use error::{ValidationError, instead};
 pub use injected_fields::InjectedFields;
 pub use json::items_of;
 pub use limits::is_parsable;
-pub use observed::{ObservedRevision, ObservedState, PollResult};
+pub use observed::{ObservedRevision, ObservedState, PollResult, UngatedPod, UngatedRevision};
 pub use pod::{AgentPod, REPLACEMENT_TIME};
 pub use pod_fields::{app_container, revision};
 pub use read::{ReadError, StoredCluster, read_file};

@@ -8,7 +8,10 @@ use std::{
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::redis_edit::RoleConnection;
 use cabloy_crds::termination::Termination;
-use cabloy_crds::{agent_config::AgentFile, agent_status::AgentStatus};
+use cabloy_crds::{
+    agent_config::{AgentFile, Incident},
+    agent_status::AgentStatus,
+};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
@@ -40,6 +43,38 @@ pub struct ObservedRevision {
     pub containers: Vec<(String, String)>,
 }
 
+/// Revision without the injected fields.
+#[derive(Clone, Debug, Default)]
+pub struct UngatedRevision {
+    /// Name of the `ReplicaSet` or `ControllerRevision`.
+    pub name: String,
+    /// UID of that object.
+    pub uid: String,
+    /// Resource version of that object.
+    pub resource_version: String,
+    /// Time at which that object was created.
+    pub created: Timestamp,
+    /// Desired number of pods of a `ReplicaSet`.
+    pub replicas: i32,
+    /// Number of ready pods of a `ReplicaSet`.
+    pub ready_replicas: i32,
+    /// Owner, hash and images.
+    pub revision: ObservedRevision,
+    /// Its pods, also the terminating ones.
+    pub pods: Vec<UngatedPod>,
+}
+
+/// Pod without the injected fields.
+#[derive(Clone, Debug, Default)]
+pub struct UngatedPod {
+    /// Name of the pod.
+    pub name: String,
+    /// Time at which the pod was created.
+    pub created: Timestamp,
+    /// Last change of its readiness. `None` if it has never been ready.
+    pub ready_at: Option<Timestamp>,
+}
+
 /// State of all objects related to a resource.
 #[derive(Clone, Debug, Default)]
 pub struct ObservedState {
@@ -55,6 +90,8 @@ pub struct ObservedState {
     pub claimants: BTreeMap<String, String>,
     /// Revisions of the workloads.
     pub revisions: Vec<ObservedRevision>,
+    /// Revisions without the injected fields. They are read only if a startup task gates the pods.
+    pub ungated: BTreeMap<WorkloadRef, Vec<UngatedRevision>>,
     /// `ConfigMaps` of the resource.
     pub config_maps: BTreeMap<String, ConfigMap>,
     /// The agents' current configuration.
@@ -143,6 +180,13 @@ impl ObservedState {
         let mut problems = self.reports.get(&pod.uid)?.status()?.problems.iter();
         let problem = problems.find(|problem| problem.reason == ProblemKind::AppUnhealthy)?;
         Some(&problem.message)
+    }
+
+    /// Returns the recorded incidents that have not expired.
+    pub fn incidents(&self) -> impl Iterator<Item = &Incident> {
+        let files = self.agent_file.iter();
+        let recorded = files.flat_map(|file| &file.operator_state.incidents.recent);
+        recorded.filter(|incident| self.at < incident.until)
     }
 
     /// Returns the workload, if it exists.

@@ -77,6 +77,15 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 - apiGroups: [apps]
   resources: [replicasets, controllerrevisions]
   verbs: [get, list, watch]
+{{- if .Values.rbac.scaleReplicaSets }}
+# Optional: stops the pods that a new Deployment has started without the agent, before they serve.
+- apiGroups: [apps]
+  resources: [replicasets/scale]
+  verbs: [patch]
+- apiGroups: [""]
+  resources: [pods/eviction]
+  verbs: [create]
+{{- end }}
 # Argo Rollouts that run the template of a Deployment: they have its pods.
 - apiGroups: [argoproj.io]
   resources: [rollouts]

@@ -6,6 +6,7 @@
 //! Agents of earlier versions read these files too. They ignore unknown fields.
 
 mod history;
+mod incidents;
 mod installation;
 mod notifications;
 mod target;
@@ -14,6 +15,7 @@ mod tracing;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use history::RunHistory;
+pub use incidents::{Incident, Incidents};
 pub use installation::{Installation, Keyspace};
 use jiff::Timestamp;
 pub use notifications::{Notifications, Receiver};
@@ -328,9 +330,12 @@ pub struct OperatorState {
     /// Last ends of apps that Kubernetes knows the cause of, oldest first.
     #[serde(default, skip_serializing_if = "is_default")]
     pub terminations: Vec<Termination>,
-    /// Workloads whose pods do not work, for the leader's messages.
+    /// Workloads whose pods do not work, and recent incidents, for the leader's messages.
     #[serde(default, skip_serializing_if = "is_default")]
     pub workload_problems: Vec<Problem>,
+    /// Problems that outlast their evidence. Agents do not use them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub incidents: Incidents,
 }
 
 /// Guard of the native schedules, which `BullMQ` repeats.

@@ -4,6 +4,7 @@ pub mod config_maps;
 mod config_sync;
 mod dry_run;
 mod ownership;
+pub mod ungated;
 pub mod workloads;
 
 use cabloy_crds::problem::ProblemKind;

@@ -2,6 +2,7 @@
 
 mod failed_mounts;
 pub mod revisions;
+pub mod ungated;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -180,6 +181,7 @@ pub async fn dereference(
         terminations: terminations(stores, identity),
         pods,
         workloads,
+        ungated: BTreeMap::new(),
         over_removal_limit: BTreeSet::new(),
         has_former_names: false,
     })

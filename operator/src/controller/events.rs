@@ -8,6 +8,7 @@ mod failures;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use cabloy_crds::CabloyClusterStatus;
+use cabloy_crds::problem::{Source, Trait};
 use cabloy_crds::resource::RestoredScheduleStatus;
 use kube::runtime::events::{Event, EventType};
 
@@ -152,6 +153,30 @@ pub fn removed_run_events(
         Some(change_event(type_, reason, "RunSchedule", note))
     });
     events.collect()
+}
+
+/// Returns an Event for each new incident. These are the urgent problems of the operator, which no condition shows.
+#[must_use]
+pub fn incident_events(
+    before: Option<&CabloyClusterStatus>,
+    after: &CabloyClusterStatus,
+) -> Vec<Event> {
+    let mut events = Vec::new();
+    for finding in &after.problems {
+        let kind = finding.kind();
+        let is_incident = kind.source() == Source::Operator && kind.has(Trait::Urgent);
+        let mut reported = before.iter().flat_map(|before| &before.problems);
+        if is_incident && !reported.any(|known| known.message == finding.message) {
+            let note = finding.message.clone();
+            events.push(change_event(
+                EventType::Warning,
+                kind.to_string(),
+                "RollOut",
+                note,
+            ));
+        }
+    }
+    events
 }
 
 /// Returns reason and note of an Event if a move has started, changed its target or finished.

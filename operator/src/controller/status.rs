@@ -224,12 +224,16 @@ impl StatusBuilder<'_> {
     fn evaluate(&mut self, types: &[ConditionType], only_grows: bool) -> Vec<Draft> {
         // The pod serves and may have recovered. So it fails no condition for which a pipeline waits.
         let recent_fault = workloads::recent_fault(&self.findings, self.observed);
-        let shown = self.findings.iter().chain(&recent_fault).cloned().collect();
+        // Nor does an incident, because nobody can end it.
+        let incidents = self.observed.incidents().map(|incident| &incident.problem);
+        let incidents = incidents.map(|problem| Finding::new(problem.reason, &problem.message));
+        let past: Vec<_> = recent_fault.into_iter().chain(incidents).collect();
+        let shown = self.findings.iter().chain(&past).cloned().collect();
         self.status.problems = stored_problems(shown, &self.status, self.observed);
         add_log_commands(&mut self.findings, self.identity);
 
         let mut drafts = summarize(&self.findings, only_grows);
-        if let Some(finding) = recent_fault
+        if let Some(finding) = past.into_iter().next()
             && let [ready] = &mut drafts[..]
         {
             ready.message = shortened(finding.message);
@@ -267,10 +271,19 @@ impl StatusBuilder<'_> {
             self.identity,
             self.now,
         );
+        let incidents = self
+            .observed
+            .incidents()
+            .map(|incident| incident.problem.reason);
         Computed {
             status: self.status,
             changes,
-            problems: self.findings.iter().map(Finding::kind).collect(),
+            problems: self
+                .findings
+                .iter()
+                .map(Finding::kind)
+                .chain(incidents)
+                .collect(),
         }
     }
 }

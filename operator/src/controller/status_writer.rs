@@ -155,7 +155,9 @@ async fn write_status(
         let event = change_event(EventType::Normal, reason.to_owned(), action, note);
         publish(identity, event, context).await;
     }
-    for event in events::removed_run_events(before.as_ref(), &status) {
+    let removed_runs = events::removed_run_events(before.as_ref(), &status);
+    let incidents = events::incident_events(before.as_ref(), &status);
+    for event in removed_runs.into_iter().chain(incidents) {
         publish(identity, event, context).await;
     }
 
@@ -199,7 +201,7 @@ async fn publish_failures(
     let failures = context
         .state(identity)
         .reported_failures
-        .get_or_insert_with(|| ReportedFailures::new(before))
+        .get_or_insert_with(|| ReportedFailures::new(before, Timestamp::now()))
         .new_failures(status, Instant::now());
     for FailureEvent {
         reason,

@@ -564,6 +564,8 @@ async fn install_upgrade_uninstall() {
         ("list", "replicasets.apps", true),
         ("watch", "controllerrevisions.apps", true),
         ("patch", "replicasets.apps", false),
+        ("patch", "replicasets.apps/scale", true),
+        ("create", "pods/eviction", true),
         ("create", "configmaps", true),
         ("patch", "configmaps", true),
         ("delete", "configmaps", true),

@@ -204,18 +204,7 @@ async fn missing_rights_for_a_dry_run_and_for_another_namespace_stop_nothing() {
         { "apiGroups": [""], "resources": ["configmaps", "secrets"], "verbs": ["*"] },
         { "apiGroups": [""], "resources": ["pods"], "verbs": ["get", "list", "watch", "patch"] },
     ]);
-    let role = json!({ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": { "name": "few" }, "rules": rules });
-    stage.apply(&role).await;
-    let account = format!("--serviceaccount={}:default", stage.namespace);
-    stage
-        .kubectl(&["create", "rolebinding", "few", "--role=few", &account])
-        .await;
-    let kubeconfig = tempfile::NamedTempFile::new().unwrap();
-    let rights = stage
-        .cluster
-        .kubeconfig_of(&stage.namespace, "default")
-        .await;
-    std::fs::write(&kubeconfig, json!(rights).to_string()).unwrap();
+    let kubeconfig = stage.kubeconfig_with(&rules).await;
     // It becomes ready, although it can never list this namespace.
     let deleted = ["--watch-namespace=deleted"];
     stage.operator =

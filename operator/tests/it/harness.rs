@@ -180,6 +180,19 @@ impl Stage {
         self.write(&["apply"], object).await;
     }
 
+    /// Returns a kubeconfig whose user has only these rules of a Role.
+    pub async fn kubeconfig_with(&self, rules: &Value) -> tempfile::NamedTempFile {
+        let role = json!({ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": { "name": "few" }, "rules": rules });
+        self.apply(&role).await;
+        let account = format!("--serviceaccount={}:default", self.namespace);
+        self.kubectl(&["create", "rolebinding", "few", "--role=few", &account])
+            .await;
+        let kubeconfig = tempfile::NamedTempFile::new().unwrap();
+        let rights = self.cluster.kubeconfig_of(&self.namespace, "default").await;
+        std::fs::write(&kubeconfig, json!(rights).to_string()).unwrap();
+        kubeconfig
+    }
+
     /// Changes fields of the resource `shop`.
     pub async fn edit(&self, spec: &Value) {
         let patch = json!({ "spec": spec }).to_string();

@@ -20,6 +20,7 @@ mod lifecycle;
 mod like_kubectl;
 mod limits;
 mod reconcile;
+mod recreation;
 mod redis;
 mod releases;
 mod schedules;

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
-    agent_config::{AgentFile, App, Election, Installation, OperatorState, Revision, Workload},
+    agent_config::{
+        AgentFile, App, Election, Incidents, Installation, OperatorState, Revision, Workload,
+    },
     digest::hex,
     format::Format,
     names::REDLOCK_ROLE,
@@ -11,6 +13,7 @@ use cabloy_crds::{
 };
 
 use super::app_port::{common_port, follows_manifests, is_port_of_other_container, port};
+use super::incidents;
 use super::master_sets::{epoch_clock, with_master_sets, without_abandoned};
 use super::role_moves::RoleMoves;
 use super::secret_names::SecretNames;
@@ -94,6 +97,7 @@ pub(super) fn agent_file(
             answered_ports: answered_ports(&state_before, observed),
             config_version: state_before.config_version,
             terminations: most_recent(&state_before.terminations, &observed.terminations),
+            incidents: Incidents::default(),
             workload_problems: match validated.notifications {
                 Some(_) => workload_problems(observed),
                 None => Vec::new(),
@@ -118,6 +122,7 @@ pub(super) fn agent_file(
     );
     // A rerun has just changed the revision of its task.
     startup_images::record(&mut file, validated, observed);
+    incidents::record(&mut file, validated, observed)?;
 
     set_version(&mut file, observed);
 

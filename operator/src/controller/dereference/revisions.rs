@@ -120,13 +120,7 @@ pub async fn templates(
     kind: WorkloadKind,
     live: &LiveWorkload,
 ) -> kube::Result<Vec<(u64, Value)>> {
-    let labels = live.0["spec"]["selector"]["matchLabels"]
-        .as_object()
-        .into_iter()
-        .flatten();
-    let labels: Vec<_> = labels
-        .filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)))
-        .collect();
+    let labels = match_labels(live);
     let selected = ListParams::default().labels(&labels.join(","));
     let resource = match kind {
         WorkloadKind::Deployment => ApiResource::erase::<ReplicaSet>(&()),
@@ -152,6 +146,17 @@ pub async fn templates(
             },
         );
     Ok(numbered.collect())
+}
+
+/// Returns the labels by which a workload selects its pods, each as `name=value`.
+pub(super) fn match_labels(live: &LiveWorkload) -> Vec<String> {
+    let labels = live.0["spec"]["selector"]["matchLabels"]
+        .as_object()
+        .into_iter()
+        .flatten();
+    labels
+        .filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)))
+        .collect()
 }
 
 /// Parses the annotation with the number of a revision.

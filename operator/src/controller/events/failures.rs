@@ -11,6 +11,7 @@ use cabloy_crds::agent_status::StartupState;
 use cabloy_crds::finished_run::ReportedVerdict;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::resource::{ScheduleStatus, StartupStatus};
+use jiff::Timestamp;
 
 /// Minimum interval between two reports for a resource. Failures in between are combined.
 pub const MIN_INTERVAL: Duration = Duration::from_secs(30);
@@ -38,6 +39,22 @@ struct ReportedCounts {
 }
 
 impl ReportedCounts {
+    /// Returns the counts that may be older than `since`. Only the last run has a time that shows otherwise.
+    fn before(schedule: &ScheduleStatus, since: Timestamp) -> Self {
+        let mut counts = Self::of(schedule);
+        let tick = schedule.last_tick.as_deref().map(str::parse::<Timestamp>);
+        let is_recent = matches!(tick, Some(Ok(tick)) if tick >= since);
+        let has_failed = matches!(
+            schedule.last_result,
+            Some(ReportedVerdict::Failed | ReportedVerdict::Unknown)
+        );
+        if is_recent && has_failed && counts.failed > 0 {
+            counts.failed -= 1;
+            counts.paused = false;
+        }
+        counts
+    }
+
     fn of(schedule: &ScheduleStatus) -> Self {
         Self {
             failed: schedule.failed.unwrap_or_default(),
@@ -53,16 +70,15 @@ pub struct ReportedFailures {
     schedules: BTreeMap<String, ReportedCounts>,
     /// Failed startup tasks, with their revision.
     startups: BTreeMap<String, Option<String>>,
-    /// Whether a schedule that was not seen before counts from zero. Otherwise its current counts may have been
-    /// reported already.
-    from_zero: bool,
+    /// Start of the reports. Redis may have counts from before, for example after a restore.
+    since: Timestamp,
     last: Option<Instant>,
 }
 
 impl ReportedFailures {
     /// Treats all failures in the status as reported, because a former process of the operator may have reported them.
     #[must_use]
-    pub fn new(before: Option<&CabloyClusterStatus>) -> Self {
+    pub fn new(before: Option<&CabloyClusterStatus>, since: Timestamp) -> Self {
         let schedules = before.into_iter().flat_map(|status| &status.schedules);
         let startups = before.into_iter().flat_map(|status| &status.startups);
         Self {
@@ -74,7 +90,7 @@ impl ReportedFailures {
                 .filter(|task| has_failed(task))
                 .map(|task| (task.name.clone(), task.revision.clone()))
                 .collect(),
-            from_zero: before.is_none(),
+            since,
             last: None,
         }
     }
@@ -121,8 +137,7 @@ impl ReportedFailures {
             let counts = ReportedCounts::of(schedule);
             let reported = match self.schedules.get(name) {
                 Some(reported) => *reported,
-                None if self.from_zero => ReportedCounts::default(),
-                None => counts,
+                None => ReportedCounts::before(schedule, self.since),
             };
             if counts.failed > reported.failed {
                 let (kind, last) = match schedule.last_result {
@@ -162,12 +177,11 @@ impl ReportedFailures {
             }
         }
 
-        // A removed schedule may return with the same name. Then it counts from zero.
+        // A removed schedule may return with the same name. Then it counts as new.
         self.schedules = schedules
             .iter()
             .map(|schedule| (schedule.name.clone(), ReportedCounts::of(schedule)))
             .collect();
-        self.from_zero = true;
         by_reason
             .into_iter()
             .flat_map(|(reason, failures)| aggregate(reason, "RunSchedule", &failures))
@@ -271,7 +285,7 @@ mod tests {
 
     #[test]
     fn each_failure_is_reported_once_and_not_too_often() {
-        let mut reported = ReportedFailures::new(None);
+        let mut reported = ReportedFailures::new(None, Timestamp::MIN);
         let start = Instant::now();
         assert!(
             reported
@@ -318,7 +332,7 @@ mod tests {
     #[test]
     fn failures_are_not_reported_twice_without_a_leader_or_after_a_restart() {
         let known = status(&[schedule("a", 7, 2, "Gone")]);
-        let mut reported = ReportedFailures::new(Some(&known));
+        let mut reported = ReportedFailures::new(Some(&known), Timestamp::MAX);
         let now = Instant::now();
         assert!(reported.new_failures(&known, now).is_empty());
         assert!(reported.new_failures(&status(&[]), now).is_empty());
@@ -338,7 +352,7 @@ mod tests {
                 .len(),
             1
         );
-        let mut leaderless = ReportedFailures::new(Some(&status(&[])));
+        let mut leaderless = ReportedFailures::new(Some(&status(&[])), Timestamp::MAX);
         assert!(
             leaderless.new_failures(&known, now).is_empty(),
             "it may have been reported"
@@ -352,11 +366,24 @@ mod tests {
     }
 
     #[test]
+    fn a_restored_resource_reports_no_old_failure() {
+        for (last, since) in [("Done", Timestamp::MIN), ("Gone", Timestamp::MAX)] {
+            let mut reported = ReportedFailures::new(None, since);
+            // The leader reports the native schedules later than the others.
+            let schedules = [schedule("a", 4, 2, last), schedule("app/b", 4, 2, last)];
+            for known in [&schedules[..1], &schedules[..]] {
+                assert_eq!(reported.new_failures(&status(known), Instant::now()), []);
+            }
+        }
+    }
+
+    #[test]
     fn many_failures_share_one_event_of_limited_length() {
         let many: Vec<_> = (0..100)
             .map(|index| schedule(&format!("ü{index}"), 1, 0, "Gone"))
             .collect();
-        let all = ReportedFailures::new(None).new_failures(&status(&many), Instant::now());
+        let all = ReportedFailures::new(None, Timestamp::MIN)
+            .new_failures(&status(&many), Instant::now());
         assert_eq!(reasons(&all), [("TickFailed", "RunSchedules")]);
         let note = truncate_note(all[0].note.clone());
         assert!(
@@ -384,8 +411,12 @@ mod tests {
             startups: vec![task],
             ..CabloyClusterStatus::default()
         };
-        let mut reported = ReportedFailures::new(None);
+        let mut reported = ReportedFailures::new(None, Timestamp::MIN);
         let now = Instant::now();
+        assert_eq!(
+            reported.new_failures(&with(false, startup(StartupState::Running, "r1")), now),
+            []
+        );
         let first = reported.new_failures(&with(true, startup(StartupState::Failed, "r1")), now);
         assert_eq!(
             reasons(&first),
