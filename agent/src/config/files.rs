@@ -223,10 +223,11 @@ fn load_texts(
         roles: role_texts,
     } = texts;
     let Parts {
-        file,
+        mut file,
         mut problems,
         mut is_fatal,
     } = cache.read(agent, leader.as_deref())?;
+    app_redis.keep_own_roles(&mut file);
     let mut roles = RoleClients::new();
     for (role, text) in role_texts {
         match parse_role(role, text) {

@@ -22,6 +22,7 @@ use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{Problem, ScheduleStatus};
 use cabloy_crds::native_requests::{NativeRequests, suspends};
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::role_move::MovedData;
 use cabloy_crds::task_id::{is_native, native_name};
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
@@ -95,7 +96,12 @@ impl PollContext<'_> {
     /// Returns the start of the open move of the queues. Its ID is that time.
     fn move_start(&self) -> Option<Timestamp> {
         let role = &self.file.guard.as_ref()?.role;
-        let moves = self.file.moves.iter().filter(|open| open.role == *role);
+        // After the removal of a role, the move has another name for it than an old pod.
+        let moves = self
+            .file
+            .moves
+            .iter()
+            .filter(|open| open.role == *role || matches!(open.data, MovedData::Jobs { .. }));
         let id = moves.map(|open| open.id).max()?;
         Timestamp::from_second(id.try_into().ok()?).ok()
     }

@@ -6,11 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
+use std::sync::Arc;
 
-use cabloy_crds::agent_config::{BootFile, RedisClient, RoleFile};
+use cabloy_crds::agent_config::{AgentFile, BootFile, RedisClient, RoleFile, Target};
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
-use cabloy_crds::names::{BOOT_FILE, DEFAULT_CONNECTION, REDLOCK_ROLE};
+use cabloy_crds::names::{
+    BOOT_FILE, BROADCAST_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE, WORKER_ROLE,
+};
 use cabloy_crds::object_names::INJECTED_FIELDS;
 use cabloy_crds::redis_edit::{RoleConnection, named_paths, secret_name};
 use cabloy_crds::switchover::{Location, NamedClients, Switchover, SwitchoverState};
@@ -54,6 +57,44 @@ impl AppRedis {
             clients,
             logins: Logins::default(),
         })
+    }
+
+    /// Names the app's own roles again where an edit has replaced them by `default`.
+    ///
+    /// The file of an app with one connection names `default` for all work, because agents up to 0.2.0 need a file for
+    /// each role that it names. But after the removal of role `queue`, an old pod still has its jobs on that server.
+    pub(super) fn keep_own_roles(&self, file: &mut Arc<AgentFile>) {
+        let has_own_roles = [QUEUE_ROLE, WORKER_ROLE, BROADCAST_ROLE]
+            .iter()
+            .any(|role| self.roles.contains_key(*role));
+        if !has_own_roles || !super::used_roles(file).contains(DEFAULT_CONNECTION) {
+            return;
+        }
+
+        let keep = |named: &mut String, own: &str| {
+            if named == DEFAULT_CONNECTION && self.roles.contains_key(own) {
+                tracing::trace!(role = own, "keeping a role that only this pod still has");
+                own.clone_into(named);
+            }
+        };
+        let file = Arc::make_mut(file);
+        if let Some(guard) = &mut file.guard {
+            keep(&mut guard.role, QUEUE_ROLE);
+            keep(&mut guard.startups.role, WORKER_ROLE);
+        }
+        if let Some(queues) = &mut file.queues {
+            keep(&mut queues.role, QUEUE_ROLE);
+        }
+        if let Some(takeover) = &mut file.takeover {
+            keep(&mut takeover.role, QUEUE_ROLE);
+        }
+        for schedule in &mut file.schedules {
+            match &mut schedule.target {
+                Target::Queue(queue) => keep(&mut queue.role, QUEUE_ROLE),
+                Target::Broadcast(broadcast) => keep(&mut broadcast.role, BROADCAST_ROLE),
+                Target::Http(_) | Target::Bean(_) | Target::WarmUp(_) => {}
+            }
+        }
     }
 
     /// Replaces the servers of the resource by those of the app, except the masters. Those change by epochs.

@@ -562,3 +562,41 @@ fn a_broadcast_goes_to_the_borrowed_server_as_long_as_old_pods_may_listen_there(
         assert_eq!(loaded.broadcast_server("broadcast").unwrap().name, expected);
     }
 }
+
+#[test]
+fn after_the_removal_of_roles_each_pod_uses_the_servers_of_its_own_app() {
+    let client = |host: &str| json!({"host": host, "port": 6379, "db": 0});
+    let mut file = agent();
+    file["app"]["framework"] = json!("vona");
+    file["guard"] = json!({
+        "role": "default", "prefix": "bull_shop:queue", "queue": "||a-schedule.queue.schedule",
+        "startups": {"role": "default", "keys": "worker_shop:*"},
+    });
+    file["schedules"][0]["target"] = json!({"broadcast": {
+        "role": "default", "channel": "c", "module": "m", "broadcastName": "b", "subdomain": "",
+    }});
+    let dir = TempDir::new().unwrap();
+    write(dir.path(), &file, &json!([client("master")]));
+
+    // Each role has a host of its own name.
+    let servers_of_pod = |roles: &[&str]| {
+        let boot = TempDir::new().unwrap();
+        let settings = json!({"app": "shop", "framework": "vona", "roles": roles});
+        std::fs::write(boot.path().join("boot.json"), settings.to_string()).unwrap();
+        for role in roles {
+            let path = boot.path().join(format!("{role}.json"));
+            std::fs::write(path, client(role).to_string()).unwrap();
+        }
+        let app_redis = Arc::new(AppRedis::read(boot.path()).unwrap());
+        let (loaded, _) = load_again(dir.path(), app_redis, &mut PartsCache::default()).unwrap();
+        let guard = loaded.file.guard.as_ref().unwrap();
+        let target = loaded.file.schedules[0].target.role().unwrap();
+        [guard.role.as_str(), guard.startups.role.as_str(), target]
+            .map(|role| loaded.servers[role].name.clone())
+    };
+    assert_eq!(
+        servers_of_pod(&["default", "queue", "worker", "broadcast"]),
+        ["queue:6379", "worker:6379", "broadcast:6379"]
+    );
+    assert_eq!(servers_of_pod(&["default"]), ["default:6379"; 3]);
+}
