@@ -31,7 +31,7 @@ use tokio_util::task::TaskTracker;
 use tracing::{Instrument as _, debug, info, info_span, trace, warn};
 
 use self::requests::{ElectorRequest, PendingRequest};
-pub use self::status::{ElectionStatus, NodeStatus};
+pub use self::status::{ElectionStatus, NodeStatus, StateLoss};
 pub use self::term::Term;
 use self::term::{TermState, time_of_day};
 use crate::clock::{Clock as _, Instant, SystemClock, steady_time};
@@ -95,7 +95,9 @@ struct ElectorSnapshot {
     /// For each master, the time since which it has been without state.
     without_state: Vec<Option<Instant>>,
     obstacle: Option<Obstacle>,
-    state_lost: Option<Timestamp>,
+    state_lost: Option<StateLoss>,
+    /// Whether the operator has given up the former masters, and the new ones have had no leader yet.
+    has_abandoned_masters: bool,
     /// Time of day minus time since boot, in nanoseconds. It comes from the median of the masters' clocks.
     time_offset: Option<i64>,
 }
@@ -589,6 +591,11 @@ impl Driver {
             .next()
             .and_then(|next| Some((next, nodes(&next)?)));
         snapshot.awaits_agents = self.election.list().awaits_agents;
+        if snapshot.awaits_agents {
+            snapshot.has_abandoned_masters = true;
+        } else if core.leader().is_some() {
+            snapshot.has_abandoned_masters = false;
+        }
         snapshot.node_timeout = self.timing.node_timeout();
         snapshot.stuck_after = self.timing.ttl * STUCK_LEASES;
         if !self.election.is_stuck() {
@@ -724,11 +731,20 @@ impl Driver {
                 );
             }
             ElectionUpdate::StateLost { min_token, .. } => {
-                warn!(
-                    "floor" = min_token,
-                    "the masters have lost data: the election continues with the rest"
-                );
-                self.snapshot.lock().state_lost = Some(SystemClock.utc());
+                let mut snapshot = self.snapshot.lock();
+                if snapshot.has_abandoned_masters {
+                    warn!(
+                        "floor" = min_token,
+                        "the new masters start without the records of the former ones"
+                    );
+                    snapshot.state_lost = Some(StateLoss::MastersAbandoned(SystemClock.utc()));
+                } else {
+                    warn!(
+                        "floor" = min_token,
+                        "the masters have lost data: the election continues with the rest"
+                    );
+                    snapshot.state_lost = Some(StateLoss::MastersEmptied(SystemClock.utc()));
+                }
             }
             ElectionUpdate::LeaseExtended { claim_until } => {
                 if let Some(term) = &self.term {

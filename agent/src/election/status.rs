@@ -32,6 +32,15 @@ pub struct NodeStatus {
     pub without_state: Option<Duration>,
 }
 
+/// Why and when the election has continued without the records of the last leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StateLoss {
+    /// Too many masters have lost their data.
+    MastersEmptied(Timestamp),
+    /// The records are on former masters, which could elect no leader to move them (M9).
+    MastersAbandoned(Timestamp),
+}
+
 /// Status of the election for `/status`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ElectionStatus {
@@ -48,7 +57,7 @@ pub struct ElectionStatus {
     /// Reason why no leader can be elected, if the masters lack state.
     pub obstacle: Option<Obstacle>,
     /// Last time that this agent had to rebuild the state of the masters from incomplete data.
-    pub state_lost: Option<Timestamp>,
+    pub state_lost: Option<StateLoss>,
     /// Epoch of these masters.
     pub epoch: Epoch,
     /// Newest set and its masters, if the ledger still has to move there.

@@ -232,3 +232,36 @@ async fn dead_masters_can_be_abandoned() {
     moving.leads_in(2).await;
     moving.more_ticks(5).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_pod_that_leaves_the_former_masters_does_not_advise_persistence() {
+    let stage = Stage::new(1);
+    let new = servers(1);
+    // The operator has given up a full server after the last pod that knew its records had ended.
+    stage.files.edit(|file| {
+        file["floor"] = json!({"token": 7});
+        file["election"]["sets"] = json!([set(2, &new)]);
+        file["election"]["awaitsAgents"] = json!(true);
+    });
+    let agent = stage.agent("a").start();
+    agent
+        .until("it knows the new master", |status| {
+            status
+                .election
+                .as_ref()
+                .is_some_and(|election| election.awaits_agents)
+        })
+        .await;
+    stage
+        .files
+        .edit(|file| file["election"]["awaitsAgents"] = json!(false));
+
+    agent
+        .until("it names the cause", |status| {
+            let mut problems = status.problems.iter();
+            problems.any(|problem| problem.message.contains("left its former masters"))
+        })
+        .await;
+    let problems = format!("{:?}", agent.status().await.problems);
+    assert!(!problems.contains("appendonly"), "{problems}");
+}

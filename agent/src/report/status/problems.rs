@@ -19,7 +19,7 @@ use crate::app::user_headers;
 use crate::clock::{Clock, SystemClock};
 use crate::config::files::ignored_database;
 use crate::config::reload::ConfigState;
-use crate::election::{NodeStatus, Obstacle};
+use crate::election::{NodeStatus, Obstacle, StateLoss};
 use crate::redis::error::problem_kind;
 use crate::report::overview::Overview;
 use crate::roles::connection_check::failed_tests;
@@ -134,18 +134,7 @@ pub(super) fn silent_startups(startups: &[StartupStatus], place: Place<'_>) -> V
 
 /// Returns the problems that concern the state of all masters together.
 pub(super) fn state_problems(status: &crate::election::ElectionStatus) -> Vec<Problem> {
-    let mut problems = Vec::new();
-    if let Some(at) = status.state_lost
-        && Timestamp::now().duration_since(at).unsigned_abs() < STATE_LOST_SHOWN_FOR
-    {
-        let message = format!(
-            "at {at} too many masters of role redlock had lost their data, and the election \
-             continued without the records of the last leader: runs around that \
-             time may have run twice; to keep its data over a restart, a master needs \
-             appendonly yes and appendfsync always"
-        );
-        problems.push(problem(ProblemKind::StateLost, message, None));
-    }
+    let mut problems = Vec::from_iter(status.state_lost.and_then(recent_loss));
 
     if status.obstacle == Some(Obstacle::NeedsAllNodes) {
         let missing: Vec<_> = status
@@ -162,6 +151,29 @@ pub(super) fn state_problems(status: &crate::election::ElectionStatus) -> Vec<Pr
         problems.push(problem(ProblemKind::MastersMissing, message, None));
     }
     problems
+}
+
+fn recent_loss(loss: StateLoss) -> Option<Problem> {
+    let (at, cause, advice) = match loss {
+        StateLoss::MastersEmptied(at) => (
+            at,
+            "too many masters of role redlock had lost their data",
+            "to keep its data over a restart, a master needs appendonly yes and appendfsync always",
+        ),
+        StateLoss::MastersAbandoned(at) => (
+            at,
+            "role redlock left its former masters, which were unreachable or took no writes",
+            "the new masters need no change",
+        ),
+    };
+    if Timestamp::now().duration_since(at).unsigned_abs() >= STATE_LOST_SHOWN_FOR {
+        return None;
+    }
+    let message = format!(
+        "at {at} {cause}, and the election continued without the records of the last leader: \
+         runs around that time may have run twice; {advice}"
+    );
+    Some(problem(ProblemKind::StateLost, message, None))
 }
 
 pub(super) fn problem(reason: ProblemKind, message: String, path: Option<String>) -> Problem {
