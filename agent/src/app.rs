@@ -52,6 +52,7 @@ pub(crate) use self::call::{
 pub use self::call::{Call, CallResult};
 use self::call_headers::{add_call_headers, add_headers};
 use self::call_progress::{CallProgress, failed};
+use self::health::Listener;
 pub use self::response_outcome::{RequestKind, Response, ResponseAction, interpret_response};
 pub use self::transport::CallError;
 use self::transport::{exchange, is_read_at_once};
@@ -74,6 +75,7 @@ pub struct AppClient {
     fallback_port: Option<u16>,
     /// Whether the app has answered on this port in some pod.
     is_port_confirmed: bool,
+    listener: Listener,
     health: Health,
     conflict_means_running: bool,
     headers: Vec<Header>,
@@ -141,6 +143,7 @@ impl AppClient {
             port: app.port,
             fallback_port: app.fallback_port,
             is_port_confirmed: false,
+            listener: Listener::Required,
             health: app.health.clone(),
             conflict_means_running: app.conflict_means_running,
             headers: app.headers.clone(),
@@ -148,9 +151,10 @@ impl AppClient {
     }
 
     /// Creates a client for the app of a file, which also says on which ports it has answered.
-    pub(crate) fn of_file(file: &agent_config::AgentFile) -> Self {
+    pub(crate) fn of_file(file: &agent_config::AgentFile, listener: Listener) -> Self {
         Self {
             is_port_confirmed: file.operator_state.answered_ports.contains(&file.app.port),
+            listener,
             ..Self::new(&file.app)
         }
     }
@@ -556,6 +560,7 @@ mod tests {
             conflict_means_running: false,
             fallback_port: None,
             is_port_confirmed: false,
+            listener: Listener::Required,
             headers: Vec::new(),
             framework: Framework::Generic,
             host: None,
@@ -723,6 +728,7 @@ mod tests {
             conflict_means_running: false,
             fallback_port: None,
             is_port_confirmed: false,
+            listener: Listener::Required,
             headers: Vec::new(),
         };
         tokio::spawn(async { axum::serve(listener, axum::Router::new()).await });

@@ -1,7 +1,8 @@
 //! Checks the health of the app beside the agent.
 //!
 //! An agent should not lead or call while its app is down, but one slow response should not cost it the lease. So a
-//! closed port counts at once, and any other failure only after several checks in a row.
+//! closed port counts at once, and any other failure only after several checks in a row. A worker that needs no
+//! calls may have no port. Then the reports of its processes decide.
 
 use std::time::{Duration, Instant};
 
@@ -24,6 +25,20 @@ const PORT_HINT: &str = "if the app listens on another port, write it in app.por
 
 /// Time after which an app that has never answered is searched on other ports. Most are only starting.
 const SEARCH_AFTER: Duration = Duration::from_secs(20);
+
+/// Whether the app must open its port to be healthy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Listener {
+    /// The agent may have to call the app.
+    Required,
+    /// Other pods get all calls.
+    Optional,
+}
+
+/// Returns whether the app is healthy and listens. A worker without a port must claim no run.
+pub(crate) fn takes_calls(app: &AppStatus) -> bool {
+    app.healthy && app.failure != Some(AppFailure::Down)
+}
 
 /// Returns the advice for an app that has never answered.
 fn port_hint(started: Instant) -> String {
@@ -81,6 +96,7 @@ pub async fn watch_app(
     let started = Instant::now();
     // The last configuration with which a connection to the app has worked.
     let mut reached = None;
+    let mut has_listened = false;
     loop {
         let current_app = app.borrow_and_update().clone();
         // A failed startup that makes the app unhealthy, even if the app answers the check.
@@ -95,6 +111,7 @@ pub async fn watch_app(
                 }
                 let check = match check {
                     Ok(answered) => {
+                        has_listened = true;
                         worker.send_replace(answered);
                         Ok(())
                     }
@@ -107,6 +124,11 @@ pub async fn watch_app(
                 let before = status.borrow().clone();
                 let (mut next, failed) = next_status(&before, failures, check);
                 blocker = processes.borrow().blocker();
+                // An app that has closed its port is ending, even if its processes still report.
+                let works_without_port = app.listener == Listener::Optional
+                    && is_down
+                    && !has_listened
+                    && processes.borrow().have_started();
                 if blocker.is_some() {
                     next = AppStatus {
                         healthy: false,
@@ -115,6 +137,10 @@ pub async fn watch_app(
                         was_healthy: before.was_healthy,
                         port: None,
                     };
+                } else if works_without_port {
+                    next.healthy = true;
+                    next.was_healthy = true;
+                    next.message = None;
                 }
                 if next.failure.is_none() {
                     next.port = Some(app.port);

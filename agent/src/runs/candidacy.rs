@@ -14,6 +14,7 @@ use tracing::Instrument as _;
 
 use super::Runs;
 use super::leader::engine::Engine;
+use crate::app::health::takes_calls;
 use crate::election::{Candidacy, Elector, Role, Term};
 use crate::log::OrLog as _;
 
@@ -140,6 +141,7 @@ fn reason_for(candidacy: Candidacy, runs: &Runs) -> &'static str {
     match candidacy {
         Candidacy::Withdrawn if *pod.draining.borrow() => "the pod drains",
         Candidacy::Withdrawn if !pod.app.borrow().healthy => "the app is not healthy",
+        Candidacy::Withdrawn if !takes_calls(&pod.app.borrow()) => "the app does not listen",
         Candidacy::Withdrawn if *runs.has_outdated_config.borrow() => {
             "its configuration is outdated"
         }

@@ -23,6 +23,7 @@ use tokio::time::Instant;
 use tracing::Instrument as _;
 
 use self::closed_reason::ClosedReason;
+use crate::app::health::takes_calls;
 use crate::config::files::{LoadedConfig, concerns_agent_file};
 use crate::config::reload::ConfigState;
 use crate::log::OrLog as _;
@@ -99,7 +100,7 @@ pub(crate) async fn watch_gate(
         }
 
         // An unverified connection holds back the startup tasks too, but never closes an open gate.
-        let healthy = app.borrow_and_update().healthy;
+        let healthy = takes_calls(&app.borrow_and_update());
         if let Some(loaded) = loaded
             && (gate.is_open() || !awaits_verification(&loaded, &tests.borrow()))
         {

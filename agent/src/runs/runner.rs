@@ -20,6 +20,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use self::links::Links;
+use crate::app::health::takes_calls;
 use crate::clock::{Clock as _, Instant, SystemClock};
 use crate::masters::memory::MemoryMaster;
 use crate::runs::Runs;
@@ -94,7 +95,7 @@ impl Driver {
         // The pod of a Job may end at any time.
         runs.pod.identity.environment != RuntimeEnvironment::PodWithoutRevision
             && runs.pod.is_ready()
-            && runs.pod.app.borrow().healthy
+            && takes_calls(&runs.pod.app.borrow())
             && !*runs.pod.draining.borrow()
     }
 

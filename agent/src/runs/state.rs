@@ -26,6 +26,7 @@ use super::status_board::StatusBoard;
 use super::step_down::FailureStreak;
 use super::targets::dispatch::{CallLimit, Transports};
 use crate::app::connection_pool::ConnectionPool;
+use crate::app::health::takes_calls;
 use crate::app::signing::SigningKeys;
 use crate::config::files::LoadedConfig;
 use crate::election::Candidacy;
@@ -204,7 +205,7 @@ impl Runs {
     }
 
     fn has_working_app(&self) -> bool {
-        self.pod.app.borrow().healthy && !*self.pod.draining.borrow()
+        takes_calls(&self.pod.app.borrow()) && !*self.pod.draining.borrow()
     }
 
     /// Records the result of a call for the run `id`. `None` means no response. Steps down if too many runs in a row

@@ -59,3 +59,4 @@ mod tls;
 mod traces;
 mod vona_module;
 mod warm_up;
+mod without_listener;
