@@ -90,7 +90,8 @@ e2e-operations: build ## Does each kind of everyday operation once on the node.
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 alpha-3 release-0-2 release-0-3 \
 	oldest-kubernetes ipv6 old-redis others election engine any-pod nights releases cut-nodes chaos moves operations \
-	operations-cabloy4 operations-vona operations-nodes newest-cabloy4 newest-vona each-world each-operation model
+	operations-cabloy4 operations-vona operations-nodes file-version newest-cabloy4 newest-vona each-world \
+	each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-rust test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
 	e2e-core e2e-apps e2e-latency e2e-soak e2e-alerts e2e-prometheus e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
@@ -154,6 +155,9 @@ nightly-operations:
 APP_MINUTES ?= 10
 nightly-operations-nodes: build
 	target/debug/cabloy-operations --each --only drain-node,power-loss,no-api-server --settle 180
+nightly-file-version: build
+	target/debug/cabloy-operations --each --only troubled-file-version --settle 300 --app cabloy4
+	target/debug/cabloy-operations --each --only troubled-file-version --settle 300 --app vona
 # The operations of a real app, with the newest release of its framework that npm serves.
 nightly-newest-cabloy4: export CABLOY_V4_PROJECT = $(CURDIR)/target/newest/cabloy-v4
 nightly-newest-vona: export CABLOY_VONA_BUILD = $(CURDIR)/target/newest/vona

@@ -10,10 +10,12 @@
 //! * [`wrong_edit`] makes mistakes that must do no harm, and nothing may touch the [`neighbour`].
 //! * [`real_app`] replaces the stand-in. [`probes`] then checks the app's own data while the [`placement`] of its roles
 //!   changes, and [`messages`] checks its notifications. [`redis_move`] leaves a server that fails. Its [`releases`]
-//!   change schedules and the database.
+//!   change schedules and the database, also by [`file_version`] and in other [`layouts`].
 
 mod checks;
+mod file_version;
 mod harm;
+mod layouts;
 mod messages;
 mod neighbour;
 mod night;
@@ -51,7 +53,7 @@ use crate::{
     images, load,
     testbed::{POD, Testbed, redis_manifest},
 };
-use operation::NEXT_VERSION;
+use operation::{FollowUp, NEXT_VERSION};
 pub use operation::{Kind, Operation, Operations};
 pub use real_app::RealApp;
 use truth::{Log, Says};
@@ -70,6 +72,9 @@ const COMMANDS: Duration = Duration::from_mins(5);
 
 /// Further time for an operation with a second node. Kubernetes alone needs 80 s to give up a pod there.
 const SECOND_NODE: Duration = Duration::from_mins(3);
+
+/// Time in which old pods end, the schedules change within their minute, and enough ticks run to show it.
+const NEW_SCHEDULES: Duration = Duration::from_mins(2);
 
 /// Maximum factor by which a busy machine extends timeouts.
 const MAX_SLOWDOWN: f64 = 5.0;
@@ -143,7 +148,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
         let [present, next] = [images::VERSION, NEXT_VERSION].map(|tag| format!("{image}:{tag}"));
         cluster.tag_image(&present, &next).await;
     }
-    let setup = setup::manifests(&clock::library()?, config);
+    let setup = setup::manifests(&clock::library()?, config)?;
     let namespace = format!("--namespace={}", stage.namespace());
     let context = ["config", "set-context", "--current", &namespace];
     let _ = cluster.kubectl(&context).await.success();
@@ -154,7 +159,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
         written: Value::Null,
         app: config.app,
         cabloy: process::program("cabloy")?,
-        settle: POD,
+        settle: POD.max(config.settle),
         steps: Vec::new(),
         stage,
     };
@@ -273,6 +278,18 @@ impl World {
     async fn operate(&self, operations: &[Operation]) -> anyhow::Result<()> {
         self.run(operations.iter().map(|operation| &operation.script))
             .await?;
+        for follow_up in operations
+            .iter()
+            .flat_map(|operation| &operation.follow_ups)
+        {
+            match follow_up {
+                FollowUp::Commands(script) => {
+                    println!("{script}");
+                    self.run([script].into_iter()).await?;
+                }
+                FollowUp::SchedulesOf(name) => self.until_ticks_follow(name).await?,
+            }
+        }
         for Operation {
             kind, cure, script, ..
         } in operations
@@ -297,6 +314,24 @@ impl World {
             })
             .await?;
         }
+        Ok(())
+    }
+
+    /// Waits until the native schedules are those of the release in a Deployment.
+    async fn until_ticks_follow(&self, name: &str) -> anyhow::Result<()> {
+        let output = self.shell(&layouts::read_version(name)).await;
+        let version: i64 = output.stdout.trim().parse().context(output.stderr)?;
+        let since = Timestamp::now().as_second();
+        let what = format!("the ticks to follow version {version} of {name}");
+        try_until(&what, NEW_SCHEDULES.mul_f64(slowdown()), async || {
+            tokio::time::sleep(INTERVAL).await;
+            releases::steady_ticks(&self.stage.calls().await, version, since)
+        })
+        .await?;
+        println!(
+            "# waited {} s for {what}",
+            Timestamp::now().as_second() - since
+        );
         Ok(())
     }
 
@@ -457,7 +492,8 @@ impl World {
         let calls = self.stage.calls().await;
         let version = now["template"]["spec"]["containers"][0]["env"][0]["value"].as_str();
         if self.app.is_some() {
-            releases::no_job_fails(&calls)?;
+            releases::no_old_schema(&calls)?;
+            file_version::ran_once(&calls, &self.steps)?;
             checks::native_ticks(&calls, until, &self.steps)?;
             releases::ticks(&calls, version.unwrap_or_default(), until, &self.steps)?;
         } else {
@@ -514,7 +550,7 @@ impl World {
         for step in &self.steps {
             match &step.operations[..] {
                 [one] => {
-                    let _ = writeln!(script, "{}", one.script);
+                    let _ = writeln!(script, "{}", one.whole_script());
                     if let Some(cure) = &one.cure {
                         let _ = writeln!(script, "sleep {}\n{cure}", one.kind.effect() + 60);
                     }

@@ -42,6 +42,13 @@ struct Args {
 #[tokio::main]
 async fn main() -> anyhow::Result<ExitCode> {
     let args = Args::parse();
+    if let Some(kind) = args.only.iter().find(|kind| kind.needs_framework()) {
+        anyhow::ensure!(args.app.is_some(), "{kind} needs a real app: add --app");
+    }
+    anyhow::ensure!(
+        args.only.len() == 1 || !args.only.contains(&Kind::TroubledFileVersion),
+        "troubled-file-version has its own Deployment: name it alone in --only"
+    );
     let since_1970 = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();

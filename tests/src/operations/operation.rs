@@ -12,9 +12,11 @@ use rand::{
 use serde_json::json;
 
 use super::{
-    RealApp,
+    RealApp, file_version,
     harm::{self, Masters},
+    layouts::{self, PartialRelease},
     placement::{Data, Placement},
+    real_app::Release,
     redis_move::{AWAIT_END, OldServer},
     second_node,
     setup::{SERVERS, password, secrets},
@@ -77,7 +79,17 @@ pub enum Kind {
     FailingMigration,
     /// Deploys the next version while the migration of another one runs.
     DeployDuringMigration,
-    /// Rolls back to the previous revision that has an agent.
+    /// Deploys a real app whose framework migrates it, because a module has a higher `fileVersion`.
+    FileVersion,
+    /// Does the same with three pods and two tenants. The migration fails, its fix takes two minutes, and loses a pod.
+    TroubledFileVersion,
+    /// Runs a release of a real app with other schedules in a canary, and scales that to zero.
+    WithdrawnCanary,
+    /// Deploys such a release while the Deployment of a worker is paused.
+    PausedWorker,
+    /// Deletes the Deployment of a real app, and creates it with a version whose migration is slow.
+    RecreateDeployment,
+    /// Rolls back to the previous revision that has an agent and the same `fileVersion`.
     RollBack,
     /// Restarts the pods of the app.
     Restart,
@@ -152,7 +164,21 @@ impl Kind {
     #[must_use]
     pub fn of_stand_in() -> Vec<Self> {
         let all = Self::value_variants().iter().copied();
-        all.filter(|kind| kind.old_server().is_none()).collect()
+        all.filter(|kind| kind.old_server().is_none() && !kind.needs_framework())
+            .collect()
+    }
+
+    /// Returns whether the operation deploys releases that only a real app has.
+    #[must_use]
+    pub fn needs_framework(self) -> bool {
+        matches!(
+            self,
+            Self::FileVersion
+                | Self::TroubledFileVersion
+                | Self::WithdrawnCanary
+                | Self::PausedWorker
+                | Self::RecreateDeployment
+        )
     }
 
     /// Returns whether the operation deploys versions with a slow or failing migration.
@@ -193,6 +219,7 @@ impl Kind {
                 | Self::Drain
                 | Self::PowerLoss
                 | Self::Recreate
+                | Self::RecreateDeployment
                 | Self::AppDown
                 | Self::NoPods
                 | Self::WrongPassword
@@ -218,6 +245,7 @@ impl Kind {
                 | Self::WrongEdit
                 | Self::NoApiServer
         ) || self.disturbs_migration()
+            || self.needs_framework()
     }
 
     /// Returns whether the operation needs the name of the leader's pod.
@@ -253,6 +281,8 @@ impl Kind {
             Self::FailOver | Self::ChangePassword => {
                 matches!(another, Self::RestartRedis | Self::FailOver)
             }
+            // A pod that another operation starts would hide a wrong timetable, or have too low a `fileVersion`.
+            one if one.needs_framework() => true,
             one if one.needs_second_node() => true,
             one => one.is_harm() || one.needs_leader() && another.needs_leader(),
         };
@@ -267,6 +297,15 @@ impl Display for Kind {
     }
 }
 
+/// A later part of an operation. Each has its own timeout.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum FollowUp {
+    /// Runs commands for `sh`.
+    Commands(String),
+    /// Waits until the ticks follow the release of this Deployment.
+    SchedulesOf(&'static str),
+}
+
 /// An operation and its commands.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation {
@@ -274,6 +313,8 @@ pub struct Operation {
     pub kind: Kind,
     /// Commands for `sh`.
     pub script: String,
+    /// What follows these commands.
+    pub(super) follow_ups: Vec<FollowUp>,
     /// Commands that end the harm, if the operation is one.
     pub cure: Option<String>,
     /// Data of a real app that the operation destroys.
@@ -297,7 +338,20 @@ impl Operation {
         self.kind.is_harm()
             || self.kind.cuts_calls()
             || self.kind.cuts_requests()
-            || matches!(self.kind, Kind::RestartRedis | Kind::FailingMigration)
+            || matches!(
+                self.kind,
+                Kind::RestartRedis | Kind::FailingMigration | Kind::TroubledFileVersion
+            )
+    }
+
+    /// Returns the commands with their follow-ups, for a person who repeats them.
+    pub(super) fn whole_script(&self) -> String {
+        let mut parts = vec![self.script.clone()];
+        parts.extend(self.follow_ups.iter().map(|follow_up| match follow_up {
+            FollowUp::Commands(script) => script.clone(),
+            FollowUp::SchedulesOf(name) => format!("sleep 90 # The ticks must now follow {name}."),
+        }));
+        parts.join("\n")
     }
 
     /// Returns an operation without commands.
@@ -305,6 +359,7 @@ impl Operation {
         Self {
             kind,
             script: String::new(),
+            follow_ups: Vec::new(),
             cure: None,
             destroys: Vec::new(),
         }
@@ -317,6 +372,8 @@ pub struct Operations {
     random: StdRng,
     kinds: Vec<Kind>,
     version: u32,
+    /// `fileVersion` of the module of a real app. The frameworks take 0 for none.
+    file_version: u32,
     placement: Placement,
     queue: &'static str,
     /// Number of password changes.
@@ -335,6 +392,7 @@ impl Operations {
             random: StdRng::seed_from_u64(seed),
             kinds: kinds.to_vec(),
             version: 1,
+            file_version: 0,
             placement: Placement::new(app, seed),
             queue: QUEUES[0],
             passwords: 0,
@@ -367,10 +425,67 @@ impl Operations {
             operation.destroys = self.placement.restart(server);
         } else if let Some(old_server) = kind.old_server() {
             self.move_redis(old_server, &mut operation);
+        } else if let Some(app) = self.placement.app
+            && kind.needs_framework()
+        {
+            (operation.script, operation.follow_ups) = self.real_deploy(kind, app);
         } else {
             operation.script = self.safe_step(kind);
         }
         operation
+    }
+
+    fn next_version(&mut self) -> u32 {
+        self.version = self.version % VERSIONS + 1;
+        self.version
+    }
+
+    fn real_deploy(&mut self, kind: Kind, app: RealApp) -> (String, Vec<FollowUp>) {
+        if matches!(kind, Kind::FileVersion | Kind::TroubledFileVersion) {
+            self.file_version += 1;
+        }
+        let release = Release {
+            version: &self.next_version().to_string(),
+            file_version: self.file_version,
+        };
+        match kind {
+            Kind::FileVersion => (file_version::deploy(release), Vec::new()),
+            Kind::TroubledFileVersion => {
+                let version = &self.next_version().to_string();
+                file_version::troubled(release, Release { version, ..release })
+            }
+            Kind::RecreateDeployment => (layouts::recreated_deployment(app, release), Vec::new()),
+            Kind::WithdrawnCanary => self.partial_release(app).withdrawn_canary(),
+            Kind::PausedWorker => self.partial_release(app).paused_worker(),
+            other => unreachable!("{other} needs no framework"),
+        }
+    }
+
+    /// Reserves the versions of such a release.
+    fn partial_release(&mut self, app: RealApp) -> PartialRelease {
+        let mut version = (self.version + 1).next_multiple_of(3);
+        if version + 3 > VERSIONS {
+            version = 3;
+        }
+        self.version = version + 3;
+        PartialRelease {
+            app,
+            file_version: self.file_version,
+            version,
+        }
+    }
+
+    fn roll_back(&self) -> String {
+        let mut labels = vec!["app=shop-web,cabloy.io/cluster=shop".to_owned()];
+        if self.placement.app.is_some() {
+            labels.push(format!("{}={}", file_version::LABEL, self.file_version));
+        }
+        let selector = labels.join(",");
+        format!(
+            r"revisions=$(kubectl get replicasets --selector={selector} \
+    --output=jsonpath='{{range .items[*]}}{{.metadata.annotations.deployment\.kubernetes\.io/revision}} {{end}}')
+kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revisions | sort -n | tail -n 2 | head -n 1)"
+        )
     }
 
     fn move_redis(&mut self, old_server: OldServer, operation: &mut Operation) {
@@ -502,17 +617,11 @@ impl Operations {
     fn safe_step(&mut self, kind: Kind) -> String {
         let random = &mut self.random;
         match kind {
-            Kind::Deploy => {
-                self.version = self.version % VERSIONS + 1;
-                deploy(self.version)
-            }
+            Kind::Deploy => deploy(self.next_version()),
             Kind::SlowMigration => self.deploy_with_migration("slow"),
             Kind::FailingMigration => self.failing_migration(),
             Kind::DeployDuringMigration => self.deploy_during_migration(),
-            Kind::RollBack => r"revisions=$(kubectl get replicasets --selector=app=shop-web,cabloy.io/cluster=shop \
-    --output=jsonpath='{range .items[*]}{.metadata.annotations.deployment\.kubernetes\.io/revision} {end}')
-kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revisions | sort -n | tail -n 2 | head -n 1)"
-                .into(),
+            Kind::RollBack => self.roll_back(),
             Kind::Restart => "kubectl rollout restart deployment/shop-web".into(),
             Kind::Scale => {
                 let replicas = random.random_range(2..=4);
@@ -538,9 +647,13 @@ kubectl patch service redis-main --patch='{{"spec":{{"selector":{{"app":"{new}"}
                 self.passwords += 1;
                 let new = password(self.passwords);
                 let changes = self.passwords;
-                let secrets = json!({"apiVersion": "v1", "kind": "List", "items": secrets(changes)});
+                let secrets =
+                    json!({"apiVersion": "v1", "kind": "List", "items": secrets(changes)});
                 let [accept, refuse] = [format!(">{new}"), format!("<{old}")].map(|rule| {
-                    harm::on_each(SERVERS, &format!("redis-cli ACL SETUSER shop '{rule}'-$secret"))
+                    harm::on_each(
+                        SERVERS,
+                        &format!("redis-cli ACL SETUSER shop '{rule}'-$secret"),
+                    )
                 });
                 // Kubelet updates the files of a pod at once if the pod changes, and otherwise each minute.
                 format!(
@@ -598,7 +711,7 @@ kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{new}"}}}}'
                  --filename=-"
                     .into()
             }
-            other => unreachable!("{other} harms the app or its data"),
+            other => unreachable!("{other} harms the app or its data, or needs a real app"),
         }
     }
 }
@@ -631,19 +744,24 @@ impl Iterator for Operations {
 const LEADER: &str = "$(kubectl get cabloycluster shop --output=jsonpath={.status.leader.pod})";
 
 /// Command for the server that has the app's log.
-const AUDIT: &str = "kubectl exec deployment/audit -- redis-cli";
+pub(super) const AUDIT: &str = "kubectl exec deployment/audit -- redis-cli";
 
 /// Command that waits until the election has left its old masters.
 const AWAIT_ELECTION: &str = "while kubectl get cabloycluster shop --output=jsonpath={.status.redlockMove} | grep .; do sleep 1; done";
 
-const ROLLOUT_STATUS: &str = "kubectl rollout status deployment/shop-web";
+pub(super) const ROLLOUT_STATUS: &str = "kubectl rollout status deployment/shop-web";
 
 fn deploy(version: u32) -> String {
+    deploy_to("shop-web", version)
+}
+
+/// Returns the command that gives a Deployment a version. That stands inside single quotes.
+pub(super) fn deploy_to(name: &str, version: impl Display) -> String {
     let app = format!(
         r#"{{"name":"app","image":"shop:{version}","env":[{{"name":"VERSION","value":"{version}"}}]}}"#
     );
     format!(
-        r#"kubectl patch deployment shop-web --patch='{{"spec":{{"template":{{"spec":{{"containers":[{app}]}}}}}}}}'"#
+        r#"kubectl patch deployment {name} --patch='{{"spec":{{"template":{{"spec":{{"containers":[{app}]}}}}}}}}'"#
     )
 }
 
@@ -669,7 +787,7 @@ mod tests {
     #[test]
     fn a_seed_repeats_its_sequence() {
         let sequence = |seed| -> Vec<_> {
-            Operations::new(seed, Kind::value_variants(), None)
+            Operations::new(seed, Kind::value_variants(), Some(RealApp::Vona))
                 .take(20)
                 .collect()
         };
@@ -678,9 +796,27 @@ mod tests {
     }
 
     #[test]
+    fn the_deploys_of_real_apps_are_valid_scripts() {
+        let mut kinds = Kind::value_variants().to_vec();
+        kinds.retain(|kind| kind.needs_framework());
+        for app in [RealApp::Cabloy4, RealApp::Vona] {
+            for operation in Operations::new(0, &kinds, Some(app)).each().flatten() {
+                let script = operation.whole_script();
+                let syntax_check = std::process::Command::new("sh")
+                    .args(["-n", "-c", &script])
+                    .status();
+                assert!(syntax_check.unwrap().success(), "{script}");
+            }
+        }
+    }
+
+    #[test]
     fn the_fixed_list_has_every_kind_once_and_each_harm_has_a_cure() {
         let all = Kind::value_variants();
-        let list: Vec<_> = Operations::new(0, all, None).each().flatten().collect();
+        let list: Vec<_> = Operations::new(0, all, Some(RealApp::Vona))
+            .each()
+            .flatten()
+            .collect();
         assert_eq!(
             list.iter()
                 .map(|operation| operation.kind)

@@ -5,7 +5,7 @@ use cabloy_testkit::{cabloy, mariadb, vona};
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
-use super::{Kind, night, placement::MasterSet, setup};
+use super::{Kind, file_version, night, placement::MasterSet, setup};
 use crate::images::{self, cabloy_v4};
 use crate::testbed::Testbed;
 
@@ -13,6 +13,17 @@ use crate::testbed::Testbed;
 const VONA_TABLES: &str = "create table shopSequence (value int); insert into shopSequence values (0); \
     create table shopProduct (id bigint auto_increment primary key, createdAt datetime default now(), \
     updatedAt datetime default now(), deleted bool default 0, iid int default 0, price int)";
+
+/// Further tenant of the app in [`Kind::TroubledFileVersion`].
+pub const SECOND_TENANT: &str = "north";
+
+/// What differs between the manifests of two releases.
+#[derive(Clone, Copy, Debug)]
+pub struct Release<'a> {
+    /// Tag of the image, or a variable of the shell that has it.
+    pub version: &'a str,
+    pub file_version: u32,
+}
 
 /// Framework of a real app.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -25,12 +36,16 @@ pub enum RealApp {
 
 impl RealApp {
     /// Operations that need neither schedules of the resource nor the roles of the stand-in.
-    pub const KINDS: [Kind; 26] = [
+    pub const KINDS: [Kind; 30] = [
         Kind::Deploy,
         Kind::SlowMigration,
         Kind::FailingMigration,
         Kind::DeployDuringMigration,
         Kind::RollBack,
+        Kind::FileVersion,
+        Kind::RecreateDeployment,
+        Kind::WithdrawnCanary,
+        Kind::PausedWorker,
         Kind::Restart,
         Kind::Scale,
         Kind::MoveRedlock,
@@ -106,12 +121,71 @@ impl RealApp {
         }
     }
 
-    /// Returns the resource, the module `shop-jobs`, and the Deployment that adds it to the image.
-    pub(super) fn manifests(self, masters: MasterSet) -> [String; 3] {
+    /// Returns the variables with which the app finds a Redis server without the operator.
+    pub(super) fn own_redis(self, host: &str) -> [(&'static str, String); 1] {
+        match self {
+            Self::Cabloy4 => {
+                let mut config = cabloy_v4::config();
+                for role in [
+                    "redlock",
+                    "limiter",
+                    "queue",
+                    "broadcast",
+                    "cache",
+                    "io",
+                    "auth",
+                ] {
+                    config["redis"]["clients"][role] = json!({"host": host, "port": 6379});
+                }
+                [("EGG_APP_CONFIG", config.to_string())]
+            }
+            Self::Vona => [("REDIS_DEFAULT_HOST", host.to_owned())],
+        }
+    }
+
+    /// Returns the Deployment with three pods, a second tenant, and the probes and strategy of the framework's example.
+    fn deployment_like_example(self, release: Release<'_>) -> anyhow::Result<Value> {
+        let (manifests, tenants) = match self {
+            Self::Cabloy4 => {
+                let tenant = |name| json!({"subdomain": name, "password": "", "title": "", "config": {"a-base": {"cors": {"whiteList": "http://localhost"}}}});
+                let mut config = cabloy_v4::config();
+                config["instances"] = json!(["", SECOND_TENANT].map(tenant));
+                (
+                    include_str!("../../../examples/overlays/base/web.yaml"),
+                    ("EGG_APP_CONFIG", config.to_string()),
+                )
+            }
+            Self::Vona => (
+                include_str!("../../../examples/vona/web.yaml"),
+                ("SECOND_TENANT", SECOND_TENANT.to_owned()),
+            ),
+        };
+        let example: Value =
+            serde_yaml::from_str(manifests.split("\n---").next().unwrap_or_default())?;
+        let original = &example["spec"]["template"]["spec"]["containers"][0];
+
+        let mut web = self.deployment("shop-web", release, &[tenants]);
+        web["spec"]["replicas"] = json!(3);
+        web["spec"]["strategy"] = example["spec"]["strategy"].clone();
+        let container = &mut web["spec"]["template"]["spec"]["containers"][0];
+        container["ports"][0]["name"] = original["ports"][0]["name"].clone();
+        for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
+            anyhow::ensure!(original[probe].is_object(), "the example has no {probe}");
+            container[probe] = original[probe].clone();
+        }
+        Ok(web)
+    }
+
+    /// Returns a Deployment that adds the module `shop-jobs` to the image. `overrides` sets variables.
+    pub(super) fn deployment(
+        self,
+        name: &str,
+        release: Release<'_>,
+        overrides: &[(&str, String)],
+    ) -> Value {
         let config = cabloy_v4::config().to_string();
-        let (app, root, files, env) = match self {
+        let (root, files, env) = match self {
             Self::Cabloy4 => (
-                json!({"name": cabloy::APP, "framework": self.framework()}),
                 "/app",
                 vec![
                     ("cabloy4.js", "backend/src/main.js"),
@@ -122,7 +196,6 @@ impl RealApp {
                 vec![("EGG_WORKERS", "1"), ("EGG_APP_CONFIG", &config)],
             ),
             Self::Vona => (
-                json!({"framework": self.framework()}),
                 "/app/dist/docker",
                 vec![
                     ("vona.ts", "src/index.ts"),
@@ -139,24 +212,65 @@ impl RealApp {
                 ],
             ),
         };
-        let env = [("VERSION", "1"), ("FX_EVENTS", "/dev/null")]
-            .into_iter()
-            .chain(env);
+        let number = release.file_version.to_string();
+        let env = [
+            ("VERSION", release.version),
+            ("FILE_VERSION", &number),
+            ("FX_EVENTS", "/dev/null"),
+        ]
+        .into_iter()
+        .chain(env)
+        .filter(|(name, _)| overrides.iter().all(|(other, _)| other != name))
+        .chain(
+            overrides
+                .iter()
+                .map(|(name, value)| (*name, value.as_str())),
+        );
         let env: Value = env
             .map(|(name, value)| json!({"name": name, "value": value}))
             .collect();
         let mount = |(key, path)| json!({"name": "code", "subPath": key, "mountPath": format!("{root}/src/module/shop-jobs/{path}")});
-        let mut web = setup::app();
-        web["spec"]["replicas"] = json!(2);
-        web["spec"]["template"]["spec"] = json!({
+        let image = format!("shop:{}", release.version);
+        let pod = json!({
             "terminationGracePeriodSeconds": 45,
             "containers": [{
-                "name": "app", "image": "shop:1", "env": env, "ports": [{"containerPort": 7002}],
+                "name": "app", "image": image, "env": env, "ports": [{"containerPort": 7002}],
                 "readinessProbe": {"tcpSocket": {"port": 7002}, "periodSeconds": 1},
                 "volumeMounts": files.into_iter().map(mount).collect::<Value>(),
             }],
             "volumes": [{"name": "code", "configMap": {"name": "shop-code"}}],
         });
+        json!({
+            "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name},
+            "spec": {
+                "replicas": 2, "selector": {"matchLabels": {"app": name}},
+                "template": {"metadata": {"labels": {"app": name, (file_version::LABEL): number}}, "spec": pod},
+            },
+        })
+    }
+
+    /// Returns the resource, the module `shop-jobs` and the Deployment for a run of these kinds.
+    pub(super) fn manifests(
+        self,
+        masters: MasterSet,
+        kinds: &[Kind],
+    ) -> anyhow::Result<[String; 3]> {
+        let mut app = json!({"framework": self.framework()});
+        if self == Self::Cabloy4 {
+            app["name"] = json!(cabloy::APP);
+        }
+        let first = Release {
+            version: "1",
+            file_version: 0,
+        };
+        let web = if kinds.contains(&Kind::TroubledFileVersion) {
+            if self == Self::Cabloy4 {
+                app["tenants"] = json!([SECOND_TENANT]);
+            }
+            self.deployment_like_example(first)?
+        } else {
+            self.deployment("shop-web", first, &[])
+        };
         let package = json!({"name": "egg-born-module-shop-jobs", "version": "1.0.0", "eggBornModule": {"dependencies": {"a-base": "4.0.0", "fx-probe": "1.0.0"}}});
         let mut code = setup::code();
         let module = [
@@ -188,6 +302,25 @@ impl RealApp {
                 "startups": [{"name": "migrate", "target": {"http": {"path": "/api/shop/jobs/data/migrate"}}}],
             },
         });
-        [shop, code, web].map(|object| object.to_string())
+        Ok([shop, code, web].map(|object| object.to_string()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_probes_of_the_examples_reach_the_port_of_the_real_apps() {
+        for app in [RealApp::Cabloy4, RealApp::Vona] {
+            let release = Release {
+                version: "1",
+                file_version: 0,
+            };
+            let web = app.deployment_like_example(release).unwrap();
+            let container = &web["spec"]["template"]["spec"]["containers"][0];
+            let port = container["ports"][0]["name"].as_str().unwrap();
+            assert_eq!(container["livenessProbe"]["tcpSocket"]["port"], port);
+        }
     }
 }

@@ -10,11 +10,14 @@ use crate::testbed::Call;
 /// Interval of both schedules, in seconds.
 const EVERY: i64 = 5;
 
-/// Checks that no job has run on a database that lacks its column.
-pub fn no_job_fails(calls: &[Call]) -> Result<(), String> {
+/// Number of ticks in a row that show a steady schedule. Each of three pods should have taken one.
+const STEADY_TICKS: usize = 6;
+
+/// Checks that no request, job or tick has met a database that lacks a column of its release.
+pub fn no_old_schema(calls: &[Call]) -> Result<(), String> {
     let failed = calls.iter().filter(|call| call.event == "fail");
     let wrong: Vec<_> = failed
-        .map(|call| format!("a job failed: {call:?}"))
+        .map(|call| format!("the database lacked a column: {call:?}"))
         .collect();
     none(&wrong)
 }
@@ -53,9 +56,8 @@ pub fn ticks(calls: &[Call], version: &str, until: i64, steps: &[Step]) -> Resul
         }
     }
 
-    let offset = if version % 2 == 1 { 2 } else { 0 };
     let last = stock.last().copied().unwrap_or_default();
-    if last < until || last % EVERY != offset {
+    if last < until || last % EVERY != stock_offset(version) {
         wrong.push(format!(
             "the last /stock of version {version} was at {}",
             time(last)
@@ -65,6 +67,35 @@ pub fn ticks(calls: &[Call], version: &str, until: i64, steps: &[Step]) -> Resul
         wrong.push(format!("/extra of version {version} does not run"));
     }
     none(&wrong)
+}
+
+/// Checks that the latest ticks since second `since` keep the timetable of `version`, and that its schedule `extra` has
+/// lost none since its start.
+pub fn steady_ticks(calls: &[Call], version: i64, since: i64) -> Result<(), String> {
+    let [stock, extra] = ["/stock", "/extra"].map(|path| {
+        let mut ticks = seconds(calls, path);
+        ticks.retain(|tick| *tick >= since);
+        ticks
+    });
+    let on_time = stock
+        .iter()
+        .rev()
+        .take_while(|tick| **tick % EVERY == stock_offset(version));
+    let has_gap = extra.windows(2).any(|pair| pair[1] - pair[0] != EVERY);
+    let (path, ticks) = if on_time.count() < STEADY_TICKS {
+        ("/stock", stock)
+    } else if version % 3 == 0 && (has_gap || extra.len() < STEADY_TICKS) {
+        ("/extra", extra)
+    } else {
+        return Ok(());
+    };
+    let times: Vec<_> = ticks.into_iter().map(time).collect();
+    Err(format!("{path} ran at {times:?}"))
+}
+
+/// Returns the second of each interval at which a version runs `stock`.
+fn stock_offset(version: i64) -> i64 {
+    if version % 2 == 1 { 2 } else { 0 }
 }
 
 /// Lists the runs of all schedules near a second. They show whether workers were late, or the timetable has changed.
@@ -95,20 +126,34 @@ mod tests {
 
     use super::*;
 
-    fn check(version: &str, stock: &[i64]) -> Result<(), String> {
+    fn runs(path: &str, seconds: &[i64]) -> Vec<Call> {
         let call = |second: &i64| {
             let call = json!({
-                "event": "end", "at": 0, "pod": "web", "version": version, "path": "/stock", "tick": time(*second),
+                "event": "end", "at": 0, "pod": "web", "version": "1", "path": path, "tick": time(*second),
                 "signed": false,
             });
             serde_json::from_value(call).unwrap()
         };
-        ticks(
-            &stock.iter().map(call).collect::<Vec<_>>(),
-            version,
-            10,
-            &[],
-        )
+        seconds.iter().map(call).collect()
+    }
+
+    fn check(version: &str, stock: &[i64]) -> Result<(), String> {
+        ticks(&runs("/stock", stock), version, 10, &[])
+    }
+
+    #[test]
+    fn a_timetable_of_another_workload_and_a_deleted_schedule_are_found() {
+        let is_steady = |version, stock: &[i64], extra: &[i64]| {
+            let calls = [runs("/stock", stock), runs("/extra", extra)].concat();
+            steady_ticks(&calls, version, 0).is_ok()
+        };
+        let even = [5, 10, 15, 20, 25, 30];
+        assert!(is_steady(6, &even, &even));
+        assert!(is_steady(2, &even, &[]));
+        assert!(!is_steady(1, &even, &[]), "that of a canary stays");
+        assert!(!is_steady(2, &[0, 5, 12, 15, 20, 25, 30], &[]), "it flips");
+        assert!(!is_steady(6, &even, &[]), "the added one waits for ever");
+        assert!(!is_steady(6, &even, &[0, 60, 65, 70, 75, 80, 85]));
     }
 
     #[test]

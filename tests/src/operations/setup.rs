@@ -60,7 +60,7 @@ pub fn secrets(changes: u32) -> Vec<Value> {
 }
 
 /// Returns all manifests. `faketime` is the library that shifts clocks.
-pub fn manifests(faketime: &Path, config: &Config) -> String {
+pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
     let has_night = config.has_night();
     let has_receiver = has_night || config.app.is_some();
     let masters = Placement::new(config.app, config.seed).masters;
@@ -81,8 +81,12 @@ pub fn manifests(faketime: &Path, config: &Config) -> String {
             "spec": {"selector": {"app": "shop-web"}, "ports": [{"port": 7002}]}
         }),
     ];
+    let of_app = match config.app {
+        Some(app) => app.manifests(masters, &config.kinds)?,
+        None => [code().to_string(), app().to_string(), shop(has_night)],
+    };
     // The server that records the calls exists already, except when somebody repeats a failed run.
-    [
+    let all = [
         redis_manifest("audit", "[]"),
         redis_manifest("redis-replica", r#"[--replicaof, 127.0.0.1, "1"]"#),
     ]
@@ -90,12 +94,8 @@ pub fn manifests(faketime: &Path, config: &Config) -> String {
     .chain(servers)
     .chain(has_receiver.then(night::receiver))
     .chain(others.iter().chain(&secrets(0)).map(Value::to_string))
-    .chain(config.app.map_or_else(
-        || [code().to_string(), app().to_string(), shop(has_night)],
-        |app| app.manifests(masters),
-    ))
-    .collect::<Vec<_>>()
-    .join("\n---\n")
+    .chain(of_app);
+    Ok(all.collect::<Vec<_>>().join("\n---\n"))
 }
 
 /// Makes the server of a manifest read its time from [`CLOCK`], as `cabloy_testkit::redis::clock` does.
