@@ -17,6 +17,9 @@ spec:
             - {name: APP_NAME, value: shop}          # all Redis keys begin with it
             - {name: SERVER_WORKERS, value: "1"}     # with more, a worker that dies is not restarted
             - {name: SERVER_LISTEN_HOSTNAME, value: "0.0.0.0"}     # "::" in a cluster with IPv6
+            # The address in the browser. Without it, newer versions of Vona fail on each page that the server renders.
+            - {name: SERVER_SERVE_PROTOCOL, value: http}
+            - {name: SERVER_SERVE_HOST, value: "localhost:8080"}
             - {name: SERVER_KEYS, valueFrom: {secretKeyRef: {name: shop, key: keys}}}
             # The default is SQLite, which pods cannot share. PostgreSQL is pg, with DATABASE_CLIENT_PG_*.
             - {name: DATABASE_DEFAULT_CLIENT, value: mysql}

@@ -19,8 +19,12 @@ patches:
               - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: shop-web}}}
             containers:
               - name: app
-                # The number of parts of the host in ingress.yaml. With fewer, Vona takes "shop" for a tenant, and answers 423.
-                env: [{name: SERVER_SUBDOMAINOFFSET, value: "3"}]
+                env:
+                  # The address in ingress.yaml.
+                  - {name: SERVER_SERVE_PROTOCOL, value: https}
+                  - {name: SERVER_SERVE_HOST, value: shop.example.com}
+                  # The number of parts of the host in ingress.yaml. With fewer, Vona takes "shop" for a tenant, and answers 423.
+                  - {name: SERVER_SUBDOMAINOFFSET, value: "3"}
   - patch: |
       apiVersion: cabloy.io/v1alpha1
       kind: CabloyCluster

@@ -176,6 +176,10 @@ async fn nightly_the_vona_overlay_serves_the_app_at_the_host_of_its_ingress() {
     let pod = project.start("web", 1, &database, redis.addr()).await;
 
     let (host, _) = overlay.route(0);
+    let env = &named(overlay.containers(), "app").unwrap()["env"];
+    let address = ["SERVER_SERVE_PROTOCOL", "SERVER_SERVE_HOST"]
+        .map(|name| text(&named(env, name).unwrap()["value"]));
+    assert_eq!(address, ["https", host]);
     let ping = format!("POST {}", full_app::HEALTH);
     assert_status(&call(pod.port(), host, &ping).await, 200);
     assert_status(
