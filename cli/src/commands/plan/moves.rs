@@ -78,8 +78,27 @@ fn describe_switchover(open: &Switchover, framework: Framework) -> Vec<(String, 
     for client in &open.clients {
         rows.push((client.role.clone(), describe_keys(client, framework)));
     }
-    rows.extend(describe_deletions(open).map(|text| (roles, text)));
+    rows.extend(describe_deletions(open).map(|text| (roles.clone(), text)));
+    rows.extend(describe_unmarked_return(open).map(|text| (roles, text)));
     rows
+}
+
+/// Names the keys that a person must delete, because no agent can prove that they are outdated.
+fn describe_unmarked_return(open: &Switchover) -> Option<String> {
+    let clients = open.clients.iter();
+    let copied: Vec<_> = clients
+        .filter_map(|client| client.copied.as_deref())
+        .collect();
+    if copied.is_empty() || !open.may_return_to_unmarked_server() {
+        return None;
+    }
+    Some(format!(
+        "if the app left {} with release 0.3.0, its outdated keys stay, so users who have signed \
+         out since are signed in again: in that case, first delete {}* and the prefixes of your \
+         own clients there, and then apply the edit",
+        open.to.server,
+        copied.join("*, ")
+    ))
 }
 
 /// Returns the Secret that has the password of both servers.
@@ -106,7 +125,8 @@ fn describe_deletions(open: &Switchover) -> Option<String> {
     }
     if !copied.is_empty() {
         parts.push(format!(
-            "outdated keys {} are deleted if the app has left this server by a switchover",
+            "outdated keys {} are deleted if a switchover of release 0.4.0 or later has marked \
+             this server as left",
             copied.join(", ")
         ));
     }
@@ -219,9 +239,10 @@ mod tests {
         ]);
         let open = json!({
             "id": 1, "register": "r", "from": location("a"), "to": location("b"), "clients": clients,
-            "stage": { "name": "Borrowing" },
+            "stage": { "name": "Borrowing" }, "dataSince": 7,
         });
-        let rows = describe_switchover(&serde_json::from_value(open).unwrap(), Framework::Vona);
+        let mut open: Switchover = serde_json::from_value(open).unwrap();
+        let rows = describe_switchover(&open, Framework::Vona);
         let rows: Vec<_> = rows
             .iter()
             .map(|(role, text)| format!("{role}: {text}"))
@@ -236,8 +257,16 @@ mod tests {
                 "io: sockets of users stay behind, because of move: None",
                 "limiter: counters of limiters are copied as far as they are in use",
                 "model: caches of the database start empty: model_shop:*",
-                "broadcast, cache, io, limiter, model: on b, the caches model_shop:* are deleted, and outdated keys cache_shop:* are deleted if the app has left this server by a switchover; other keys stay, unless the copy overwrites them",
+                "broadcast, cache, io, limiter, model: on b, the caches model_shop:* are deleted, and outdated keys cache_shop:* are deleted if a switchover of release 0.4.0 or later has marked this server as left; other keys stay, unless the copy overwrites them",
             ]
         );
+
+        open.data_since = 0;
+        let (_, last) = describe_switchover(&open, Framework::Vona).pop().unwrap();
+        assert!(
+            last.starts_with("if the app left b with release 0.3.0"),
+            "{last}"
+        );
+        assert!(last.contains("first delete cache_shop:* and"), "{last}");
     }
 }

@@ -50,9 +50,18 @@ pub(super) fn end(switchover: &Switchover, finished: &FinishedSwitchover) -> Vec
         ),
         is_warning: false,
     });
+    let mut note = finished.summary();
+    if commit.existing > 0 && switchover.may_return_to_unmarked_server() {
+        note = format!(
+            "{note}; if the app left {to} with release 0.3.0, its outdated keys stay, so users who \
+             have signed out since are signed in again: before such a return, delete {}* there \
+             first; now the app uses them, so delete only what it can lose, such as sign-ins",
+            commit.kept.join("*, ")
+        );
+    }
     let switched = MoveNotice {
         reason: "SwitchedOver",
-        note: finished.summary(),
+        note,
         is_warning: !commit.kept.is_empty() || !commit.incomplete.is_empty(),
     };
     copied.into_iter().chain([switched]).collect()

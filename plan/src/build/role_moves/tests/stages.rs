@@ -100,6 +100,24 @@ fn a_switchover_is_a_warning_if_the_new_server_had_keys_or_could_not_take_some()
 }
 
 #[test]
+fn kept_keys_are_named_as_outdated_only_if_release_0_3_0_may_have_left_them() {
+    for (data_since, existing, warns) in [(0, 2, true), (0, 0, false), (7, 2, false)] {
+        let mut world = World::permitted();
+        let file = world.observed.agent_file.as_mut().unwrap();
+        file.switchovers.open[0].data_since = data_since;
+        world.agents_see(|progress| {
+            committed(progress);
+            let commit = progress.commit.as_mut().unwrap();
+            commit.kept = vec!["auth_shop:".into(), "cart:".into()];
+            commit.existing = existing;
+        });
+        let note = &world.notices.last().unwrap().note;
+        let advice = "delete auth_shop:*, cart:* there first";
+        assert_eq!(note.contains(advice), warns, "{note}");
+    }
+}
+
+#[test]
 fn roles_that_leave_for_different_servers_switch_independently() {
     let mut world = World::with_io_on_b();
     let of_io = world.open().id;
