@@ -13,6 +13,15 @@ const Module = module.constructor;
 /** First version of egg-core that reads EGG_APP_CONFIG. */
 const EGG_CORE_MIN = [4, 19];
 
+/** Configuration of the app, once egg has loaded it. */
+let loadedConfig;
+
+/** Returns the options that egg-redis gives to each client of the app's configuration. */
+function configuredClients() {
+  const redis = (loadedConfig && loadedConfig.redis) || {};
+  return Object.values(redis.clients || {}).map(client => Object.assign({}, redis.default, client));
+}
+
 /** Returns what is merged into the app's own configuration: {config, clients, secrets}. */
 function eggConfig(boot) {
   const secrets = new Set();
@@ -127,6 +136,7 @@ function hookLoader(loader, filename, readBoot4, drain) {
   loader.loadConfig = function cabloyLoadConfig() {
     current = read();
     const result = loadConfig.apply(this, arguments);
+    loadedConfig = this.config;
     if (current) applyClients(this.config, current);
     if (current && drain) require('./drain.cjs').hookClose(this.app, drain);
     current = undefined;
@@ -186,4 +196,4 @@ function install(boot, app) {
   hookEggCore(readCabloy4, drain);
 }
 
-module.exports = { install };
+module.exports = { configuredClients, install };

@@ -2,7 +2,7 @@
 'use strict';
 
 const { StartupError, resolveFileRefs } = require('./boot-files.cjs');
-const { log } = require('./hooks.cjs');
+const { attempt, log } = require('./hooks.cjs');
 const { LeaderFile, namesServer } = require('./leader-file.cjs');
 const { hookMaster } = require('./master-timeout.cjs');
 const { DEMOTED, completeAddress, readRoles, toRedisOptions } = require('./redis-options.cjs');
@@ -48,11 +48,20 @@ function serversOf(boot) {
 }
 
 /**
+ * Vona does not resolve `keyPrefix: true` for a client with sentinels, so its keys would begin with "true".
+ * @param {any} options
+ */
+function resolvePrefix(options) {
+  if (options.keyPrefix === true && options.cabloyPrefix) options.keyPrefix = options.cabloyPrefix;
+}
+
+/**
  * @param {any} boot
  * @param {boolean} isApp Whether this process is the app, and no tool that somebody runs in its container.
+ * @param {() => any[]} [configuredClients] Returns a copy of the options of each client in the app's configuration.
  * @returns {(client: any) => void} Hook for each new client.
  */
-function clientHook(boot, isApp) {
+function clientHook(boot, isApp, configuredClients = () => []) {
   const servers = serversOf(boot);
   /** @type {(client: any) => void} */
   let borrow = () => {};
@@ -61,12 +70,17 @@ function clientHook(boot, isApp) {
     /** @type {(client: object) => any} */
     const toOptions = client => toRedisOptions(completeAddress(resolveFileRefs(client, where, new Set()), where, new Set()));
     const file = new LeaderFile(boot.borrowing, toOptions);
-    borrow = borrowingHook(boot, file, isApp);
+    borrow = borrowingHook(boot, file, isApp, () => {
+      const configured = attempt('Redis settings', configuredClients) || [];
+      configured.forEach(resolvePrefix);
+      return configured;
+    });
     useLeaderFile(file);
   }
 
   return client => {
     const { options } = client;
+    resolvePrefix(options);
     const isOfRole = Boolean(options.cabloyClient) || servers.some(server => namesServer(options, server));
     if (isOfRole && options.reconnectOnError === null) options.reconnectOnError = reconnectOnError;
     if (options.cabloyMaster) hookMaster(client);

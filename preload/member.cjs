@@ -216,18 +216,40 @@ class Member {
 }
 
 /**
+ * Sends one report of a process that is no member, so that no hold waits for it.
+ * @param {Switchover} switchover
+ * @param {any} client Any client of the app.
+ * @param {'leave' | 'bypass'} step
+ * @param {object} [options] Further options of the connection.
+ */
+async function reportOnce(switchover, client, step, options) {
+  const { register, to, toOptions, prefixes } = switchover;
+  /** @param {Error} error */
+  const warn = error => switchover.warnOnce(`${to.server} fails: ${error.message}`);
+  const control = duplicate(client, { ...toOptions, ...CONTROL, ...options }, warn);
+  await control.eval(readScript(), 3, registerKeys(register), newId(), step, '', JSON.stringify([...prefixes]), 0).catch(warn);
+  control.disconnect();
+}
+
+/**
+ * Tells the agents the prefixes of a process in which no client of this switchover is connected.
+ * @param {Switchover} switchover
+ * @param {any} client Any client of the app.
+ */
+function reportPrefixes(switchover, client) {
+  return reportOnce(switchover, client, 'leave', { commandTimeout: LEASE_MS });
+}
+
+/**
  * Tells the agents that a process uses the new server without borrowing the old one.
  * @param {Switchover} switchover
  * @param {any} client
  */
-async function reportBypass({ register, to, toOptions, hasEnded }, client) {
+async function reportBypass(switchover, client) {
+  const { to, hasEnded } = switchover;
   if (hasEnded) return;
   log(`warning: the Redis clients of this version of the framework are not recognized, so they use ${to.server} at once`);
-  /** @param {Error} error */
-  const warn = error => log(`warning: ${to.server} fails: ${error.message}`);
-  const control = duplicate(client, { ...CONTROL, maxRetriesPerRequest: null, db: toOptions.db }, warn);
-  await control.eval(readScript(), 3, registerKeys(register), newId(), 'bypass', '', '[]', 0).catch(warn);
-  control.disconnect();
+  await reportOnce(switchover, client, 'bypass', { maxRetriesPerRequest: null });
 }
 
-module.exports = { Member, reportBypass };
+module.exports = { Member, reportBypass, reportPrefixes };

@@ -22,10 +22,11 @@ function start() {
   if (framework !== 'cabloy4') require('./vona-config.cjs').install(boot, app);
   if (!boot) return;
 
+  const { configuredClients } = framework === 'vona' ? require('./vona.cjs') : require('./cabloy4-config.cjs');
   // A process that is not the app, such as an exec probe, should load as little as possible.
   let hook;
   onClient(client => {
-    hook = hook || require('./clients.cjs').clientHook(boot, app);
+    hook = hook || require('./clients.cjs').clientHook(boot, app, configuredClients);
     hook(client);
   });
 }

@@ -11,7 +11,7 @@ const { Cursors } = require('./commands.cjs');
 const { ConnectGate } = require('./connect-gate.cjs');
 const { giveUp, log } = require('./hooks.cjs');
 const { namesServer } = require('./leader-file.cjs');
-const { Member, reportBypass } = require('./member.cjs');
+const { Member, reportBypass, reportPrefixes } = require('./member.cjs');
 
 /** @typedef {import('./leader-file.cjs').LeaderFile} LeaderFile */
 /** @typedef {import('./leader-file.cjs').Location} Location */
@@ -22,6 +22,9 @@ const FILE_POLL_MS = 500;
 
 /** Time after a client without a mark in which the framework's own clients must appear. */
 const MARK_TIMEOUT_MS = 5000;
+
+/** Interval between two reports of the configured prefixes. A register can lose them, and a copy waits only 10 s. */
+const PREFIX_INTERVAL_MS = 2000;
 
 /** Clients of this process that leave one server for another. They share a register. */
 class Switchover {
@@ -148,21 +151,65 @@ function watchFile(switchovers, file) {
   const timer = setInterval(() => setImmediate(check), FILE_POLL_MS).unref();
 }
 
+/** @type {(boot: Boot, options: any) => boolean} Vona's locks select their database in each script. */
+const selectsDatabase = (boot, options) => boot.framework === 'vona' && options.cabloyClient === 'redlock';
+
+/** @type {(boot: Boot, switchover: Switchover, options: any) => boolean} */
+const usesNewDatabase = (boot, { toOptions }, options) => (
+  namesServer(options, toOptions) && (selectsDatabase(boot, options) || Number(options.db || 0) === toOptions.db)
+);
+
+/**
+ * The agent copies the keys of a client that borrows, and must not touch those of any other client.
+ * @param {Boot} boot
+ * @param {Switchover} switchover
+ * @param {any} options Options of a client, which need not exist yet.
+ */
+function recordPrefix(boot, switchover, options) {
+  const { cabloyClient: name, keyPrefix } = options;
+  if (!name || !keyPrefix || !usesNewDatabase(boot, switchover, options)) return;
+  const isKnown = switchover.numbers.has(name) && keyPrefix === boot.borrowing.clients[name].prefix;
+  if (!isKnown) switchover.prefixes.add(`${name} ${keyPrefix}`);
+}
+
+/**
+ * Reports the prefixes of the app's configuration until the switchover ends. Vona creates a client at its first use, and
+ * one with `lazyConnect` connects only then. That may be after the commit.
+ * @param {Boot} boot
+ * @param {Switchover} switchover
+ * @param {() => any[]} configuredClients A module of the app can add a client after the first one was created.
+ * @param {any} client Any client of the app.
+ */
+async function keepReportingPrefixes(boot, switchover, configuredClients, client) {
+  while (!switchover.hasEnded) {
+    const configured = configuredClients();
+    configured.forEach(options => recordPrefix(boot, switchover, options));
+    // A member has the prefixes in each of its reports.
+    const isMember = switchover.current && !switchover.current.isLeaving;
+    if (!isMember && configured.length > 0 && switchover.prefixes.size > 0) await reportPrefixes(switchover, client);
+    await new Promise(resolve => setTimeout(resolve, PREFIX_INTERVAL_MS).unref());
+  }
+}
+
 /**
  * The option `cabloyClient` has the name of a client, and `duplicate()` passes it on.
  * @param {Boot} boot
  * @param {LeaderFile} file
  * @param {boolean} isApp Whether this process is the app, and no tool that somebody runs in its container.
+ * @param {() => any[]} configuredClients Returns the options of each client in the app's configuration.
  * @returns {(client: any) => void} Hook for each new client of ioredis.
  */
-function borrowingHook(boot, file, isApp) {
+function borrowingHook(boot, file, isApp, configuredClients) {
   /** @type {Switchover[] | undefined} */
   let switchovers;
   let logged = '';
   let hasMarks = false;
 
-  /** @returns {boolean} Whether the process may use Redis. */
-  function findSwitchovers() {
+  /**
+   * @param {any} client Any client of the app. Its constructor may still run.
+   * @returns {boolean} Whether the process may use Redis.
+   */
+  function findSwitchovers(client) {
     if (switchovers) return true;
     try {
       switchovers = switchoversOf(boot, file);
@@ -173,8 +220,12 @@ function borrowingHook(boot, file, isApp) {
       return false;
     }
     if (switchovers.length > 0) watchFile(switchovers, file);
-    for (const { numbers, from, to } of switchovers) {
+    for (const switchover of switchovers) {
+      const { numbers, from, to } = switchover;
       log(`Redis client ${[...numbers.keys()].join(', ')} uses ${from.server} until all pods switch to ${to.server}`);
+      Promise.resolve()
+        .then(() => keepReportingPrefixes(boot, switchover, configuredClients, client))
+        .catch(error => giveUp(['Redis settings'], error));
     }
     return true;
   }
@@ -188,14 +239,10 @@ function borrowingHook(boot, file, isApp) {
     const name = options.cabloyClient;
     for (const switchover of switchovers || []) {
       if (switchover.hasEnded || !namesServer(options, switchover.toOptions)) continue;
-      // Vona's locks select their database in each script.
-      const selectsDb = boot.framework === 'vona' && name === 'redlock';
-      const hasDatabase = selectsDb || Number(options.db) === switchover.toOptions.db;
-      const borrows = hasDatabase && switchover.numbers.has(name);
-      // The agent copies the keys of a client that borrows, and must not touch those of any other client.
-      const isKnown = borrows && options.keyPrefix === boot.borrowing.clients[name].prefix;
-      if (name && hasDatabase && options.keyPrefix && !isKnown) switchover.prefixes.add(`${name} ${options.keyPrefix}`);
-      if (borrows) {
+      recordPrefix(boot, switchover, options);
+      const hasDatabase = usesNewDatabase(boot, switchover, options);
+      if (hasDatabase && switchover.numbers.has(name)) {
+        const selectsDb = selectsDatabase(boot, options);
         borrow(client, { name, switchover, selectsDb }, gate || new ConnectGate(client), () => {
           giveUp(['Redis settings'], 'ioredis has no connector');
           reportBypass(switchover, client);
@@ -213,7 +260,7 @@ function borrowingHook(boot, file, isApp) {
   function joinLater(client) {
     const gate = new ConnectGate(client);
     const waitAndJoin = async () => {
-      while (client.status === 'connecting' && !findSwitchovers()) await new Promise(resolve => setTimeout(resolve, FILE_POLL_MS));
+      while (client.status === 'connecting' && !findSwitchovers(client)) await new Promise(resolve => setTimeout(resolve, FILE_POLL_MS));
       if (client.status !== 'connecting') return;
       if (gate.prepare === waitAndJoin) {
         gate.prepare = () => Promise.resolve();
@@ -228,7 +275,7 @@ function borrowingHook(boot, file, isApp) {
     const { cabloyClient: name, monitor } = client.options;
     if (name === null || monitor) return;
     hasMarks = hasMarks || Boolean(name);
-    if (findSwitchovers()) join(client);
+    if (findSwitchovers(client)) join(client);
     else if (name) joinLater(client);
   };
 }

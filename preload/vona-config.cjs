@@ -22,9 +22,6 @@ const NOT_MERGED = 'cabloy-app-config-is-not-merged.invalid';
 /** Database that the pod names. The resource replaces it. */
 const OWN_DATABASE = ENV.REDIS_DEFAULT_DB;
 
-/** Clients of Vona whose key prefix consists of the client and the app. */
-const VONA_PREFIXED = ['default', 'cache', 'io', 'summer', 'model', 'worker'];
-
 /** Returns {env, server}: values for the variables that the app declares, and the Redis server in REDIS_DEFAULT_*. */
 function vonaEnv(boot) {
   const name = ENV.APP_NAME;
@@ -96,9 +93,9 @@ function vonaConfig(boot) {
     // The app's config.ts turns `reconnectOn` into a function.
     clients[name] = toRedisOptions(client || masters[0], { reconnectOn: DEMOTED });
     if (clients[name].sentinels) {
-      // With sentinels, a-redis ignores `base`, and reads `keyPrefix: true` as the prefix "true".
-      const keyPrefix = VONA_PREFIXED.includes(name) ? `${name}_${boot.app}:` : undefined;
-      clients[name] = Object.assign({ maxRetriesPerRequest: null, enableReadyCheck: false, keyPrefix }, clients[name]);
+      // With sentinels, a-redis ignores `base`, and passes `keyPrefix: true` on. clients.cjs then uses this prefix.
+      const cabloyPrefix = `${name}_${boot.app}:`;
+      clients[name] = Object.assign({ maxRetriesPerRequest: null, enableReadyCheck: false, cabloyPrefix }, clients[name]);
     }
     if (masters) {
       const { db } = clients[name];

@@ -105,4 +105,18 @@ function install(configure, isApp) {
   Object.defineProperty(globalThis, '__app__', { configurable: true, get: () => undefined, set });
 }
 
-module.exports = { install };
+/** @returns {any[]} The options that each client of the app's configuration gets at its first use. */
+function configuredClients() {
+  const app = /** @type {any} */ (globalThis).__app__;
+  if (!app || !app.config) return [];
+  const { base, clients } = app.config.redis;
+  const suffix = ['test', 'dev'].includes((app.configMeta || app.config.meta).mode) ? '_local' : '';
+  return Object.keys(clients).filter(name => clients[name] && !clients[name].nodes).map(name => {
+    const client = clients[name];
+    if (client.sentinels) return { ...client };
+    const keyPrefix = client.keyPrefix === true ? `${name}_${app.name}${suffix}:` : client.keyPrefix;
+    return { ...base, ...client, keyPrefix };
+  });
+}
+
+module.exports = { configuredClients, install };

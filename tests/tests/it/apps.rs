@@ -22,6 +22,7 @@ macro_rules! stories {
 
 mod deploys;
 mod guard;
+mod idle;
 mod native_work;
 mod repairs;
 mod startups;

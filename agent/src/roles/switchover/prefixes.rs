@@ -1,7 +1,8 @@
 //! Finds the prefixes of the keys that a switchover copies.
 //!
 //! The operator knows only the prefixes of the framework and of the resource. The app's image can give a client another
-//! `keyPrefix`, or add a client. So each process reports the prefixes of its clients, and those are copied too.
+//! `keyPrefix`, or add a client. So each process reports the prefixes of all clients in its configuration, and those
+//! are copied too.
 
 use cabloy_crds::names::KEY_PREFIX;
 use cabloy_crds::switchover::Switchover;

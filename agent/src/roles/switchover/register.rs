@@ -26,7 +26,7 @@ pub(super) struct Snapshot {
     pub prefixes: Vec<ReportedPrefix>,
 }
 
-/// `keyPrefix` of a client that is connected to the new server. The client need not take part in the switchover.
+/// `keyPrefix` of a client that is configured for the new server. The client need not take part in the switchover.
 #[derive(Debug)]
 pub(super) struct ReportedPrefix {
     pub client: String,

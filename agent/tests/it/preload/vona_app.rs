@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::npm;
 use cabloy_testkit::process;
-use cabloy_testkit::redis::{Builder, Redis};
+use cabloy_testkit::redis::{Builder, Redis, Sentinels};
 use cabloy_testkit::wait::try_until_blocking;
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -300,6 +300,37 @@ fn clients_connect_again_if_their_server_becomes_a_replica() {
     demote(&locks);
     process::signal(pid_of(seen), Signal::HUP);
     app.wait("another connection", || newest() > before);
+}
+
+#[test]
+#[ignore = "e2e"]
+fn clients_with_sentinels_have_the_prefixes_of_the_configuration() {
+    let master = Redis::start();
+    let sentinels = Sentinels::start(&master);
+    let address = json!({"host": "127.0.0.1", "port": sentinels.addrs()[0].port()});
+    let connection = json!({"sentinels": [address], "name": Sentinels::MASTER});
+    let pod = plain();
+    pod.boot(|boot| boot["configMerge"] = true.into());
+    for role in CLIENTS {
+        pod.role(role, &connection);
+    }
+    let clients = json!({"limiter": {"keyPrefix": true}, "io": {"keyPrefix": "sockets:"}, "order": {"keyPrefix": true}});
+    let config = json!({"redis": {"clients": clients}});
+    pod.text(
+        "app/config/config.prod.ts",
+        &format!("export default async () => ({config});"),
+    );
+    start(&pod).seen(1);
+
+    let all = keys(&master, 0);
+    for key in [
+        "cache_shop:used-as-cache",
+        "limiter_shop:used-as-limiter",
+        "order_shop:used-as-order",
+        "sockets:used-as-io",
+    ] {
+        assert!(all.iter().any(|found| found == key), "{key} in {all:?}");
+    }
 }
 
 /// Tests an app without the lines from the documentation.
