@@ -3,7 +3,9 @@
 
 const crypto = require('crypto');
 const { findTickError, keepDueTick, redisOf } = require('./bullmq.cjs');
-const { expectMethods, onWorkerClass, patch } = require('./hooks.cjs');
+const { runUnlessSucceeded } = require('./debounce.cjs');
+const { attempt, expectMethods, onWorkerClass, patch } = require('./hooks.cjs');
+const { recordLock, track } = require('./running-startups.cjs');
 const { Startups } = require('./startups.cjs');
 const { hookTicks } = require('./workers.cjs');
 
@@ -150,9 +152,12 @@ function watch(app, drain) {
   onWorkerClass('ticks', methods => hookTicks(methods, startups));
   const hasTenants = patch('startups', () => app.meta, '_runStartupInstance', (run, [{ subdomain }]) => startups.ofTenant(subdomain, run));
   if (!hasTenants) return;
-  patch('startups', () => app.meta, '_runStartup', (run, [{ module, name, instanceStartup }]) => (
-    startups.ofStartup(`${module}:${name}`, instanceStartup ? instanceStartup.subdomain : undefined, run)
-  ));
+  patch('startups', () => app.meta, '_runStartup', (run, [{ module, name, instanceStartup }]) => {
+    const startup = `${module}:${name}`;
+    const tenant = instanceStartup ? instanceStartup.subdomain : undefined;
+    const debounce = attempt('startups with debounce', () => app.meta.startups[startup].config.debounce);
+    return startups.ofStartup(startup, tenant, () => track({ startup, tenant, debounce }, run));
+  });
 }
 
 /**
@@ -182,10 +187,7 @@ function applyDefault(redis, roles, defaultRole) {
 }
 
 /**
- * Skips a startup with `debounce` only if it has succeeded. CabloyJS sets the flag `true` before the startup runs, and
- * keeps it if the startup fails or its process dies. With this hook, a successful startup replaces `true` by 1, which
- * has the same effect in CabloyJS. All of this happens under the lock that CabloyJS takes for the startup. So a process
- * that has the lock and finds `true` knows that the previous one has failed, and removes the flag.
+ * Hooks the lock under which a startup with `debounce` runs.
  * @param {any} app
  * @param {{guardsStartups: boolean}} boot
  */
@@ -196,7 +198,7 @@ function hookStartups(app, { guardsStartups }) {
     const [, kind, key] = /^(startup|instanceStartup)\.(.+)$/.exec(options.resource) || [];
     const startup = key && app.meta.startups && app.meta.startups[key];
     if (!startup) return lock();
-    /** @type {(use: (flags: any, name: string) => Promise<void>) => Promise<void>} */
+    /** @type {(use: (flags: any, name: string) => Promise<unknown>) => Promise<unknown>} */
     const withFlags = use => util.executeBean({
       subdomain: options.subdomain,
       beanModule: 'a-base',
@@ -206,19 +208,14 @@ function hookStartups(app, { guardsStartups }) {
       },
     });
     const { debounce } = startup.config;
-    const forMs = typeof debounce === 'number' ? debounce : app.config.queue.startup.debounce;
-    const fn = async () => {
-      await withFlags(async (flags, name) => {
-        if (await flags.get(name) === true) await flags.remove(name);
-      });
-      const start = Date.now();
-      const result = await options.fn();
-      await withFlags(async (flags, name) => {
-        const remaining = start + forMs - Date.now();
-        // A forced startup has no flag.
-        if (remaining > 0 && await flags.get(name) === true) await flags.set(name, 1, remaining);
-      });
-      return result;
+    const fn = () => {
+      recordLock(key, options.subdomain);
+      return runUnlessSucceeded(app, key, {
+        ttl: () => (typeof debounce === 'number' ? debounce : app.config.queue.startup.debounce),
+        get: () => withFlags((flags, name) => flags.get(name)),
+        set: (value, ttl) => withFlags((flags, name) => flags.set(name, value, ttl)),
+        remove: () => withFlags((flags, name) => flags.remove(name)),
+      }, () => options.fn());
     };
     args[0] = Object.assign({}, options, { fn });
     return lock();

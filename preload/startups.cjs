@@ -3,7 +3,9 @@
 
 const { AgentLink } = require('./agent.cjs');
 const { attempt, log, messageOf, missing, reportMissing } = require('./hooks.cjs');
+const { describeFailure } = require('./migrations.cjs');
 const { OwnJobs } = require('./own-jobs.cjs');
+const { runningStartup } = require('./running-startups.cjs');
 const { Schedules } = require('./schedules.cjs');
 const { collectQueueNames } = require('./workers.cjs');
 
@@ -113,7 +115,7 @@ class Startups {
     log(`startup ${startup}${tenant ? ` of tenant ${tenant}` : ''} failed: ${stackOf(error)}`);
     // An app that repeats a startup continues to work if that fails.
     if (tenant === undefined ? this.started.size > 0 : this.started.has(tenant)) return;
-    this.failures.set(tenant, { startup, message: messageOf(error) });
+    this.failures.set(tenant, describeFailure(startup, error));
     if (tenant !== undefined && !this.retries.has(tenant)) this.postpone(tenant);
     this.link.send();
   }
@@ -190,6 +192,7 @@ class Startups {
     return {
       app: this.adapter.name,
       started: this.hasStarted(),
+      running: runningStartup(),
       failures: [
         ...[...this.failures].map(([tenant, failure]) => ({ ...failure, tenant, blocks: this.blocks(tenant) })),
         ...[...this.skipped.values()].map(failure => ({ ...failure, blocks: false, optional: true })),

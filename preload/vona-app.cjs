@@ -3,7 +3,9 @@
 
 const { isDeepStrictEqual } = require('util');
 const { findTickError, keepDueTick, redisOf } = require('./bullmq.cjs');
+const { runUnlessSucceeded } = require('./debounce.cjs');
 const { attempt, expectMethods, messageOf, patch } = require('./hooks.cjs');
+const { recordLock, track } = require('./running-startups.cjs');
 const { Startups } = require('./startups.cjs');
 
 const SCHEDULE_STARTUP = 'a-schedule:loadSchedules';
@@ -158,6 +160,29 @@ function adapterOf(app) {
   };
 }
 
+/** @type {(app: any, startup: string) => unknown} */
+const debounceOf = (app, startup) => app.bean.onion.startup.onionsNormal[startup].beanOptions.options.debounce;
+
+/**
+ * @param {any} runner Vona's service for startups.
+ * @param {string} startup
+ * @param {string | undefined} tenant
+ * @returns {import('./debounce.cjs').Flag}
+ */
+function flagOf(runner, startup, tenant) {
+  const flags = () => runner.scope.cacheRedis.startupDebounce;
+  const key = () => `startupDebounce:${startup}${tenant === undefined ? '' : `:${runner.ctx.instance.id}`}`;
+  return {
+    ttl() {
+      const debounce = debounceOf(runner.app, startup);
+      return typeof debounce === 'number' ? debounce : runner.scope.config.startup.debounce;
+    },
+    get: () => flags().peek(key()),
+    set: (value, ttl) => flags().set(value, key(), { ttl }),
+    remove: () => flags().del(key()),
+  };
+}
+
 /**
  * Watches a process whose modules are loaded, and whose startups have not run yet.
  * @param {any} app
@@ -167,17 +192,17 @@ function watch(app) {
   const startups = new Startups(adapterOf(app));
   const methodsOf = (/** @type {string} */ name) => () => Object.getPrototypeOf(service(app, name));
   if (patch('startups', methodsOf('startup'), 'runStartupInstance', (run, [tenant]) => startups.ofTenant(tenant, run))) {
-    patch('startups', methodsOf('startup'), 'runStartup', (run, [name, tenant]) => startups.ofStartup(name, tenant === null ? undefined : tenant, run));
+    patch('startups', methodsOf('startup'), 'runStartup', (run, [startup, instanceName]) => {
+      const tenant = instanceName === null ? undefined : instanceName;
+      const debounce = attempt('startups with debounce', () => debounceOf(app, startup));
+      return startups.ofStartup(startup, tenant, () => track({ startup, tenant, debounce }, run));
+    });
   }
-  // Vona keeps the flag of a failed startup with `debounce`, so the next attempt would skip it.
-  patch('startups with debounce', methodsOf('startup'), '_runStartupLock', async (run, [{ name }, tenant], self) => {
-    try {
-      return await run();
-    } catch (error) {
-      const forget = () => self.scope.cacheRedis.startupDebounce.del(`startupDebounce:${name}${typeof tenant === 'string' ? `:${self.ctx.instance.id}` : ''}`);
-      if (startups.link.orders.watches) await attempt('startups with debounce', forget);
-      throw error;
-    }
+  patch('startups with debounce', methodsOf('startup'), '_runStartupLock', (run, [{ name }, instanceName], runner) => {
+    const tenant = instanceName === null ? undefined : instanceName;
+    recordLock(name, tenant);
+    const isGuarded = startups.link.orders.watches || startups.link.awaitsOrders();
+    return isGuarded ? runUnlessSucceeded(app, name, flagOf(runner, name, tenant), run) : run();
   });
   return startups;
 }

@@ -219,6 +219,7 @@ pub fn shown(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
         let kind = finding.kind();
         let is_relevant = !finding.is_hint()
             || kind.layer() == Layer::Schedules
+            || kind.has(Trait::Progress)
             || (needs_explanation && kind.has(Trait::LikelyCause));
         finding.caused_by.is_none() && is_relevant
     })

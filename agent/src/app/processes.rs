@@ -3,6 +3,7 @@
 //! A Unix socket reaches all processes, also those that fail before they open their port. Each side sends its whole
 //! state as a line of JSON whenever it changes: the agent a `DesiredState`, and the process a `ProcessReport`.
 
+mod running_startups;
 mod startup_failures;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,7 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 use tracing::Instrument as _;
 
+use self::running_startups::RunningStartup;
 pub(crate) use self::startup_failures::StartupFailure;
 use crate::log::OrLog as _;
 
@@ -76,6 +78,8 @@ pub(crate) struct ProcessReport {
     /// Name in the app's Redis keys.
     pub app: Option<String>,
     pub started: bool,
+    /// Preloads up to 0.4.0 do not say.
+    running: Option<RunningStartup>,
     failures: BTreeSet<StartupFailure>,
     /// Tenants that are unknown or disabled.
     #[serde(rename = "closed")]
@@ -121,6 +125,8 @@ pub struct Processes {
     pub(crate) reports: BTreeMap<u64, ProcessReport>,
     /// Failures of the last process that ended. They count until a process has started.
     last_failures: BTreeSet<StartupFailure>,
+    /// Last time until which a process is known to have been in a startup.
+    startup_seen_at: Option<Timestamp>,
     /// Last time at which a report was too long.
     dropped_at: Option<Instant>,
     /// Last time at which a process connected or ended.
@@ -187,8 +193,10 @@ impl Processes {
     }
 
     pub(crate) fn record_report(&mut self, id: u64, report: ProcessReport) {
-        if self.reports.insert(id, report).is_none() {
-            self.changed_at = Some(Instant::now());
+        match self.reports.insert(id, report) {
+            None => self.changed_at = Some(Instant::now()),
+            Some(last) if last.running.is_some() => self.startup_seen_at = Some(Timestamp::now()),
+            Some(_) => {}
         }
         self.clear_last_failures_if_started();
     }

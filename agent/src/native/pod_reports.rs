@@ -211,7 +211,8 @@ impl PodReports {
         let mut startups = BTreeMap::new();
         for report in &self.0 {
             for failure in &report.failures {
-                let startup = startups.entry(&failure.startup).or_insert(FailedStartup {
+                let key = (&failure.startup, failure.database_is_newer);
+                let startup = startups.entry(key).or_insert(FailedStartup {
                     failure,
                     pod: &report.pod,
                     tenants: BTreeSet::new(),
@@ -298,7 +299,8 @@ impl FailedStartup<'_> {
         let message = if failure.optional {
             format!("{failure}; pod {pod} works without it, because it is in app.optionalStartups")
         } else if failure.blocks {
-            format!("{failure}; pod {pod} is not ready: deploy a release that starts{remedy}")
+            let remedy = failure.remedy_for_unready_pod();
+            format!("{failure}; pod {pod} is not ready{remedy}")
         } else {
             let tenants = list_tenants(tenants);
             format!("{failure}; pod {pod} takes no jobs of tenant {tenants}{remedy}")

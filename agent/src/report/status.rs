@@ -64,7 +64,7 @@ impl Overview {
         problems.extend(startup_problems(&board.startups));
 
         let moves = config.loaded.iter().flat_map(|loaded| &loaded.file.moves);
-        AgentStatus {
+        let mut status = AgentStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             cluster: config
                 .loaded
@@ -105,7 +105,10 @@ impl Overview {
                 .filter_map(|wanted| self.roles.moves.get(wanted))
                 .collect(),
             switchovers: self.roles.switchovers.all(),
-        }
+        };
+        let processes = self.pod.processes.borrow();
+        processes.report_running_startup(&mut status, jiff::Timestamp::now());
+        status
     }
 
     /// Returns the schedules of the resource, and the problems of both kinds of schedules.

@@ -16,7 +16,8 @@ use crate::model::schedule::Schedule;
 /// There is no such schedule, or its leader cannot cancel runs.
 pub fn open_until(app: &App, name: &str) -> Result<Option<Timestamp>, Failure> {
     if let TaskId::Startup(_) = TaskId::parse(name) {
-        let message = "a startup task cannot be cancelled: undo its rollout, or delete its pod";
+        let message =
+            "a startup task cannot be cancelled: deploy a fixed release, or delete its pod";
         return Err(Failure::Usage(message.to_owned()));
     }
     if let TaskId::Native(_) = TaskId::parse(name) {
@@ -82,6 +83,6 @@ mod tests {
             .contains("no pod leads")
         );
         assert!(error(&app(), "restok").contains("did you mean restock"));
-        assert!(error(&app(), "startup/migrate").contains("undo its rollout"));
+        assert!(error(&app(), "startup/migrate").contains("deploy a fixed release"));
     }
 }

@@ -51,11 +51,7 @@ impl Observations<'_> {
 
         let stored = stored(self.status).into_iter();
         findings.extend(stored.filter(|finding| self.relies_on_status(finding.kind())));
-        for agent in self.agents {
-            let reported = agent.problems.iter().chain(&agent.more_problems);
-            let reported = reported.filter(|problem| self.relies_on_agents(problem.reason));
-            findings.extend(reported.map(Finding::from));
-        }
+        findings.extend(self.reported_by_agents());
         if matches!(self.operator, Operator::Down(_)) {
             self.add_pod_fault(&mut findings);
         }
@@ -79,6 +75,29 @@ impl Observations<'_> {
         findings.extend(abandoned.map(|hint| Finding::new(ProblemKind::RequestAbandoned, hint)));
         let need_leader = wanted.iter().filter(|name| !is_native(name));
         diagnose(findings, self.agents, need_leader.count())
+    }
+
+    fn reported_by_agents(&self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        let mut startups = Vec::new();
+        for agent in self.agents {
+            let reported = agent.problems.iter().chain(&agent.more_problems);
+            for problem in reported.filter(|problem| self.relies_on_agents(problem.reason)) {
+                if matches!(
+                    problem.reason,
+                    ProblemKind::NativeStartupRunning | ProblemKind::TenantStarting
+                ) {
+                    let message = format!("{} (pod {})", problem.message, agent.pod);
+                    startups.push(Finding::new(problem.reason, message));
+                } else {
+                    findings.push(problem.into());
+                }
+            }
+        }
+        // This is the operator's order, in which pods in the same state are adjacent.
+        startups.sort_by(|one, other| one.message.cmp(&other.message));
+        findings.extend(startups);
+        findings
     }
 
     /// Quotes the fault of one pod before the error of its agent, as the operator would.
@@ -108,6 +127,8 @@ impl Observations<'_> {
     fn relies_on_agents(&self, kind: ProblemKind) -> bool {
         match kind.source() {
             Source::Leader => self.leader.is_some(),
+            // Its message has a duration, which is old in the status. Commands query the unready pods first.
+            Source::Agent if kind == ProblemKind::NativeStartupRunning => !self.agents.is_empty(),
             // The operator asks all pods, and knows which of their problems are expected during a rollout.
             Source::Agent => !matches!(self.operator, Operator::Present) && !self.agents.is_empty(),
             Source::Operator | Source::Schedule => false,
@@ -216,6 +237,29 @@ mod tests {
         shown(&app.diagnosis)
             .map(|finding| finding.reason.clone())
             .collect()
+    }
+
+    #[test]
+    fn a_running_startup_has_its_pod_and_the_current_duration() {
+        let kind = ProblemKind::NativeStartupRunning;
+        let mut resource = shop(&json!({}));
+        resource.status.as_mut().unwrap().problems = vec![Finding::new(kind, "for 5s")];
+        let mut agent = leader();
+        let problems = json!([{ "reason": kind, "message": "for 14s" }]);
+        agent.more_problems = serde_json::from_value(problems).unwrap();
+        let expected = Finding::new(kind, format!("for 14s (pod {})", agent.pod));
+        let agents = BTreeMap::from([(agent.pod.clone(), agent)]);
+        for operator in [Operator::Present, Operator::Down(String::new())] {
+            let app = app_with(&resource, Some(&pods()), &agents, &operator, now());
+            let running = shown(&app.diagnosis).filter(|finding| finding.kind() == kind);
+            assert_eq!(running.collect::<Vec<_>>(), [&expected]);
+        }
+    }
+
+    #[test]
+    fn a_tenant_that_starts_shows_although_it_is_a_hint() {
+        let reasons = reasons(&[ProblemKind::TenantStarting], None, &Operator::Present);
+        assert!(reasons.iter().any(|reason| reason == "TenantStarting"));
     }
 
     #[test]

@@ -350,8 +350,8 @@ problems! {
         RollingOut: Transient, Pods, Operator, ClusterNotReady, None, [Progress, LikelyEffect];
         /// Pods cannot be created, or do not become ready in time.
         ///
-        /// Find the cause with `kubectl describe pod`, or undo the rollout. See
-        /// `docs/guides/troubleshooting.md#pods-do-not-become-ready`.
+        /// Find the cause with `kubectl describe pod`, and deploy a fix. Undo the rollout only if the release has
+        /// raised no `fileVersion`. See `docs/guides/troubleshooting.md#pods-do-not-become-ready`.
         RolloutFailed: Error, App, Operator, ClusterNotReady, None, [LikelyEffect];
         /// Pods run an older configuration, because `rollout.onRedisChange` is Manual.
         ///
@@ -402,11 +402,21 @@ problems! {
         /// Read the app's log for requests that failed, and retry the failed jobs. See
         /// `docs/reference/workloads.md#new-workloads`.
         StartupBypassed: Warning, App, Operator, WorkAtRisk, None, [Urgent];
+        /// A pod runs a startup that the app itself declares, such as a migration by `fileVersion`. Or it waits for
+        /// the lock of that startup.
+        ///
+        /// Wait, and do not restart the pod that runs it. See `docs/guides/migrations.md#migrate-with-fileversion`.
+        NativeStartupRunning: Transient, App, Agent, ClusterNotReady, None, [Blocks, Progress, LikelyCause];
+        /// A ready pod runs the startups of another tenant, or waits for their lock. That tenant's requests may wait.
+        ///
+        /// Wait, and do not restart the pod that runs them. See `docs/guides/migrations.md#migrate-with-fileversion`.
+        TenantStarting: Hint, App, Agent, None, None, [Progress];
         /// A startup that the app itself declares has failed. The message says whether the pod is unready, takes no
         /// jobs of a tenant, or works without that startup because of `app.optionalStartups`.
         ///
         /// Deploy a release in which the startup succeeds. If it is one of your own, and the app can work without it,
-        /// list it in `app.optionalStartups`. See `docs/guides/native-schedules.md#startups-and-tenants` and
+        /// list it in `app.optionalStartups`. If the image is older than the database, deploy the newer image again, or
+        /// restore the database. See `docs/guides/native-schedules.md#startups-and-tenants` and
         /// `docs/guides/native-schedules.md#let-a-startup-fail`.
         NativeStartupFailed: Warning, App, Leader, WorkAtRisk, None, [Urgent];
     }

@@ -101,6 +101,8 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::ScheduleDisabled => "任务已停用",
         ProblemKind::SchedulePaused => "任务已暂停",
         ProblemKind::InstanceLocked => "租户已停用或未配置",
+        ProblemKind::NativeStartupRunning => "应用自带的启动项进行中",
+        ProblemKind::TenantStarting => "租户正在启动",
         ProblemKind::NativeStartupFailed => "应用自带的启动项失败",
         ProblemKind::JobsFailing => "作业持续失败",
         ProblemKind::NotWatched => "部分应用自带的任务未受监控",
@@ -187,20 +189,25 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         | Kind::NotWarm
         | Kind::UnknownRevision
         | Kind::MissingFile => "通常稍后就会完成。如果一直如此，请运行 cabloy doctor。",
-        Kind::RolloutFailed => "请用 kubectl describe pod 查看原因，或者回滚发布。",
+        Kind::RolloutFailed => {
+            "请用 kubectl describe pod 查看原因，并发布修复后的版本。只有这次发布没有提高 fileVersion 时，才可以回滚。"
+        }
         Kind::RolloutPending => "把 rollout.onRedisChange 设为 Restart 即可重启 Pod。",
         Kind::MovingData => "迁移结束之前，请不要删除旧服务器。",
         Kind::DataNotMoved => "请排除故障，或者用提示中的命令确认或放弃迁移。不要删除旧服务器。",
         Kind::StartupFailed => {
-            "请排除故障后重新发布，或者回滚。除非 retry.limit 为 0，新建的 Pod 会重新尝试该启动任务。"
+            "请排除故障后重新发布。除非 retry.limit 为 0，新建的 Pod 会重新尝试该启动任务。"
         }
         Kind::StartupBypassed => "请在应用日志中查找失败的请求，并重试失败的作业。",
         Kind::SuspensionLost => "如果任务仍不应执行，请再次暂停它。",
         Kind::ImageChanged => {
             "请先重启所有 Pod，再重新执行该启动任务，并为每次构建使用不同的镜像标签。"
         }
+        Kind::NativeStartupRunning | Kind::TenantStarting => {
+            "请等待，不要重启正在执行启动项的 Pod。"
+        }
         Kind::NativeStartupFailed => {
-            "请发布一个能正常启动的版本。如果这是你自己的启动项，且应用没有它也能工作，请把它加入 app.optionalStartups。"
+            "请发布一个能正常启动的版本。如果这是你自己的启动项，且应用没有它也能工作，请把它加入 app.optionalStartups。如果镜像比数据库旧，请重新发布较新的镜像，或者恢复数据库。"
         }
         Kind::Unreachable | Kind::RoleUnreachable | Kind::MastersMissing => {
             "请检查服务器是否在运行，以及主机、端口和网络策略。"

@@ -46,7 +46,7 @@ impl Task {
             TaskStep::Superseded => (
                 StartupState::Pending,
                 "a newer release has run the task, so this older one does not: finish the \
-                 rollout, or roll back to this release"
+                 rollout, or roll back to this release if it starts on the migrated database"
                     .to_owned(),
             ),
             TaskStep::Delegated(delegation) => describe_delegation(delegation),

@@ -26,7 +26,7 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 31] = scripts!(
+pub const PRELOAD: [(&str, &str); 34] = scripts!(
     "preload.cjs",
     "agent.cjs",
     "blocking-read.cjs",
@@ -38,15 +38,18 @@ pub const PRELOAD: [(&str, &str); 31] = scripts!(
     "clients.cjs",
     "commands.cjs",
     "connect-gate.cjs",
+    "debounce.cjs",
     "drain.cjs",
     "hooks.cjs",
     "leader-file.cjs",
     "master-timeout.cjs",
     "member.cjs",
+    "migrations.cjs",
     "old-connection.cjs",
     "own-jobs.cjs",
     "redis-options.cjs",
     "report.lua",
+    "running-startups.cjs",
     "schedule-rules.cjs",
     "schedule-store.cjs",
     "schedules.cjs",

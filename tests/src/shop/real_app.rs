@@ -57,6 +57,11 @@ impl Release {
         self.env("FX_SCHEDULES", schedules.to_string())
     }
 
+    /// Sets the `fileVersion` of the module. Without one, the module has no migrations.
+    pub fn file_version(self, version: u32) -> Self {
+        self.env("FX_FILE_VERSION", version.to_string())
+    }
+
     /// Hides the agent from the preload. The framework then writes its own schedules, as in a pod of release 0.3.0.
     pub fn without_link_to_agent(self) -> Self {
         self.env("CABLOY_STATE_DIR", "/nonexistent")
@@ -352,7 +357,11 @@ fn vona_sources(project: Project) -> Result<Sources> {
     let tenants = project.tenants.iter().map(|name| (*name, json!({})));
     let sources = full_app::Project::new(&json!({
         "instance": {"instances": tenants.collect::<Value>()},
-        "modules": {"a-startup": {"startup": {"debounce": project.debounce_ms}}},
+        "modules": {
+            "a-startup": {"startup": {"debounce": project.debounce_ms}},
+            // The lock of a process that has died in a startup must expire during a test.
+            "a-redlock": {"lockTTL": 8_000},
+        },
     }));
     sources.add_agent_module();
     let module = sources.dir().join("src/module/shop-release/src");

@@ -1,7 +1,7 @@
 //! Decides whether the startups of the app let its pod be ready.
 //!
 //! A pod whose startup has failed must get no traffic, unless the app works without that startup. The preload reports
-//! for each failure whether it blocks. This module finds the failure that does, and suggests `app.optionalStartups`.
+//! for each failure whether it blocks. This module finds the failure that does, and says what to do.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -23,25 +23,51 @@ pub(crate) struct StartupFailure {
     /// Whether the resource lets the app continue without it.
     #[serde(default)]
     pub optional: bool,
+    /// Whether the framework refuses to start because a newer release has migrated the database.
+    #[serde(default, rename = "databaseIsNewer")]
+    pub database_is_newer: bool,
 }
 
 impl StartupFailure {
-    /// Returns advice for the end of a message: how pods can work without this startup.
+    /// Returns advice for the end of a message.
     ///
-    /// There is none for the modules of the framework, whose names begin with `a-`: their startups include its own
-    /// migration. Nor is there any if a tenant has failed outside its startups, which names the module `a-instance`.
+    /// It never suggests to go on without a startup of the framework, whose modules begin with `a-`. A tenant that has
+    /// failed outside its startups names the module `a-instance`.
     pub(crate) fn remedy(&self) -> String {
         let startup = &self.startup;
-        if startup.starts_with("a-") {
+        if self.database_is_newer {
+            "; deploy the newer image again, or restore the database and delete this pod".to_owned()
+        } else if is_migration(startup) {
+            // Earlier steps may have succeeded, and then the previous image no longer starts.
+            "; deploy a fix that keeps each fileVersion, or repair the database and delete this pod"
+                .to_owned()
+        } else if startup.starts_with("a-") {
             String::new()
         } else {
             format!("; if the app works without it, add {startup} to app.optionalStartups")
         }
     }
+
+    /// Returns the same for a failure that keeps its pod unready.
+    pub(crate) fn remedy_for_unready_pod(&self) -> String {
+        if is_migration(&self.startup) {
+            self.remedy()
+        } else {
+            format!(": deploy a release that starts{}", self.remedy())
+        }
+    }
+}
+
+/// Returns whether the frameworks run migrations by `fileVersion` in this startup.
+pub(super) fn is_migration(startup: &str) -> bool {
+    matches!(startup, "a-version:databaseInit" | "a-version:instanceInit")
 }
 
 impl fmt::Display for StartupFailure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.database_is_newer {
+            formatter.write_str("the image is older than the database, so ")?;
+        }
         write!(
             formatter,
             "startup {} failed: {}",

@@ -5,8 +5,8 @@
 //! `plan/src/validate/guard/startup_flags.rs` says which keys they are.
 //!
 //! So the agent removes flags while an app is down: those of another revision and, in Vona, those of a failed start.
-//! For `CabloyJS` 4, the preload script handles failed starts, for each startup separately
-//! (`preload/cabloy4.cjs`).
+//! The preload handles failed starts for each startup separately (`preload/debounce.cjs`), but in Vona only if it has
+//! found the app and the agent.
 
 use cabloy_crds::agent_status::{AppFailure, AppStatus};
 use cabloy_crds::enums::Framework;

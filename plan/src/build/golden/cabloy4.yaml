@@ -746,6 +746,8 @@ data:
     the preload script
   connect-gate.cjs: |
     the preload script
+  debounce.cjs: |
+    the preload script
   drain.cjs: |
     the preload script
   hooks.cjs: |
@@ -778,6 +780,8 @@ data:
   master-timeout.cjs: |
     the preload script
   member.cjs: |
+    the preload script
+  migrations.cjs: |
     the preload script
   old-connection.cjs: |
     the preload script
@@ -821,6 +825,8 @@ data:
       }
     ]
   report.lua: |
+    the preload script
+  running-startups.cjs: |
     the preload script
   schedule-writer.cjs: |
     the preload script

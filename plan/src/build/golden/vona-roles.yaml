@@ -258,6 +258,8 @@ data:
     the preload script
   connect-gate.cjs: |
     the preload script
+  debounce.cjs: |
+    the preload script
   default.json: |
     {
       "host": "a",
@@ -276,6 +278,8 @@ data:
     the preload script
   member.cjs: |
     the preload script
+  migrations.cjs: |
+    the preload script
   old-connection.cjs: |
     the preload script
   old-pods.cjs: |
@@ -293,6 +297,8 @@ data:
   redis-options.cjs: |
     the preload script
   report.lua: |
+    the preload script
+  running-startups.cjs: |
     the preload script
   schedule-writer.cjs: |
     the preload script

@@ -314,6 +314,8 @@ data:
     the preload script
   connect-gate.cjs: |
     the preload script
+  debounce.cjs: |
+    the preload script
   default.json: |
     {
       "host": "redis",
@@ -331,6 +333,8 @@ data:
   master-timeout.cjs: |
     the preload script
   member.cjs: |
+    the preload script
+  migrations.cjs: |
     the preload script
   old-connection.cjs: |
     the preload script
@@ -351,6 +355,8 @@ data:
       }
     ]
   report.lua: |
+    the preload script
+  running-startups.cjs: |
     the preload script
   schedule-writer.cjs: |
     the preload script

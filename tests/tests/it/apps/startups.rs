@@ -2,6 +2,8 @@
 //!
 //! The frameworks differ here: `CabloyJS` 4 stays up and answers nothing, and Vona exits.
 
+mod file_version;
+
 use cabloy_testkit::cabloy::{APP, HEALTH, post};
 use cabloy_testkit::wait::until;
 
