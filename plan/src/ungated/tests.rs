@@ -79,10 +79,10 @@ fn first_pods_that_were_never_ready_are_stopped() {
         &[
             ("new", |_| {}),
             ("the operator is late", |world| {
-                world.observed.at = at(9_000)
+                world.observed.at = at(9_000);
             }),
             ("the controller is slow", |world| {
-                world.first.pods[0].created = at(1_010)
+                world.first.pods[0].created = at(1_010);
             }),
         ],
     );
@@ -94,20 +94,20 @@ fn a_deployment_that_may_have_served_keeps_its_pods() {
         Decision::MayHaveServed,
         &[
             ("crashes now", |world| {
-                world.first.pods[0].ready_at = Some(at(1_020))
+                world.first.pods[0].ready_at = Some(at(1_020));
             }),
             ("ready since the list of pods", |world| {
-                world.first.ready_replicas = 1
+                world.first.ready_replicas = 1;
             }),
             ("back from zero", |world| {
-                world.first.pods[0].created = at(1_011)
+                world.first.pods[0].created = at(1_011);
             }),
             ("adopted", |world| world.first.created = at(999)),
             ("served with the agent", |world| {
-                world.observed.pods[0].was_ready = true
+                world.observed.pods[0].was_ready = true;
             }),
             ("unknown age", |world| {
-                world.live.0["metadata"] = json!({"uid": "w"})
+                world.live.0["metadata"] = json!({"uid": "w"});
             }),
         ],
     );
@@ -119,10 +119,10 @@ fn pods_stay_if_nothing_would_replace_them() {
         Decision::NotScalable,
         &[
             ("paused", |world| {
-                world.live.0["spec"]["paused"] = json!(true)
+                world.live.0["spec"]["paused"] = json!(true);
             }),
             ("StatefulSet", |world| {
-                world.reference.kind = WorkloadKind::StatefulSet
+                world.reference.kind = WorkloadKind::StatefulSet;
             }),
         ],
     );
@@ -130,11 +130,11 @@ fn pods_stay_if_nothing_would_replace_them() {
         Decision::NoReplacement,
         &[
             ("no newer ReplicaSet", |world| {
-                world.observed.revisions.clear()
+                world.observed.revisions.clear();
             }),
             ("refused", |world| world.observed.pods.clear()),
             ("broken", |world| {
-                world.observed.pods[0].fault = Some("ErrImagePull".into())
+                world.observed.pods[0].fault = Some("ErrImagePull".into());
             }),
         ],
     );

@@ -85,6 +85,7 @@ pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
         Some(app) => app.manifests(masters, &config.kinds)?,
         None => [code().to_string(), app().to_string(), shop(has_night)],
     };
+    let secrets = secrets(0);
     // The server that records the calls exists already, except when somebody repeats a failed run.
     let all = [
         redis_manifest("audit", "[]"),
@@ -93,7 +94,7 @@ pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
     .into_iter()
     .chain(servers)
     .chain(has_receiver.then(night::receiver))
-    .chain(others.iter().chain(&secrets(0)).map(Value::to_string))
+    .chain(others.iter().chain(&secrets).map(Value::to_string))
     .chain(of_app);
     Ok(all.collect::<Vec<_>>().join("\n---\n"))
 }
