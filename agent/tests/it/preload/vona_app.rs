@@ -305,14 +305,13 @@ fn clients_connect_again_if_their_server_becomes_a_replica() {
 #[test]
 #[ignore = "e2e"]
 fn clients_with_sentinels_have_the_prefixes_of_the_configuration() {
-    let master = Redis::start();
+    let [master, replica] = [Redis::start(), Redis::start()];
+    replica.replicate(&master);
     let sentinels = Sentinels::start(&master);
-    let address = json!({"host": "127.0.0.1", "port": sentinels.addrs()[0].port()});
-    let connection = json!({"sentinels": [address], "name": Sentinels::MASTER});
     let pod = plain();
     pod.boot(|boot| boot["configMerge"] = true.into());
     for role in CLIENTS {
-        pod.role(role, &connection);
+        pod.role(role, &sentinels.client());
     }
     let clients = json!({"limiter": {"keyPrefix": true}, "io": {"keyPrefix": "sockets:"}, "order": {"keyPrefix": true}});
     let config = json!({"redis": {"clients": clients}});
