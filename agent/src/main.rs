@@ -11,10 +11,12 @@ use anyhow::Context;
 use cabloy_agent::agent::{Agent, Options};
 use cabloy_agent::circuit_breaker::OptionalTask;
 use cabloy_agent::former::ControlPort;
+use cabloy_agent::native::queues::job_data;
 use cabloy_agent::pod::Identity;
 use cabloy_agent::roles::probe_command::{self, Probe};
 use cabloy_crds::agent_config::HostPort;
 use cabloy_crds::names::{AGENT_PORT, CONFIG_DIR, NOTIFY_DIR, SECRETS_DIR, STATE_DIR};
+use cabloy_crds::native_requests::JobSelector;
 use cabloy_engine::startup::RuntimeEnvironment;
 use clap::{Args, Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
@@ -48,6 +50,22 @@ enum Command {
         #[arg(long, requires = "server")]
         tls: bool,
         /// Folder with redis/<role>/client.json
+        #[arg(long, env = "CABLOY_CONFIG_DIR", default_value = CONFIG_DIR)]
+        config_dir: PathBuf,
+        /// Folder with the Redis settings with which the app has started
+        #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_crds::names::BOOT_DIR)]
+        boot_dir: PathBuf,
+    },
+    /// Prints the data of a failed job as JSON. `cabloy queues QUEUE --failed ID` runs it
+    Job {
+        /// Name of the queue
+        queue: String,
+        /// Id of the job
+        id: String,
+        /// Tenant of the job. The default tenant is -
+        #[arg(long)]
+        tenant: Option<String>,
+        /// Folder with agent.json
         #[arg(long, env = "CABLOY_CONFIG_DIR", default_value = CONFIG_DIR)]
         config_dir: PathBuf,
         /// Folder with the Redis settings with which the app has started
@@ -263,6 +281,16 @@ async fn probe(
     Ok(())
 }
 
+async fn print_job_data(
+    job: &JobSelector,
+    config_dir: &Path,
+    boot_dir: &Path,
+) -> anyhow::Result<()> {
+    let data = job_data::read(config_dir, Some(boot_dir), job).await?;
+    println!("{}", serde_json::to_string(&data)?);
+    Ok(())
+}
+
 // One thread is enough for the agent, and uses less memory.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
@@ -281,6 +309,20 @@ async fn main() -> ExitCode {
             config_dir,
             boot_dir,
         } => probe(server, tls, &config_dir, &boot_dir).await,
+        Command::Job {
+            queue,
+            id,
+            tenant,
+            config_dir,
+            boot_dir,
+        } => {
+            let job = JobSelector {
+                queue,
+                tenant,
+                id: Some(id),
+            };
+            print_job_data(&job, &config_dir, &boot_dir).await
+        }
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

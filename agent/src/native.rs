@@ -14,7 +14,7 @@
 
 pub mod guard;
 mod pod_reports;
-pub(crate) mod queues;
+pub mod queues;
 mod releases;
 mod results;
 mod role_client;

@@ -10,6 +10,7 @@ pub mod logs;
 pub mod operator;
 mod proxy_or_port_forward;
 pub mod queues;
+mod rights;
 mod services;
 mod suspensions;
 
@@ -18,13 +19,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cabloy_crds::CabloyClusterSpec;
 use cabloy_crds::activity::{Activity, Query};
-use cabloy_crds::queue_report::QueueReport;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyCluster, agent_status::AgentStatus, history::History, object_names::CLUSTER_LABEL,
-};
-use cabloy_crds::{
-    agent_status::WATCHES_NATIVE, native_requests::JobSelector, queue_report::FailedJobs,
 };
 use cabloy_plan::StoredCluster;
 use futures::future::join_all;
@@ -362,33 +359,6 @@ impl Cluster {
     /// Reads the runs of all schedules and startup tasks from the leader, or from another agent.
     pub async fn activity(&self, app: &App, query: &Query) -> Result<Activity, String> {
         self.query_any_agent(app, &activity_path(query)).await
-    }
-
-    /// Reads the counts of the queues from the leader, or from another agent.
-    pub async fn queues(&self, app: &App, by_tenant: bool) -> Result<QueueReport, String> {
-        let report = self
-            .query_any_agent(app, &format!("queues?tenants={by_tenant}"))
-            .await;
-        report.map_err(|error| app.warning_if_unsupported("queues").unwrap_or(error))
-    }
-
-    /// Reads the last failed jobs of a queue.
-    pub async fn failed_jobs(&self, app: &App, jobs: &JobSelector) -> Result<FailedJobs, String> {
-        let fields = [
-            ("name", Some(&jobs.queue)),
-            ("tenant", jobs.tenant.as_ref()),
-            ("id", jobs.id.as_ref()),
-        ];
-        let fields = fields
-            .into_iter()
-            .filter_map(|(field, value)| Some((field, value?)));
-        let query = form_urlencoded::Serializer::new(String::new())
-            .extend_pairs(fields)
-            .finish();
-        let read = self
-            .query_any_agent(app, &format!("queues/failed?{query}"))
-            .await;
-        read.map_err(|error| app.warning_if_unsupported(WATCHES_NATIVE).unwrap_or(error))
     }
 
     /// Reads an endpoint that any agent answers from Redis.

@@ -58,9 +58,14 @@ const EXAMPLES: &[(&str, &str)] = &[
     ),
     ("queues --namespace shop", "Count the jobs in each queue"),
     (
+        "queues shop-report.render --failed 41",
+        "Show the stack and data of a failed job",
+    ),
+    (
         "retry shop-report.render --all",
         "Retry all failed jobs of a queue",
     ),
+    ("remove shop-report.render 41", "Delete a failed job"),
     ("notify test", "Send a test message to each receiver"),
     ("redis --namespace shop", "Show the load of each server"),
     (

@@ -281,3 +281,18 @@ pub fn sharded(third: Option<&str>) -> (CabloyCluster, crate::model::app::App) {
     );
     (resource, app)
 }
+
+/// Returns a failed job for each error. The first has the id 41.
+pub fn failed_jobs(
+    errors: impl IntoIterator<Item = String>,
+) -> cabloy_crds::queue_report::FailedJobs {
+    let job = |(id, error): (u32, String)| {
+        json!({
+            "id": id.to_string(), "tenant": "-", "at": "2026-12-17T02:10:00Z", "message": error,
+            "name": "send-invoice", "attempts": 3, "addedAt": "2026-12-17T02:00:00Z",
+            "stack": "TypeError: <b>\u{1b}[2J\n    at render (/app/invoice.js:12:7)",
+        })
+    };
+    let jobs: Vec<_> = (41..).zip(errors).map(job).collect();
+    serde_json::from_value(json!({"total": jobs.len(), "jobs": jobs})).unwrap()
+}

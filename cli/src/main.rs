@@ -22,6 +22,7 @@ mod web;
 
 use std::process::ExitCode;
 
+use cabloy_crds::native_requests::JobAction;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use tokio::signal::unix::SignalKind;
@@ -66,7 +67,9 @@ enum Command {
     /// Shows the jobs that wait in the queues of the app
     Queues(commands::queues::QueuesArgs),
     /// Gives failed jobs of a queue one more attempt
-    Retry(commands::retry::RetryArgs),
+    Retry(commands::job_request::JobRequestArgs),
+    /// Deletes failed jobs of a queue, with their data
+    Remove(commands::job_request::JobRequestArgs),
     /// Checks the notifications of an app
     Notify(commands::notify::NotifyArgs),
     /// Shows the load of each Redis server, and which role to move
@@ -148,7 +151,8 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Resume(args) => commands::resume::run(args).await,
         Command::Rewind(args) => commands::rewind::run(args).await,
         Command::Queues(args) => commands::queues::run(args).await,
-        Command::Retry(args) => commands::retry::run(args).await,
+        Command::Retry(args) => commands::job_request::run(JobAction::Retry, args).await,
+        Command::Remove(args) => commands::job_request::run(JobAction::Remove, args).await,
         Command::Notify(args) => commands::notify::run(args).await,
         Command::Redis(args) => commands::redis::run(args).await,
         Command::Doctor(args) => commands::doctor::run(args).await,

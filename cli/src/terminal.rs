@@ -110,6 +110,19 @@ pub fn sanitize(text: &str) -> String {
     text.replace(|char: char| char.is_control() && char != '\n', "")
 }
 
+/// Writes each character that controls the terminal as its code, for text in which each character counts.
+pub fn escaped(text: &str) -> String {
+    let mut escaped = String::new();
+    for char in text.chars() {
+        if char.is_control() {
+            escaped.extend(char.escape_default());
+        } else {
+            escaped.push(char);
+        }
+    }
+    escaped
+}
+
 /// Prints a line without colours, for other programs.
 pub fn print_plain(text: &str) {
     let _ = writeln!(std::io::stdout(), "{text}");

@@ -282,7 +282,7 @@ fn append(cluster: &CabloyCluster, new: &Request, now: Timestamp) -> Vec<String>
         (Ok(Request::Dismiss(schedule, until)), Request::Dismiss(name, _)) => {
             schedule != *name && now.duration_since(until).abs() < 2 * MAX_AGE
         }
-        (Ok(Request::Retry(old)), Request::Retry(retry)) => old.jobs != retry.jobs,
+        (Ok(Request::FailedJobs(old)), Request::FailedJobs(request)) => old.jobs != request.jobs,
         (
             _,
             Request::Cancel(..)
@@ -298,7 +298,7 @@ fn append(cluster: &CabloyCluster, new: &Request, now: Timestamp) -> Vec<String>
     };
     let kept = parts(cluster.annotations(), new.annotation()).filter(stays);
     let mut parts: Vec<_> = kept.map(str::to_owned).chain([new.to_string()]).collect();
-    if let Request::Cancel(..) | Request::Dismiss(..) | Request::Retry(_) = new {
+    if let Request::Cancel(..) | Request::Dismiss(..) | Request::FailedJobs(_) = new {
         parts.drain(..parts.len().saturating_sub(MAX_PARTS));
     }
     parts

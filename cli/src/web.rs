@@ -1,20 +1,22 @@
 //! The dashboard: a web page for the user of this computer.
 //!
-//! * [`request_guard`] decides who may see it, and [`permissions`] whether the user may use its buttons.
+//! * [`request_guard`] decides who may see it.
 //! * [`source`] reads the state and carries out requests.
 //! * [`routes`] answers requests, with the state in [`cache`] and the common parts in [`frame`].
 //! * [`pages`], [`history`], [`activity`] and [`run`] fill the templates, in the language of [`language`].
 
+mod action;
 mod activity;
 mod cache;
+mod failed_jobs;
 mod frame;
 mod history;
 mod language;
 pub mod pages;
-mod permissions;
 mod queues;
 mod receipt;
 mod request_guard;
+mod requests;
 mod routes;
 mod run;
 pub mod source;

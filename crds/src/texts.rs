@@ -214,6 +214,33 @@ texts! {
     retry_all: "Retry all", "全部重试";
     explain_retry: "Each of these jobs gets one more attempt, with its old data.",
         "这些作业将使用原有数据各重试一次。";
+    remove: "Remove", "删除";
+    remove_all: "Remove all", "全部删除";
+    explain_remove: "Redis deletes these jobs with their data, and nothing can bring them back. \
+        A job stays if a flow or a schedule needs it.",
+        "Redis 将删除这些作业及其数据，且无法恢复。工作流或定时任务仍需要的作业会保留。";
+    no_such_job: "Redis keeps no such failed job. It may have been retried or removed.",
+        "Redis 中没有这个失败作业。它可能已被重试或删除。";
+    may_have_crashed: "it may have ended its process", "该作业可能导致了进程退出";
+    explain_stalled: "A job stalls if its worker vanishes, for example in a crash or for lack of memory. \
+        A retry can end a pod again. Look at the job first, and fix the cause or remove the job.",
+        "worker 消失时（例如崩溃或内存不足），作业会停滞。重试可能再次导致 Pod 退出。请先查看该作业，再修复原因或将其删除。";
+    error: "Error", "错误";
+    jobs: "Jobs", "作业数";
+    errors_of_all: "Errors of all {0} jobs", "全部 {0} 个作业的错误";
+    errors_of_newest: "Errors of the newest {0} of {1} jobs", "{1} 个作业中最新 {0} 个的错误";
+    newest_jobs: "The newest {0} of {1} failed jobs", "{1} 个失败作业中最新的 {0} 个";
+    module: "Module", "模块";
+    job_name: "Name", "名称";
+    added: "Added", "入队时间";
+    stack: "Stack", "堆栈";
+    no_stack: "Redis has no stack for this job.", "Redis 中没有该作业的堆栈。";
+    data: "Data", "数据";
+    no_data: "The job has no data.", "该作业没有数据。";
+    data_is_cut: "Only the first {0} KiB of the job are shown.", "仅显示该作业的前 {0} KiB。";
+    data_is_missing: "The data is not shown", "未显示数据";
+    last_exit: "Last exit", "上次退出";
+    failed_in_hour: "failed jobs in the last hour: {0}; the last {1} ago", "过去一小时失败的作业：{0}；最近一次在 {1} 前";
     edit_code: "The app declares it. To change it, edit the app's code.", "此任务由应用声明。如需修改，请编辑应用代码。";
     not_watched: "Native schedules of the app are not watched: they are not listed, and no \
                   suspension stops them.", "应用自带的任务未受监控：这里不会列出，暂停对它们也无效。";

@@ -377,7 +377,9 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
         .values_mut()
         .filter_map(|test| test.error.as_mut());
     errors.for_each(|error| shorten(&mut error.message));
-    status.finished_retries.truncate(MAX_ITEMS);
+    // Each failed job would start a reconciliation, which does not need them.
+    status.queues_with_failures.clear();
+    status.job_receipts.truncate(MAX_ITEMS);
     status.moves.truncate(MAX_ITEMS);
     for progress in &mut status.moves {
         let details = progress.details.iter_mut();

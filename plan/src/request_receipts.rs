@@ -7,6 +7,7 @@
 
 use cabloy_crds::agent_config::{AgentFile, Schedule};
 use cabloy_crds::agent_status::{ScheduleStatus, StartupState};
+use cabloy_crds::native_requests::JobAction;
 use cabloy_crds::request::{MAX_AGE, Receipt, Request, RequestState};
 use cabloy_crds::task_id::is_native;
 use cabloy_crds::task_id::{TaskId, TaskRevision};
@@ -54,7 +55,7 @@ pub fn settle_requests(
             .suspended
             .clone_from(&requests.native_suspensions);
     }
-    settle_retries(file, requests, observed);
+    settle_job_requests(file, requests, observed);
     if let Some(notifications) = &mut file.notifications {
         notifications.test = requests.notification_test;
     }
@@ -89,25 +90,30 @@ pub fn settle_requests(
     file.operator_state.requests = receipts;
 }
 
-/// Gives agents the retries of failed jobs that no leader has carried out yet.
-fn settle_retries(file: &mut AgentFile, requests: &CheckedRequests, observed: &ObservedState) {
+/// Gives agents the requests for failed jobs that no leader has carried out yet.
+fn settle_job_requests(file: &mut AgentFile, requests: &CheckedRequests, observed: &ObservedState) {
     let stored = observed
         .agent_file
         .iter()
-        .flat_map(|before| &before.operator_state.finished_retries);
+        .flat_map(|before| &before.operator_state.job_receipts);
     let reported = observed
         .leader
         .iter()
-        .flat_map(|leader| &leader.finished_retries);
+        .flat_map(|leader| &leader.job_receipts);
     let known: Vec<_> = stored.chain(reported).collect();
-    let (finished, open) = requests
-        .retries
-        .iter()
-        .cloned()
-        .partition(|retry| known.contains(&retry));
-    file.operator_state.finished_retries = finished;
+    let mut receipts = Vec::new();
+    let mut open = Vec::new();
+    for request in &requests.job_requests {
+        match known.iter().find(|receipt| receipt.request == *request) {
+            Some(&receipt) => receipts.push(receipt.clone()),
+            None => open.push(request.clone()),
+        }
+    }
+    file.operator_state.job_receipts = receipts;
     if let Some(queues) = &mut file.queues {
-        queues.retries = open;
+        (queues.retries, queues.removals) = open
+            .into_iter()
+            .partition(|request| request.action == JobAction::Retry);
     }
 }
 

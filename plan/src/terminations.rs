@@ -40,6 +40,32 @@ pub fn termination_of(pod: &Pod, now: Timestamp) -> Option<Termination> {
     })
 }
 
+/// Returns the last unplanned end of any container of the pod, also in a crash loop.
+#[must_use]
+pub fn last_exit(pod: &Pod) -> Option<Termination> {
+    if pod.metadata.deletion_timestamp.is_some() {
+        return None;
+    }
+    let status = pod.status.as_ref()?;
+    let containers = status
+        .init_container_statuses
+        .iter()
+        .chain(&status.container_statuses);
+    let exits = containers.flatten().filter_map(|container| {
+        let end = last_end(container)?;
+        // An init container that has done its work.
+        if container.ready && container.state.as_ref()?.terminated.is_some() {
+            return None;
+        }
+        Some(Termination {
+            at: end.finished_at.as_ref()?.0,
+            pod: pod.name_any(),
+            message: describe_end(pod, container, end),
+        })
+    });
+    exits.max()
+}
+
 fn lost_node(pod: &Pod, now: Timestamp) -> Option<(Timestamp, String)> {
     let mut conditions = pod.status.as_ref()?.conditions.iter().flatten();
     let evicted = conditions.find(|condition| is_taint_eviction(condition))?;

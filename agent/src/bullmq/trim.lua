@@ -8,19 +8,13 @@ local surplus = math.min(redis.call('ZCARD', set) - keep - first, batch)
 if surplus <= 0 then
   return {0, 0}
 end
--- A parent waits for its failed child, and a child cannot finish without its failed parent.
-local function is_in_open_flow(job)
-  local parent = redis.call('HMGET', job, 'parentKey')[1] or job
-  return redis.pcall('EXISTS', job .. ':dependencies', parent .. ':dependencies') ~= 0
-end
 local spared = 0
 for _, id in ipairs(redis.call('ZRANGE', set, first, first + surplus - 1)) do
   local job = prefix .. id
   if set == prefix .. 'failed' and is_in_open_flow(job) then
     spared = spared + 1
   else
-    redis.call('DEL', job, job .. ':logs', job .. ':dependencies', job .. ':processed', job .. ':failed',
-          job .. ':unsuccessful')
+    delete_job(job)
     redis.call('ZREMRANGEBYRANK', set, first + spared, first + spared)
   end
 end

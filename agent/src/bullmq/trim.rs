@@ -14,7 +14,12 @@ const BATCH: usize = 500;
 /// Maximum number of such commands for a queue in one call.
 const MAX_BATCHES: usize = 20;
 
-static SCRIPT: LazyLock<Script> = LazyLock::new(|| Script::new(include_str!("trim.lua")));
+static SCRIPT: LazyLock<Script> = LazyLock::new(|| {
+    Script::new(concat!(
+        include_str!("delete_job.lua"),
+        include_str!("trim.lua")
+    ))
+});
 
 /// Removes the oldest jobs in the set `state` beyond `keep`, and returns their number. `root` is the start of the
 /// queue's keys. Failed jobs of unfinished flows stay.

@@ -175,6 +175,15 @@ pub fn load(dir: &Path) -> Result<(LoadedConfig, Vec<PathBuf>), InvalidConfig> {
     load_again(dir, Arc::default(), &mut PartsCache::default())
 }
 
+/// Like [`load`], with the servers that the app of this pod uses.
+pub(crate) fn load_for_app(
+    dir: &Path,
+    app_redis: Arc<AppRedis>,
+) -> Result<LoadedConfig, InvalidConfig> {
+    let (loaded, _) = load_again(dir, app_redis, &mut PartsCache::default())?;
+    Ok(loaded)
+}
+
 /// Works like [`load`], but parses the files only if they differ from those of the last call.
 pub(super) fn load_again(
     dir: &Path,

@@ -2,15 +2,18 @@
 //!
 //! `BullMQ` has no list of its queues. So the leader searches for them (`watch`), and keeps their names in a hash
 //! beside them (`store`). Any agent counts the queues in that hash, up to the `count_limit` of 2,000, and answers
-//! `/queues` (`endpoint`). `backlog` decides what the numbers mean, and [`list_and_retry`] has the failed jobs.
+//! `/queues` (`endpoint`). `backlog` decides what the numbers mean. `failed_jobs` lists the failed jobs,
+//! [`job_data`] reads the data of one, and `job_requests` retries or removes them.
 //! A request that names a queue does not wait for the search: the agent checks the keys of its `candidates`.
 
 mod backlog;
 mod candidates;
 mod count_limit;
 mod endpoint;
+pub(crate) mod failed_jobs;
+pub mod job_data;
+mod job_requests;
 mod job_retention;
-pub(crate) mod list_and_retry;
 mod serial_locks;
 mod store;
 mod tenants;

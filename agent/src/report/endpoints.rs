@@ -24,7 +24,7 @@ use super::overview::Overview;
 use crate::circuit_breaker::{OptionalTask, Running};
 use crate::http::server::Client;
 use crate::http::server::serve;
-use crate::native::queues::{CountError, list_and_retry, report};
+use crate::native::queues::{self, CountError, report};
 
 /// Limits the reads of the history and of failed jobs, which load Redis.
 static EXPENSIVE_READS: Semaphore = Semaphore::const_new(1);
@@ -262,7 +262,9 @@ async fn failed_jobs(
     let listed = {
         let _permit = EXPENSIVE_READS.acquire().await;
         match overview.pod.loaded() {
-            Some(loaded) => list_and_retry::list(&overview.pod.connections, &loaded, &jobs).await,
+            Some(loaded) => {
+                queues::failed_jobs::list(&overview.pod.connections, &loaded, &jobs).await
+            }
             None => Err(CountError::NotWatched),
         }
     };

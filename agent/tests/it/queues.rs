@@ -413,7 +413,7 @@ async fn a_finished_retry_is_not_repeated_for_the_jobs_of_an_older_snapshot() {
         .edit(|file| file["queues"]["retries"] = json!([request]));
     let agent = stage.agent("a").hasten("queues").start();
     agent
-        .until("the retry", |status| status.finished_retries.len() == 1)
+        .until("the retry", |status| status.job_receipts.len() == 1)
         .await;
     assert!(!server.run::<bool>(&["EXISTS", &failed]));
 
@@ -457,7 +457,7 @@ async fn a_named_queue_is_counted_listed_and_retried_without_a_scan() {
             .files
             .edit(|file| file["queues"]["retries"] = json!([request]));
         agent
-            .until("the retry", |status| status.finished_retries.len() == 1)
+            .until("the retry", |status| status.job_receipts.len() == 1)
             .await;
         assert!(!server.run::<bool>(&["EXISTS", &failed]));
     }

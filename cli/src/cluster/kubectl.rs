@@ -39,10 +39,14 @@ impl Kubectl {
             .context("kubectl gets no answer")?;
         let output = output.context("install kubectl, through which this works")?;
         let stderr = String::from_utf8_lossy(&output.stderr);
+        // After the error of a command in a pod, kubectl adds only its exit code.
+        let error = stderr
+            .lines()
+            .rfind(|line| !line.starts_with("command terminated"));
         ensure!(
             output.status.success(),
             "kubectl says: {}",
-            ForeignText::<1_000>::new(stderr.lines().last().unwrap_or_default())
+            ForeignText::<1_000>::new(error.unwrap_or_default())
         );
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }

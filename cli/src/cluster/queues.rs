@@ -1,11 +1,97 @@
-//! Reads the counts of the queues that the user has named.
+//! Reads the counts of queues, their failed jobs, and the data of such a job.
 
-use cabloy_crds::queue_report::QueueReport;
+use cabloy_crds::agent_status::{REMOVES_JOBS, WATCHES_NATIVE};
+use cabloy_crds::names::AGENT_CONTAINER;
+use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::queue_report::{FailedJobs, JobData, QueueReport};
 
 use crate::cluster::Cluster;
 use crate::exit_code::Failure;
 use crate::lookup::find;
 use crate::model::app::App;
+
+impl Cluster {
+    /// Reads the counts of the queues from the leader, or from another agent.
+    pub async fn queues(&self, app: &App, by_tenant: bool) -> Result<QueueReport, String> {
+        let report = self.query_any_agent(app, &queues_path(by_tenant)).await;
+        report.map_err(|error| app.warning_if_unsupported("queues").unwrap_or(error))
+    }
+
+    /// Reads the last failed jobs of a queue.
+    pub async fn failed_jobs(&self, app: &App, jobs: &JobSelector) -> Result<FailedJobs, String> {
+        let read = self.query_any_agent(app, &failed_jobs_path(jobs)).await;
+        read.map_err(|error| app.warning_if_unsupported(WATCHES_NATIVE).unwrap_or(error))
+    }
+
+    /// Reads the data of a failed job by a command in a pod, or says why it cannot.
+    pub async fn job_data(&self, app: &App, job: &JobSelector) -> Result<JobData, String> {
+        if app.warning_if_unsupported(REMOVES_JOBS).is_some() {
+            return Err(
+                "the agents are of an earlier release: update them with kubectl rollout restart"
+                    .to_owned(),
+            );
+        }
+        let pod = app.pods.iter().min_by_key(|pod| (!pod.leading, !pod.ready));
+        let pod = &pod.ok_or("the app has no pod")?.name;
+        let namespace = &self.namespace;
+        if !self
+            .may_exec(pod)
+            .await
+            .map_err(|failure| failure.to_string())?
+        {
+            return Err(format!(
+                "you lack the right to create pods/exec in namespace {namespace}"
+            ));
+        }
+
+        let tenant = job
+            .tenant
+            .as_ref()
+            .map(|tenant| format!("--tenant={tenant}"));
+        let mut arguments = vec![
+            "exec",
+            pod,
+            "--namespace",
+            namespace,
+            "--container",
+            AGENT_CONTAINER,
+        ];
+        arguments.extend(["--", "/cabloy-agent", "job"]);
+        arguments.extend(tenant.as_deref());
+        arguments.extend(["--", &job.queue, job.id.as_deref().unwrap_or_default()]);
+        let kubectl = &self
+            .forwarding
+            .as_ref()
+            .ok_or("kubectl is not available")?
+            .kubectl;
+        let output = kubectl
+            .output(&arguments)
+            .await
+            .map_err(|error| error.to_string())?;
+        serde_json::from_str(&output).map_err(|error| error.to_string())
+    }
+}
+
+/// Returns the endpoint of the counts of all queues.
+pub fn queues_path(by_tenant: bool) -> String {
+    format!("queues?tenants={by_tenant}")
+}
+
+/// Returns the endpoint of the last failed jobs.
+pub fn failed_jobs_path(jobs: &JobSelector) -> String {
+    let fields = [
+        ("name", Some(&jobs.queue)),
+        ("tenant", jobs.tenant.as_ref()),
+        ("id", jobs.id.as_ref()),
+    ];
+    let fields = fields
+        .into_iter()
+        .filter_map(|(field, value)| Some((field, value?)));
+    let query = form_urlencoded::Serializer::new(String::new())
+        .extend_pairs(fields)
+        .finish();
+    format!("queues/failed?{query}")
+}
 
 /// Fails if the app has no such queue, or if its queues cannot be read.
 pub async fn check_exists(cluster: &Cluster, app: &App, name: &str) -> Result<(), Failure> {
@@ -23,7 +109,7 @@ pub async fn read(
 ) -> Result<QueueReport, Failure> {
     if !app.has_queues {
         return Err(Failure::Usage(format!(
-            "the queues of {} are not watched: they need the roles queue and redlock, and \
+            "the queues of {} are not watched: write queues in its resource, with \
              queues.prefix for framework generic",
             app.name
         )));
@@ -31,7 +117,7 @@ pub async fn read(
     // With the name, an agent also finds a queue that is not in its list yet. If it fails, the list explains why.
     if let Some(name) = name {
         let encoded: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
-        let endpoint = format!("queues?tenants={by_tenant}&name={encoded}");
+        let endpoint = format!("{}&name={encoded}", queues_path(by_tenant));
         if let Ok(report) = cluster.query_any_agent(app, &endpoint).await {
             return Ok(report);
         }

@@ -67,8 +67,8 @@ pub struct DevArgs {
     /// Number of agents. One of them leads
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=9))]
     agents: u8,
-    /// Redis server, as HOST:PORT or HOST:PORT/DB. It also elects the leader, and remembers all runs. Default: the
-    /// leader is elected in memory, and targets `queue` and `broadcast` use 127.0.0.1:6379
+    /// Redis server, as HOST:PORT or HOST:PORT/DB. It also elects the leader and remembers all runs, and the web page
+    /// shows its queues. Default: the leader is elected in memory, and targets `queue` and `broadcast` use 127.0.0.1:6379
     #[arg(long)]
     redis: Option<Redis>,
     /// Address of the web page, for a container. Default: the first free port of 127.0.0.1, beginning with 7099
@@ -91,7 +91,7 @@ impl DevArgs {
         Laptop {
             host: self.host.clone(),
             port: self.port,
-            redis: self.redis.clone().unwrap_or_default(),
+            redis: self.redis.clone(),
             secrets_dir: self.secrets_dir.clone(),
             notify_dir: self.notify_dir.clone(),
             started: whole_seconds(started).to_string(),
@@ -125,6 +125,7 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
         app,
         leader,
         requests,
+        config_dir: session.config_dir().to_owned(),
     });
 
     let dashboard = Dashboard::bind(source, args.dashboard).await?;

@@ -1,9 +1,11 @@
 //! `cabloy queues`: shows the jobs in the queues of an app.
 
+mod failed;
+
 use std::fmt::Write as _;
 
 use cabloy_crds::native_requests::JobSelector;
-use cabloy_crds::queue_report::{FailedJobs, QueueReport};
+use cabloy_crds::queue_report::QueueReport;
 use cabloy_crds::texts::EN;
 use clap::Args;
 use jiff::Timestamp;
@@ -20,9 +22,15 @@ use crate::terminal::{self, Output};
 pub struct QueuesArgs {
     /// Name of a queue. Default: all
     name: Option<String>,
+    /// Id of a failed job. Shows its stack, and its data if you may exec into the pods
+    #[arg(requires = "failed")]
+    job: Option<String>,
     /// List the last failed jobs of that queue, with their reasons
     #[arg(long, requires = "name")]
     failed: bool,
+    /// Only failed jobs of this tenant. The default tenant is -
+    #[arg(long, requires = "failed")]
+    tenant: Option<String>,
     /// Show each tenant in its own row
     #[arg(long)]
     tenants: bool,
@@ -40,58 +48,18 @@ pub async fn run(args: QueuesArgs) -> Result<(), Failure> {
     if args.failed
         && let Some(queue) = args.name
     {
-        let retry = format!(
-            "{} {}",
-            args.cluster.command("retry"),
-            terminal::quoted(&queue)
-        );
-        let failed = cluster
-            .failed_jobs(
-                &app,
-                &JobSelector {
-                    queue,
-                    ..JobSelector::default()
-                },
-            )
-            .await
-            .map_err(Failure::Cluster)?;
-        if let Some(output) = args.output {
-            return output.print(&failed);
-        }
-        terminal::print(&failed_table(&failed, &retry));
-        return Ok(());
+        let jobs = JobSelector {
+            queue,
+            tenant: args.tenant,
+            id: args.job,
+        };
+        return failed::show(&cluster, &app, &jobs, &args.cluster, args.output).await;
     }
     if let Some(output) = args.output {
         return output.print(&report);
     }
     terminal::print(&table(&report, Timestamp::now()));
     Ok(())
-}
-
-fn failed_table(failed: &FailedJobs, retry: &str) -> String {
-    if failed.jobs.is_empty() {
-        return format!("{}\n", EN.no_failed_jobs);
-    }
-    let mut rows = vec![
-        ["JOB", "TENANT", "TIME", "REASON"]
-            .map(str::to_owned)
-            .to_vec(),
-    ];
-    let zone = format::local_zone();
-    rows.extend(failed.jobs.iter().cloned().map(|job| {
-        vec![
-            job.id,
-            job.tenant.unwrap_or_default(),
-            format::time(job.failure.at, &zone),
-            job.failure.message.into(),
-        ]
-    }));
-    format!(
-        "{}\n{} of {} failed jobs. Retry with: {retry} JOB, or --all\n",
-        terminal::table(&rows),
-        failed.jobs.len(),
-        number(failed.total)
-    )
 }
 
 fn table(report: &QueueReport, now: Timestamp) -> String {
@@ -129,7 +97,7 @@ fn table(report: &QueueReport, now: Timestamp) -> String {
                 after,
                 "{name} failed {} ago: {}",
                 format::span(failure.at, now),
-                failure.message
+                failure.text(&EN)
             );
         }
         let mut row = vec![name, number(queue.waiting), oldest(queue)];

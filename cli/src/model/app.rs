@@ -11,7 +11,9 @@ use cabloy_crds::{
     diagnosis::Finding,
     enums::Framework,
     former,
+    native_requests::JobReceipt,
     problem::{ConditionStatus, ConditionType, ProblemKind, Source},
+    queue_report::QueueCounts,
     redis_edit::EditStep,
     resource::{
         ChangeStatus, NativeSchedulesStatus, RequestStatus, RoleMoveStatus, RoleStatus,
@@ -20,10 +22,12 @@ use cabloy_crds::{
     schedule_state::Health,
     suspension::Suspensions,
     task_id::TaskId,
+    termination::Termination,
     texts::{Texts, fill},
 };
 use cabloy_plan::{
-    ClusterRef, Requests, ValidatedCluster, ValidationError, pod_fault, revision, validate,
+    ClusterRef, Requests, ValidatedCluster, ValidationError, pod_fault, revision,
+    terminations::last_exit, validate,
 };
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 use k8s_openapi::api::core::v1 as core;
@@ -40,6 +44,9 @@ use crate::model::startup_reports::StartupReport;
 
 /// Time for which the views mention a finished switchover.
 const SWITCHOVER_SHOWN_FOR: SignedDuration = SignedDuration::from_hours(24);
+
+/// Time for which they mention the end of a container.
+const EXIT_SHOWN_FOR: SignedDuration = SignedDuration::from_hours(1);
 
 /// State of an app.
 #[serde_with::skip_serializing_none]
@@ -87,6 +94,12 @@ pub struct App {
     /// Whether the agents count the queues of the app.
     #[serde(skip)]
     pub has_queues: bool,
+    /// Queues in which jobs have failed in the last hour. That alone is no problem.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub queues_with_failures: Vec<QueueCounts>,
+    /// Requests for failed jobs that the leader has carried out.
+    #[serde(skip)]
+    pub job_receipts: Vec<JobReceipt>,
     /// Whether the leader watches the load of the Redis servers.
     #[serde(skip)]
     pub watches_redis: bool,
@@ -159,6 +172,15 @@ impl App {
                  update it with kubectl rollout restart"
             )
         })
+    }
+
+    /// Returns why jobs cannot be removed now.
+    pub fn obstacle_to_removal(&self) -> Option<String> {
+        if self.moves.iter().any(|role_move| role_move.data == "jobs") {
+            let wait = "jobs are moving to another Redis server, so none is removed: try again when the move has ended";
+            return Some(wait.to_owned());
+        }
+        self.warning_if_unsupported(agent_status::REMOVES_JOBS)
     }
 
     /// Returns whether a schedule or something else has a problem.
@@ -289,6 +311,8 @@ pub struct Pod {
     /// The one of these problems that quotes Kubernetes.
     #[serde(skip)]
     pub fault: Option<String>,
+    /// Last end of one of its containers, if that was in the last hour.
+    pub last_exit: Option<Termination>,
     /// Absent if the agent was not queried or did not answer.
     pub agent_version: Option<String>,
     /// Name of the app's container.
@@ -382,6 +406,9 @@ pub fn app_with(
         watches_redis: validated
             .as_ref()
             .is_some_and(|validated| validated.redis_load.is_some()),
+        queues_with_failures: leading
+            .map_or_else(Vec::new, |(agent, _)| agent.queues_with_failures.clone()),
+        job_receipts: leading.map_or_else(Vec::new, |(agent, _)| agent.job_receipts.clone()),
         redis_servers: leading.map_or_else(Vec::new, |(agent, _)| agent.redis_servers.clone()),
         schedules,
         startups: status.startups.clone(),
@@ -581,6 +608,7 @@ fn pod(
             .map(|agent| agent.app.message.clone().unwrap_or_default()),
         problems,
         fault,
+        last_exit: last_exit(pod).filter(|exit| now.duration_since(exit.at) < EXIT_SHOWN_FOR),
         agent_version: agent.map(|agent| agent.version.clone()),
         container: log_container(pod).map(str::to_owned),
         agent_release: agent.map(|agent| cabloy_crds::former::release_of(agent).to_owned()),

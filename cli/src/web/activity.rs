@@ -175,7 +175,7 @@ impl ActivityPage {
             let due = times(std::iter::once(due(named)), &zone).concat();
             ListedRun {
                 name: named.name.clone(),
-                link: run_link(&page.key, &named.name, named.row.end),
+                link: run_link(&page.base, &named.name, named.row.end),
                 zone: zone_name(&zone).to_owned(),
                 run: history::run(w, &named.row, due, &zone),
             }
@@ -240,7 +240,7 @@ fn lane(page: &Page, name: &str, lane: Option<&activity::Lane>, zone: &TimeZone)
             slot: *slot,
             class,
             title: format!("{word}{}{}", page.w.comma, zoned(*end, zone)),
-            link: run_link(&page.key, name, *end),
+            link: run_link(&page.base, name, *end),
         }
     });
     Lane {

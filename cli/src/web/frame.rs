@@ -121,8 +121,11 @@ impl PageContext {
         Page {
             w,
             title: title.into(),
-            key: app
-                .map(|app| self.shared.source.key(app))
+            base: app
+                .map(|app| format!("/{}", self.shared.source.key(app)))
+                .unwrap_or_default(),
+            cli: app
+                .map(|app| self.shared.source.cli(app))
                 .unwrap_or_default(),
             name: app.map(|app| app.name.clone()).unwrap_or_default(),
             place,
@@ -150,19 +153,17 @@ impl PageContext {
         }
         tabs.push((pods, "pods"));
         let link = |page: &str| format!("/{}/{page}", self.shared.source.key(app));
-        // The page of one run belongs to the second tab, and that of one schedule to the first.
-        let current = tabs
-            .iter()
-            .rposition(|(_, page)| link(page) == self.path)
-            .unwrap_or(usize::from(self.path.starts_with(&link("runs/"))));
-        let tabs = tabs
-            .into_iter()
-            .enumerate()
-            .map(|(index, (name, page))| Tab {
-                name,
-                link: link(page),
-                is_current: index == current,
-            });
+        let current = match self.path.split('/').nth(2).unwrap_or_default() {
+            "schedules" => "",
+            "runs" => "activity",
+            "failed" => "queues",
+            page => page,
+        };
+        let tabs = tabs.into_iter().map(|(name, page)| Tab {
+            name,
+            link: link(page),
+            is_current: page == current,
+        });
         let updated = app.read_at.to_zoned(local_zone());
         Page {
             tabs: tabs.collect(),

@@ -18,6 +18,7 @@ use super::history::PastRuns;
 use super::language::Words;
 use super::receipt::Receipt;
 use super::widgets::{Choice, path_of, result_style, started_by, times};
+use crate::cluster::ClusterArgs;
 use crate::format::{in_zone, zone_name, zoned};
 use crate::model::app::{App, AppState, MoveBar};
 use crate::model::failed_ticks::Repair;
@@ -35,8 +36,10 @@ const MANY_SCHEDULES: usize = 6;
 pub struct Page {
     pub w: &'static Words,
     pub title: String,
-    /// First part of the paths of the app's pages.
-    pub key: String,
+    /// Start of the paths of the app's pages, such as `/shop`.
+    pub base: String,
+    /// Options with which a command reaches the app.
+    pub cli: ClusterArgs,
     /// Name of the app.
     pub name: String,
     /// Where the app runs: what each part is, and its name.
@@ -196,8 +199,8 @@ pub struct PodsPage {
 pub struct ConfirmationPage {
     pub page: Page,
     pub explanation: &'static str,
-    /// Whether the requested run would start beside an open one.
-    pub has_open_run: bool,
+    /// What the user should know first, such as that a run is open.
+    pub remarks: Vec<String>,
     pub verb: &'static str,
     /// Whether the user may say why.
     pub takes_reason: bool,
@@ -480,12 +483,12 @@ fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
                     continue;
                 }
                 problem.message = why(w, schedule, zone);
-                problem.link = Some(path_of(&page.key, "schedules", &name));
+                problem.link = Some(path_of(&page.base, "schedules", &name));
                 problem.title = name;
             }
             Some((task, _)) => {
                 let query = form_urlencoded::byte_serialize(task.as_bytes()).collect::<String>();
-                problem.link = Some(format!("/{}/activity?q={query}&period=week", page.key));
+                problem.link = Some(format!("{}/activity?q={query}&period=week", page.base));
             }
             None => {}
         }
@@ -730,7 +733,8 @@ pub mod tests {
         Page {
             w: Words::by_key("en").unwrap(),
             title: String::new(),
-            key: String::new(),
+            base: String::new(),
+            cli: ClusterArgs::default(),
             name: String::new(),
             place: Vec::new(),
             language_link: String::new(),

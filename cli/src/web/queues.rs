@@ -2,7 +2,6 @@
 
 use askama::Template;
 use cabloy_crds::queue_report::QueueReport;
-use cabloy_crds::queue_report::{FailedJob, FailedJobs};
 use jiff::Timestamp;
 
 use super::frame::query;
@@ -21,55 +20,11 @@ pub struct QueuesPage {
     pub now: Timestamp,
 }
 
-fn failed_link(queue: &str) -> String {
+pub(super) fn failed_link(queue: &str) -> String {
     format!(
         "failed{}",
         query(&[("name".to_owned(), queue.to_owned())].into())
     )
-}
-
-/// Page with the last failed jobs of a queue.
-#[derive(Template)]
-#[template(path = "failed.html")]
-pub struct FailedPage {
-    pub page: Page,
-    pub queue: String,
-    pub failed: FailedJobs,
-    pub now: Timestamp,
-}
-
-impl FailedPage {
-    /// Returns the link that retries this job, and all that failed before it.
-    fn retry_all_link(&self, newest: &FailedJob) -> String {
-        self.retry_link(newest, [])
-    }
-
-    fn retry_job_link(&self, job: &FailedJob) -> String {
-        let tenant = job.tenant.clone().unwrap_or_default();
-        self.retry_link(job, [("job", job.id.clone()), ("tenant", tenant)])
-    }
-
-    fn retry_link(
-        &self,
-        job: &FailedJob,
-        selector: impl IntoIterator<Item = (&'static str, String)>,
-    ) -> String {
-        let mut fields = vec![
-            ("do", "retry".to_owned()),
-            ("name", self.queue.clone()),
-            ("at", job.failure.at.to_string()),
-        ];
-        fields.extend(selector);
-        format!(
-            "ask{}",
-            query(
-                &fields
-                    .into_iter()
-                    .map(|(name, value)| (name.to_owned(), value))
-                    .collect()
-            )
-        )
-    }
 }
 
 #[cfg(test)]

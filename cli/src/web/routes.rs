@@ -2,32 +2,26 @@
 
 use super::activity::{ActivityPage, Selection};
 use super::cache::Shared;
+use super::failed_jobs::{FailedPage, JobPage, selected_jobs};
 use super::frame::{LANGUAGE, PageContext, fields, query, redirect, render};
 use super::history::PastRuns;
 use super::language::Words;
-use super::pages::{
-    self, AppsPage, ConfirmationPage, Filter, Page, PodsPage, SchedulePage, SchedulesPage,
-};
-use super::queues::FailedPage;
+use super::pages::{AppsPage, Filter, Page, PodsPage, SchedulePage, SchedulesPage};
 use super::queues::QueuesPage;
+use super::requests::{post_request, request_page};
 use super::run::RunPage;
-use crate::format::{local_zone, zone_name, zoned};
+use crate::format::local_zone;
 use crate::model::app::App;
-use crate::model::open_runs;
-use crate::user_request::{self, Names, UserRequest};
+use crate::model::failed_jobs::{only_job, selector_of};
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use cabloy_crds::agent_status::DISMISSES;
 use cabloy_crds::history::{History, Row, Verdict};
-use cabloy_crds::native_requests::{JobRetry, JobSelector};
-use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::schedule_view::ScheduleView;
 use jiff::Timestamp;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Headers of all answers. With `no-referrer`, browsers would send `Origin: null`, and each request would be refused.
@@ -233,13 +227,12 @@ async fn run(
 
 async fn queues(context: PageContext, Path(app): Path<String>) -> Result<Response, Response> {
     let snapshot = context.app(&app).await?;
-    let cluster = match context.shared.source.cluster_of(&app) {
-        Some(cluster) if snapshot.app.has_queues => cluster,
-        _ => return Err(context.message(StatusCode::NOT_FOUND, context.w.not_found, "")),
-    };
+    if !snapshot.app.has_queues {
+        return Err(context.message(StatusCode::NOT_FOUND, context.w.not_found, ""));
+    }
     let by_tenant = context.field("tenants") == "true";
     let report = match snapshot.error.clone() {
-        None => cluster.queues(&snapshot.app, by_tenant).await,
+        None => context.shared.source.queues(&snapshot.app, by_tenant).await,
         Some(error) => Err(error),
     };
     let page = context.live_page(context.w.queues, &snapshot);
@@ -251,24 +244,40 @@ async fn queues(context: PageContext, Path(app): Path<String>) -> Result<Respons
     }))
 }
 
+/// Lists the failed jobs of a queue, or shows the one in the field `job`.
 async fn failed_jobs(context: PageContext, Path(app): Path<String>) -> Result<Response, Response> {
     let snapshot = context.app(&app).await?;
-    let Some(cluster) = context.shared.source.cluster_of(&app) else {
-        return Err(context.message(StatusCode::NOT_FOUND, context.w.not_found, ""));
-    };
-    let jobs = JobSelector {
-        queue: context.field("name").to_owned(),
-        ..JobSelector::default()
-    };
-    let failed = cluster.failed_jobs(&snapshot.app, &jobs).await;
+    let app = &snapshot.app;
+    let source = &context.shared.source;
+    let jobs = selected_jobs(&context.fields);
+    let failed = source.failed_jobs(app, &jobs).await;
     let failed = failed
         .map_err(|why| context.message(StatusCode::BAD_GATEWAY, context.w.unavailable, &why))?;
-    Ok(render(&FailedPage {
-        page: context.page(context.w.failed_jobs, Some(&snapshot.app)),
-        queue: jobs.queue,
-        failed,
-        now: Timestamp::now(),
-    }))
+    // The buttons cover the jobs that the user sees, so the page does not change by itself.
+    let page = Page {
+        every: None,
+        ..context.live_page(context.w.failed_jobs, &snapshot)
+    };
+    if jobs.id.is_none() {
+        return Ok(render(&FailedPage::new(
+            page,
+            jobs,
+            failed,
+            Timestamp::now(),
+        )));
+    }
+    let job = only_job(&failed, context.w).map_err(|why| {
+        context.message(StatusCode::NOT_FOUND, context.w.not_found, &why.to_string())
+    })?;
+    let data = source.job_data(app, &selector_of(&jobs.queue, job)).await;
+    Ok(render(&JobPage::new(
+        page,
+        jobs.queue,
+        job.clone(),
+        data,
+        app.framework,
+        &local_zone(),
+    )))
 }
 
 async fn pods(context: PageContext, Path(app): Path<String>) -> Result<Response, Response> {
@@ -285,177 +294,4 @@ async fn pods(context: PageContext, Path(app): Path<String>) -> Result<Response,
         app: App::clone(&snapshot.app),
         is_laptop,
     }))
-}
-
-/// Reads a request from the fields of a query or of a form. `None`: they make no request.
-fn parse(fields: &BTreeMap<String, String>, id: String, user: &str) -> Option<UserRequest> {
-    let field = |name: &str| fields.get(name).filter(|value| !value.is_empty()).cloned();
-    let name = field("name");
-    let names = || {
-        name.clone()
-            .map_or(Names::All, |name| Names::These(vec![name]))
-    };
-    Some(match fields.get("do")?.as_str() {
-        "run" => UserRequest::Add(Request::Trigger(name?, id)),
-        "tick" => UserRequest::Add(crate::user_request::tick(
-            name?,
-            id,
-            fields.get("tick")?.parse().ok()?,
-        )),
-        "failed" => UserRequest::Add(Request::repair(
-            name?,
-            id,
-            field("from")?.parse().ok()?,
-            field("to")?.parse().ok()?,
-        )),
-        "dismiss" => UserRequest::Add(Request::Dismiss(name?, field("at")?.parse().ok()?)),
-        "cancel" => user_request::cancel(&name?, fields.get("at")?.parse().ok()?, user),
-        "retry" => UserRequest::Add(Request::Retry(JobRetry {
-            jobs: JobSelector {
-                queue: name?,
-                tenant: field("tenant"),
-                id: field("job"),
-            },
-            until: field("at")?.parse().ok()?,
-        })),
-        "startup" => UserRequest::Add(Request::Rerun(name?, id)),
-        "suspend" => user_request::suspend(names(), user, field("reason").as_deref()),
-        "resume" => UserRequest::Resume(names()),
-        _ => return None,
-    })
-}
-
-/// Returns the verb and the explanation of the request that a page asks for.
-fn words_of_request(context: &PageContext) -> Option<(&'static str, &'static str)> {
-    let w = context.w;
-    Some(
-        match (context.field("do"), context.field("name").is_empty()) {
-            ("run", false) => (w.run_now, w.explain_run),
-            ("tick", false) => (w.run_again, w.explain_tick),
-            ("failed", false) => (w.run_failed, w.explain_failed),
-            ("dismiss", false) => (w.dismiss, w.explain_dismiss),
-            ("startup", false) => (w.run_again, w.explain_startup),
-            ("retry", false) if context.field("job").is_empty() => (w.retry_all, w.explain_retry),
-            ("retry", false) => (w.retry, w.explain_retry),
-            ("cancel", false) => (w.cancel, w.explain_cancel),
-            ("suspend", false) => (w.suspend, w.explain_suspend),
-            ("suspend", true) => (w.suspend_all, w.explain_suspend),
-            ("resume", false) => (w.resume, w.explain_resume),
-            ("resume", true) => (w.resume_all, w.explain_resume),
-            _ => return None,
-        },
-    )
-}
-
-/// Explains a request. It changes nothing.
-async fn request_page(context: PageContext, Path(app): Path<String>) -> Result<Response, Response> {
-    let snapshot = context.app(&app).await?;
-    let w = context.w;
-    let name = context.field("name").to_owned();
-    let Some((verb, explanation)) = words_of_request(&context) else {
-        return Err(context.message(StatusCode::NOT_FOUND, w.not_found, ""));
-    };
-    let schedule = ScheduleView::named(&snapshot.app.schedules, &name);
-    let schedule = schedule.as_ref();
-    let ticks = match schedule {
-        Some(schedule) if context.field("do") == "tick" && context.field("tick").is_empty() => {
-            pages::past_ticks(w, schedule.worst, &schedule.worst.zone(&local_zone()))
-        }
-        _ => Vec::new(),
-    };
-    // Agents run each id once. So a double click, or a form that is sent again, does no harm.
-    let id = new_id(context.shared.source.user(), Timestamp::now());
-    let mut fields = context.fields.clone();
-    if let Some(tick) = ticks.first() {
-        fields.insert("tick".to_owned(), tick.value.to_string());
-    }
-    let mut hidden = vec![
-        ("do", context.field("do").to_owned()),
-        ("name", name.clone()),
-        ("id", id.clone()),
-    ];
-    let passed: &[&str] = match context.field("do") {
-        "retry" => &["at", "tenant", "job"],
-        "failed" => &["from", "to"],
-        "dismiss" => &["at"],
-        "tick" if ticks.is_empty() => &["tick"],
-        _ => &[],
-    };
-    hidden.extend(
-        passed
-            .iter()
-            .map(|field| (*field, context.field(field).to_owned())),
-    );
-    if context.field("do") == "dismiss"
-        && let Some(warning) = snapshot.app.warning_if_unsupported(DISMISSES)
-    {
-        return Err(context.message(StatusCode::CONFLICT, w.refused, &warning));
-    }
-    if context.field("do") == "cancel" {
-        // The form names the runs that the user has seen, so that it never cancels a later one.
-        let at = open_runs::open_until(&snapshot.app, &name)
-            .map_err(|failure| context.failure(&failure))?;
-        let at = at.ok_or_else(|| context.message(StatusCode::CONFLICT, w.refused, w.none_open))?;
-        fields.insert("at".to_owned(), at.to_string());
-        hidden.push(("at", at.to_string()));
-    }
-    let command = match parse(&fields, id, context.shared.source.user()) {
-        Some(request) => context.shared.source.command(&app, &request).await,
-        None => Ok(None),
-    };
-    let command = command.map_err(|failure| context.failure(&failure))?;
-    let zone = snapshot.app.zone_of(&name, &local_zone());
-    let subject = match context.field("tick").parse() {
-        _ if name.is_empty() => snapshot.app.name.clone(),
-        Ok(tick) => format!("{name}{}{}", w.comma, zoned(tick, &zone)),
-        Err(_) => name.clone(),
-    };
-    Ok(render(&ConfirmationPage {
-        page: context.page(format!("{verb}{}{subject}", w.colon), Some(&snapshot.app)),
-        explanation,
-        has_open_run: !cabloy_crds::task_id::is_native(&name)
-            && matches!(context.field("do"), "run" | "tick")
-            && schedule
-                .is_some_and(|found| found.shards.iter().any(|shard| !shard.runs.is_empty())),
-        verb,
-        takes_reason: context.field("do") == "suspend",
-        zone: zone_name(&zone).to_owned(),
-        fields: hidden,
-        // The command would name the newest tick, whichever tick the user selects in the form.
-        command: if ticks.is_empty() { command } else { None },
-        ticks,
-        back: page_path(&app, schedule.map(|found| found.name)),
-        is_laptop: context.shared.source.is_laptop(),
-    }))
-}
-
-/// Carries out a request, and leads to the page that shows the result.
-async fn post_request(context: PageContext, Path(app): Path<String>, body: String) -> Response {
-    let fields = fields(&body);
-    let id = fields.get("id").cloned().unwrap_or_default();
-    let Some(request) = parse(&fields, id, context.shared.source.user()) else {
-        return context.message(StatusCode::BAD_REQUEST, context.w.refused, "");
-    };
-    let is_task = matches!(request, UserRequest::Add(Request::Rerun(..)));
-    let schedule = fields
-        .get("name")
-        .filter(|name| !is_task && !name.is_empty())
-        .cloned();
-    let next = match request {
-        UserRequest::Add(Request::Retry(_)) => format!("/{app}/queues"),
-        _ => page_path(&app, schedule.as_deref()),
-    };
-    if let Err(failure) = context.shared.source.request(&app, request).await {
-        return context.failure(&failure);
-    }
-    context.shared.accept(&app);
-    redirect(&next)
-}
-
-/// Returns the page of a schedule, or of all.
-fn page_path(app: &str, schedule: Option<&str>) -> String {
-    match schedule {
-        Some(schedule) => format!("/{app}/schedules/{schedule}"),
-        None => format!("/{app}/"),
-    }
 }

@@ -103,9 +103,9 @@ impl RunPage {
             schedule_link: app
                 .schedule(name)
                 .ok()
-                .map(|_| path_of(&page.key, "schedules", name)),
+                .map(|_| path_of(&page.base, "schedules", name)),
             again: match request(app, name, row) {
-                Some(query) if page.may_act => Some(format!("/{}/ask?{query}", page.key)),
+                Some(query) if page.may_act => Some(format!("{}/ask?{query}", page.base)),
                 _ => None,
             },
             times_in: fill(w.times_in, &[&zone_name(zone)]),

@@ -2,22 +2,27 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::time::Duration;
 
+use cabloy_agent::native::queues::job_data;
 use cabloy_crds::activity::{Activity, Query};
 use cabloy_crds::history::{History, Row};
+use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::queue_report::{FailedJobs, JobData, QueueReport};
 use cabloy_crds::{request::Request, task_id::TaskId};
 use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::language::Words;
-use super::permissions;
 use super::run::Log;
 use crate::cluster::logs::Cursors;
+use crate::cluster::queues::{failed_jobs_path, queues_path};
 use crate::cluster::{Cluster, ClusterArgs, activity_path, history_path};
 use crate::exit_code::Failure;
 use crate::format::{in_zone, local_zone};
 use crate::model::app::{self, App};
+use crate::model::failed_jobs::request_arguments;
 use crate::model::run_log::Excerpt;
 use crate::terminal::quoted;
 use crate::user_request::{self, Names, UserRequest};
@@ -49,6 +54,15 @@ pub struct Laptop {
     pub leader: watch::Receiver<Option<SocketAddr>>,
     /// Requests, with the place for the answer.
     pub requests: mpsc::Sender<LaptopRequest>,
+    /// Folder with the agents' files.
+    pub config_dir: PathBuf,
+}
+
+impl Laptop {
+    async fn read<T: DeserializeOwned>(&self, endpoint: &str) -> Result<T, String> {
+        let leader = *self.leader.borrow();
+        read_agent(leader, endpoint, LONG_TIMEOUT).await
+    }
 }
 
 /// Request to `cabloy dev`.
@@ -61,7 +75,8 @@ impl Source {
     /// Reads from a cluster. Queries the user's name and right once.
     pub async fn cluster(args: ClusterArgs, all_namespaces: bool) -> Result<Self, Failure> {
         let cluster = args.connect().await?;
-        let may_act = permissions::may_act(&cluster, all_namespaces).await?;
+        // Rights differ between namespaces. The API server names a missing one.
+        let may_act = cluster.may_act().await? || all_namespaces;
         Ok(Self::Cluster {
             args: Box::new(args),
             all_namespaces,
@@ -82,11 +97,11 @@ impl Source {
         }
     }
 
-    /// Returns the place of the app with this key. A laptop has none.
-    pub fn cluster_of(&self, key: &str) -> Option<Cluster> {
+    /// Returns the options with which a command reaches an app.
+    pub fn cli(&self, app: &App) -> ClusterArgs {
         match self {
-            Self::Cluster { cluster, .. } => Some(self.locate(cluster, key)),
-            Self::Laptop(_) => None,
+            Self::Cluster { args, .. } => args.of_app(&app.namespace, &app.name),
+            Self::Laptop(_) => ClusterArgs::default(),
         }
     }
 
@@ -208,12 +223,48 @@ impl Source {
                     .activity(app, query)
                     .await
             }
-            Self::Laptop(laptop) => {
-                let leader = *laptop.leader.borrow();
-                read_agent(leader, &activity_path(query), LONG_TIMEOUT).await
-            }
+            Self::Laptop(laptop) => laptop.read(&activity_path(query)).await,
         };
         crate::model::history::activity(app, query, read)
+    }
+
+    /// Reads the counts of the queues.
+    pub async fn queues(&self, app: &App, by_tenant: bool) -> Result<QueueReport, String> {
+        match self {
+            Self::Cluster { cluster, .. } => {
+                self.locate(cluster, &self.key(app))
+                    .queues(app, by_tenant)
+                    .await
+            }
+            Self::Laptop(laptop) => laptop.read(&queues_path(by_tenant)).await,
+        }
+    }
+
+    /// Reads the last failed jobs of a queue.
+    pub async fn failed_jobs(&self, app: &App, jobs: &JobSelector) -> Result<FailedJobs, String> {
+        match self {
+            Self::Cluster { cluster, .. } => {
+                self.locate(cluster, &self.key(app))
+                    .failed_jobs(app, jobs)
+                    .await
+            }
+            Self::Laptop(laptop) => laptop.read(&failed_jobs_path(jobs)).await,
+        }
+    }
+
+    /// Reads the data of a failed job, or says why the user does not get it.
+    pub async fn job_data(&self, app: &App, job: &JobSelector) -> Result<JobData, String> {
+        match self {
+            Self::Cluster { cluster, .. } => {
+                self.locate(cluster, &self.key(app))
+                    .job_data(app, job)
+                    .await
+            }
+            Self::Laptop(laptop) => {
+                let read = job_data::read(&laptop.config_dir, None, job).await;
+                read.map_err(|error| error.to_string())
+            }
+        }
     }
 
     /// Reads the app's log of a run, or says why there is none.
@@ -303,18 +354,8 @@ fn arguments(request: &UserRequest) -> Option<String> {
         UserRequest::Add(Request::Rerun(task, _)) => format!("run {}", TaskId::Startup(task)),
         UserRequest::Add(Request::Cancel(name, _)) => format!("cancel {}", quoted(name)),
         UserRequest::Add(Request::Dismiss(name, _)) => format!("dismiss {}", quoted(name)),
-        UserRequest::Add(Request::Retry(retry)) => {
-            let job = retry.jobs.id.as_deref().map_or("--all".to_owned(), quoted);
-            let tenant = retry
-                .jobs
-                .tenant
-                .as_deref()
-                .map(|tenant| format!(" --tenant={}", quoted(tenant)));
-            format!(
-                "retry {} {job}{}",
-                quoted(&retry.jobs.queue),
-                tenant.unwrap_or_default()
-            )
+        UserRequest::Add(Request::FailedJobs(request)) => {
+            request_arguments(request.action, &request.jobs)
         }
         UserRequest::Add(_) => return None,
     })

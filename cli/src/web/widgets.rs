@@ -48,8 +48,8 @@ pub fn result_style(
 }
 
 /// Returns the path of a page about a schedule or startup task. The app chooses the names of native schedules.
-pub fn path_of(app: &str, page: &str, name: &str) -> String {
-    format!("/{app}/{page}/{}", url_path(name))
+pub fn path_of(base: &str, page: &str, name: &str) -> String {
+    format!("{base}/{page}/{}", url_path(name))
 }
 
 /// Returns the link to the page of a run. Its end tells it from the other runs of its schedule.

@@ -31,7 +31,7 @@ use crate::model::enums::RunOn;
 use crate::model::enums::{
     CatchUpPolicy, Framework, Gate, Method, OnInterrupt, OnTimeout, Overlap, StartupRun,
 };
-use crate::model::native_requests::{JobRetry, NativeRequests};
+use crate::model::native_requests::{JobReceipt, JobRequest, NativeRequests};
 pub use crate::model::redis_client::{
     ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
 };
@@ -315,9 +315,13 @@ pub struct OperatorState {
     /// Requests for runs. Agents do not use them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub requests: Vec<Receipt>,
-    /// Requests to retry failed jobs that are carried out, and still in their annotation. Agents do not use them.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub finished_retries: Vec<JobRetry>,
+    /// Requests for failed jobs that are carried out, and still in their annotation.
+    #[serde(
+        rename = "finishedRetries",
+        default,
+        skip_serializing_if = "is_default"
+    )]
+    pub job_receipts: Vec<JobReceipt>,
     /// Redis settings of the workloads.
     #[serde(default, skip_serializing_if = "is_default")]
     pub redis: RedisState,
@@ -374,7 +378,17 @@ pub struct Queues {
     pub optional: bool,
     /// Requests to retry failed jobs.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub retries: Vec<JobRetry>,
+    pub retries: Vec<JobRequest>,
+    /// Requests to remove failed jobs. In `retries`, agents up to 0.4.0 would retry these jobs.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub removals: Vec<JobRequest>,
+}
+
+impl Queues {
+    /// Returns the open requests for failed jobs. Retries come first, because they lose nothing.
+    pub fn requests(&self) -> impl Iterator<Item = &JobRequest> {
+        self.retries.iter().chain(&self.removals)
+    }
 }
 
 /// Location of native schedules that can be taken over.

@@ -6,6 +6,9 @@ use std::fmt::{self, Write as _};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::request::MAX_PERSON;
+use crate::syntax::is_default;
+
 /// Name by which a suspension means all native schedules.
 pub const ALL_NATIVE: &str = "app/*";
 
@@ -37,19 +40,79 @@ pub struct JobSelector {
     pub id: Option<String>,
 }
 
-/// Request to retry the jobs that failed up to a time. A job that fails again does so later, so the request may stay.
+/// What a request does with failed jobs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum JobAction {
+    /// Each job gets one more attempt.
+    #[default]
+    Retry,
+    /// Each job is deleted, with its data.
+    Remove,
+}
+
+impl JobAction {
+    /// Returns the name of the command that makes such a request.
+    #[must_use]
+    pub fn verb(self) -> &'static str {
+        match self {
+            Self::Retry => "retry",
+            Self::Remove => "remove",
+        }
+    }
+}
+
+/// Request for the jobs that failed up to a time. A job that fails again does so later, so the request may stay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct JobRetry {
-    /// Jobs to retry.
+pub struct JobRequest {
+    /// What happens to the jobs.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub action: JobAction,
+    /// Selected jobs.
     pub jobs: JobSelector,
     /// Time of the last failure that counts.
     pub until: Timestamp,
+    /// Person who asks for a removal, as the request says. Operators up to 0.4.0 refuse a retry that names one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub by: Option<String>,
 }
 
-impl JobRetry {
-    /// Reads the fields `<queue>/<time>[/<tenant>[/<id>]]`.
-    pub(crate) fn parse(fields: &[&str]) -> Option<Self> {
-        if fields.len() > 4 || fields.iter().any(|text| text.len() > 256) {
+/// Request for failed jobs that a leader has carried out.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobReceipt {
+    /// The request.
+    #[serde(flatten)]
+    pub request: JobRequest,
+    /// Number of jobs that this leader has retried or removed. Agents up to 0.4.0 do not count them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub count: u64,
+    /// Number of jobs that a removal has skipped, because a flow or a schedule needs them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub skipped: u64,
+}
+
+impl JobRequest {
+    /// Creates the request of a person.
+    #[must_use]
+    pub fn new(action: JobAction, jobs: JobSelector, until: Timestamp, person: &str) -> Self {
+        let by = match action {
+            JobAction::Retry => None,
+            JobAction::Remove => Some(person[..person.floor_char_boundary(MAX_PERSON)].to_owned()),
+        };
+        Self {
+            action,
+            jobs,
+            until,
+            by: by.filter(|person| !person.is_empty()),
+        }
+    }
+
+    /// Reads the fields `<queue>/<time>[/<tenant>[/<id>]]`. In a removal, `/<person>` may follow.
+    pub(crate) fn parse(action: JobAction, fields: &[&str]) -> Option<Self> {
+        let max_fields = match action {
+            JobAction::Retry => 4,
+            JobAction::Remove => 5,
+        };
+        if fields.len() > max_fields || fields.iter().any(|text| text.len() > 256) {
             return None;
         }
 
@@ -62,12 +125,16 @@ impl JobRetry {
             tenant: field(2),
             id: field(3),
         };
-        let until = field(1)?.parse().ok()?;
-        Some(Self { jobs, until })
+        Some(Self {
+            action,
+            jobs,
+            until: field(1)?.parse().ok()?,
+            by: field(4),
+        })
     }
 }
 
-impl fmt::Display for JobRetry {
+impl fmt::Display for JobRequest {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let JobSelector { queue, tenant, id } = self.jobs.clone();
         let fields = [
@@ -75,6 +142,7 @@ impl fmt::Display for JobRetry {
             self.until.to_string(),
             tenant.unwrap_or_default(),
             id.unwrap_or_default(),
+            self.by.clone().unwrap_or_default(),
         ];
         let fields = fields.map(|text| escape(&text));
         formatter.write_str(fields.join("/").trim_end_matches('/'))
@@ -145,16 +213,16 @@ mod tests {
             tenant: None,
             id: Some("a,b/%2F ".into()),
         };
-        let retry = JobRetry {
-            jobs,
-            until: Timestamp::UNIX_EPOCH,
-        };
-        let text = retry.to_string();
-        assert_eq!(text, "mail%2Fout/1970-01-01T00:00:00Z//a%2Cb%2F%252F%20");
-        assert_eq!(
-            JobRetry::parse(&text.split('/').collect::<Vec<_>>()),
-            Some(retry)
-        );
+        for (action, end) in [(JobAction::Retry, ""), (JobAction::Remove, "/user%2Fmei")] {
+            let request = JobRequest::new(action, jobs.clone(), Timestamp::UNIX_EPOCH, "user/mei");
+            let text = request.to_string();
+            assert_eq!(
+                text,
+                format!("mail%2Fout/1970-01-01T00:00:00Z//a%2Cb%2F%252F%20{end}")
+            );
+            let fields: Vec<_> = text.split('/').collect();
+            assert_eq!(JobRequest::parse(action, &fields), Some(request));
+        }
     }
 
     #[test]

@@ -43,6 +43,9 @@ pub const REWIND: &str = "cabloy.io/rewind";
 /// Annotation that retries failed jobs of a queue.
 pub const RETRY: &str = "cabloy.io/retry";
 
+/// Annotation that removes failed jobs of a queue.
+pub const REMOVE: &str = "cabloy.io/remove";
+
 /// Annotation that sends a test message to each receiver.
 pub const TEST_NOTIFICATIONS: &str = "cabloy.io/test-notifications";
 

@@ -9,16 +9,16 @@ use std::fmt;
 use jiff::{SignedDuration, Timestamp, civil::DateTime, tz::TimeZone};
 use serde::{Deserialize, Serialize};
 
-use super::native_requests::JobRetry;
+use super::native_requests::{JobAction, JobRequest};
 use super::object_names::{
-    ABANDON_MOVE, BACKFILL, CANCEL, CONFIRM_MOVE, DISMISS, RERUN, RETRY, REWIND, SKIP_REDIS_TEST,
-    SUSPEND, TEST_NOTIFICATIONS, TRIGGER,
+    ABANDON_MOVE, BACKFILL, CANCEL, CONFIRM_MOVE, DISMISS, REMOVE, RERUN, RETRY, REWIND,
+    SKIP_REDIS_TEST, SUSPEND, TEST_NOTIFICATIONS, TRIGGER,
 };
 use super::task_id::{TaskId, is_native, native_name};
 use crate::syntax::is_default;
 
 /// Annotations with requests.
-pub const ANNOTATIONS: [&str; 12] = [
+pub const ANNOTATIONS: [&str; 13] = [
     TRIGGER,
     BACKFILL,
     RERUN,
@@ -30,6 +30,7 @@ pub const ANNOTATIONS: [&str; 12] = [
     CONFIRM_MOVE,
     SKIP_REDIS_TEST,
     RETRY,
+    REMOVE,
     TEST_NOTIFICATIONS,
 ];
 
@@ -39,7 +40,7 @@ pub const ALL: &str = "*";
 /// Maximum number of requests in one annotation, other than suspensions.
 pub const MAX_PARTS: usize = 100;
 
-/// Maximum size of the name of the person who cancels a run, in bytes.
+/// Maximum size of the name of the person who cancels a run or removes jobs, in bytes.
 pub const MAX_PERSON: usize = 128;
 
 /// Maximum age of a request of the command that still counts as new.
@@ -76,8 +77,8 @@ pub enum Request {
     ConfirmMove(String, u64),
     /// `<id>` applies an edit of Redis without a test.
     SkipRedisTest(String),
-    /// `shop.mail/<time>` retries the jobs of a queue that failed up to that time.
-    Retry(JobRetry),
+    /// `shop.mail/<time>` retries or removes the jobs of a queue that failed up to that time.
+    FailedJobs(JobRequest),
     /// `<time>` sends a test message to each receiver.
     TestNotifications(Timestamp),
 }
@@ -98,7 +99,12 @@ impl Request {
             (TRIGGER, &[_, name, id]) if is_native(part) => {
                 Self::Trigger(native_name(name), checked_id(id)?)
             }
-            (RETRY, _) if let Some(retry) = JobRetry::parse(&fields) => Self::Retry(retry),
+            (RETRY, _) if let Some(request) = JobRequest::parse(JobAction::Retry, &fields) => {
+                Self::FailedJobs(request)
+            }
+            (REMOVE, _) if let Some(request) = JobRequest::parse(JobAction::Remove, &fields) => {
+                Self::FailedJobs(request)
+            }
             (RERUN, &[name, id]) => Self::Rerun(name.into(), checked_id(id)?),
             (BACKFILL, &[name, id, from, to]) => {
                 Self::backfill(name.into(), checked_id(id)?, time(from)?, time(to)?)
@@ -168,7 +174,10 @@ impl Request {
             Self::Cancel(..) => CANCEL,
             Self::Dismiss(..) => DISMISS,
             Self::Rewind(_) => REWIND,
-            Self::Retry(_) => RETRY,
+            Self::FailedJobs(request) => match request.action {
+                JobAction::Retry => RETRY,
+                JobAction::Remove => REMOVE,
+            },
             Self::TestNotifications(_) => TEST_NOTIFICATIONS,
             Self::AbandonMove(..) => ABANDON_MOVE,
             Self::ConfirmMove(..) => CONFIRM_MOVE,
@@ -192,7 +201,7 @@ impl Request {
             | Self::ConfirmMove(..)
             | Self::SkipRedisTest(_)
             | Self::TestNotifications(_)
-            | Self::Retry(_) => None,
+            | Self::FailedJobs(_) => None,
         }
     }
 
@@ -238,7 +247,7 @@ impl fmt::Display for Request {
                 write!(formatter, "{name}/{at}/{}", by.as_deref().unwrap_or(""))
             }
             Self::Dismiss(name, until) => write!(formatter, "{name}/{until}"),
-            Self::Retry(retry) => retry.fmt(formatter),
+            Self::FailedJobs(request) => request.fmt(formatter),
             Self::TestNotifications(at) => at.fmt(formatter),
             Self::Suspend(text) | Self::Rewind(text) | Self::SkipRedisTest(text) => {
                 formatter.write_str(text)
@@ -263,6 +272,10 @@ fn expected_form(annotation: &str) -> &'static str {
             "<schedule>/<the present time>, such as nightly-report/2026-11-23T03:20:00Z"
         }
         RETRY => "<queue>/<time>[/<tenant>[/<job>]], such as shop.mail/2026-11-23T03:20:00Z",
+        REMOVE => {
+            "<queue>/<time>[/<tenant>[/<job>[/<person>]]], such as \
+             shop.mail/2026-11-23T03:20:00Z//41"
+        }
         SKIP_REDIS_TEST => "the id of the edit, as the condition Ready and cabloy plan name it",
         _ => "<role>/<id>, as the condition DataMoved names them",
     }

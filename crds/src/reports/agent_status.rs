@@ -71,9 +71,16 @@ pub struct AgentStatus {
     pub awaits: BTreeSet<AwaitedPod>,
     /// Number of queues that the leader has counted in its last round.
     pub counted_queues: Option<usize>,
-    /// Requests to retry failed jobs that the leader has carried out.
+    /// Queues in which jobs have failed in the last hour, the newest failure first. Only the leader reports them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub finished_retries: Vec<crate::native_requests::JobRetry>,
+    pub queues_with_failures: Vec<crate::queue_report::QueueCounts>,
+    /// Requests for failed jobs that the leader has carried out.
+    #[serde(
+        rename = "finishedRetries",
+        default,
+        skip_serializing_if = "Vec::is_empty"
+    )]
+    pub job_receipts: Vec<crate::native_requests::JobReceipt>,
     /// Load of the Redis servers of all roles. Only the leader reports it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub redis_servers: Vec<crate::reports::redis_load::ServerLoad>,
@@ -139,8 +146,11 @@ pub const REPAIRS: &str = "repairs";
 /// Feature of agents that dismiss failed or missed ticks.
 pub const DISMISSES: &str = "dismiss";
 
+/// Feature of agents that remove failed jobs and read their data.
+pub const REMOVES_JOBS: &str = "the removal of jobs";
+
 /// Fields of `agent.json` that agents of earlier releases ignore.
-pub const FEATURES: [&str; 12] = [
+pub const FEATURES: [&str; 13] = [
     "cancel",
     "headers",
     "history",
@@ -150,6 +160,7 @@ pub const FEATURES: [&str; 12] = [
     "onInterrupt",
     MENTIONS,
     DISMISSES,
+    REMOVES_JOBS,
     REPAIRS,
     TESTS_CONNECTIONS,
     WATCHES_NATIVE,

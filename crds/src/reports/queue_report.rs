@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::foreign_text::ForeignText;
 
 use crate::syntax::is_default;
+use crate::texts::Texts;
 
 /// Response of `/queues`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,6 +90,36 @@ pub struct JobFailure {
     pub message: ForeignText,
 }
 
+impl JobFailure {
+    /// Returns whether `BullMQ` gave the job up because its workers kept vanishing. The job may have ended them.
+    #[must_use]
+    pub fn is_stalled(&self) -> bool {
+        STALLED.contains(&&*self.message)
+    }
+
+    /// Returns the error, and what it means if the job has stalled.
+    #[must_use]
+    pub fn text(&self, texts: &Texts) -> String {
+        if self.is_stalled() {
+            format!("{}{}{}", self.message, texts.colon, texts.may_have_crashed)
+        } else {
+            self.message.to_string()
+        }
+    }
+}
+
+/// Errors that `BullMQ` itself gives to a job that has used up `maxStalledCount` or `maxStartedAttempts`.
+const STALLED: [&str; 2] = [
+    "job stalled more than allowable limit",
+    "job started more than allowable limit",
+];
+
+/// Maximum number of characters in the stack of a job.
+pub const MAX_STACK: usize = 4096;
+
+/// Maximum number of bytes of a job's data that leave Redis.
+pub const MAX_JOB_DATA: usize = 64 << 10;
+
 /// Response of `/queues/failed`. It has no data of any job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailedJobs {
@@ -98,6 +129,9 @@ pub struct FailedJobs {
     pub oldest: Option<Timestamp>,
     /// The last of them, newest first.
     pub jobs: Vec<FailedJob>,
+    /// Reason why there may be more jobs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
 }
 
 /// Job whose attempts have all failed.
@@ -110,6 +144,36 @@ pub struct FailedJob {
     /// Time and error.
     #[serde(flatten)]
     pub failure: JobFailure,
+    /// What else Redis knows about it.
+    #[serde(flatten)]
+    pub details: JobDetails,
+}
+
+/// Fields of a failed job that agents up to 0.4.0 do not report.
+#[serde_with::skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct JobDetails {
+    /// Name of the job in `BullMQ`.
+    pub name: Option<ForeignText>,
+    /// Number of attempts that have ended.
+    pub attempts: Option<u32>,
+    /// Time at which the app added the job.
+    pub added_at: Option<Timestamp>,
+    /// Start of the last attempt.
+    pub started_at: Option<Timestamp>,
+    /// Newest stack. A list has only its start.
+    pub stack: Option<ForeignText<MAX_STACK>>,
+}
+
+/// Output of `cabloy-agent job`. No endpoint serves it, because a job's data is often personal.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct JobData {
+    /// JSON that the app's code has added, without the framework's envelope. It is empty if the code added none.
+    pub data: String,
+    /// Whether its end is missing, because of [`MAX_JOB_DATA`].
+    pub data_is_cut: bool,
 }
 
 impl QueueReport {

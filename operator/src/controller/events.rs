@@ -8,12 +8,14 @@ mod failures;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use cabloy_crds::CabloyClusterStatus;
+use cabloy_crds::native_requests::{JobReceipt, JobRequest};
+use cabloy_crds::one_line::one_line;
 use cabloy_crds::problem::{Source, Trait};
 use cabloy_crds::resource::RestoredScheduleStatus;
 use kube::runtime::events::{Event, EventType};
 
 pub use self::failures::{FailureEvent, ReportedFailures};
-use cabloy_plan::{WorkloadNotice, WorkloadRef};
+use cabloy_plan::{ObservedState, WorkloadNotice, WorkloadRef};
 
 use crate::controller::status::ConditionChange;
 
@@ -153,6 +155,45 @@ pub fn removed_run_events(
         Some(change_event(type_, reason, "RunSchedule", note))
     });
     events.collect()
+}
+
+/// Returns an Event for each removal of failed jobs that has finished since the last file of the agents.
+#[must_use]
+pub fn job_removal_events(observed: &ObservedState) -> Vec<Event> {
+    let queues = observed.agent_file.iter().flat_map(|file| &file.queues);
+    let open: Vec<_> = queues.flat_map(|queues| &queues.removals).collect();
+    let receipts = observed
+        .leader
+        .iter()
+        .flat_map(|leader| &leader.job_receipts);
+    let finished = receipts.filter(|receipt| open.contains(&&receipt.request));
+    finished.map(job_removal_event).collect()
+}
+
+fn job_removal_event(receipt: &JobReceipt) -> Event {
+    let JobRequest {
+        jobs, until, by, ..
+    } = &receipt.request;
+    let person = by.as_deref().unwrap_or("an unnamed person");
+    let selector = [("tenant", &jobs.tenant), ("job", &jobs.id)].into_iter();
+    let selector =
+        selector.filter_map(|(field, value)| Some(format!(", {field} {}", value.as_ref()?)));
+    let skipped = match receipt.skipped {
+        0 => String::new(),
+        count => format!("; kept for their flows or schedules: {count}"),
+    };
+    let note = format!(
+        "{person} has removed failed jobs: {} (queue {}{}, failed until {until}){skipped}",
+        receipt.count,
+        jobs.queue,
+        selector.collect::<String>()
+    );
+    change_event(
+        EventType::Normal,
+        "JobsRemoved".into(),
+        "RemoveJobs",
+        one_line(&note),
+    )
 }
 
 /// Returns an Event for each new incident. These are the urgent problems of the operator, which no condition shows.

@@ -169,6 +169,17 @@ async fn write_status(
     Ok(requeue)
 }
 
+/// Reports the removals of jobs whose receipts the agents' file has just got.
+pub(super) async fn publish_job_removals(
+    identity: &ClusterRef,
+    observed: &ObservedState,
+    context: &Context,
+) {
+    for event in events::job_removal_events(observed) {
+        publish(identity, event, context).await;
+    }
+}
+
 /// Reports in the status and in an Event why a resource is not reconciled.
 pub(super) async fn not_reconciled(
     resource: &StoredCluster,

@@ -87,7 +87,7 @@ pub(super) fn agent_file(
         operator_state: OperatorState {
             token: state_before.token,
             requests: Vec::new(),
-            finished_retries: Vec::new(),
+            job_receipts: Vec::new(),
             redis: validated.redis_edit.state.clone(),
             former_servers: moves.former.clone(),
             startups: finished_startups(validated, &state_before, observed),

@@ -304,26 +304,35 @@ fn a_rerun_stays_open_until_a_deploy_replaces_its_revision() {
 }
 
 #[test]
-fn agents_get_a_retry_of_jobs_until_a_leader_has_carried_it_out() {
-    let mut world = World::with_request(
-        cabloy_crds::object_names::RETRY,
-        "mail/2026-12-17T11:00:00Z",
-    );
-    world.spec["app"] = json!({"framework": "vona"});
-    let open = |world: &mut World| {
+fn agents_get_a_request_for_jobs_until_a_leader_has_carried_it_out() {
+    use cabloy_crds::native_requests::JobReceipt;
+    use cabloy_crds::object_names::{REMOVE, RETRY};
+
+    // An older agent reads only the first list, and would retry what it should remove.
+    for (annotation, lengths) in [(RETRY, (1, 0)), (REMOVE, (0, 1))] {
+        let mut world = World::with_request(annotation, "mail/2026-12-17T11:00:00Z");
+        world.spec["app"] = json!({"framework": "vona"});
+        let queues = |world: &mut World| {
+            world.reconcile();
+            world.file().queues.clone().unwrap()
+        };
+        let open = queues(&mut world);
+        assert_eq!((open.retries.len(), open.removals.len()), lengths);
+        let receipt = JobReceipt {
+            request: open.requests().next().unwrap().clone(),
+            count: 3,
+            skipped: 0,
+        };
+        world.observed.leader = Some(Arc::new(AgentStatus {
+            job_receipts: vec![receipt.clone()],
+            ..AgentStatus::default()
+        }));
+        assert_eq!(queues(&mut world).requests().count(), 0);
+        world.report(&[]);
+        assert_eq!(queues(&mut world).requests().count(), 0);
+        assert_eq!(world.file().operator_state.job_receipts, [receipt]);
+        world.annotations.clear();
         world.reconcile();
-        world.file().queues.clone().unwrap().retries
-    };
-    let finished_retries = open(&mut world);
-    assert_eq!(finished_retries.len(), 1);
-    world.observed.leader = Some(Arc::new(AgentStatus {
-        finished_retries,
-        ..AgentStatus::default()
-    }));
-    assert_eq!(open(&mut world), []);
-    world.report(&[]);
-    assert_eq!(open(&mut world), []);
-    world.annotations.clear();
-    world.reconcile();
-    assert_eq!(world.file().operator_state.finished_retries, []);
+        assert_eq!(world.file().operator_state.job_receipts, []);
+    }
 }

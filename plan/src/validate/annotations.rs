@@ -10,7 +10,7 @@ use cabloy_crds::object_names::{BACKFILL, SUSPEND, TRIGGER};
 use cabloy_crds::request::{
     ALL, ANNOTATIONS, Backfill, MAX_PARTS, MAX_PERSON, Request, Trigger, parts,
 };
-use cabloy_crds::{native_requests::JobRetry, task_id::is_native};
+use cabloy_crds::{native_requests::JobRequest, task_id::is_native};
 use cabloy_crds::{resource::StartupRun, schedule_state::is_ahead, task_id::TaskId};
 use cabloy_engine::schedule::Timetable;
 use jiff::Timestamp;
@@ -66,8 +66,8 @@ pub struct CheckedRequests {
     pub skipped_tests: BTreeSet<String>,
     /// Suspensions of native schedules. Only the leader knows which of them exist.
     pub native_suspensions: BTreeSet<String>,
-    /// Requests to retry failed jobs.
-    pub retries: Vec<JobRetry>,
+    /// Requests to retry or remove failed jobs.
+    pub job_requests: Vec<JobRequest>,
     /// Time of the last request for a test message.
     pub notification_test: Option<Timestamp>,
 }
@@ -166,10 +166,10 @@ impl CheckedRequests {
                     self.native_suspensions.insert(name.clone());
                 }
             }
-            Request::Retry(_) if !watched.queues => {
+            Request::FailedJobs(_) if !watched.queues => {
                 return Err("the queues are not watched: see the field queues".to_owned());
             }
-            Request::Retry(JobRetry { until, .. }) | Request::Dismiss(_, until)
+            Request::FailedJobs(JobRequest { until, .. }) | Request::Dismiss(_, until)
                 if is_ahead(*until, now) =>
             {
                 return Err(format!("{until} is in the future: write the present time"));
@@ -177,7 +177,7 @@ impl CheckedRequests {
             Request::TestNotifications(at) => {
                 self.notification_test = self.notification_test.max(Some(*at));
             }
-            Request::Retry(retry) => self.retries.push(retry.clone()),
+            Request::FailedJobs(request) => self.job_requests.push(request.clone()),
             Request::Trigger(name, id) => {
                 for schedule in find(name, schedules)? {
                     let id = id.clone();

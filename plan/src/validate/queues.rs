@@ -105,6 +105,7 @@ fn locate(
     });
     Ok(Some(agent_config::Queues {
         retries: Vec::new(),
+        removals: Vec::new(),
         optional: spec.queues.is_none(),
         role: role.name.clone(),
         prefix,

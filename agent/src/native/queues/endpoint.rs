@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::queue_report::{QueueCounts, QueueReport};
-use cabloy_crds::role_move::MovedData;
 use http::StatusCode;
 use jiff::Timestamp;
 use tokio::sync::Mutex;
@@ -16,7 +15,7 @@ use tokio::time::Instant;
 
 use super::CountError;
 use super::backlog::{self, Queue, split_name};
-use super::store::{EventsOf, QueueStore};
+use super::store::{EventsOf, JOBS_ARE_MOVING, QueueStore};
 use crate::config::files::LoadedConfig;
 use crate::redis::role_connections::RoleConnections;
 
@@ -154,11 +153,8 @@ async fn count_listed(connections: &RoleConnections, loaded: &LoadedConfig) -> C
     let mut store = QueueStore::open(connections, loaded).await?;
     let (listed, is_truncated) = store.count(EventsOf::AllQueues).await?;
 
-    let is_moving = loaded.file.moves.iter().any(|role_move| {
-        matches!(&role_move.data, MovedData::Jobs { prefix } if *prefix == store.config.prefix)
-    });
-    let problem = if is_moving {
-        Some("jobs are moving to this server, and those on the old one are not counted".to_owned())
+    let problem = if store.is_moving {
+        Some(JOBS_ARE_MOVING.to_owned())
     } else if is_truncated {
         Some(CountError::TooMany.to_string())
     } else {

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::agent_config::{Guard, History, Queues};
 use cabloy_crds::enums::Framework;
+use cabloy_crds::role_move::MovedData;
 use redis::{AsyncCommands as _, Pipeline, RedisError};
 
 use super::CountError;
@@ -23,6 +24,9 @@ use crate::redis::role_connections::RoleConnections;
 
 /// Field of the hash that exists once a search has seen all keys. No name of a queue begins with a colon.
 pub(super) const SEARCHED: &str = ":searched";
+
+pub(super) const JOBS_ARE_MOVING: &str =
+    "jobs are moving to this server, and those on the old one are not counted";
 
 /// Returns the key of the hash. A move of the role leaves it behind, like all keys of agents.
 pub(crate) fn list_key(prefix: &str) -> String {
@@ -42,7 +46,9 @@ pub(super) struct QueueStore<'a> {
     pub config: &'a Queues,
     pub client: RoleClient<'a>,
     guard: Option<&'a Guard>,
-    framework: Framework,
+    pub framework: Framework,
+    /// Whether jobs are still moving to this server.
+    pub is_moving: bool,
 }
 
 impl<'a> QueueStore<'a> {
@@ -52,7 +58,11 @@ impl<'a> QueueStore<'a> {
     ) -> Result<Self, CountError> {
         let config = loaded.file.queues.as_ref().ok_or(CountError::NotWatched)?;
         let client = RoleClient::open(connections, loaded, &config.role).await;
+        let is_moving = loaded.file.moves.iter().any(|role_move| {
+            matches!(&role_move.data, MovedData::Jobs { prefix } if *prefix == config.prefix)
+        });
         Ok(Self {
+            is_moving,
             config,
             client: client.map_err(CountError::Role)?,
             guard: loaded.file.guard.as_ref(),

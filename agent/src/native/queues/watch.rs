@@ -1,27 +1,29 @@
-//! The leader's duty for the queues: it finds them, retries failed jobs on request, and removes old jobs.
+//! The leader's duty for the queues: it finds them, handles requests for failed jobs, and removes old jobs.
 //!
 //! One count cannot show that a queue is stuck or keeps failing. So the leader also records since when each of these
 //! conditions holds, and warns after some minutes.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
-use cabloy_crds::native_requests::JobRetry;
+use cabloy_crds::native_requests::JobReceipt;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::{QueueCounts, QueueReport};
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
 
+use super::CountError;
 use super::backlog::stuck_and_failing::{failing_warnings, stuck_warning};
 use super::backlog::{self, Queue};
 use super::count_limit::MAX_FOUND_QUEUES;
+use super::job_requests::JobRequests;
 use super::job_retention::remove_old_jobs;
 use super::serial_locks::locked_queues;
 use super::store::{EventsOf, QueueStore, SEARCHED};
-use super::{CountError, list_and_retry};
 use crate::bullmq::finder::QueueFinder;
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
@@ -30,8 +32,8 @@ use crate::pod::Pod;
 use crate::pod::duty::{Duty, Next, Report, Round};
 use crate::redis::role_connections::RoleConnections;
 
-/// Interval between two rounds while the queues are not known.
-const FIRST_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval between two rounds while the queues are not known, or a request has jobs left.
+const SHORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Maximum number of warnings about stuck or failing queues.
 const MAX_WARNINGS: usize = 20;
@@ -54,7 +56,17 @@ impl QueueWatch {
 pub(crate) struct QueueFindings {
     /// `None` while the queues are unknown.
     pub counts: Option<Arc<[QueueCounts]>>,
-    pub finished_retries: Vec<JobRetry>,
+    pub job_receipts: Vec<JobReceipt>,
+}
+
+impl QueueFindings {
+    /// Returns the queues in which jobs have failed in the last hour, the newest failure first.
+    pub(crate) fn with_failures(&self) -> Vec<QueueCounts> {
+        let all = self.counts.iter().flat_map(|counts| counts.iter());
+        let mut queues: Vec<_> = all.filter(|queue| queue.failed_last_hour > 0).collect();
+        queues.sort_by_key(|queue| Reverse(&queue.last_failure));
+        queues.into_iter().take(MAX_WARNINGS).cloned().collect()
+    }
 }
 
 /// What the duty remembers between its rounds.
@@ -64,8 +76,7 @@ pub(crate) struct WatchState {
     keyspace: Option<(String, String)>,
     finder: QueueFinder,
     last_round_failed: bool,
-    /// Requests that are carried out. The operator takes them out of the file.
-    finished_retries: Vec<JobRetry>,
+    requests: JobRequests,
 }
 
 impl Duty for QueueWatch {
@@ -83,7 +94,7 @@ impl Duty for QueueWatch {
         match poll(&self.connections, round.loaded, state, round.term.time()).await {
             Ok(report) => report,
             Err(CountError::NotWatched) => Next::AfterEdit.into(),
-            Err(CountError::NotSearched) => Next::Within(FIRST_INTERVAL).into(),
+            Err(CountError::NotSearched) => Next::Within(SHORT_INTERVAL).into(),
             Err(error) => {
                 state.last_round_failed = true;
                 let mut report = Report::default();
@@ -127,9 +138,7 @@ async fn poll(
     let totals = QueueReport::new(backlog::evaluate(&queues, framework, now), by_tenant).queues;
     let mut problems = warnings(&store, &queues, &totals, framework, now);
 
-    let finished_retries = &mut state.finished_retries;
-    let retried =
-        list_and_retry::retry(&mut store, &queues, framework, now, finished_retries).await;
+    let requested = state.requests.carry_out(&mut store, &queues, now).await;
     let removed = remove_old_jobs(&mut store, &queues, loaded).await;
 
     if is_truncated {
@@ -137,20 +146,26 @@ async fn poll(
     }
     for (verb, result) in [
         ("watched", searched.and(saved)),
-        ("retried", retried),
+        ("retried or removed", requested),
         ("removed", removed),
     ] {
         if let Err(error) = result {
             problems.push(queue_problem(loaded, verb, &error));
         }
     }
+    // The operator's receipts stay in the status, where `cabloy remove` reads its result.
+    let stored = loaded.file.operator_state.job_receipts.iter().cloned();
     Ok(Report {
         findings: QueueFindings {
             counts: Some(totals.into()),
-            finished_retries: state.finished_retries.clone(),
+            job_receipts: state.requests.receipts().chain(stored).collect(),
         },
         problems,
-        ..Report::default()
+        next: if state.requests.has_jobs_left() {
+            Next::Within(SHORT_INTERVAL)
+        } else {
+            Next::AfterInterval
+        },
     })
 }
 

@@ -8,8 +8,8 @@ use std::str::FromStr;
 
 use cabloy_crds::{
     agent_config::{
-        AgentFile, Election, HostPort, OperatorState, RedisClient, Revision, RunHistory, Target,
-        Workload, to_text,
+        AgentFile, Election, HostPort, OperatorState, Queues, RedisClient, Revision, RunHistory,
+        Target, Workload, to_text,
     },
     enums::{Framework, StartupRun},
     names::{AGENT_FILE, role_file},
@@ -62,8 +62,8 @@ pub struct Laptop {
     pub host: Option<String>,
     /// Port of the app, if it differs from the one in the resource.
     pub port: Option<u16>,
-    /// Redis server of all roles.
-    pub redis: Redis,
+    /// Redis server of all roles, if the user has named one.
+    pub redis: Option<Redis>,
     /// Folder with values of headers, as `<secret>/<key>`.
     pub secrets_dir: Option<PathBuf>,
     /// Folder with the addresses of receivers. `None`: no message is sent.
@@ -140,13 +140,23 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         moves: Vec::new(),
         switchovers: cabloy_crds::switchover::SwitchoverState::default(),
         guard: None,
-        queues: None,
+        queues: laptop.redis.as_ref().and_then(|_| queues(validated)),
         redis_load: None,
         takeover: None,
         revisions: BTreeMap::from([(REVISION.to_owned(), revision)]),
         workloads: workloads(validated),
         unusable_schedules: BTreeSet::new(),
     }
+}
+
+/// Returns the place of the app's queues on a laptop, where agents remove no old jobs.
+fn queues(validated: &ValidatedCluster) -> Option<Queues> {
+    let mut queues = validated.queues.clone()?;
+    queues.history = None;
+    if validated.app.framework == Framework::Vona {
+        use_local_name(&mut queues.prefix, &validated.app.name);
+    }
+    Some(queues)
 }
 
 /// Returns the workloads if there are several, as in a cluster.
@@ -167,6 +177,10 @@ fn use_local_names(target: &mut Target, app: &str) {
         Target::Broadcast(broadcast) => &mut broadcast.channel,
         Target::Http(_) | Target::Bean(_) | Target::WarmUp(_) => return,
     };
+    use_local_name(name, app);
+}
+
+fn use_local_name(name: &mut String, app: &str) {
     *name = name.replacen(&format!("_{app}:"), &format!("_{app}_local:"), 1);
 }
 
@@ -241,7 +255,7 @@ mod tests {
             notify_dir: None,
             host: None,
             port: Some(7102),
-            redis: Redis::default(),
+            redis: None,
             started: "now".into(),
         };
         let mut file = agent_file(&validated, &laptop);

@@ -27,7 +27,7 @@ pub fn app(cluster: &CabloyCluster, agents: &BTreeMap<String, AgentStatus>, now:
         ..cluster.clone()
     };
     let mut app = app::app_with(&cluster, None, agents, &Operator::Absent, now);
-    app.has_queues = false;
+    app.has_queues = leader.is_some_and(|agent| agent.counted_queues.is_some());
     app.watches_redis = false;
     app.pods = agents.values().map(pod).collect();
     for master in &mut app.masters {
@@ -70,6 +70,7 @@ fn pod(agent: &AgentStatus) -> Pod {
         agent_version: Some(agent.version.clone()),
         container: None,
         fault: None,
+        last_exit: None,
         agent_release: None,
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use cabloy_crds::CabloyCluster;
-use cabloy_crds::agent_config::{AgentFile, Target};
+use cabloy_crds::agent_config::{AgentFile, Queues, Target};
 use cabloy_crds::request::{Request, RequestState, unused_id};
 use cabloy_crds::{agent_status::AgentStatus, resource::RequestStatus};
 use cabloy_plan::{ObservedState, PollResult, Settings, build, settle_requests};
@@ -130,7 +130,10 @@ impl Session {
             .into_iter()
             .collect();
         let before = RequestStatus::of(&self.file.operator_state.requests);
-        if before.iter().any(|known| known.state == RequestState::Open) {
+        let mut job_requests = self.file.queues.iter().flat_map(Queues::requests);
+        if job_requests.next().is_some()
+            || before.iter().any(|known| known.state == RequestState::Open)
+        {
             // The next poll tries again.
             _ = self.write(self.cluster.clone());
         }
@@ -219,7 +222,7 @@ impl Session {
             return Ok(());
         }
         self.version += 1;
-        let redis = &self.laptop.redis;
+        let redis = &self.laptop.redis.clone().unwrap_or_default();
         agent_files::write(self.folder.path(), self.version, &file, &roles, redis)
             .map_err(unwritten)?;
         self.observed.agent_file = Some(file.clone());
@@ -286,7 +289,7 @@ mod tests {
             notify_dir: None,
             host: None,
             port: None,
-            redis: Redis::default(),
+            redis: None,
             started: "now".into(),
         };
         Session::start(Path::new("shop.yaml"), SHOP, None, laptop).unwrap()

@@ -17,6 +17,7 @@ use jiff::tz::TimeZone;
 use crate::cluster::ClusterArgs;
 use crate::format::{self, in_zone, span, zoned};
 use crate::model::app::{App, AppState, MoveBar};
+use crate::model::queue_cells;
 use crate::model::schedule::{Past, Schedule};
 use crate::next_command::{next_command, text_of};
 use crate::terminal::{self, Emphasis, quoted, table, word};
@@ -64,7 +65,38 @@ pub fn status(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> String {
     if !details.is_empty() {
         let _ = write!(text, "\n{}", table(&details));
     }
+    let recent = last_hour(app, cluster);
+    if !recent.is_empty() {
+        let _ = write!(text, "\n{}", table(&recent));
+    }
     text
+}
+
+/// Returns the exits of pods and the failures of jobs. They are no problems, but they often explain a complaint.
+fn last_hour(app: &App, cluster: &ClusterArgs) -> Vec<Vec<String>> {
+    let mut rows = Vec::new();
+    for exit in app.pods.iter().flat_map(|pod| &pod.last_exit) {
+        let text = format!("{} ago: {}", span(exit.at, app.read_at), exit.message);
+        rows.push(vec![exit.pod.clone(), text]);
+    }
+    for queue in &app.queues_with_failures {
+        let Some(failure) = &queue.last_failure else {
+            continue;
+        };
+        let count = fill(
+            EN.failed_in_hour,
+            &[&queue_cells::failed(queue), &span(failure.at, app.read_at)],
+        );
+        rows.push(vec![
+            queue.name.clone(),
+            format!("{count}: {}", failure.text(&EN)),
+        ]);
+        if queue.failed > 0 {
+            let list = cluster.command(&format!("queues {} --failed", quoted(&queue.name)));
+            rows.push(vec![String::new(), format!("list them: {list}")]);
+        }
+    }
+    rows
 }
 
 /// Returns the problems that concern more than one schedule. They come before all tables, because they often explain

@@ -25,14 +25,13 @@ fn each_documented_request_is_read_and_written_to_its_annotation() {
         let by = by.map(str::to_owned);
         Request::Cancel(pay(), Cancel { at: at(TO), by })
     };
-    let retry = JobRetry {
-        jobs: JobSelector {
-            queue: "shop.mail".into(),
-            tenant: Some("acme".into()),
-            id: Some("7".into()),
-        },
-        until: at(TO),
+    let jobs = JobSelector {
+        queue: "shop.mail".into(),
+        tenant: Some("acme".into()),
+        id: Some("7".into()),
     };
+    let of_jobs =
+        |action| Request::FailedJobs(JobRequest::new(action, jobs.clone(), at(TO), "mei"));
     let native = Request::Trigger("app/shop.pay".into(), id());
     let backfill = Request::backfill(pay(), id(), at(FROM), at(TO));
     let repair = Request::repair(pay(), id(), at(FROM), at(TO));
@@ -52,7 +51,12 @@ fn each_documented_request_is_read_and_written_to_its_annotation() {
         (ABANDON_MOVE, "io/7", Request::AbandonMove("io".into(), 7)),
         (CONFIRM_MOVE, "io/7", Request::ConfirmMove("io".into(), 7)),
         (SKIP_REDIS_TEST, "0af", Request::SkipRedisTest("0af".into())),
-        (RETRY, "shop.mail/TO/acme/7", Request::Retry(retry)),
+        (RETRY, "shop.mail/TO/acme/7", of_jobs(JobAction::Retry)),
+        (
+            REMOVE,
+            "shop.mail/TO/acme/7/mei",
+            of_jobs(JobAction::Remove),
+        ),
         (TEST_NOTIFICATIONS, "TO", Request::TestNotifications(at(TO))),
     ] {
         assert_eq!(parse(annotation, part).as_ref(), Ok(&request), "{part}");
@@ -82,6 +86,7 @@ fn an_invalid_request_says_what_to_write() {
         (CONFIRM_MOVE, "queue/-1", "write <role>/<id>"),
         (SKIP_REDIS_TEST, "true", "write the id of the edit"),
         (RETRY, "mail", "write <queue>/<time>"),
+        (REMOVE, "mail/41", "write <queue>/<time>"),
         (RETRY, "/TO", "write <queue>/<time>"),
         (RETRY, "mail/TO/acme/7/8", "write <queue>/<time>"),
         (TEST_NOTIFICATIONS, "now", r#""now" is not a time"#),

@@ -14,6 +14,10 @@ pub(super) fn outdated_leader(
     validated: &ValidatedCluster,
 ) -> Option<Finding> {
     let leader = observed.leader.as_ref()?;
+    let queues = observed
+        .agent_file
+        .as_ref()
+        .and_then(|file| file.queues.as_ref());
     // The entries belong to the first names in `FEATURES`, in the same order.
     let is_used = [
         validated
@@ -41,6 +45,7 @@ pub(super) fn outdated_leader(
             .schedules
             .iter()
             .any(|schedule| schedule.dismiss.is_some()),
+        queues.is_some_and(|queues| !queues.removals.is_empty()),
     ];
     let ignored = agent_status::FEATURES.into_iter().zip(is_used);
     let ignored = ignored.filter(|(name, is_used)| *is_used && !leader.features.contains(*name));

@@ -9,6 +9,7 @@ use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::{QueueCounts, QueueLimit};
+use cabloy_crds::texts::EN;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Queue, split_name};
@@ -66,12 +67,8 @@ pub(in crate::native::queues) fn failing_warnings<'a>(
     let mut problems = BTreeMap::new();
     for queue in queues.filter(|queue| queue.keeps_failing(now)) {
         let (_, name) = split_name(&queue.name, framework);
-        let error = queue
-            .counted
-            .counts
-            .last_failure
-            .as_ref()
-            .map_or("", |failure| &failure.message);
+        let failure = queue.counted.counts.last_failure.as_ref();
+        let error = failure.map(|failure| failure.text(&EN)).unwrap_or_default();
         let message = format!(
             "no job has succeeded for 5 minutes; see cabloy queues {} --failed: {error}",
             cabloy_crds::shell::quoted(&name)

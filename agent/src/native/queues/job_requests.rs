@@ -1,0 +1,203 @@
+//! Retries and removes failed jobs on request.
+//!
+//! A script blocks all other clients of Redis, so it handles one batch at a time. A large request takes several rounds.
+
+use std::collections::BTreeMap;
+
+use cabloy_crds::enums::Framework;
+use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest};
+use jiff::Timestamp;
+use redis::{RedisResult, Script};
+
+use super::CountError;
+use super::backlog::Queue;
+use super::failed_jobs::selects;
+use super::store::QueueStore;
+
+/// Maximum number of jobs in one call of a script.
+const BATCH: u64 = 100;
+
+/// Maximum number of calls for a queue in one round.
+const MAX_BATCHES: usize = 100;
+
+const RETRY: &str = concat!(
+    include_str!("../../bullmq/paused.lua"),
+    include_str!("retry.lua")
+);
+
+const REMOVE: &str = concat!(
+    include_str!("../../bullmq/delete_job.lua"),
+    include_str!("remove.lua")
+);
+
+/// How far this leader is with the requests in the file.
+#[derive(Debug, Default)]
+pub(super) struct JobRequests {
+    progress: Vec<Progress>,
+}
+
+#[derive(Debug)]
+struct Progress {
+    request: JobRequest,
+    stage: Stage,
+    count: u64,
+    /// Number of skipped jobs in each queue. They are its oldest ones, so the next batch begins after them.
+    skipped: BTreeMap<String, u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// It waits for its time, for its queue, or for the end of a move.
+    Waiting,
+    /// The last round has left jobs for the next one.
+    Running,
+    /// It is not repeated: if Redis returns from an older snapshot, its jobs show as failed again, but they have run.
+    Finished,
+}
+
+impl JobRequests {
+    /// Continues each request in the file.
+    pub(super) async fn carry_out(
+        &mut self,
+        store: &mut QueueStore<'_>,
+        queues: &[Queue],
+        now: Timestamp,
+    ) -> Result<(), CountError> {
+        let mut before = std::mem::take(&mut self.progress);
+        for request in store.config.requests() {
+            let known = before
+                .extract_if(.., |progress| progress.request == *request)
+                .next();
+            self.progress.push(known.unwrap_or_else(|| Progress {
+                request: request.clone(),
+                stage: Stage::Waiting,
+                count: 0,
+                skipped: BTreeMap::new(),
+            }));
+        }
+        for progress in &mut self.progress {
+            if progress.stage != Stage::Finished {
+                // After an error, the next round comes at the usual time.
+                progress.stage = Stage::Waiting;
+                progress.stage = progress.advance(store, queues, now).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a request has jobs left that the next round can handle.
+    pub(super) fn has_jobs_left(&self) -> bool {
+        self.progress
+            .iter()
+            .any(|progress| progress.stage == Stage::Running)
+    }
+
+    /// Returns the finished requests that the operator has not taken out of the file yet.
+    pub(super) fn receipts(&self) -> impl Iterator<Item = JobReceipt> {
+        self.progress
+            .iter()
+            .filter(|progress| progress.stage == Stage::Finished)
+            .map(|progress| JobReceipt {
+                request: progress.request.clone(),
+                count: progress.count,
+                skipped: progress.skipped.values().sum(),
+            })
+    }
+}
+
+impl Progress {
+    async fn advance(
+        &mut self,
+        store: &mut QueueStore<'_>,
+        queues: &[Queue],
+        now: Timestamp,
+    ) -> Result<Stage, CountError> {
+        let JobRequest {
+            action,
+            jobs,
+            until,
+            ..
+        } = self.request.clone();
+        // A request with a time in the future would cover failures that nobody has seen.
+        if until >= now {
+            return Ok(Stage::Waiting);
+        }
+        // The rest of a job's flow may still be on the old server.
+        if action == JobAction::Remove && store.is_moving {
+            tracing::debug!(?jobs, "a removal waits for the end of the move");
+            return Ok(Stage::Waiting);
+        }
+
+        let unlisted = store.count_unlisted(&jobs.queue, queues).await?;
+        let selected: Vec<_> = queues
+            .iter()
+            .chain(&unlisted)
+            .filter(|queue| selects(&jobs, &queue.name, store.framework))
+            .collect();
+        if selected.is_empty() {
+            tracing::trace!(
+                ?jobs,
+                "a request waits until the search has found its queue"
+            );
+            return Ok(Stage::Waiting);
+        }
+        let mut is_complete = true;
+        for queue in selected {
+            if queue.counted.counts.failed > 0 {
+                let advanced = self.advance_in(store, &queue.name).await;
+                is_complete &= advanced.map_err(|error| store.error(&error))?;
+            }
+        }
+        if !is_complete {
+            return Ok(Stage::Running);
+        }
+
+        let confirmed = store.client.connection.ensure_no_failover().await;
+        confirmed.map_err(|error| store.error(&error))?;
+        tracing::info!(
+            ?action,
+            ?jobs,
+            self.count,
+            "finished a request for failed jobs"
+        );
+        Ok(Stage::Finished)
+    }
+
+    /// Handles the jobs of one queue. Returns whether none is left for the next round.
+    async fn advance_in(&mut self, store: &mut QueueStore<'_>, queue: &str) -> RedisResult<bool> {
+        let JobRequest {
+            action,
+            jobs,
+            until,
+            ..
+        } = &self.request;
+        let root = format!("{}:{queue}:", store.config.prefix);
+        let script = Script::new(match action {
+            JobAction::Retry => RETRY,
+            JobAction::Remove => REMOVE,
+        });
+        let connection = &mut store.client.connection;
+        let skipped_before = self.skipped.entry(queue.to_owned()).or_default();
+        for _ in 0..MAX_BATCHES {
+            let mut call = script.arg(&root);
+            call.arg(until.as_millisecond()).arg(BATCH);
+            let (count, skipped): (u64, u64) = match action {
+                JobAction::Retry => {
+                    call.arg(store.framework != Framework::Cabloy4)
+                        .arg(&jobs.id);
+                    (call.invoke_async(connection).await?, 0)
+                }
+                JobAction::Remove => {
+                    call.arg(*skipped_before).arg(&jobs.id);
+                    call.invoke_async(connection).await?
+                }
+            };
+            self.count += count;
+            *skipped_before += skipped;
+            if count + skipped < BATCH {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
