@@ -23,10 +23,11 @@ use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyCluster, agent_status::AgentStatus, history::History, object_names::CLUSTER_LABEL,
 };
-use cabloy_plan::StoredCluster;
+use cabloy_operator::read_pod_events;
+use cabloy_plan::{StoredCluster, pod_fault::needs_events};
 use futures::future::join_all;
 use jiff::Timestamp;
-use k8s_openapi::api::{authentication::v1::SelfSubjectReview, core::v1::Pod};
+use k8s_openapi::api::{authentication::v1::SelfSubjectReview, core::v1::Pod, events::v1::Event};
 use kube::{
     Api, Client, ResourceExt as _,
     api::{ListParams, Patch, PatchParams, PostParams},
@@ -177,16 +178,31 @@ impl Cluster {
 
     /// Reads the state of an app, with the answers of at most `agents` agents.
     pub async fn read(&self, resource: &CabloyCluster, agents: usize) -> Result<App, Failure> {
-        self.read_with(resource, agents, &Operator::Present).await
+        let pods = self.pods(&resource.name_any()).await?;
+        let answers = self.agents(resource, &pods, agents).await;
+        Ok(self.app_of(resource, &pods, &[], answers, &Operator::Present))
     }
 
-    /// Reads the state of an app for a person who looks for problems. It also checks the operator.
+    /// Reads the state of an app for a person who looks for problems. It also checks the operator, and reads
+    /// the Events of pods that do not work.
     pub async fn inspect(&self, resource: &CabloyCluster) -> Result<App, Failure> {
         let operator = match self.operator_outage().await {
             Some(outage) => Operator::Down(outage.message),
             None => Operator::Present,
         };
-        let mut app = self.read_with(resource, MAX_AGENTS, &operator).await?;
+        let pods = self.pods(&resource.name_any()).await?;
+        let answers = self.agents(resource, &pods, MAX_AGENTS).await;
+        let now = Timestamp::now();
+        let suspects = pods.iter().filter(|pod| {
+            needs_events(
+                pod,
+                answers.0.get(&pod.name_any()),
+                now - app::EXIT_SHOWN_FOR,
+                now,
+            )
+        });
+        let events = read_pod_events(&self.client, suspects.collect()).await;
+        let mut app = self.app_of(resource, &pods, &events, answers, &operator);
         self.explain_redis_problems(&mut app).await;
         Ok(app)
     }
@@ -198,15 +214,22 @@ impl Cluster {
         Ok(pods.list(&selector).await.map_err(failure)?.items)
     }
 
-    async fn read_with(
+    fn app_of(
         &self,
         resource: &CabloyCluster,
-        agents: usize,
+        pods: &[Pod],
+        events: &[Event],
+        (agents, error): (BTreeMap<String, AgentStatus>, Option<String>),
         operator: &Operator,
-    ) -> Result<App, Failure> {
-        let pods = self.pods(&resource.name_any()).await?;
-        let (agents, error) = self.agents(resource, &pods, agents).await;
-        let mut app = app::app_with(resource, Some(&pods), &agents, operator, Timestamp::now());
+    ) -> App {
+        let mut app = app::app_with(
+            resource,
+            Some(pods),
+            events,
+            &agents,
+            operator,
+            Timestamp::now(),
+        );
         app.context.clone_from(&self.context);
         let leader_has_answered = agents
             .values()
@@ -215,7 +238,7 @@ impl Cluster {
         if !leader_has_answered {
             app.summary_only = error;
         }
-        Ok(app)
+        app
     }
 
     /// Reads `/status` of the leader, of the pods that are not ready, and of some others. Returns the answers by the

@@ -52,6 +52,11 @@ pub fn text_of(finding: &Finding, cluster: &ClusterArgs) -> String {
     if finding.pod.is_none() {
         return text;
     }
+    with_context(&text, cluster)
+}
+
+/// Adds the user's context to the command in a text.
+pub fn with_context(text: &str, cluster: &ClusterArgs) -> String {
     let options = cluster.connection_options();
     text.replacen(" --namespace ", &format!("{options} --namespace "), 1)
 }

@@ -13,20 +13,17 @@ use cabloy_crds::{
     },
 };
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 use kube_core::ResourceExt as _;
 
 use crate::pod_fault::{dated_eviction, describe, has_ended, last_end};
-use crate::pod_fields::revision;
+use crate::pod_fields::{revision, was_ready};
 
 /// Delay after which a pod that has not terminated in time counts as lost.
 const LOST_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
 /// Maximum time in which kubelet removes a pod after its grace period.
 const KILL_DELAY: SignedDuration = SignedDuration::from_secs(10);
-
-/// Maximum time in which kubelet writes the first status of a pod. No container becomes ready so soon.
-const FIRST_STATUS_DELAY: SignedDuration = SignedDuration::from_secs(1);
 
 /// Time in which a new pod normally takes the place of an evicted one.
 pub const REPLACEMENT_TIME: SignedDuration = SignedDuration::from_mins(2);
@@ -203,21 +200,6 @@ pub(crate) fn is_overdue(pod: &Pod, now: Timestamp) -> bool {
 fn image_digest(container: &ContainerStatus) -> Option<String> {
     let digest = container.image_id.rsplit(['@', '/']).next()?;
     (!digest.is_empty()).then(|| digest.to_owned())
-}
-
-/// Returns whether a pod is or was ready.
-///
-/// Kubelet sets the condition to False when the pod starts. Any later change means that it was True.
-fn was_ready(status: &PodStatus) -> bool {
-    let mut conditions = status.conditions.iter().flatten();
-    let started = status.start_time.as_ref();
-    conditions.any(|condition| {
-        let changed = condition.last_transition_time.as_ref();
-        let has_changed_since_start = started.zip(changed).is_some_and(|(started, changed)| {
-            changed.0.duration_since(started.0) > FIRST_STATUS_DELAY
-        });
-        condition.type_ == "Ready" && (condition.status == "True" || has_changed_since_start)
-    })
 }
 
 fn started_at(container: &ContainerStatus) -> Option<Timestamp> {

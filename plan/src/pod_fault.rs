@@ -1,8 +1,13 @@
-//! Says from the status of a pod why it does not work, in the words of Kubernetes.
+//! Says from the status and the Events of a pod why it does not work, in the words of Kubernetes.
 //!
 //! An agent sees only that its app does not answer, and a pod that cannot start has no agent at all. So the status of
-//! the resource, `cabloy` and the leader's messages all quote [`describe`].
+//! the resource, `cabloy` and the leader's messages all quote [`find`].
 
+mod events;
+
+use std::fmt;
+
+use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::object_names::{BOOT_VOLUME, CONFIG_VOLUME};
@@ -10,9 +15,19 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
     ContainerStateTerminated, ContainerStateWaiting, ContainerStatus, Pod, PodCondition, Volume,
 };
+use k8s_openapi::api::events::v1::Event;
 use kube_core::ResourceExt as _;
 
-use crate::pod_fields::{app_container, revision};
+use crate::pod_fields::{app_container, revision, was_ready};
+
+/// Time in which kubelet normally repeats a probe. Until then, a failed one may be older than the app's readiness.
+const PROBE_TIME: SignedDuration = SignedDuration::from_secs(45);
+
+/// Time for which a pod may stay unready without a failed probe, for an initial delay or a readiness gate.
+const READINESS_TIME: SignedDuration = SignedDuration::from_mins(3);
+
+/// Maximum number of characters of a quoted message.
+const MAX_QUOTE: usize = 160;
 
 /// Time in which kubelet normally mounts the volumes of a pod, and gives it a network.
 const SANDBOX_TIME: SignedDuration = SignedDuration::from_mins(1);
@@ -32,21 +47,136 @@ const NORMAL_WAITS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 /// A runtime reports the end by a signal as this exit code plus the signal's number.
 const SIGNAL_BASE: i32 = 128;
 
-/// Returns why a pod does not work, with the command that shows more. `None` if it works, starts or ends normally.
+/// Why a pod does not work.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PodFault {
+    /// Name of the pod.
+    pub pod: String,
+    /// Kubernetes' word for the fault, such as `CrashLoopBackOff`.
+    pub reason: String,
+    cause: String,
+    /// Command that shows more, after its purpose.
+    pub command: String,
+}
+
+impl PodFault {
+    fn new(pod: &Pod, reason: Option<&str>, cause: String) -> Self {
+        Self {
+            pod: pod.name_any(),
+            reason: reason.unwrap_or("NotReady").to_owned(),
+            cause,
+            command: describe_command(pod),
+        }
+    }
+
+    /// Returns the fault for a view that shows reason and command beside it.
+    #[must_use]
+    pub fn line(&self) -> String {
+        let cause = self.cause.replacen(&format!("{}: ", self.reason), "", 1);
+        format!("pod {}: {cause}", self.pod)
+    }
+}
+
+impl fmt::Display for PodFault {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            formatter,
+            "pod {}: {}; {}",
+            self.pod, self.cause, self.command
+        )
+    }
+}
+
+/// Returns why a pod does not work. `None` if it works, starts or ends normally.
+///
+/// `events` may be those of several pods. `agent` is the answer of this pod's agent.
 #[must_use]
-pub fn describe(pod: &Pod, now: Timestamp) -> Option<String> {
+pub fn find(
+    pod: &Pod,
+    events: &[Event],
+    agent: Option<&AgentStatus>,
+    now: Timestamp,
+) -> Option<PodFault> {
     if pod.metadata.deletion_timestamp.is_some() {
         return None;
     }
-    let status = pod.status.as_ref()?;
-    let init_containers = status.init_container_statuses.iter();
-    let mut containers = init_containers.chain(&status.container_statuses).flatten();
-    let fault = eviction(pod)
-        .map(|cause| format!("{cause}; {}", describe_command(pod)))
+    eviction(pod)
+        .map(|cause| PodFault::new(pod, Some("Evicted"), cause))
         .or_else(|| unschedulable(pod, now))
-        .or_else(|| containers.find_map(|container| container_fault(pod, container, now)))
-        .or_else(|| missing_sandbox(pod, now))?;
-    Some(format!("pod {}: {fault}", pod.name_any()))
+        .or_else(|| {
+            containers(pod).find_map(|container| container_fault(pod, container, events, now))
+        })
+        .or_else(|| missing_sandbox(pod, events, now))
+        .or_else(|| unready(pod, events, agent?, now))
+}
+
+/// Returns the fault that the status of the pod shows by itself, in one text.
+#[must_use]
+pub fn describe(pod: &Pod, now: Timestamp) -> Option<String> {
+    Some(find(pod, &[], None, now)?.to_string())
+}
+
+/// Returns whether the Events of a pod may explain its fault, or the end of a container after `since`.
+#[must_use]
+pub fn needs_events(
+    pod: &Pod,
+    agent: Option<&AgentStatus>,
+    since: Timestamp,
+    now: Timestamp,
+) -> bool {
+    let mut ends = containers(pod)
+        .filter_map(last_end)
+        .filter(|end| !is_oom_kill(end));
+    let has_restarted = containers(pod)
+        .any(|container| container.restart_count > 0 || !container.ready)
+        && ends.any(|end| end.finished_at.as_ref().is_some_and(|at| at.0 > since));
+    let is_unready = agent.and_then(|agent| unready_for(pod, agent, now)) >= Some(PROBE_TIME);
+    pod.metadata.deletion_timestamp.is_none()
+        && (has_restarted || is_unready || missing_sandbox(pod, &[], now).is_some())
+}
+
+/// Returns the statuses of all containers, init containers first.
+pub(crate) fn containers(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
+    let lists = pod
+        .status
+        .iter()
+        .flat_map(|status| [&status.init_container_statuses, &status.container_statuses]);
+    lists.flatten().flatten()
+}
+
+/// Returns for how long a pod has been unready although its agent is ready. Before that, the app may still migrate.
+fn unready_for(pod: &Pod, agent: &AgentStatus, now: Timestamp) -> Option<SignedDuration> {
+    let unready_since = false_condition(pod, "Ready")?
+        .last_transition_time
+        .as_ref()?
+        .0;
+    let since = unready_since.max(agent.ready_since.unwrap_or_default());
+    agent.ready.then(|| now.duration_since(since))
+}
+
+/// Describes a pod that only a probe or a readiness gate keeps out of service.
+fn unready(pod: &Pod, events: &[Event], agent: &AgentStatus, now: Timestamp) -> Option<PodFault> {
+    let duration = unready_for(pod, agent, now)?;
+    let mut unready = containers(pod).filter(|container| !container.ready);
+    // Agents up to 0.4.0 do not say since when they are ready.
+    let is_proved = duration
+        >= if agent.ready_since.is_some() {
+            PROBE_TIME
+        } else {
+            READINESS_TIME
+        };
+    if let Some(warning) =
+        unready.find_map(|container| events::warning_about(events, pod, container))
+        && is_proved
+    {
+        let cause = quote(None, warning.note.as_deref());
+        return Some(PodFault::new(pod, warning.reason.as_deref(), cause));
+    }
+    if duration < READINESS_TIME || pod.status.as_ref().is_some_and(was_ready) {
+        return None;
+    }
+    let cause = "its agent is ready, but the pod is not: check its readiness probe";
+    Some(PodFault::new(pod, None, cause.to_owned()))
 }
 
 /// Describes the eviction of a pod by its kubelet.
@@ -88,7 +218,7 @@ pub fn has_ended(pod: &Pod) -> bool {
     matches!(phase, Some("Succeeded" | "Failed"))
 }
 
-fn unschedulable(pod: &Pod, now: Timestamp) -> Option<String> {
+fn unschedulable(pod: &Pod, now: Timestamp) -> Option<PodFault> {
     let scheduled = false_condition(pod, "PodScheduled")?;
     // A gate holds a pod back on purpose.
     if scheduled.reason.as_deref() == Some("SchedulingGated")
@@ -97,28 +227,23 @@ fn unschedulable(pod: &Pod, now: Timestamp) -> Option<String> {
         return None;
     }
     let cause = quote(scheduled.reason.as_deref(), scheduled.message.as_deref());
-    Some(format!("{cause}; {}", describe_command(pod)))
+    Some(PodFault::new(pod, scheduled.reason.as_deref(), cause))
 }
 
-/// Returns whether a pod has waited unusually long, perhaps for a volume.
-#[must_use]
-pub fn may_lack_volume(pod: &Pod, now: Timestamp) -> bool {
-    pod.metadata.deletion_timestamp.is_none() && missing_sandbox(pod, now).is_some()
-}
-
-/// Describes such a pod with the message of its Event `FailedMount`.
-#[must_use]
-pub fn describe_failed_mount(pod: &Pod, message: &str) -> String {
-    let cause = quote(Some("FailedMount"), Some(message));
-    format!("pod {}: {cause}; {}", pod.name_any(), describe_command(pod))
-}
-
-/// Kubelet names a volume that it cannot mount only in an Event. So this lists those that can be missing.
-fn missing_sandbox(pod: &Pod, now: Timestamp) -> Option<String> {
+/// Kubelet names a volume that it cannot mount only in an Event. Without one, this lists those that can be missing.
+fn missing_sandbox(pod: &Pod, events: &[Event], now: Timestamp) -> Option<PodFault> {
     let sandbox = false_condition(pod, "PodReadyToStartContainers")?;
     let is_pending = pod.status.as_ref()?.phase.as_deref() == Some("Pending");
     if !is_pending || now.duration_since(sandbox.last_transition_time.as_ref()?.0) < SANDBOX_TIME {
         return None;
+    }
+    if let Some(warning) = events::newest_warning(events, pod) {
+        let reason = warning.reason.as_deref();
+        return Some(PodFault::new(
+            pod,
+            reason,
+            quote(reason, warning.note.as_deref()),
+        ));
     }
     let volumes = pod.spec.as_ref()?.volumes.iter().flatten();
     let sources: Vec<_> = volumes.flat_map(required_sources).collect();
@@ -127,10 +252,10 @@ fn missing_sandbox(pod: &Pod, now: Timestamp) -> Option<String> {
     } else {
         format!("a volume ({})", sources.join(", "))
     };
-    Some(format!(
-        "no container has started, because kubelet waits for {volume}, the network or an image; {}",
-        describe_command(pod)
-    ))
+    let cause = format!(
+        "no container has started, because kubelet waits for {volume}, the network or an image"
+    );
+    Some(PodFault::new(pod, Some("Pending"), cause))
 }
 
 /// Returns the user's objects without which kubelet cannot mount a volume.
@@ -174,7 +299,12 @@ fn required_sources(volume: &Volume) -> Vec<String> {
     sources
 }
 
-fn container_fault(pod: &Pod, container: &ContainerStatus, now: Timestamp) -> Option<String> {
+fn container_fault(
+    pod: &Pod,
+    container: &ContainerStatus,
+    events: &[Event],
+    now: Timestamp,
+) -> Option<PodFault> {
     let is_app = app_container(pod).is_some_and(|app| app.name == container.name);
     let may_crash_again = is_app && is_between_crashes(container, now);
     // An init container that has completed is ready too.
@@ -199,7 +329,8 @@ fn container_fault(pod: &Pod, container: &ContainerStatus, now: Timestamp) -> Op
         .as_ref()
         .is_some_and(|at| now.duration_since(at.0) > MAX_BACKOFF);
     let has_recovered = is_running && !container.ready && (!is_looping || is_old);
-    let has_completed = end.exit_code == 0 && !is_looping;
+    let is_killed = events::kill(events, pod, container, end).is_some();
+    let has_completed = end.exit_code == 0 && !is_looping && !is_killed;
     if has_recovered || has_completed {
         return None;
     }
@@ -211,22 +342,26 @@ fn container_fault(pod: &Pod, container: &ContainerStatus, now: Timestamp) -> Op
     } else {
         ""
     };
-    let command = if is_sigkill(end) {
-        describe_command(pod)
+    let reason = if state.waiting.is_some() {
+        Some("CrashLoopBackOff")
+    } else if is_killed {
+        Some("Unhealthy")
     } else {
+        end.reason.as_deref()
+    };
+    let cause = format!("{prefix}{}", describe_end(pod, container, end, events));
+    let mut fault = PodFault::new(pod, reason, cause);
+    if !is_sigkill(end) && !is_killed {
         // While a container does not run, kubelet serves its last log.
         let previous = if is_running { " --previous" } else { "" };
-        format!(
+        fault.command = format!(
             "its log: kubectl logs {} --container {}{previous} --namespace {}",
             pod.name_any(),
             container.name,
             pod.namespace().unwrap_or_default()
-        )
-    };
-    Some(format!(
-        "{prefix}{}; {command}",
-        describe_end(pod, container, end)
-    ))
+        );
+    }
+    Some(fault)
 }
 
 /// Returns whether a container has restarted repeatedly, and has not yet run twice as long as the
@@ -250,7 +385,11 @@ fn uptimes(
     Some((last, now.duration_since(running.started_at.as_ref()?.0)))
 }
 
-fn cannot_start(pod: &Pod, container: &ContainerStatus, waiting: &ContainerStateWaiting) -> String {
+fn cannot_start(
+    pod: &Pod,
+    container: &ContainerStatus,
+    waiting: &ContainerStateWaiting,
+) -> PodFault {
     // ErrImagePull, ImagePullBackOff, ErrImageNeverPull and InvalidImageName.
     let lacks_image = waiting
         .reason
@@ -261,11 +400,12 @@ fn cannot_start(pod: &Pod, container: &ContainerStatus, waiting: &ContainerState
     } else {
         ""
     };
-    format!(
-        "{} cannot start: {}{advice}; {}",
-        subject(pod, container),
-        quote(waiting.reason.as_deref(), waiting.message.as_deref()),
-        describe_command(pod)
+    let reason = waiting.reason.as_deref();
+    let cause = quote(reason, waiting.message.as_deref());
+    PodFault::new(
+        pod,
+        reason,
+        format!("{} cannot start: {cause}{advice}", subject(pod, container)),
     )
 }
 
@@ -290,11 +430,18 @@ pub(crate) fn describe_end(
     pod: &Pod,
     container: &ContainerStatus,
     end: &ContainerStateTerminated,
+    events: &[Event],
 ) -> String {
     let subject = subject(pod, container);
     let code = end.exit_code;
     if is_oom_kill(end) {
         return format!("{subject} was OOMKilled: {}", memory_advice(pod, container));
+    }
+    if let Some(kill) = events::kill(events, pod, container, end) {
+        return format!(
+            "kubelet stopped {subject}: {}",
+            quote(None, kill.note.as_deref())
+        );
     }
     // Any other message is text of the app, which may have secrets.
     if end.reason.as_deref() == Some("StartError") {
@@ -349,7 +496,7 @@ fn false_condition<'a>(pod: &'a Pod, type_: &str) -> Option<&'a PodCondition> {
 }
 
 fn quote(reason: Option<&str>, message: Option<&str>) -> String {
-    let message = message.map(ForeignText::<300>::line);
+    let message = message.map(|text| shortened(&ForeignText::<2_000>::line(text)));
     let message = message
         .as_deref()
         .map(|text| text.trim().trim_end_matches('.'));
@@ -358,6 +505,21 @@ fn quote(reason: Option<&str>, message: Option<&str>) -> String {
         .chain(message)
         .collect::<Vec<_>>()
         .join(": ")
+}
+
+/// Shortens a chain of errors such as `a: b: c: d` to `a: ...: d`. Its first link says what failed, and its last why.
+fn shortened(message: &str) -> String {
+    let is_short = |text: &String| text.chars().count() <= MAX_QUOTE;
+    let Some((first, rest)) = message.split_once(": ") else {
+        return ForeignText::<300>::new(message).into();
+    };
+    let cuts = rest
+        .match_indices(": ")
+        .map(|(at, _)| format!("{first}: ...{}", &rest[at..]));
+    let mut candidates = std::iter::once(message.to_owned()).chain(cuts);
+    candidates
+        .find(is_short)
+        .unwrap_or_else(|| ForeignText::<300>::new(message).into())
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! Reads the fields of a pod that need a search.
 
 use cabloy_crds::object_names::{BOOT_VOLUME, ROLLOUT_HASH};
-use k8s_openapi::api::core::v1::{Container, Pod};
+use jiff::SignedDuration;
+use k8s_openapi::api::core::v1::{Container, Pod, PodStatus};
 use kube_core::ResourceExt as _;
 
 /// Labels in which controllers name the revision of a pod.
@@ -26,5 +27,23 @@ pub fn app_container(pod: &Pod) -> Option<&Container> {
     pod.spec.as_ref()?.containers.iter().find(|container| {
         let mut mounts = container.volume_mounts.iter().flatten();
         mounts.any(|mount| mount.name == BOOT_VOLUME)
+    })
+}
+
+/// Maximum time in which kubelet writes the first status of a pod. No container becomes ready so soon.
+const FIRST_STATUS_DELAY: SignedDuration = SignedDuration::from_secs(1);
+
+/// Returns whether a pod is or was ready.
+///
+/// Kubelet sets the condition to False when the pod starts. Any later change means that it was True.
+pub(crate) fn was_ready(status: &PodStatus) -> bool {
+    let mut conditions = status.conditions.iter().flatten();
+    let started = status.start_time.as_ref();
+    conditions.any(|condition| {
+        let changed = condition.last_transition_time.as_ref();
+        let has_changed_since_start = started.zip(changed).is_some_and(|(started, changed)| {
+            changed.0.duration_since(started.0) > FIRST_STATUS_DELAY
+        });
+        condition.type_ == "Ready" && (condition.status == "True" || has_changed_since_start)
     })
 }

@@ -8,10 +8,13 @@ use std::collections::BTreeSet;
 use cabloy_crds::termination::Termination;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod, PodCondition};
+use k8s_openapi::api::events::v1::Event;
 use kube_core::ResourceExt as _;
 
 use crate::pod::is_overdue;
-use crate::pod_fault::{dated_eviction, describe_command, describe_end, is_oom_kill, last_end};
+use crate::pod_fault::{
+    containers, dated_eviction, describe_command, describe_end, is_oom_kill, last_end,
+};
 use crate::pod_fields::app_container;
 
 /// Number of ends that the file keeps.
@@ -29,10 +32,10 @@ pub fn is_taint_eviction(condition: &PodCondition) -> bool {
 
 /// Returns the last end of the pod's app, if Kubernetes knows its cause.
 #[must_use]
-pub fn termination_of(pod: &Pod, now: Timestamp) -> Option<Termination> {
+pub fn termination_of(pod: &Pod, events: &[Event], now: Timestamp) -> Option<Termination> {
     let (at, message) = lost_node(pod, now)
         .or_else(|| dated_eviction(pod))
-        .or_else(|| container_end(pod))?;
+        .or_else(|| container_end(pod, events))?;
     Some(Termination {
         at,
         pod: pod.name_any(),
@@ -42,16 +45,11 @@ pub fn termination_of(pod: &Pod, now: Timestamp) -> Option<Termination> {
 
 /// Returns the last unplanned end of any container of the pod, also in a crash loop.
 #[must_use]
-pub fn last_exit(pod: &Pod) -> Option<Termination> {
+pub fn last_exit(pod: &Pod, events: &[Event]) -> Option<Termination> {
     if pod.metadata.deletion_timestamp.is_some() {
         return None;
     }
-    let status = pod.status.as_ref()?;
-    let containers = status
-        .init_container_statuses
-        .iter()
-        .chain(&status.container_statuses);
-    let exits = containers.flatten().filter_map(|container| {
+    let exits = containers(pod).filter_map(|container| {
         let end = last_end(container)?;
         // An init container that has done its work.
         if container.ready && container.state.as_ref()?.terminated.is_some() {
@@ -60,7 +58,7 @@ pub fn last_exit(pod: &Pod) -> Option<Termination> {
         Some(Termination {
             at: end.finished_at.as_ref()?.0,
             pod: pod.name_any(),
-            message: describe_end(pod, container, end),
+            message: describe_end(pod, container, end, events),
         })
     });
     exits.max()
@@ -78,14 +76,14 @@ fn lost_node(pod: &Pod, now: Timestamp) -> Option<(Timestamp, String)> {
     Some((at, format!("node {node} was lost")))
 }
 
-fn container_end(pod: &Pod) -> Option<(Timestamp, String)> {
+fn container_end(pod: &Pod, events: &[Event]) -> Option<(Timestamp, String)> {
     let app = app_container(pod)?;
     let status = pod.status.as_ref()?;
     let mut containers = status.container_statuses.iter().flatten();
     let container = containers.find(|container| container.name == app.name)?;
     let end = last_end(container)?;
     let at = end.finished_at.as_ref()?.0;
-    let cause = describe_end(pod, container, end);
+    let cause = describe_end(pod, container, end, events);
     if is_oom_kill(end) {
         return Some((at, cause));
     }
@@ -109,9 +107,14 @@ fn is_crash_loop(
         && started.is_none_or(|started| at.duration_since(started.0) < CRASH_LOOP_LIFETIME)
 }
 
-/// Returns the last ends of both lists, oldest first.
+/// Returns the last ends of both lists, oldest first. A kept end keeps its cause, because its Events expire.
 pub(crate) fn most_recent(kept: &[Termination], observed: &[Termination]) -> Vec<Termination> {
-    let all: BTreeSet<_> = kept.iter().chain(observed).collect();
+    let is_new = |end: &&Termination| {
+        !kept
+            .iter()
+            .any(|known| known.at == end.at && known.pod == end.pod)
+    };
+    let all: BTreeSet<_> = kept.iter().chain(observed.iter().filter(is_new)).collect();
     let surplus = all.len().saturating_sub(MAX_KEPT);
     all.into_iter().skip(surplus).cloned().collect()
 }

@@ -25,6 +25,7 @@ pub(crate) struct Overview {
     pub(super) native: Arc<Native>,
     pub(super) roles: Arc<Roles>,
     pub notifications: LastReport<Vec<ReceiverStatus>>,
+    pub(super) ready_since: parking_lot::Mutex<Option<jiff::Timestamp>>,
 }
 
 impl Overview {
@@ -35,6 +36,7 @@ impl Overview {
             native: Arc::clone(native),
             roles: Arc::clone(roles),
             notifications: LastReport::default(),
+            ready_since: parking_lot::Mutex::default(),
         }
     }
 

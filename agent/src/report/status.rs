@@ -64,6 +64,7 @@ impl Overview {
         problems.extend(startup_problems(&board.startups));
 
         let moves = config.loaded.iter().flat_map(|loaded| &loaded.file.moves);
+        let ready_since = self.ready_since();
         let mut status = AgentStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             cluster: config
@@ -71,7 +72,8 @@ impl Overview {
                 .as_ref()
                 .map(|loaded| loaded.file.cluster.clone()),
             pod: self.pod.identity.pod.clone(),
-            ready: self.pod.is_ready(),
+            ready: ready_since.is_some(),
+            ready_since,
             draining: *self.pod.draining.borrow(),
             revision: RevisionStatus {
                 hash: self.pod.identity.environment.hash().to_owned(),
@@ -110,6 +112,16 @@ impl Overview {
         let processes = self.pod.processes.borrow();
         processes.report_running_startup(&mut status, jiff::Timestamp::now());
         status
+    }
+
+    fn ready_since(&self) -> Option<jiff::Timestamp> {
+        let mut since = self.ready_since.lock();
+        if self.pod.is_ready() {
+            since.get_or_insert_with(jiff::Timestamp::now);
+        } else {
+            *since = None;
+        }
+        *since
     }
 
     /// Returns the schedules of the resource, and the problems of both kinds of schedules.

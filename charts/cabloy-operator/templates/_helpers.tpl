@@ -103,7 +103,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch, patch, create]
-# Events for kubectl describe. Only those of kubelet name the missing Secret of a volume.
+# Events for kubectl describe. Only those of kubelet say that a mount or a probe has failed.
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [list, create, patch]

@@ -1,6 +1,7 @@
 //! State of an app in one model. The terminal and JSON show the same. This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use cabloy_crds::{
     CabloyCluster, CabloyClusterStatus,
@@ -25,12 +26,13 @@ use cabloy_crds::{
     termination::Termination,
     texts::{Texts, fill},
 };
+use cabloy_plan::pod_fault::PodFault;
 use cabloy_plan::{
     ClusterRef, Requests, ValidatedCluster, ValidationError, pod_fault, revision,
     terminations::last_exit, validate,
 };
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
-use k8s_openapi::api::core::v1 as core;
+use k8s_openapi::api::{core::v1 as core, events::v1::Event};
 use kube::ResourceExt as _;
 use serde::Serialize;
 
@@ -46,7 +48,7 @@ use crate::model::startup_reports::StartupReport;
 const SWITCHOVER_SHOWN_FOR: SignedDuration = SignedDuration::from_hours(24);
 
 /// Time for which they mention the end of a container.
-const EXIT_SHOWN_FOR: SignedDuration = SignedDuration::from_hours(1);
+pub const EXIT_SHOWN_FOR: SignedDuration = SignedDuration::from_hours(1);
 
 /// State of an app.
 #[serde_with::skip_serializing_none]
@@ -172,6 +174,28 @@ impl App {
                  update it with kubectl rollout restart"
             )
         })
+    }
+
+    /// Returns the present fault of the pod that a problem quotes. Views show it in place of the longer message.
+    pub fn fault_of(&self, finding: &Finding) -> Option<&PodFault> {
+        let name = finding.pod.as_ref()?;
+        self.pods
+            .iter()
+            .find(|pod| pod.name == *name)?
+            .fault
+            .as_ref()
+    }
+
+    /// Returns the word and the text with which a view shows a problem.
+    pub fn problem_line<'a>(&'a self, finding: &'a Finding, texts: &Texts) -> (&'a str, String) {
+        let Some(fault) = self.fault_of(finding) else {
+            return (&finding.reason, finding.text(texts));
+        };
+        let short = Finding {
+            message: fault.line(),
+            ..finding.clone()
+        };
+        (&fault.reason, short.text(texts))
     }
 
     /// Returns why jobs cannot be removed now.
@@ -310,7 +334,9 @@ pub struct Pod {
     pub problems: Vec<String>,
     /// The one of these problems that quotes Kubernetes.
     #[serde(skip)]
-    pub fault: Option<String>,
+    pub fault: Option<PodFault>,
+    #[serde(skip)]
+    pub ip: Option<IpAddr>,
     /// Last end of one of its containers, if that was in the last hour.
     pub last_exit: Option<Termination>,
     /// Absent if the agent was not queried or did not answer.
@@ -331,13 +357,14 @@ pub fn app(
     agents: &BTreeMap<String, AgentStatus>,
     now: Timestamp,
 ) -> App {
-    app_with(cluster, pods, agents, &Operator::Present, now)
+    app_with(cluster, pods, &[], agents, &Operator::Present, now)
 }
 
-/// Does the same as [`app`], with what is known about the operator.
+/// Does the same as [`app`], with the Events of the pods and what is known about the operator.
 pub fn app_with(
     cluster: &CabloyCluster,
     pods: Option<&[core::Pod]>,
+    events: &[Event],
     agents: &BTreeMap<String, AgentStatus>,
     operator: &Operator,
     now: Timestamp,
@@ -350,7 +377,7 @@ pub fn app_with(
     let newest = newest_revisions(status, pods);
     let pods = pods
         .iter()
-        .filter_map(|resource| pod(resource, agents, &newest, now));
+        .filter_map(|resource| pod(resource, events, agents, &newest, now));
     let pods: Vec<_> = pods.collect();
     let has_pod = if is_read {
         pods.iter().any(|pod| !pod.draining)
@@ -377,7 +404,7 @@ pub fn app_with(
         agents: &agents.values().collect::<Vec<_>>(),
         leader: leading.map(|(agent, _)| agent),
         schedules: &schedules,
-        pod_faults: &pod_faults(&pods),
+        pods: &pods,
         not_watched: &not_watched,
     }
     .diagnosis();
@@ -439,10 +466,8 @@ pub fn app_with(
     app
 }
 
-fn pod_faults(pods: &[Pod]) -> BTreeMap<&str, &str> {
-    pods.iter()
-        .filter_map(|pod| Some((pod.name.as_str(), pod.fault.as_deref()?)))
-        .collect()
+pub fn ip_of(pod: &core::Pod) -> Option<IpAddr> {
+    pod.status.as_ref()?.pod_ip.as_ref()?.parse().ok()
 }
 
 fn leader(
@@ -578,6 +603,7 @@ pub fn pod_problems(agent: &AgentStatus) -> Vec<String> {
 
 fn pod(
     pod: &core::Pod,
+    events: &[Event],
     agents: &BTreeMap<String, AgentStatus>,
     newest: &[&str],
     now: Timestamp,
@@ -589,8 +615,8 @@ fn pod(
     let name = pod.name_any();
     let agent = agents.get(&name);
     let revision = revision(pod);
-    let fault = pod_fault::describe(pod, now);
-    let mut problems = Vec::from_iter(fault.clone());
+    let fault = pod_fault::find(pod, events, agent, now);
+    let mut problems = Vec::from_iter(fault.as_ref().map(PodFault::to_string));
     problems.extend(agent.into_iter().flat_map(pod_problems));
     Some(Pod {
         ready: status
@@ -608,7 +634,9 @@ fn pod(
             .map(|agent| agent.app.message.clone().unwrap_or_default()),
         problems,
         fault,
-        last_exit: last_exit(pod).filter(|exit| now.duration_since(exit.at) < EXIT_SHOWN_FOR),
+        ip: ip_of(pod),
+        last_exit: last_exit(pod, events)
+            .filter(|exit| now.duration_since(exit.at) < EXIT_SHOWN_FOR),
         agent_version: agent.map(|agent| agent.version.clone()),
         container: log_container(pod).map(str::to_owned),
         agent_release: agent.map(|agent| cabloy_crds::former::release_of(agent).to_owned()),

@@ -3,8 +3,6 @@
 //! The status has the operator's diagnosis, which may be seconds old, or hours if the operator is down. So the answers
 //! of agents replace the parts of it that they know better.
 
-use std::collections::BTreeMap;
-
 use cabloy_crds::CabloyClusterStatus;
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::diagnosis::{Finding, diagnose};
@@ -15,6 +13,7 @@ use cabloy_crds::schedule_view::ScheduleView;
 use cabloy_crds::task_id::is_native;
 use cabloy_crds::texts::{EN, fill};
 
+use crate::model::app::Pod;
 use crate::model::schedule::Schedule;
 
 /// What is known about the operator.
@@ -35,8 +34,7 @@ pub struct Observations<'a> {
     pub agents: &'a [&'a AgentStatus],
     pub leader: Option<&'a AgentStatus>,
     pub schedules: &'a [Schedule],
-    /// What Kubernetes knows about the pods that do not work, by their names.
-    pub pod_faults: &'a BTreeMap<&'a str, &'a str>,
+    pub pods: &'a [Pod],
     /// Hints about native schedules that no leader reports.
     pub not_watched: &'a [String],
 }
@@ -52,9 +50,7 @@ impl Observations<'_> {
         let stored = stored(self.status).into_iter();
         findings.extend(stored.filter(|finding| self.relies_on_status(finding.kind())));
         findings.extend(self.reported_by_agents());
-        if matches!(self.operator, Operator::Down(_)) {
-            self.add_pod_fault(&mut findings);
-        }
+        self.add_pod_fault(&mut findings);
         findings.extend(self.no_leader(&findings));
 
         let views: Vec<_> = ScheduleView::all(self.schedules).collect();
@@ -100,18 +96,29 @@ impl Observations<'_> {
         findings
     }
 
-    /// Quotes the fault of one pod before the error of its agent, as the operator would.
+    /// Quotes the fault of one pod before the error of its agent. The operator does that too, but up to a minute later.
     fn add_pod_fault(&self, findings: &mut Vec<Finding>) {
-        let mut quoted = findings.iter().filter_map(|finding| finding.pod.as_deref());
-        if quoted.any(|pod| self.pod_faults.contains_key(pod)) {
+        // The pod of a Job has no revision.
+        let faults = self.pods.iter().filter(|pod| !pod.revision.is_empty());
+        let faults: Vec<_> = faults
+            .filter_map(|pod| Some((pod, pod.fault.as_ref()?)))
+            .collect();
+        let mut quoted = findings.iter().filter_map(|finding| finding.pod.as_ref());
+        if quoted.any(|name| faults.iter().any(|(pod, _)| pod.name == *name)) {
             return;
         }
-        let Some((&pod, &fault)) = self.pod_faults.first_key_value() else {
+        let Some(&(pod, fault)) = faults
+            .iter()
+            .min_by_key(|(pod, _)| (!pod.newest, &pod.name))
+        else {
             return;
         };
 
+        let fault = &fault.to_string();
         let mut finding = Finding::new(ProblemKind::RollingOut, fault);
-        if let Some(agent) = self.agents.iter().find(|agent| agent.pod == pod) {
+        let agent = self.agents.iter().find(|agent| agent.pod == pod.name);
+        // If only a probe fails, the agent finds its app healthy.
+        if let Some(agent) = agent.filter(|agent| pod.ready || !agent.ready) {
             let kind = ProblemKind::AppUnhealthy;
             finding = Finding::new(kind, fault);
             if let Some(problem) = agent.problems.iter().find(|problem| problem.reason == kind) {
@@ -120,7 +127,7 @@ impl Observations<'_> {
                 finding.message = format!("{fault}; {}", symptom.message);
             }
         }
-        finding.pod = Some(pod.to_owned());
+        finding.pod = Some(pod.name.clone());
         findings.push(finding);
     }
 
@@ -213,6 +220,8 @@ fn of_schedule(schedule: &Schedule) -> Option<Finding> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use cabloy_crds::diagnosis::shown;
     use serde_json::json;
 
@@ -233,7 +242,7 @@ mod tests {
             .map(|kind| Finding::new(*kind, "stored"))
             .collect();
         let agents = BTreeMap::from_iter(agent.map(|agent| (agent.pod.clone(), agent)));
-        let app = app_with(&resource, Some(&pods()), &agents, operator, now());
+        let app = app_with(&resource, Some(&pods()), &[], &agents, operator, now());
         shown(&app.diagnosis)
             .map(|finding| finding.reason.clone())
             .collect()
@@ -250,7 +259,7 @@ mod tests {
         let expected = Finding::new(kind, format!("for 14s (pod {})", agent.pod));
         let agents = BTreeMap::from([(agent.pod.clone(), agent)]);
         for operator in [Operator::Present, Operator::Down(String::new())] {
-            let app = app_with(&resource, Some(&pods()), &agents, &operator, now());
+            let app = app_with(&resource, Some(&pods()), &[], &agents, &operator, now());
             let running = shown(&app.diagnosis).filter(|finding| finding.kind() == kind);
             assert_eq!(running.collect::<Vec<_>>(), [&expected]);
         }
@@ -296,7 +305,7 @@ mod tests {
             serde_json::from_value(json!({ "containerStatuses": [container] })).unwrap();
         let agents = BTreeMap::from([(agent.pod.clone(), agent)]);
         let down = Operator::Down(String::new());
-        let mut app = app_with(&shop(&json!({})), Some(&pods), &agents, &down, now());
+        let mut app = app_with(&shop(&json!({})), Some(&pods), &[], &agents, &down, now());
 
         app.diagnosis
             .retain(|finding| finding.kind() == ProblemKind::AppUnhealthy);

@@ -107,15 +107,14 @@ impl Excerpt {
 
     /// Evaluates a log by the time of its `first` line. `known` is the newest line of earlier reads.
     ///
-    /// Kubelet serves only the current file of a log, and does not say whether there were others.
+    /// Kubelet serves only the current file of a log, and does not say whether there were others. So a late first
+    /// line may also be that of a quiet app.
     pub fn coverage(&self, first: Option<Timestamp>, known: Option<Timestamp>) -> Coverage {
         let Some(first) = first else {
             return Coverage::Uncertain;
         };
         if first <= shifted(self.from, MARGIN) || known.is_some_and(|known| first <= known) {
             Coverage::Complete
-        } else if self.to.is_some_and(|to| first > to) {
-            Coverage::Missing
         } else {
             Coverage::Uncertain
         }
@@ -283,7 +282,7 @@ mod tests {
             (Some(50), None, Coverage::Complete),
             (Some(105), None, Coverage::Uncertain),
             (None, None, Coverage::Uncertain),
-            (Some(200), None, Coverage::Missing),
+            (Some(200), None, Coverage::Uncertain),
             (Some(105), Some(105), Coverage::Complete),
             (Some(106), Some(105), Coverage::Uncertain),
         ] {

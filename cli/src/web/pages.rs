@@ -469,7 +469,12 @@ fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
         };
         // The usual advice would contradict the cause that Kubernetes names.
         if finding.pod.is_some() {
-            problem.message = finding.text(w);
+            let (reason, line) = app.problem_line(finding, w);
+            let command = app
+                .fault_of(finding)
+                .map(|fault| format!("\n{}", fault.command));
+            w.reason(reason).clone_into(&mut problem.title);
+            problem.message = line + &command.unwrap_or_default();
         }
         match finding
             .task

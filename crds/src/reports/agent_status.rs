@@ -30,6 +30,8 @@ pub struct AgentStatus {
     pub pod: String,
     /// Whether `/readyz` reports success.
     pub ready: bool,
+    /// Time since which each status has said so.
+    pub ready_since: Option<Timestamp>,
     /// Whether the pod is draining. Its agent is not a candidate.
     pub draining: bool,
     /// Revision of the app in the pod.

@@ -78,7 +78,7 @@ impl Task {
             ),
             None => (
                 StartupState::Pending,
-                "it waits for the tasks before it, or for a leader of its revision".to_owned(),
+                "it waits for earlier tasks, or for a new pod whose app answers".to_owned(),
             ),
         }
     }

@@ -1,6 +1,6 @@
 //! Step 1 (client): reads the current state of all objects related to a resource.
 
-mod failed_mounts;
+mod pod_faults;
 pub mod revisions;
 pub mod ungated;
 
@@ -15,7 +15,6 @@ use cabloy_crds::{
     switchover::Stage,
     termination::Termination,
 };
-use cabloy_plan::terminations::termination_of;
 use cabloy_plan::{
     AgentPod, ClusterRef, LiveWorkload, ObservedState, PollResult, RedisEdit, WorkloadRef,
 };
@@ -139,8 +138,6 @@ pub async fn dereference(
     } else {
         pods(stores, identity)
     };
-    let stored_pods = stores.pods.state_filter(|pod| belongs(pod, identity));
-    failed_mounts::explain(client, &identity.namespace, &stored_pods, &mut pods).await;
     let from_pods = pods.iter().filter_map(|pod| pod.boot_config_map.as_deref());
     let from_workloads = workloads.values().flatten().filter_map(LiveWorkload::boot);
     let boots: BTreeSet<_> = from_pods.chain(from_workloads).collect();
@@ -159,6 +156,8 @@ pub async fn dereference(
 
     let leader = agents.leader(&identity.namespace, &identity.name);
     let reports = reports(agents, &pods, agent_file.as_ref(), leader.is_some()).await;
+    let stored_pods = stores.pods.state_filter(|pod| belongs(pod, identity));
+    let terminations = pod_faults::explain(client, &stored_pods, &reports, &mut pods).await;
     let awaited = reports
         .values()
         .filter_map(PollResult::status)
@@ -178,7 +177,7 @@ pub async fn dereference(
         leader,
         ended,
         evicted_pods: evicted_pods(stores, identity),
-        terminations: terminations(stores, identity),
+        terminations,
         pods,
         workloads,
         ungated: BTreeMap::new(),
@@ -441,15 +440,6 @@ fn evicted_pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
         .collect();
     evicted.sort_by(|one, other| one.name.cmp(&other.name));
     evicted
-}
-
-/// Returns why the apps in the pods of a resource have ended. This includes pods that have failed.
-fn terminations(stores: &Stores, identity: &ClusterRef) -> Vec<Termination> {
-    let now = Timestamp::now();
-    let pods = stores.pods.state_filter(|pod| belongs(pod, identity));
-    pods.iter()
-        .filter_map(|pod| termination_of(pod, now))
-        .collect()
 }
 
 #[cfg(test)]

@@ -65,7 +65,7 @@ fn cause(live: &LiveWorkload, observed: &ObservedState) -> Option<String> {
     live.rollout_failure().map(str::to_owned)
 }
 
-/// Describes a pod whose containers run, but which does not serve. Startup tasks have their own messages.
+/// Describes a pod whose containers run, but whose app does not answer. Startup tasks have their own messages.
 fn symptom(pod: &AgentPod, observed: &ObservedState) -> Option<String> {
     if observed.at.duration_since(pod.created) < USUAL_START {
         return None;
@@ -73,13 +73,7 @@ fn symptom(pod: &AgentPod, observed: &ObservedState) -> Option<String> {
     let AgentPod {
         name, namespace, ..
     } = pod;
-    let symptom = match observed.app_problem(pod) {
-        Some(error) => error,
-        None if !pod.was_ready && observed.reports.get(&pod.uid)?.status()?.ready => {
-            "its agent is ready, but the pod is not"
-        }
-        None => return None,
-    };
+    let symptom = observed.app_problem(pod)?;
     Some(format!(
         "pod {name}: {symptom}; more: kubectl describe pod {name} --namespace {namespace}"
     ))
@@ -161,14 +155,9 @@ mod tests {
             message: "refused".into(),
             path: None,
         };
-        for (ready, problems, expected) in [
-            (false, vec![unhealthy], 1),
-            (true, vec![], 1),
-            (false, vec![], 0),
-        ] {
+        for (problems, expected) in [(vec![unhealthy], 1), (vec![], 0)] {
             let mut observed = rolling_out();
             let status = AgentStatus {
-                ready,
                 problems,
                 ..AgentStatus::default()
             };

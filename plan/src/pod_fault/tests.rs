@@ -97,7 +97,7 @@ fn only_the_required_volumes_of_the_user_are_named() {
 fn a_pod_that_has_ended_was_stopped_by_kubelet_unless_it_is_deleted_or_of_a_job() {
     let mut stopped = with_unmet_condition("Failed", "Ready", "", 30);
     stopped.status.as_mut().unwrap().reason = Some("Terminated".into());
-    let end = termination_of(&stopped, NOW).unwrap();
+    let end = termination_of(&stopped, &[], NOW).unwrap();
     assert_eq!(end.at, ago(30));
     assert_eq!(end.message, "kubelet has stopped the pod: Terminated");
 
@@ -105,7 +105,7 @@ fn a_pod_that_has_ended_was_stopped_by_kubelet_unless_it_is_deleted_or_of_a_job(
     of_job.labels_mut().clear();
     let running = with_unmet_condition("Running", "Ready", "", 30);
     for pod in [deleted(stopped), of_job, running] {
-        assert_eq!(termination_of(&pod, NOW), None);
+        assert_eq!(termination_of(&pod, &[], NOW), None);
     }
 }
 
@@ -126,11 +126,11 @@ fn a_node_is_lost_only_if_its_taint_evicts_a_pod_that_does_not_end() {
         ]}))
     };
     let tainted = evicted("DeletionByTaintManager");
-    assert_eq!(termination_of(&tainted, NOW), None);
-    let end = termination_of(&deleted(tainted), NOW).unwrap();
+    assert_eq!(termination_of(&tainted, &[], NOW), None);
+    let end = termination_of(&deleted(tainted), &[], NOW).unwrap();
     assert_eq!(end.message, "node n2 was lost");
     let drained = deleted(evicted("EvictionByEvictionAPI"));
-    assert_eq!(termination_of(&drained, NOW), None);
+    assert_eq!(termination_of(&drained, &[], NOW), None);
 }
 
 #[test]
@@ -200,9 +200,9 @@ fn a_crash_explains_a_run_unless_it_is_part_of_a_quick_loop_or_a_deploy() {
     let crash = format!("the app exited with code 1 [{MORE}]");
     for (restarts, lifetime, is_kept) in [(3, 1, true), (4, 59, false), (4, 60, true)] {
         let pod = with_container(&restarted(restarts, lifetime, 1));
-        let message = termination_of(&pod, NOW).map(|end| end.message);
+        let message = termination_of(&pod, &[], NOW).map(|end| end.message);
         assert_eq!(message.as_ref(), is_kept.then_some(&crash));
-        assert_eq!(termination_of(&deleted(pod), NOW), None);
+        assert_eq!(termination_of(&deleted(pod), &[], NOW), None);
     }
 }
 
@@ -254,7 +254,124 @@ fn a_lack_of_memory_explains_a_run_even_in_a_quick_loop_and_names_the_limit() {
     pod.spec.as_mut().unwrap().containers[0].resources =
         serde_json::from_value(json!({"limits": {"memory": "256Mi"}})).unwrap();
     assert_eq!(
-        termination_of(&pod, NOW).unwrap().message,
+        termination_of(&pod, &[], NOW).unwrap().message,
         "the app was OOMKilled: raise its memory limit of 256Mi, or let it use less"
     );
+}
+
+/// Returns an Event about the container `app`, which was repeated between two times.
+fn event(type_: &str, reason: &str, note: &str, [first, last]: [i64; 2]) -> Event {
+    serde_json::from_value(json!({
+        "regarding": {"fieldPath": "spec.containers{app}"}, "type": type_, "reason": reason, "note": note,
+        "deprecatedFirstTimestamp": ago(first), "deprecatedLastTimestamp": ago(last),
+    }))
+    .unwrap()
+}
+
+#[test]
+fn an_end_that_kubelet_has_caused_names_the_probe() {
+    let ended =
+        json!({"exitCode": 0, "reason": "Completed", "startedAt": ago(100), "finishedAt": ago(10)});
+    let pod = with_container(&json!({"name": "app", "state": {"terminated": ended}}));
+    let note = "Container app failed liveness probe, will be restarted";
+    for (times, expected) in [
+        (
+            [20, 20],
+            "kubelet stopped the app: Container app failed liveness probe",
+        ),
+        ([500, 20], "kubelet stopped the app"),
+        ([500, 200], "the app exited with code 0"),
+        ([5, 5], "the app exited with code 0"),
+    ] {
+        let events = [event("Normal", "Killing", note, times)];
+        let end = termination_of(&pod, &events, NOW).unwrap();
+        assert!(
+            end.message.starts_with(expected),
+            "{times:?}: {}",
+            end.message
+        );
+        assert_eq!(
+            find(&pod, &events, None, NOW).is_some(),
+            expected.starts_with("kubelet")
+        );
+    }
+    assert!(needs_events(&pod, None, ago(60), NOW) && !needs_events(&pod, None, ago(5), NOW));
+}
+
+#[test]
+fn a_pod_without_containers_quotes_its_newest_warning_whatever_it_says() {
+    let mut pod = with_unmet_condition("Pending", "PodReadyToStartContainers", "", 90);
+    pod.status.as_mut().unwrap().start_time = Some(serde_json::from_value(json!(ago(90))).unwrap());
+    let mut events = vec![event("Warning", "FailedScheduling", "no node", [200, 100])];
+    assert_eq!(find(&pod, &events, None, NOW).unwrap().reason, "Pending");
+    events.push(event(
+        "Warning",
+        "FailedMount",
+        "/srv/files is not a directory",
+        [80, 5],
+    ));
+    events.push(event("Normal", "Pulling", "an image", [1, 1]));
+    let fault = find(&pod, &events, None, NOW).unwrap();
+    assert_eq!(
+        (&*fault.reason, &*fault.line()),
+        ("FailedMount", "pod web-0: /srv/files is not a directory")
+    );
+}
+
+#[test]
+fn a_failed_probe_counts_only_some_time_after_the_agent_became_ready() {
+    let pod = pod(&json!({
+        "conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": ago(600)}],
+        "containerStatuses": [{"name": "app", "state": {"running": {"startedAt": ago(590)}}}],
+    }));
+    let failed = [event(
+        "Warning",
+        "Unhealthy",
+        "Readiness probe failed: 404",
+        [580, 300],
+    )];
+    for (ready_for, events, expected) in [
+        (None, &failed[..], None),
+        (Some(10), &failed, None),
+        (
+            Some(45),
+            &failed,
+            Some("pod web-0: Readiness probe failed: 404"),
+        ),
+        (Some(100), &[], None),
+        (
+            Some(180),
+            &[],
+            Some("pod web-0: its agent is ready, but the pod is not: check its readiness probe"),
+        ),
+    ] {
+        let agent = AgentStatus {
+            ready: ready_for.is_some(),
+            ready_since: ready_for.map(ago),
+            ..AgentStatus::default()
+        };
+        let line = find(&pod, events, Some(&agent), NOW).map(|fault| fault.line());
+        assert_eq!(line.as_deref(), expected, "{ready_for:?}");
+        assert_eq!(
+            needs_events(&pod, Some(&agent), NOW, NOW),
+            ready_for >= Some(45)
+        );
+    }
+}
+
+#[test]
+fn a_long_chain_of_errors_keeps_what_failed_and_why() {
+    let middle = "failed to resolve reference \"registry.example.com/shop/web:1.2.3\": ".repeat(4);
+    let message =
+        format!("Back-off pulling image \"web:1.2.3\": {middle}pull access denied: not found");
+    let short = shortened(&message);
+    assert!(
+        short.starts_with("Back-off pulling image \"web:1.2.3\": ...: "),
+        "{short}"
+    );
+    assert!(
+        short.ends_with("pull access denied: not found") && short.len() <= MAX_QUOTE,
+        "{short}"
+    );
+    assert_eq!(shortened("a: b: c"), "a: b: c");
 }

@@ -26,7 +26,7 @@ pub fn app(cluster: &CabloyCluster, agents: &BTreeMap<String, AgentStatus>, now:
         status: Some(status),
         ..cluster.clone()
     };
-    let mut app = app::app_with(&cluster, None, agents, &Operator::Absent, now);
+    let mut app = app::app_with(&cluster, None, &[], agents, &Operator::Absent, now);
     app.has_queues = leader.is_some_and(|agent| agent.counted_queues.is_some());
     app.watches_redis = false;
     app.pods = agents.values().map(pod).collect();
@@ -70,6 +70,7 @@ fn pod(agent: &AgentStatus) -> Pod {
         agent_version: Some(agent.version.clone()),
         container: None,
         fault: None,
+        ip: None,
         last_exit: None,
         agent_release: None,
     }

@@ -19,7 +19,7 @@ use crate::format::{self, in_zone, span, zoned};
 use crate::model::app::{App, AppState, MoveBar};
 use crate::model::queue_cells;
 use crate::model::schedule::{Past, Schedule};
-use crate::next_command::{next_command, text_of};
+use crate::next_command::{next_command, text_of, with_context};
 use crate::terminal::{self, Emphasis, quoted, table, word};
 
 /// Returns the output of `cabloy status`. `command` returns another command for the same app.
@@ -113,6 +113,14 @@ fn app_problems(app: &App, cluster: &ClusterArgs) -> String {
     // One end can interrupt many runs. The rows below the tables have them all.
     let mut named_pods = BTreeSet::new();
     for finding in shown(&app.diagnosis) {
+        if let Some(fault) = app.fault_of(finding) {
+            if named_pods.insert(Some(fault.pod.clone())) {
+                let (reason, line) = app.problem_line(finding, &EN);
+                rows.push(vec![reason.to_owned(), line]);
+                rows.push(vec![String::new(), with_context(&fault.command, cluster)]);
+            }
+            continue;
+        }
         let line = if is_of_app(app, finding) {
             text_of(finding, cluster)
         } else if let Some(fault) = as_pod_fault(app, finding)
@@ -149,7 +157,12 @@ fn as_pod_fault(app: &App, finding: &Finding) -> Option<Finding> {
         return None;
     }
     let pod = run.pod.as_ref()?;
-    let cause = run.message.replace('\n', " ");
+    // The run's own message also has a command and the symptom. The rows below the tables show it.
+    let mut exits = app.pods.iter().flat_map(|known| &known.last_exit);
+    let exit = exits.find(|exit| exit.pod == *pod && run.message.starts_with(&exit.message));
+    let cause = exit
+        .map_or(&run.message, |exit| &exit.message)
+        .replace('\n', " ");
     Some(Finding {
         pod: Some(pod.clone()),
         ..Finding::new(kind, format!("pod {pod}, during {name}: {cause}"))
@@ -194,9 +207,11 @@ fn app_details(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Vec<Str
         // The problems of the app include those of ready pods.
         if !pod.ready {
             for problem in pod.problems.iter().filter(|problem| is_new(problem)) {
-                // The operator may know more about the same fault, from the pod's Events.
                 let mut findings = app.diagnosis.iter();
-                let is_quoted = pod.fault.as_ref() == Some(problem)
+                let is_quoted = pod
+                    .fault
+                    .as_ref()
+                    .is_some_and(|fault| fault.to_string() == *problem)
                     && findings.any(|finding| finding.pod.as_ref() == Some(&pod.name));
                 if !is_quoted {
                     details.push(vec![pod.name.clone(), problem.clone()]);

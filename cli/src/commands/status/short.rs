@@ -17,7 +17,10 @@ pub fn table(apps: &[App]) -> String {
 fn row(app: &App) -> Vec<String> {
     let ready = app.pods.iter().filter(|pod| pod.ready).count();
     let problem = match app.diagnosis.iter().find(|finding| !finding.is_hint()) {
-        Some(finding) => format!("{}: {}", finding.reason, finding.text(&EN)),
+        Some(finding) => {
+            let (reason, line) = app.problem_line(finding, &EN);
+            format!("{reason}: {line}")
+        }
         None if app.state == AppState::NotReady => app.message.clone(),
         None => "-".to_owned(),
     };

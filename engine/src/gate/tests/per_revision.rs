@@ -4,7 +4,7 @@ use cabloy_crds::enums::Gate;
 
 use super::*;
 
-const DUE: &str = "it waits for the tasks before it, or for a leader of its revision";
+const DUE: &str = "it waits for earlier tasks, or for a new pod whose app answers";
 
 #[test]
 fn a_pod_asks_for_the_lease_only_when_the_ledger_shows_that_its_task_is_due() {

@@ -125,7 +125,7 @@ mod tests {
 
     /// Returns the cause that the operator reads from a stored pod, a minute after its end.
     fn cause(metadata: &Value, status: &Value) -> Option<String> {
-        let end = termination_of(&stored(metadata, status), NOW.parse().unwrap())?;
+        let end = termination_of(&stored(metadata, status), &[], NOW.parse().unwrap())?;
         assert_eq!(end.at.to_string(), END);
         Some(end.message)
     }
