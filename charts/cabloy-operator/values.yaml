@@ -126,6 +126,43 @@ metrics:
     labels: {}
     annotations: {}
 
+# A read-only dashboard for the team, with the apps in watchNamespaces.
+dashboard:
+  enabled: false
+  # Secret in the namespace of the release, with the key that people enter. It is required.
+  keySecretRef:
+    name: ""
+    key: key
+  # Address under which people open it, such as https://ops.example.com/cabloy. Messages link to it, and its path is the
+  # prefix of all pages. Default: the first host and path of the Ingress.
+  url: ""
+  # Show the app's log on the page of a run. Everybody with the key can then read it.
+  logs: false
+  image:
+    # Default: image.repository, with cabloy-cli in place of cabloy-operator.
+    repository: ""
+    # Default: the chart's appVersion.
+    tag: ""
+    pullPolicy: IfNotPresent
+  resources:
+    requests:
+      cpu: 10m
+      memory: 32Mi
+    limits:
+      memory: 256Mi
+  service:
+    type: ClusterIP
+    port: 80
+    annotations: {}
+  ingress:
+    enabled: false
+    className: ""
+    annotations: {}
+    # - host: ops.example.com
+    #   paths: [{path: /cabloy, pathType: Prefix}]
+    hosts: []
+    tls: []
+
 networkPolicy:
   # Allow incoming traffic to the metrics and health port only. Outgoing traffic is not limited, because a policy cannot
   # name the API server and all agents.

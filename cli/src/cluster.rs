@@ -4,6 +4,7 @@
 //! through the proxy of the API server, or by `kubectl port-forward` if the API server cannot reach the pods.
 
 mod connect;
+pub mod direct;
 mod flags;
 mod kubectl;
 pub mod logs;
@@ -36,6 +37,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 
 pub use self::connect::ClusterArgs;
+use self::direct::SharedAnswers;
 use self::kubectl::Kubectl;
 use crate::exit_code::Failure;
 use crate::format::url_path;
@@ -77,6 +79,8 @@ pub struct Cluster {
     pub namespace: String,
     app: Option<String>,
     forwarding: Option<Arc<Forwarding>>,
+    /// Present if this process reaches the agents at the addresses of their pods.
+    direct: Option<Arc<SharedAnswers>>,
 }
 
 /// Port forwarding, for agents that the API server cannot reach.
@@ -92,6 +96,15 @@ impl Cluster {
         Self {
             app: Some(app.to_owned()),
             ..self.clone()
+        }
+    }
+
+    /// Returns the same cluster for a process in it, which needs no kubectl to reach the agents.
+    pub fn reached_from_inside(self) -> Self {
+        Self {
+            forwarding: None,
+            direct: Some(Arc::default()),
+            ..self
         }
     }
 
@@ -271,20 +284,18 @@ impl Cluster {
             .collect();
         // `false` sorts first: the leader, then the pods that are not ready.
         pods.sort_by_key(|pod| (Some(pod.name_any().as_str()) != leader, is_ready(pod)));
-        let names: Vec<_> = pods.iter().take(count).map(|pod| pod.name_any()).collect();
-        let answers = names.into_iter().map(|name| async move {
-            let answer = self.agent(&name).await;
-            (name, answer)
-        });
+        let answers = pods
+            .iter()
+            .take(count)
+            .map(|pod| async move { (pod.name_any(), self.agent(pod).await) });
         let mut answers = join_all(answers).await;
         // A new leader may be among the pods that were not queried.
         let new_leader = answers
             .iter()
             .filter_map(|(_, answer)| answer.as_ref().ok()?.election.as_ref()?.leader.clone())
             .find(|leader| answers.iter().all(|(name, _)| name != leader));
-        if let Some(leader) = new_leader {
-            let answer = self.agent(&leader).await;
-            answers.push((leader, answer));
+        if let Some(leader) = pods.iter().find(|pod| pod.metadata.name == new_leader) {
+            answers.push((leader.name_any(), self.agent(leader).await));
         }
         let mut error = None;
         let mut agents = BTreeMap::new();
@@ -394,7 +405,7 @@ impl Cluster {
         pods.sort_by_key(|pod| (!pod.leading, !pod.ready));
         let mut error = None;
         for pod in pods.iter().take(MAX_QUERIED_PODS) {
-            match self.query(&pod.name, endpoint, REDIS_TIMEOUT).await {
+            match self.query(&pod.name, pod.ip, endpoint, REDIS_TIMEOUT).await {
                 Ok(answer) => return Ok(answer),
                 Err(message) => {
                     error.get_or_insert(message);
@@ -407,8 +418,14 @@ impl Cluster {
     }
 
     /// Reads `/status` of an agent.
-    async fn agent(&self, pod: &str) -> Result<AgentStatus, String> {
-        self.query(pod, STATUS_ENDPOINT, AGENT_TIMEOUT).await
+    async fn agent(&self, pod: &Pod) -> Result<AgentStatus, String> {
+        self.query(
+            &pod.name_any(),
+            app::ip_of(pod),
+            STATUS_ENDPOINT,
+            AGENT_TIMEOUT,
+        )
+        .await
     }
 }
 
@@ -507,6 +524,7 @@ mod tests {
             namespace: "shop".into(),
             app: None,
             forwarding: None,
+            direct: None,
         };
         cluster.read(&shop(&json!({})), 20).await.unwrap()
     }
@@ -519,6 +537,7 @@ mod tests {
             namespace: "shop".into(),
             app: None,
             forwarding: None,
+            direct: None,
         };
         let app = crate::fixtures::state(&json!({}));
         for (name, is_read) in [
@@ -571,6 +590,7 @@ mod tests {
             namespace: "shop".into(),
             app: None,
             forwarding: None,
+            direct: None,
         };
         let suspend = user_request::suspend(user_request::Names::All, "mei", None);
         cluster.request(&suspend).await.unwrap();

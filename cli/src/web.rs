@@ -1,12 +1,13 @@
-//! The dashboard: a web page for the user of this computer.
+//! The dashboard: a web page for the user of this computer, or for a team.
 //!
-//! * [`request_guard`] decides who may see it.
+//! * [`admission`] lets requests in: [`request_guard`] checks those of the user, and [`team_guard`] those of a team.
 //! * [`source`] reads the state and carries out requests.
 //! * [`routes`] answers requests, with the state in [`cache`] and the common parts in [`frame`].
 //! * [`pages`], [`history`], [`activity`] and [`run`] fill the templates, in the language of [`language`].
 
 mod action;
 mod activity;
+mod admission;
 mod cache;
 mod failed_jobs;
 mod frame;
@@ -20,6 +21,7 @@ mod requests;
 mod routes;
 mod run;
 pub mod source;
+pub mod team_guard;
 mod widgets;
 
 use std::io;
@@ -29,9 +31,11 @@ use std::sync::{Arc, Mutex};
 use anyhow::Context as _;
 use tokio::net::TcpListener;
 
+use self::admission::Guard;
 use self::cache::Shared;
 use self::request_guard::Access;
 use self::source::Source;
+use self::team_guard::TeamAccess;
 
 /// First port that the dashboard tries.
 const PORT: u16 = 7099;
@@ -46,11 +50,15 @@ pub struct Dashboard {
 }
 
 impl Dashboard {
-    /// Listens on `address`, or on the first free port of this computer.
+    /// Listens on `address`, or on the first free port of this computer. Without `team`, it creates a key.
     ///
     /// # Errors
     /// The port is not free.
-    pub async fn bind(source: Source, address: Option<SocketAddr>) -> anyhow::Result<Self> {
+    pub async fn bind(
+        source: Source,
+        address: Option<SocketAddr>,
+        team: Option<TeamAccess>,
+    ) -> anyhow::Result<Self> {
         let free = (PORT..PORT + PORTS).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let addresses = address.map_or_else(|| free.collect(), |address| vec![address]);
         let listener = TcpListener::bind(&addresses[..]).await;
@@ -58,7 +66,7 @@ impl Dashboard {
             listener.with_context(|| format!("the web page cannot use {}", addresses[0]))?;
         let port = listener.local_addr()?.port();
         let shared = Arc::new(Shared {
-            access: Access::new(port),
+            guard: team.map_or_else(|| Guard::User(Access::new(port)), Guard::Team),
             source,
             apps: Mutex::default(),
             accepted_at: Mutex::default(),
@@ -66,9 +74,16 @@ impl Dashboard {
         Ok(Self { listener, shared })
     }
 
-    /// Returns the address for the user, with the key.
-    pub fn address(&self) -> String {
-        self.shared.access.address()
+    /// Returns the address for the user, with the key. That of a team stays secret.
+    pub fn address(&self) -> io::Result<String> {
+        Ok(match &self.shared.guard {
+            Guard::User(access) => access.address(),
+            Guard::Team(access) => format!(
+                "http://{}{}/",
+                self.listener.local_addr()?,
+                access.url.prefix
+            ),
+        })
     }
 
     /// Answers requests.

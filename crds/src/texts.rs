@@ -239,6 +239,12 @@ texts! {
     no_data: "The job has no data.", "该作业没有数据。";
     data_is_cut: "Only the first {0} KiB of the job are shown.", "仅显示该作业的前 {0} KiB。";
     data_is_missing: "The data is not shown", "未显示数据";
+    data_is_private: "only a person who may exec into the pods reads it, with cabloy queues",
+        "只有拥有 Pod exec 权限的用户才能通过 cabloy queues 读取";
+    logs_are_off: "This dashboard shows no logs. The chart's value dashboard.logs turns them on.",
+        "此控制台不显示日志。可通过 chart 的 dashboard.logs 开启。";
+    shared_read_only: "This dashboard changes nothing. The page of each schedule has the commands that do.",
+        "此控制台为只读。各任务页面列出了可用的操作命令。";
     last_exit: "Last exit", "上次退出";
     failed_in_hour: "failed jobs in the last hour: {0}; the last {1} ago", "过去一小时失败的作业：{0}；最近一次在 {1} 前";
     edit_code: "The app declares it. To change it, edit the app's code.", "此任务由应用声明。如需修改，请编辑应用代码。";

@@ -87,9 +87,8 @@ struct Run {
     log_format: LogFormat,
 }
 
-/// Options that decide what the agents' containers look like.
+/// Options that decide what the agents' containers and files look like.
 #[derive(Debug, Parser)]
-#[expect(clippy::struct_field_names, reason = "they are the names of the flags")]
 pub(crate) struct AgentOptions {
     /// Repository of the agent's image.
     #[arg(
@@ -117,6 +116,18 @@ pub(crate) struct AgentOptions {
         value_parser = |text: &str| serde_json::from_str::<ResourceRequirements>(text)
     )]
     agent_resources: ResourceRequirements,
+    /// Address of the shared dashboard. Messages then link to their runs.
+    #[arg(long, env = "CABLOY_DASHBOARD_URL", value_parser = dashboard_url)]
+    dashboard_url: Option<String>,
+}
+
+fn dashboard_url(text: &str) -> Result<String, &'static str> {
+    let has_scheme = text.starts_with("https://") || text.starts_with("http://");
+    // Each message would publish a key or a password in it.
+    if !has_scheme || text.contains(['?', '#', '@', ' ']) {
+        return Err("write an address without a key, such as https://ops.example.com/cabloy");
+    }
+    Ok(text.trim_end_matches('/').to_owned())
 }
 
 impl From<AgentOptions> for Settings {
@@ -126,6 +137,7 @@ impl From<AgentOptions> for Settings {
             agent_version: options.agent_version,
             agent_pull_policy: options.agent_pull_policy,
             agent_resources: options.agent_resources,
+            dashboard_url: options.dashboard_url,
         }
     }
 }

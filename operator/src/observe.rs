@@ -120,7 +120,17 @@ fn injected_settings(observed: &ObservedState) -> Settings {
             agent_version: version.to_owned(),
             agent_pull_policy: agent["imagePullPolicy"].as_str()?.to_owned(),
             agent_resources: resources.unwrap_or_default(),
+            dashboard_url: None,
         })
     });
-    settings.unwrap_or_default()
+    let notifications = observed
+        .agent_file
+        .iter()
+        .flat_map(|file| &file.notifications)
+        .next();
+    let pages = notifications.and_then(|notifications| notifications.dashboard.as_ref());
+    Settings {
+        dashboard_url: pages.and_then(|pages| Some(pages.rsplit_once('/')?.0.to_owned())),
+        ..settings.unwrap_or_default()
+    }
 }

@@ -74,6 +74,8 @@ pub struct Settings {
     pub agent_pull_policy: String,
     /// Default CPU and memory of the agent.
     pub agent_resources: ResourceRequirements,
+    /// Address of the shared dashboard, to which messages link.
+    pub dashboard_url: Option<String>,
 }
 
 impl Default for Settings {
@@ -83,6 +85,7 @@ impl Default for Settings {
             agent_version: env!("CARGO_PKG_VERSION").to_owned(),
             agent_pull_policy: "IfNotPresent".to_owned(),
             agent_resources: serde_json::from_str(DEFAULT_AGENT_RESOURCES).unwrap_or_default(),
+            dashboard_url: None,
         }
     }
 }
@@ -176,7 +179,7 @@ pub fn build(
     let names = SecretNames::of(validated, observed);
     let file = match &validated.agent {
         Some(agent) => Some(agent_file::agent_file(
-            validated, agent, observed, &moves, &names,
+            validated, agent, observed, &moves, &names, settings,
         )?),
         None => None,
     };

@@ -108,3 +108,33 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
   resources: [events]
   verbs: [list, create, patch]
 {{- end }}
+
+{{/* Address of the team's dashboard, if it has one. With `helm upgrade --reuse-values`, its values can be absent. */}}
+{{- define "cabloy-operator.dashboardUrl" -}}
+{{- $values := .Values.dashboard | default dict }}
+{{- $ingress := $values.ingress | default dict }}
+{{- if and $values.enabled $values.url }}
+{{- $values.url | trimSuffix "/" }}
+{{- else if and $values.enabled $ingress.enabled $ingress.hosts }}
+{{- $rule := first $ingress.hosts }}
+{{- $path := (first ($rule.paths | default (list dict))).path | default "" | trimSuffix "/" }}
+{{- if not (regexMatch "^[^*]+$" $rule.host | and (regexMatch "^(/[A-Za-z0-9._-]+)*$" $path)) }}
+{{- fail "the first host or path of dashboard.ingress is a pattern: write the address in dashboard.url" }}
+{{- end }}
+{{- printf "%s://%s%s" (ternary "https" "http" (not (empty $ingress.tls))) $rule.host $path }}
+{{- end }}
+{{- end }}
+
+{{/* Takes the context. The operator's selectors must not match the dashboard's pods. */}}
+{{- define "cabloy-operator.dashboardSelectorLabels" -}}
+app.kubernetes.io/name: cabloy-dashboard
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{- define "cabloy-operator.dashboardLabels" -}}
+{{- include "cabloy-operator.labelsWith" (list . (dict "app.kubernetes.io/name" "cabloy-dashboard" "app.kubernetes.io/component" "dashboard")) }}
+{{- end }}
+
+{{- define "cabloy-operator.dashboardName" -}}
+{{- printf "%s-dashboard" (include "cabloy-operator.fullname" . | trunc 53 | trimSuffix "-") }}
+{{- end }}

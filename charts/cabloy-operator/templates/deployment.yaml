@@ -58,6 +58,9 @@ spec:
             - --lease={{ .Release.Namespace }}/{{ include "cabloy-operator.fullname" . }}
             - --concurrency={{ .Values.concurrency }}
             - --log-format={{ .Values.log.format }}
+            {{- with include "cabloy-operator.dashboardUrl" . }}
+            - --dashboard-url={{ . }}
+            {{- end }}
             {{- range .Values.watchNamespaces }}
             - --watch-namespace={{ . }}
             {{- end }}

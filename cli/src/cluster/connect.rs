@@ -249,6 +249,7 @@ impl ClusterArgs {
             context,
             namespace: self.namespace.clone().unwrap_or(namespace),
             app: self.app.clone(),
+            direct: None,
             forwarding: Some(Arc::new(Forwarding {
                 kubectl: args.kubectl(),
                 is_needed: false.into(),

@@ -3,6 +3,7 @@
 //! The proxy of the API server is quickest, but in some clusters the API server cannot reach the pods. Then
 //! `kubectl port-forward` may still work, and later queries try it first.
 
+use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -28,13 +29,21 @@ impl Cluster {
         Some(answer.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string())))
     }
 
-    /// Reads an endpoint of an agent through the API server.
+    /// Reads an endpoint of an agent through the API server, unless this process runs in the cluster.
     pub(super) async fn query<T: DeserializeOwned>(
         &self,
         pod: &str,
+        ip: Option<IpAddr>,
         endpoint: &str,
         timeout: Duration,
     ) -> Result<T, String> {
+        if let Some(answers) = &self.direct {
+            let ip = ip.ok_or_else(|| format!("pod {pod} has no address yet"))?;
+            let answer = answers
+                .read((ip, AGENT_PORT).into(), endpoint, timeout)
+                .await;
+            return answer.map_err(|error| format!("pod {pod}: {error}"));
+        }
         let path = format!(
             "/api/v1/namespaces/{}/pods/{pod}:{AGENT_PORT}/proxy/{endpoint}",
             self.namespace

@@ -128,9 +128,9 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
         config_dir: session.config_dir().to_owned(),
     });
 
-    let dashboard = Dashboard::bind(source, args.dashboard).await?;
+    let dashboard = Dashboard::bind(source, args.dashboard, None).await?;
     print_headline(&name, &session, args.redis.as_ref());
-    let address = dashboard.address();
+    let address = dashboard.address().map_err(anyhow::Error::from)?;
     tokio::spawn(dashboard.serve());
     let mut hints = session.hints(&signing_key_file);
     hints.iter().for_each(print);

@@ -22,10 +22,16 @@ const MAX_REFRESH_WAIT: Duration = Duration::from_secs(1);
 /// Cookie with the language.
 pub(super) const LANGUAGE: &str = "cabloy-language";
 
-/// Leads to another page of the dashboard. Two slashes or backslashes at the start would lead to another server.
-pub(super) fn redirect(place: &str) -> Response {
-    let place = format!("/{}", place.trim_start_matches(['/', '\\']));
-    (StatusCode::SEE_OTHER, [(header::LOCATION, place)]).into_response()
+impl Shared {
+    /// Leads to another page of the dashboard. Two slashes or backslashes at the start would lead to another server.
+    pub(super) fn redirect(&self, place: &str) -> Response {
+        let place = format!(
+            "{}/{}",
+            self.guard.prefix(),
+            place.trim_start_matches(['/', '\\'])
+        );
+        (StatusCode::SEE_OTHER, [(header::LOCATION, place)]).into_response()
+    }
 }
 
 /// Returns the fields of a query or of a form.
@@ -118,18 +124,21 @@ impl PageContext {
                     .collect()
             }
         };
+        let root = self.shared.guard.prefix();
         Page {
             w,
+            root: root.to_owned(),
+            is_shared: self.shared.source.is_shared(),
             title: title.into(),
             base: app
-                .map(|app| format!("/{}", self.shared.source.key(app)))
+                .map(|app| format!("{root}/{}", self.shared.source.key(app)))
                 .unwrap_or_default(),
             cli: app
                 .map(|app| self.shared.source.cli(app))
                 .unwrap_or_default(),
             name: app.map(|app| app.name.clone()).unwrap_or_default(),
             place,
-            language_link: format!("{}{}", self.path, query(&fields)),
+            language_link: format!("{root}{}{}", self.path, query(&fields)),
             tabs: Vec::new(),
             every: None,
             receipt: None,
@@ -152,7 +161,8 @@ impl PageContext {
             tabs.push((self.w.queues, "queues"));
         }
         tabs.push((pods, "pods"));
-        let link = |page: &str| format!("/{}/{page}", self.shared.source.key(app));
+        let frame = self.page(title, Some(app));
+        let link = |page: &str| format!("{}/{page}", frame.base);
         let current = match self.path.split('/').nth(2).unwrap_or_default() {
             "schedules" => "",
             "runs" => "activity",
@@ -184,7 +194,7 @@ impl PageContext {
                 .shared
                 .has_receipt(&self.shared.source.key(app))
                 .then(|| Receipt::new(self.w, app)),
-            ..self.page(title, Some(app))
+            ..frame
         }
     }
 

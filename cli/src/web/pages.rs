@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use askama::Template;
 use cabloy_crds::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
 use cabloy_crds::diagnosis::{Finding, shown};
+use cabloy_crds::history::History;
 use cabloy_crds::problem::{Advice, ProblemKind, Source};
 use cabloy_crds::resource::StartupStatus;
 use cabloy_crds::schedule_state::{Health, Place};
@@ -14,15 +15,17 @@ use cabloy_crds::texts::fill;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
+use super::action::{Action, Actions};
 use super::history::PastRuns;
 use super::language::Words;
 use super::receipt::Receipt;
-use super::widgets::{Choice, path_of, result_style, started_by, times};
+use super::widgets::{Choice, path_of, result_style, run_link, started_by, times};
 use crate::cluster::ClusterArgs;
 use crate::format::{in_zone, zone_name, zoned};
 use crate::model::app::{App, AppState, MoveBar};
 use crate::model::failed_ticks::Repair;
 use crate::model::schedule::{Past, Schedule, Settings};
+use crate::terminal::quoted;
 
 type View<'a> = ScheduleView<'a, Schedule>;
 
@@ -36,6 +39,8 @@ const MANY_SCHEDULES: usize = 6;
 pub struct Page {
     pub w: &'static Words,
     pub title: String,
+    /// Start of all paths. It is empty unless the dashboard has a path prefix.
+    pub root: String,
     /// Start of the paths of the app's pages, such as `/shop`.
     pub base: String,
     /// Options with which a command reaches the app.
@@ -50,6 +55,8 @@ pub struct Page {
     /// Interval in seconds at which the page fetches itself.
     pub every: Option<u64>,
     pub may_act: bool,
+    /// Whether a team shares the dashboard.
+    pub is_shared: bool,
     /// Answer to a request that has just been stored.
     pub receipt: Option<Receipt>,
     /// Time of day at which the state was read.
@@ -144,6 +151,11 @@ struct Task {
     name: String,
     class: &'static str,
     state: &'static str,
+    /// Time and release of its last run.
+    detail: String,
+    /// Page of that run.
+    link: Option<String>,
+    is_finished: bool,
     message: String,
     can_repeat: bool,
 }
@@ -155,11 +167,9 @@ pub struct SchedulePage {
     row: Row,
     shards: Vec<Row>,
     failure: Option<String>,
-    is_suspended: bool,
-    has_ticks: bool,
+    actions: Actions,
     failed_ticks: Vec<String>,
     last_failure: Option<Timestamp>,
-    failed_period: Option<(Timestamp, Timestamp)>,
     is_native: bool,
     coming: Vec<String>,
     /// Names the zone of all times.
@@ -336,12 +346,62 @@ impl SchedulesPage {
             page,
         }
     }
+
+    /// Returns the names of the startup tasks whose last run belongs into their row, as `startup/<name>`.
+    pub fn finished_tasks(&self) -> Vec<String> {
+        let finished = self.startups.iter().filter(|task| task.is_finished);
+        finished
+            .map(|task| TaskId::Startup(&task.name).to_string())
+            .collect()
+    }
+
+    /// Adds the time, the release and the link of the newest run to the row of such a task.
+    pub fn add_last_run(&mut self, app: &App, name: &str, history: &History) {
+        let w = self.page.w;
+        let task = self
+            .startups
+            .iter_mut()
+            .find(|task| task.name == TaskId::parse(name).name());
+        let (Some(task), Some(run)) = (task, history.rows.iter().max_by_key(|run| run.end)) else {
+            return;
+        };
+        let mut parts = vec![w.relative(run.end, app.read_at)];
+        let release = run.pod.as_deref().and_then(|pod| app.release_of(pod));
+        parts.extend(release.map(|deploy| deploy.to.clone()));
+        task.detail = parts.join(w.comma);
+        task.link = Some(run_link(&self.page.base, name, run.end));
+    }
 }
 
 impl SchedulePage {
-    pub fn new(page: Page, app: &App, view: &View<'_>, past: PastRuns, zone: &TimeZone) -> Self {
+    pub fn new(
+        page: Page,
+        app: &App,
+        view: &View<'_>,
+        mut past: PastRuns,
+        zone: &TimeZone,
+    ) -> Self {
         let w = page.w;
         let schedule = view.worst;
+        let failure = cause(w, schedule, zone);
+        let mut failed_ticks = Repair::of(view.shards).lines(w, zone);
+        // The error at the top of the page is not repeated below.
+        if let Some(failure) = &failure {
+            for run in past
+                .runs
+                .iter_mut()
+                .filter(|run| failure.contains(&run.message))
+            {
+                run.message.clear();
+            }
+            if let Some(run) = schedule.results.iter().find(|run| run.has_failed()) {
+                let error = format!("  {}: {}", run.reason, run.message);
+                failed_ticks = failed_ticks
+                    .iter()
+                    .map(|line| line.replace(&error, ""))
+                    .collect();
+            }
+        }
         let sum = |count: fn(&Schedule) -> u64| view.shards.iter().map(count).sum::<u64>();
         let shards = view.shards.chunks(1).flat_map(View::all);
         let shards = shards.filter(|shard| shard.name != view.name);
@@ -358,13 +418,11 @@ impl SchedulePage {
             shards: shards
                 .map(|shard| row(w, &shard, app.read_at, zone))
                 .collect(),
-            failure: cause(w, schedule, zone),
-            failed_ticks: Repair::of(view.shards).lines(w, zone),
+            actions: actions(&page, view, zone),
+            failure,
+            failed_ticks,
             last_failure: Repair::of(view.shards).last_failure(),
-            failed_period: Repair::of(view.shards).period(),
-            is_suspended: schedule.evaluation.health == Health::Suspended,
             is_native: is_native(view.name),
-            has_ticks: !is_native(view.name) && !past_ticks(w, schedule, zone).is_empty(),
             coming: times(schedule.next.iter().copied(), zone),
             times_in: fill(w.times_in, &[&zone_name(zone)]),
             open: view
@@ -384,6 +442,60 @@ impl SchedulePage {
             page,
         }
     }
+
+    fn command(&self, verb: &str) -> String {
+        self.page
+            .cli
+            .command(&format!("{verb} {}", quoted(&self.row.name)))
+    }
+}
+
+/// Returns what the page of a schedule offers. After a failure, a new run would leave the failed tick as it is.
+fn actions(page: &Page, view: &View<'_>, zone: &TimeZone) -> Actions {
+    let w = page.w;
+    let name = quoted(view.name);
+    let offer = |label, verb: &str, arguments: String| {
+        Action::new(
+            page,
+            label,
+            &[("do", verb), ("name", view.name)],
+            &arguments,
+        )
+    };
+    let mut all = Vec::new();
+    if let Some((from, to)) = Repair::of(view.shards).period() {
+        let (from, to) = (from.to_string(), to.to_string());
+        let fields = [
+            ("do", "failed"),
+            ("name", view.name),
+            ("from", &from),
+            ("to", &to),
+        ];
+        all.push(Action::new(
+            page,
+            w.run_failed,
+            &fields,
+            &format!("run {name} --failed"),
+        ));
+    }
+    all.push(offer(w.run_now, "run", format!("run {name}")));
+    let ticks = past_ticks(w, view.worst, zone);
+    if let Some(tick) = ticks
+        .iter()
+        .find(|tick| tick.is_chosen && !is_native(view.name))
+    {
+        all.push(offer(
+            w.run_past_tick,
+            "tick",
+            format!("run {name} --tick {}", tick.value),
+        ));
+    }
+    all.push(if view.worst.evaluation.health == Health::Suspended {
+        offer(w.resume, "resume", format!("resume {name}"))
+    } else {
+        offer(w.suspend, "suspend", format!("suspend {name}"))
+    });
+    Actions::new(page, all)
 }
 
 /// Returns the past ticks of a schedule, newest first. Manual runs have none.
@@ -680,6 +792,9 @@ fn task(w: &'static Words, task: &StartupStatus) -> Task {
         name: task.name.clone(),
         class,
         state: w.startup(task.state),
+        detail: String::new(),
+        link: None,
+        is_finished: matches!(task.state, StartupState::Done | StartupState::Failed),
         message: task.message.clone().unwrap_or_default(),
         // A task that runs once per pod has no revision.
         can_repeat: task
@@ -746,6 +861,8 @@ pub mod tests {
             tabs: Vec::new(),
             every: None,
             may_act: true,
+            is_shared: false,
+            root: String::new(),
             receipt: None,
             updated: None,
             error: None,
@@ -796,6 +913,56 @@ pub mod tests {
             assert!(html(1).contains(part), "{part}");
         }
         assert!(!html(0).contains("do=cancel"));
+    }
+
+    #[test]
+    fn after_a_failure_the_main_action_repeats_it_and_the_error_stands_once() {
+        let mut app = crate::fixtures::state(&serde_json::json!({}));
+        let failed = app.schedules[0].results[0].clone();
+        let range = serde_json::json!({"first": failed.tick, "last": failed.tick, "ticks": 1});
+        app.schedules[0].failed_ticks.ranges = vec![serde_json::from_value(range).unwrap()];
+        let html = |page: Page| {
+            let history =
+                crate::model::history::complete(&app, "nightly-report", Ok(History::default()));
+            let past = PastRuns::new(page.w, &history, "", &zone());
+            let view = View::all(&app.schedules).next().unwrap();
+            SchedulePage::new(page, &app, &view, past, &zone())
+                .render()
+                .unwrap()
+        };
+        let shown = html(page());
+        let main = shown
+            .split("button first")
+            .nth(1)
+            .unwrap()
+            .split("</a>")
+            .next()
+            .unwrap();
+        assert!(main.ends_with("Repeat what failed"), "{main}");
+        assert_eq!(shown.matches(&*failed.message).count(), 1, "{shown}");
+
+        let read_only = html(Page {
+            may_act: false,
+            ..page()
+        });
+        assert!(
+            read_only.contains("run nightly-report --failed") && !read_only.contains("/ask"),
+            "{read_only}"
+        );
+    }
+
+    #[test]
+    fn the_row_of_a_migration_has_its_time_and_the_link_to_its_run() {
+        let app = crate::fixtures::state(&serde_json::json!({}));
+        let mut page = SchedulesPage::new(page(), &app, &Filter::default(), false, &zone());
+        assert_eq!(page.finished_tasks(), ["startup/migrate"]);
+        page.add_last_run(&app, "startup/migrate", &crate::fixtures::history());
+        assert!(page.startups[0].detail.contains(" ago"));
+        assert!(
+            page.render()
+                .unwrap()
+                .contains("/runs/startup/migrate?end=")
+        );
     }
 
     #[test]

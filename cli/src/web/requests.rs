@@ -12,7 +12,7 @@ use cabloy_crds::schedule_view::ScheduleView;
 use jiff::Timestamp;
 
 use super::failed_jobs::selected_jobs;
-use super::frame::{PageContext, fields, redirect, render};
+use super::frame::{PageContext, fields, render};
 use super::pages::{self, ConfirmationPage};
 use crate::format::{local_zone, number, zone_name, zoned};
 use crate::model::failed_jobs::has_stalled_job;
@@ -92,8 +92,11 @@ pub(super) async fn request_page(
     context: PageContext,
     Path(app): Path<String>,
 ) -> Result<Response, Response> {
-    let snapshot = context.app(&app).await?;
     let w = context.w;
+    if context.shared.source.is_shared() {
+        return Err(context.message(StatusCode::FORBIDDEN, w.refused, w.shared_read_only));
+    }
+    let snapshot = context.app(&app).await?;
     let name = context.field("name").to_owned();
     let Some((verb, explanation)) = words_of_request(&context) else {
         return Err(context.message(StatusCode::NOT_FOUND, w.not_found, ""));
@@ -230,7 +233,7 @@ pub(super) async fn post_request(
         return context.failure(&failure);
     }
     context.shared.accept(&app);
-    redirect(&next)
+    context.shared.redirect(&next)
 }
 
 /// Returns the page of a schedule, or of all.

@@ -1,43 +1,32 @@
 //! Routes of the dashboard.
 
 use super::activity::{ActivityPage, Selection};
+use super::admission::check;
 use super::cache::Shared;
 use super::failed_jobs::{FailedPage, JobPage, selected_jobs};
-use super::frame::{LANGUAGE, PageContext, fields, query, redirect, render};
+use super::frame::{PageContext, render};
 use super::history::PastRuns;
-use super::language::Words;
 use super::pages::{AppsPage, Filter, Page, PodsPage, SchedulePage, SchedulesPage};
 use super::queues::QueuesPage;
 use super::requests::{post_request, request_page};
-use super::run::RunPage;
+use super::run::{self, RunPage};
+use super::widgets::path_of;
 use crate::format::local_zone;
 use crate::model::app::App;
 use crate::model::failed_jobs::{only_job, selector_of};
 use axum::Router;
-use axum::extract::{Path, State};
-use axum::http::{HeaderValue, StatusCode, header};
-use axum::middleware::{self, Next};
+use axum::extract::Path;
+use axum::http::{StatusCode, header};
+use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use cabloy_crds::history::{History, Row, Verdict};
+use cabloy_crds::history::{History, Verdict};
 use cabloy_crds::schedule_view::ScheduleView;
 use jiff::Timestamp;
 use std::sync::Arc;
 
-/// Headers of all answers. With `no-referrer`, browsers would send `Origin: null`, and each request would be refused.
-const HEADERS: [(&str, &str); 4] = [
-    (
-        "content-security-policy",
-        "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; \
-         form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
-    ),
-    ("cache-control", "no-store"),
-    ("referrer-policy", "same-origin"),
-    ("x-content-type-options", "nosniff"),
-];
-
 pub(super) fn router(shared: Arc<Shared>) -> Router {
-    Router::new()
+    let pages = Router::new()
         .route("/", get(index))
         .route("/{app}/", get(schedules))
         .route("/{app}/schedules/{*name}", get(schedule))
@@ -58,62 +47,23 @@ pub(super) fn router(shared: Arc<Shared>) -> Router {
         .fallback(async |context: PageContext| {
             context.message(StatusCode::NOT_FOUND, context.w.not_found, "")
         })
-        .layer(middleware::from_fn_with_state(shared.clone(), check))
-        .with_state(shared)
+        .with_state(shared.clone());
+    // The check may change the path, so it comes before the choice of a route.
+    Router::new()
+        .fallback_service(pages)
+        .layer(middleware::from_fn_with_state(shared, check))
 }
 
 fn asset(kind: &'static str, text: &'static str) -> Response {
     ([(header::CONTENT_TYPE, kind)], text).into_response()
 }
 
-/// Admits requests that have the key, and stores key and language in cookies. A redirect removes both from the address.
-async fn check(
-    State(shared): State<Arc<Shared>>,
-    request: axum::extract::Request,
-    next: Next,
-) -> Response {
-    let method = request.method();
-    let headers = request.headers();
-    let uri = request.uri();
-    let mut fields = fields(uri.query().unwrap_or_default());
-    let key = fields.remove("key");
-    let is_local_host = shared.access.check_host(headers).is_ok();
-    let language = fields.remove("lang");
-    let is_authorized = shared.access.check(method, headers).is_ok();
-    let cookie = match (key, language) {
-        (Some(key), _) if is_local_host => shared.access.accept(&key),
-        (_, Some(language)) if is_authorized => Words::by_key(&language).map(|words| {
-            format!(
-                "{LANGUAGE}={}; Path=/; SameSite=Lax; Max-Age=31536000",
-                words.key
-            )
-        }),
-        _ => None,
-    };
-    let mut response = if let Some(cookie) = cookie {
-        let rest = query(&fields);
-        let place = format!("{}{rest}", uri.path());
-        ([(header::SET_COOKIE, cookie)], redirect(&place)).into_response()
-    } else if is_authorized {
-        next.run(request).await
-    } else {
-        let context = PageContext::new(shared, headers, uri);
-        context.message(StatusCode::FORBIDDEN, context.w.forbidden, "")
-    };
-    for (name, value) in HEADERS {
-        response
-            .headers_mut()
-            .insert(name, HeaderValue::from_static(value));
-    }
-    response
-}
-
 /// Opens the only app, or lists all.
 async fn index(context: PageContext) -> Response {
     match context.shared.source.apps().await {
-        Ok(apps) if apps.len() == 1 => {
-            redirect(&format!("/{}/", context.shared.source.key(&apps[0])))
-        }
+        Ok(apps) if apps.len() == 1 => context
+            .shared
+            .redirect(&format!("/{}/", context.shared.source.key(&apps[0]))),
         Ok(apps) => render(&AppsPage::new(
             context.page(context.w.apps, None),
             apps,
@@ -127,7 +77,7 @@ async fn schedules(context: PageContext, Path(app): Path<String>) -> Result<Resp
     let snapshot = context.app(&app).await?;
     let page = context.live_page(&snapshot.app.name, &snapshot);
     let is_laptop = context.shared.source.is_laptop();
-    let page = SchedulesPage::new(
+    let mut page = SchedulesPage::new(
         page,
         &snapshot.app,
         &Filter {
@@ -137,6 +87,13 @@ async fn schedules(context: PageContext, Path(app): Path<String>) -> Result<Resp
         is_laptop,
         &local_zone(),
     );
+    // A cluster that has just failed to answer would delay the page once more.
+    if snapshot.error.is_none() {
+        for name in page.finished_tasks() {
+            let history = context.shared.source.history(&snapshot.app, &name).await;
+            page.add_last_run(&snapshot.app, &name, &history);
+        }
+    }
     Ok(render(&page))
 }
 
@@ -207,8 +164,16 @@ async fn run(
     let app = &snapshot.app;
     let source = &context.shared.source;
     let history = source.history(app, &name).await;
-    let is_wanted = |row: &&Row| row.end.as_millisecond().to_string() == context.field("end");
-    let Some(row) = history.rows.iter().find(is_wanted) else {
+    let found = run::find(&history.rows, context.field("end"), context.field("tick"));
+    let Some(row) = found else {
+        // The page of a schedule has its last error too, also if the history has lost the run.
+        if context.field("end").is_empty() && app.schedule(&name).is_ok() {
+            return Ok(context.shared.redirect(&path_of(
+                &format!("/{}", source.key(app)),
+                "schedules",
+                &name,
+            )));
+        }
         let why = history.problem.unwrap_or_default();
         return Err(context.message(StatusCode::NOT_FOUND, context.w.run_not_found, &why));
     };
@@ -269,7 +234,9 @@ async fn failed_jobs(context: PageContext, Path(app): Path<String>) -> Result<Re
     let job = only_job(&failed, context.w).map_err(|why| {
         context.message(StatusCode::NOT_FOUND, context.w.not_found, &why.to_string())
     })?;
-    let data = source.job_data(app, &selector_of(&jobs.queue, job)).await;
+    let data = source
+        .job_data(context.w, app, &selector_of(&jobs.queue, job))
+        .await;
     Ok(render(&JobPage::new(
         page,
         jobs.queue,

@@ -9,6 +9,7 @@ use cabloy_crds::texts::fill;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
+use super::action::{Action, Actions};
 use super::history::{self, Run};
 use super::language::Words;
 use super::pages::Page;
@@ -17,6 +18,7 @@ use crate::cluster::logs::Entry;
 use crate::format::zone_name;
 use crate::model::app::App;
 use crate::model::run_log::{Coverage, Excerpt};
+use crate::terminal::quoted;
 use crate::user_request::ONE_TICK;
 
 /// Maximum number of lines on the page. The error is usually among the last ones.
@@ -28,8 +30,8 @@ pub struct RunPage {
     page: Page,
     run: Run,
     schedule_link: Option<String>,
-    /// Link to the request that repeats the run.
-    again: Option<String>,
+    /// Request that repeats the run.
+    again: Actions,
     times_in: String,
     facts: Vec<(&'static str, String)>,
     /// `None` for a missed tick.
@@ -104,10 +106,7 @@ impl RunPage {
                 .schedule(name)
                 .ok()
                 .map(|_| path_of(&page.base, "schedules", name)),
-            again: match request(app, name, row) {
-                Some(query) if page.may_act => Some(format!("{}/ask?{query}", page.base)),
-                _ => None,
-            },
+            again: Actions::new(&page, repetition(&page, app, row)),
             times_in: fill(w.times_in, &[&zone_name(zone)]),
             run,
             log,
@@ -116,13 +115,30 @@ impl RunPage {
     }
 }
 
-/// Returns the query of the request that repeats a run. A task that runs once per pod has none.
-fn request(app: &App, name: &str, row: &Row) -> Option<String> {
-    let mut query = form_urlencoded::Serializer::new(String::new());
-    match (TaskId::parse(name), row.tick) {
+/// Returns the run that a link means. A page knows its `end`. A message knows only its `tick`, or that it has failed.
+pub fn find<'a>(rows: &'a [Row], end: &str, tick: &str) -> Option<&'a Row> {
+    let is_at =
+        |time: Timestamp, millisecond: &str| time.as_millisecond().to_string() == millisecond;
+    if !end.is_empty() {
+        return rows.iter().find(|row| is_at(row.end, end));
+    }
+    let of_tick = rows
+        .iter()
+        .filter(|row| tick.is_empty() || row.tick.is_some_and(|at| is_at(at, tick)));
+    of_tick.max_by_key(|row| (row.result.is_failure(), row.end))
+}
+
+/// Returns the request that repeats a run. A task that runs once per pod has none.
+fn repetition(page: &Page, app: &App, row: &Row) -> Option<Action> {
+    let name = page.title.as_str();
+    let run = format!("run {}", quoted(name));
+    let offer = |fields: &[(&str, &str)], arguments: &str| {
+        Action::new(page, page.w.run_again, fields, arguments)
+    };
+    Some(match (TaskId::parse(name), row.tick) {
         (TaskId::Startup(task), _) => {
             row.revision.as_ref()?;
-            query.extend_pairs([("do", "startup"), ("name", task)]);
+            offer(&[("do", "startup"), ("name", task)], &run)
         }
         _ if app.schedule(name).is_err() => return None,
         (TaskId::Schedule(_) | TaskId::Shard(..), Some(tick)) if row.trigger.is_none() => {
@@ -134,19 +150,22 @@ fn request(app: &App, name: &str, row: &Row) -> Option<String> {
                 .any(|range| (range.first..=range.last).contains(&tick))
             {
                 let end = tick.checked_add(ONE_TICK).ok()?.to_string();
-                query.extend_pairs([
+                let fields = [
                     ("do", "failed"),
                     ("name", name),
                     ("from", &start),
                     ("to", &end),
-                ]);
+                ];
+                Action::new(page, page.w.run_failed, &fields, &format!("{run} --failed"))
             } else {
-                query.extend_pairs([("do", "tick"), ("name", name), ("tick", &start)]);
+                offer(
+                    &[("do", "tick"), ("name", name), ("tick", &start)],
+                    &format!("{run} --tick {start}"),
+                )
             }
         }
-        _ => _ = query.extend_pairs([("do", "run"), ("name", name)]),
-    }
-    Some(query.finish())
+        _ => offer(&[("do", "run"), ("name", name)], &run),
+    })
 }
 
 #[cfg(test)]

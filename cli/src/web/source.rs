@@ -18,7 +18,7 @@ use super::language::Words;
 use super::run::Log;
 use crate::cluster::logs::Cursors;
 use crate::cluster::queues::{failed_jobs_path, queues_path};
-use crate::cluster::{Cluster, ClusterArgs, activity_path, history_path};
+use crate::cluster::{Cluster, ClusterArgs, activity_path, direct, history_path};
 use crate::exit_code::Failure;
 use crate::format::{in_zone, local_zone};
 use crate::model::app::{self, App};
@@ -34,16 +34,31 @@ const LONG_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Source of the dashboard's data.
 pub enum Source {
-    /// Cluster of the user's kubeconfig.
+    /// Cluster of the user's kubeconfig, or the one in which this process runs.
     Cluster {
         cluster: Cluster,
-        user: String,
-        may_act: bool,
+        audience: Audience,
         args: Box<ClusterArgs>,
-        all_namespaces: bool,
+        namespaces: Namespaces,
     },
     /// Agents of `cabloy dev`.
     Laptop(Laptop),
+}
+
+/// Who sees the pages.
+pub enum Audience {
+    /// One person, with their own rights in the cluster.
+    User { name: String, may_act: bool },
+    /// Everybody who has the key. They change nothing, and never see the data of a job.
+    Team { sees_logs: bool },
+}
+
+/// Namespaces whose apps the dashboard shows.
+pub enum Namespaces {
+    /// That of the user's context or flag.
+    Own,
+    All,
+    These(Vec<String>),
 }
 
 /// Connection to `cabloy dev`.
@@ -72,17 +87,34 @@ pub struct LaptopRequest {
 }
 
 impl Source {
-    /// Reads from a cluster. Queries the user's name and right once.
-    pub async fn cluster(args: ClusterArgs, all_namespaces: bool) -> Result<Self, Failure> {
+    /// Reads from a cluster for one person. Queries the user's name and right once.
+    pub async fn for_user(args: ClusterArgs, namespaces: Namespaces) -> Result<Self, Failure> {
         let cluster = args.connect().await?;
         // Rights differ between namespaces. The API server names a missing one.
-        let may_act = cluster.may_act().await? || all_namespaces;
+        let may_act = cluster.may_act().await? || !matches!(namespaces, Namespaces::Own);
         Ok(Self::Cluster {
             args: Box::new(args),
-            all_namespaces,
-            may_act,
-            user: cluster.user().await,
+            namespaces,
+            audience: Audience::User {
+                name: cluster.user().await,
+                may_act,
+            },
             cluster,
+        })
+    }
+
+    /// Reads from the cluster in which this process runs, for a team.
+    pub async fn for_team(
+        args: ClusterArgs,
+        namespaces: Namespaces,
+        sees_logs: bool,
+    ) -> Result<Self, Failure> {
+        Ok(Self::Cluster {
+            cluster: args.connect().await?.reached_from_inside(),
+            // Each reader has another way to the cluster.
+            args: Box::default(),
+            namespaces,
+            audience: Audience::Team { sees_logs },
         })
     }
 
@@ -90,10 +122,11 @@ impl Source {
     pub fn key(&self, app: &App) -> String {
         match self {
             Self::Cluster {
-                all_namespaces: true,
+                namespaces: Namespaces::Own,
                 ..
-            } => format!("{}_{}", app.namespace, app.name),
-            _ => app.name.clone(),
+            }
+            | Self::Laptop(_) => app.name.clone(),
+            Self::Cluster { .. } => format!("{}_{}", app.namespace, app.name),
         }
     }
 
@@ -111,14 +144,19 @@ impl Source {
             text.bytes()
                 .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
         };
-        match (self, key.split_once('_')) {
-            (
-                Self::Cluster {
-                    all_namespaces: true,
-                    ..
-                },
-                Some((namespace, name)),
-            ) if is_label(namespace) => {
+        let is_shown = |namespace: &str| match self {
+            Self::Cluster {
+                namespaces: Namespaces::All,
+                ..
+            } => is_label(namespace),
+            Self::Cluster {
+                namespaces: Namespaces::These(names),
+                ..
+            } => names.iter().any(|name| name == namespace),
+            _ => false,
+        };
+        match key.split_once('_') {
+            Some((namespace, name)) if is_shown(namespace) => {
                 let mut other = cluster.with_app(name);
                 namespace.clone_into(&mut other.namespace);
                 other
@@ -130,9 +168,22 @@ impl Source {
     /// Returns whether the user may run and suspend schedules.
     pub fn may_act(&self) -> bool {
         match self {
-            Self::Cluster { may_act, .. } => *may_act,
+            Self::Cluster { audience, .. } => {
+                matches!(audience, Audience::User { may_act: true, .. })
+            }
             Self::Laptop(_) => true,
         }
+    }
+
+    /// Returns whether a team shares the dashboard.
+    pub fn is_shared(&self) -> bool {
+        matches!(
+            self,
+            Self::Cluster {
+                audience: Audience::Team { .. },
+                ..
+            }
+        )
     }
 
     /// Returns whether the agents run on this computer.
@@ -143,7 +194,7 @@ impl Source {
     /// Returns the maximum age of a state that is shown.
     pub fn max_age(&self) -> Duration {
         match self {
-            Self::Cluster { .. } => Duration::from_secs(5),
+            Self::Cluster { .. } => direct::MAX_AGE,
             Self::Laptop(_) => Duration::from_secs(1),
         }
     }
@@ -151,7 +202,11 @@ impl Source {
     /// Returns the name of the user, for the ids of requests.
     pub fn user(&self) -> &str {
         match self {
-            Self::Cluster { user, .. } => user,
+            Self::Cluster {
+                audience: Audience::User { name, .. },
+                ..
+            } => name,
+            Self::Cluster { .. } => "",
             Self::Laptop(_) => "dev",
         }
     }
@@ -161,13 +216,21 @@ impl Source {
         match self {
             Self::Cluster {
                 cluster,
-                all_namespaces,
+                namespaces,
                 ..
             } => {
-                let apps = if *all_namespaces {
-                    cluster.resources_everywhere().await?
-                } else {
-                    cluster.resources().await?
+                let apps = match namespaces {
+                    Namespaces::Own => cluster.resources().await?,
+                    Namespaces::All => cluster.resources_everywhere().await?,
+                    Namespaces::These(names) => {
+                        let mut apps = Vec::new();
+                        for name in names {
+                            let mut cluster = cluster.clone();
+                            cluster.namespace.clone_from(name);
+                            apps.extend(cluster.resources().await?);
+                        }
+                        apps
+                    }
                 };
                 let agents = BTreeMap::new();
                 let now = jiff::Timestamp::now();
@@ -253,8 +316,17 @@ impl Source {
     }
 
     /// Reads the data of a failed job, or says why the user does not get it.
-    pub async fn job_data(&self, app: &App, job: &JobSelector) -> Result<JobData, String> {
+    pub async fn job_data(
+        &self,
+        w: &Words,
+        app: &App,
+        job: &JobSelector,
+    ) -> Result<JobData, String> {
         match self {
+            Self::Cluster {
+                audience: Audience::Team { .. },
+                ..
+            } => Err(w.data_is_private.to_owned()),
             Self::Cluster { cluster, .. } => {
                 self.locate(cluster, &self.key(app))
                     .job_data(app, job)
@@ -270,10 +342,25 @@ impl Source {
     /// Reads the app's log of a run, or says why there is none.
     pub async fn log(&self, w: &Words, app: &App, name: &str, row: &Row) -> Log {
         let mut log = Log::default();
-        let Self::Cluster { cluster, args, .. } = self else {
+        let Self::Cluster {
+            cluster, audience, ..
+        } = self
+        else {
             log.remarks.push(w.log_on_laptop.to_owned());
             return log;
         };
+        let tick = row.tick.map(|tick| format!(" --tick {tick:.0}"));
+        let failed = if row.result.is_failure() {
+            " --failed"
+        } else {
+            ""
+        };
+        let arguments = format!("logs {}{}{failed}", quoted(name), tick.unwrap_or_default());
+        log.command = Some(self.cli(app).command(&arguments));
+        if let Audience::Team { sees_logs: false } = audience {
+            log.remarks.push(w.logs_are_off.to_owned());
+            return log;
+        }
         let excerpt = Excerpt::of_row(row);
         let cluster = self.locate(cluster, &self.key(app));
         let mut take = |entry| log.add(&excerpt, entry);
@@ -288,14 +375,6 @@ impl Source {
         for remark in &mut log.remarks {
             *remark = in_zone(remark, &zone);
         }
-        let tick = row.tick.map(|tick| format!(" --tick {tick:.0}"));
-        let failed = if row.result.is_failure() {
-            " --failed"
-        } else {
-            ""
-        };
-        let arguments = format!("logs {}{}{failed}", quoted(name), tick.unwrap_or_default());
-        log.command = Some(args.of_app(&app.namespace, &app.name).command(&arguments));
         log
     }
 
@@ -374,14 +453,5 @@ async fn read_agent<T: DeserializeOwned>(
     endpoint: &str,
     timeout: Duration,
 ) -> Result<T, String> {
-    let address = address.ok_or("no agent leads")?;
-    let read = async {
-        let mut config = kube::Config::new(format!("http://{address}").parse()?);
-        // The client would otherwise need the certificates of this computer.
-        config.root_cert = Some(Vec::new());
-        let request = http::Request::get(format!("/{endpoint}")).body(Vec::new())?;
-        let client = kube::Client::try_from(config)?;
-        anyhow::Ok(tokio::time::timeout(timeout, client.request(request)).await??)
-    };
-    read.await.map_err(|error| error.to_string())
+    direct::read(address.ok_or("no agent leads")?, endpoint, timeout).await
 }

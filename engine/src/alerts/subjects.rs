@@ -134,16 +134,21 @@ impl Item {
         ))
     }
 
-    /// Returns the command that prints the app's log, if the line is about a run that the app has got.
+    /// Returns whether the line is about a run that the app has got, and that has ended badly.
+    #[must_use]
+    pub fn is_failed_run(&self) -> bool {
+        let has_failed = matches!(
+            self.state,
+            State::Of(Health::Failed | Health::Unknown | Health::Paused | Health::Disabled)
+        );
+        // A silent run is still open, so it is not the last failed one.
+        has_failed && self.command != Some(Remedy::Free)
+    }
+
+    /// Returns the command that prints the app's log of such a run.
     #[must_use]
     pub fn log_command(&self, namespace: &str, app: &str) -> Option<String> {
-        let State::Of(Health::Failed | Health::Unknown | Health::Paused | Health::Disabled) =
-            self.state
-        else {
-            return None;
-        };
-        // A silent run is still open, so it is not the last failed one.
-        if self.command == Some(Remedy::Free) {
+        if !self.is_failed_run() {
             return None;
         }
         let arguments = cabloy_crds::diagnosis::log_arguments(&self.name);

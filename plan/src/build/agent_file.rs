@@ -38,6 +38,7 @@ pub(super) fn agent_file(
     observed: &ObservedState,
     moves: &RoleMoves,
     names: &SecretNames,
+    settings: &super::Settings,
 ) -> serde_json::Result<AgentFile> {
     let before = observed.agent_file.as_ref();
     let state_before = before
@@ -83,7 +84,13 @@ pub(super) fn agent_file(
         queues: validated.queues.clone(),
         redis_load: validated.redis_load.clone(),
         history: validated.history,
-        notifications: validated.notifications.clone(),
+        notifications: validated.notifications.clone().map(|mut notifications| {
+            let app = &validated.identity;
+            let url = settings.dashboard_url.as_ref();
+            notifications.dashboard =
+                url.map(|url| format!("{url}/{}_{}", app.namespace, app.name));
+            notifications
+        }),
         operator_state: OperatorState {
             token: state_before.token,
             requests: Vec::new(),

@@ -21,6 +21,7 @@ use crate::{
 
 pub(super) fn settings() -> Settings {
     Settings {
+        dashboard_url: None,
         agent_image: "repo/agent".into(),
         agent_version: "1.0.0".into(),
         agent_pull_policy: "IfNotPresent".into(),

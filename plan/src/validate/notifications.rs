@@ -31,6 +31,7 @@ pub(super) fn resolve(
         secret: Some(secret_ref.name.clone()),
         language: language.unwrap_or_default(),
         environment: environment.as_deref().map(cabloy_crds::one_line::one_line),
+        dashboard: None,
         test: None,
         receivers: receivers.collect(),
     }

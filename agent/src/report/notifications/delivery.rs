@@ -366,6 +366,7 @@ impl Delivery {
             environment: dispatch.notifications.environment.as_deref(),
             mentions: &self.receiver.mentions,
             language: dispatch.notifications.language,
+            dashboard: dispatch.notifications.dashboard.as_deref(),
             has_commands: dispatch.has_commands,
             escape: formats::escape(self.receiver.kind),
         }

@@ -102,6 +102,9 @@ pub(super) fn message(
                 if let Some(command) = style.command(item) {
                     json["command"] = command.into();
                 }
+                if let Some(link) = style.link(item) {
+                    json["link"] = link.into();
+                }
                 json
             });
             let items: Vec<_> = items.collect();

@@ -43,6 +43,8 @@ struct Line<'a> {
     commands: Vec<String>,
     /// Command that prints the log of the first subject. The others have failed in the same way.
     log: Option<String>,
+    /// Page of that subject.
+    link: Option<String>,
     items: Vec<&'a Item>,
 }
 
@@ -52,6 +54,8 @@ pub(super) struct Style<'a> {
     /// `<namespace>/<name>`.
     pub cluster: &'a str,
     pub environment: Option<&'a str>,
+    /// Address of the app's pages in the shared dashboard.
+    pub dashboard: Option<&'a str>,
     /// People to mention if something fails.
     pub mentions: &'a [String],
     pub language: Language,
@@ -94,6 +98,24 @@ impl Style<'_> {
     pub(super) fn command(&self, item: &Item) -> Option<String> {
         let (namespace, name) = self.app()?;
         item.command_line(namespace, name)
+    }
+
+    /// Returns the page of the run that a line is about, or else that of its schedule or of the app.
+    pub(super) fn link(&self, item: &Item) -> Option<String> {
+        let mut url = url::Url::parse(self.dashboard?).ok()?;
+        let page = match item.kind {
+            Kind::Schedule | Kind::Startup if item.is_failed_run() => "runs",
+            Kind::Schedule => "schedules",
+            Kind::Startup | Kind::Problem | Kind::Receiver => return Some(format!("{url}/")),
+        };
+        url.path_segments_mut()
+            .ok()?
+            .push(page)
+            .extend(item.name.split('/'));
+        if let Some(tick) = item.tick.filter(|_| item.is_failed_run()) {
+            url.set_query(Some(&format!("tick={}", tick.as_millisecond())));
+        }
+        Some(url.into())
     }
 
     /// Returns the namespace and the name with which commands select the app.
@@ -148,6 +170,7 @@ impl Style<'_> {
             rest,
             commands,
             log,
+            link,
             items: _,
         } = line;
         let texts = self.texts();
@@ -158,6 +181,7 @@ impl Style<'_> {
             State::Test => texts.test,
         };
         let mut rows = vec![format!("{} {names}{rest}", headline.to_uppercase())];
+        rows.extend(link.clone());
         if commands.len() > MAX_COMMANDS {
             rows.extend([commands[0].clone(), texts.likewise.to_owned()]);
         } else {
@@ -223,6 +247,7 @@ impl Style<'_> {
             log: self
                 .app()
                 .and_then(|(namespace, name)| item.log_command(namespace, name)),
+            link: self.link(schedule.worst),
             items: schedule.shards.iter().collect(),
         }
     }

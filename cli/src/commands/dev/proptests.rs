@@ -149,6 +149,7 @@ fn spec() -> BoxedStrategy<Value> {
 /// Returns a folder with the operator's `ConfigMaps`, as an agent in a pod sees them.
 fn mounted(cluster: &CabloyCluster) -> TempDir {
     let settings = Settings {
+        dashboard_url: None,
         agent_image: "agent".into(),
         agent_version: "1".into(),
         agent_pull_policy: "Never".into(),

@@ -19,6 +19,9 @@ pub struct Notifications {
     /// Name of the environment, for the first line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub environment: Option<String>,
+    /// Address of the app's pages in the shared dashboard, for links.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dashboard: Option<String>,
     /// Time at which a person has asked for a test message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub test: Option<Timestamp>,

@@ -45,6 +45,7 @@ impl World {
             live: LiveWorkload(live),
             observed: ObservedState::default(),
             settings: Settings {
+                dashboard_url: None,
                 agent_image: "repo/agent".into(),
                 agent_version: "1.0.0".into(),
                 agent_pull_policy: "IfNotPresent".into(),

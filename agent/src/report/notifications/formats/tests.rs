@@ -9,6 +9,7 @@ fn style(kind: ReceiverType, language: Language) -> Style<'static> {
         cluster: "shop-prod/shop",
         language,
         has_commands: true,
+        dashboard: None,
         environment: None,
         mentions: &[],
         escape: escape(kind),
@@ -331,5 +332,56 @@ fn a_failure_mentions_the_people_of_the_resource_and_names_the_environment() {
             assert!(body.contains(r"[cabloy] shop-prod/shop (生产)\n"), "{body}");
             assert!(kind != ReceiverType::Slack || !body.contains("<!here>"));
         }
+    }
+}
+
+#[test]
+fn each_line_links_to_its_page_in_the_dashboard() {
+    let style = Style {
+        dashboard: Some("https://ops/cabloy/prod_shop"),
+        ..style(ReceiverType::Slack, Language::En)
+    };
+    let tick = Some(jiff::Timestamp::from_second(60).unwrap());
+    for (kind, name, health, tick, page) in [
+        (
+            Kind::Schedule,
+            "pay",
+            Health::Failed,
+            tick,
+            "runs/pay?tick=60000",
+        ),
+        (
+            Kind::Schedule,
+            "app/a.对账",
+            Health::Unknown,
+            tick,
+            "runs/app/a.%E5%AF%B9%E8%B4%A6?tick=60000",
+        ),
+        (
+            Kind::Startup,
+            "startup/migrate",
+            Health::Failed,
+            None,
+            "runs/startup/migrate",
+        ),
+        (
+            Kind::Schedule,
+            "pay",
+            Health::Overdue,
+            tick,
+            "schedules/pay",
+        ),
+        (Kind::Problem, "RolloutFailed", Health::Ok, None, ""),
+    ] {
+        let item = Item {
+            kind,
+            name: name.into(),
+            state: State::Of(health),
+            tick,
+            ..Item::default()
+        };
+        let text = style.text(&[item]);
+        let link = format!("  https://ops/cabloy/prod_shop/{page}");
+        assert!(text.lines().any(|line| line == link), "{text}");
     }
 }

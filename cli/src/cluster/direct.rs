@@ -1,0 +1,100 @@
+//! Reaches agents at their own addresses, for a dashboard inside the cluster and for `cabloy dev`.
+//!
+//! The right `pods/proxy` would open each port of each pod, so the shared dashboard does without it. Many people may
+//! have the same page open, so they share each answer for a moment.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use hyper_util::client::legacy::Client as HttpClient;
+use hyper_util::rt::TokioExecutor;
+use kube::{Client, client::Body};
+use serde::de::DeserializeOwned;
+use tokio::sync::OnceCell;
+
+use super::describe;
+
+/// Time for which readers share an answer.
+pub const MAX_AGE: Duration = Duration::from_secs(5);
+
+type Answer = Arc<OnceCell<Result<String, String>>>;
+
+/// Recent answers of agents, by URL, each with the time of its request.
+#[derive(Default)]
+pub(super) struct SharedAnswers(Mutex<BTreeMap<String, (Instant, Answer)>>);
+
+impl SharedAnswers {
+    /// Reads an endpoint, unless somebody has just done that, or is doing it.
+    pub(super) async fn read<T: DeserializeOwned>(
+        &self,
+        address: SocketAddr,
+        endpoint: &str,
+        timeout: Duration,
+    ) -> Result<T, String> {
+        let url = format!("http://{address}/{endpoint}");
+        let answer = {
+            let mut answers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            // A reader that still waits has a reference.
+            answers
+                .retain(|_, (at, answer)| at.elapsed() < MAX_AGE || Arc::strong_count(answer) > 1);
+            let new = || (Instant::now(), Answer::default());
+            Arc::clone(&answers.entry(url.clone()).or_insert_with(new).1)
+        };
+        parse(answer.get_or_init(|| get(&url, timeout)).await)
+    }
+}
+
+/// Reads an endpoint of the agent at `address`.
+pub async fn read<T: DeserializeOwned>(
+    address: SocketAddr,
+    endpoint: &str,
+    timeout: Duration,
+) -> Result<T, String> {
+    parse(&get(&format!("http://{address}/{endpoint}"), timeout).await)
+}
+
+fn parse<T: DeserializeOwned>(answer: &Result<String, String>) -> Result<T, String> {
+    serde_json::from_str(answer.as_ref()?).map_err(|error| error.to_string())
+}
+
+async fn get(url: &str, timeout: Duration) -> Result<String, String> {
+    let client = Client::new(
+        HttpClient::builder(TokioExecutor::new()).build_http::<Body>(),
+        "",
+    );
+    let request = http::Request::get(url)
+        .body(Vec::new())
+        .map_err(|error| error.to_string())?;
+    match tokio::time::timeout(timeout, client.request_text(request)).await {
+        Ok(answer) => answer.map_err(describe),
+        Err(_) => Err("the agent does not answer: a NetworkPolicy may block its port".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    use futures::future::join_all;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn twenty_readers_cause_one_request_for_each_endpoint() {
+        static REQUESTS: AtomicU32 = AtomicU32::new(0);
+        let agent = axum::Router::new()
+            .fallback(async || REQUESTS.fetch_add(1, Ordering::Relaxed).to_string());
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let server = tokio::spawn(async { axum::serve(listener, agent).await });
+
+        let answers = SharedAnswers::default();
+        for (endpoint, number) in [("queues", 0), ("history", 1)] {
+            let readers = (0..20).map(|_| answers.read::<u32>(address, endpoint, MAX_AGE));
+            assert_eq!(join_all(readers).await, vec![Ok(number); 20]);
+        }
+        server.abort();
+    }
+}
