@@ -39,6 +39,11 @@ class AgentLink {
     this.socket = undefined;
     this.sent = '';
     this.ordersDue = fs.existsSync(SOCKET) ? Date.now() + ORDERS_TIMEOUT_MS : 0;
+    // A command may boot the framework. Like a pod that is not ready, it takes no jobs of others and writes no schedules.
+    if (process.env.CABLOY_RUNNER) {
+      this.orders = { watches: true, ready: false };
+      return;
+    }
     this.connect();
     setInterval(() => this.send(), INTERVAL_MS).unref();
   }
@@ -63,7 +68,7 @@ class AgentLink {
   }
 
   connect() {
-    if (!fs.existsSync(SOCKET)) return;
+    if (process.env.CABLOY_RUNNER || !fs.existsSync(SOCKET)) return;
     let rest = '';
     this.sent = '';
     this.socket = net.connect(SOCKET).setEncoding('utf8').unref();

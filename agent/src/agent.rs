@@ -21,6 +21,7 @@ use crate::config::reload::{self, ConfigState};
 use crate::former;
 use crate::http::server::{self, ListenError};
 use crate::native::{self, Native};
+use crate::pod::command_runner::CommandRunner;
 use crate::pod::drain_file::DrainFile;
 use crate::pod::drain_socket::DrainSocket;
 use crate::pod::history::{self, HistoryLog};
@@ -115,13 +116,17 @@ impl Agent {
         let app_client = watch::Sender::new(None);
         let app_worker = watch::Sender::new(None);
 
-        let pod = Arc::new(Pod::new(
-            options.identity.clone(),
-            config.subscribe(),
-            app_health.subscribe(),
-            HistoryLog::new(memory.as_ref()),
-            options.breakers(),
-        ));
+        let commands = Arc::new(CommandRunner::new(state_dir, options.boot_dir.as_deref()));
+        let pod = Arc::new(Pod {
+            commands: Arc::clone(&commands),
+            ..Pod::new(
+                options.identity.clone(),
+                config.subscribe(),
+                app_health.subscribe(),
+                HistoryLog::new(memory.as_ref()),
+                options.breakers(),
+            )
+        });
         let runs = Arc::new(Runs::new(Arc::clone(&pod), signing.subscribe(), state_dir));
         let native = Arc::new(Native::default());
         let roles = Arc::new(Roles::default());
@@ -215,6 +220,7 @@ impl Agent {
             native::guard::heartbeat::send_heartbeats(pod.clone(), reply_sender, end.clone()),
         );
         if let Some(dir) = state_dir {
+            tasks.spawn("commands", commands.serve());
             tasks.spawn(
                 "processes",
                 native::suspensions_and_tenants::serve_processes(

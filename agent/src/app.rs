@@ -47,7 +47,7 @@ use tokio::sync::watch;
 
 pub use self::body::Body;
 pub(crate) use self::call::{
-    CONNECTION_BROKE, MISSING_SECRET, NO_CONNECTION, UNAVAILABLE, not_started, outcome_now,
+    CONNECTION_BROKE, MISSING_SECRET, NO_CONNECTION, STARTUP, UNAVAILABLE, not_started, outcome_now,
 };
 pub use self::call::{Call, CallResult};
 use self::call_headers::{add_call_headers, add_headers};

@@ -4,6 +4,7 @@
 //! pod is about to end. [`Pod`] holds those facts, and knows none of the features.
 
 pub(crate) mod apply_config;
+pub mod command_runner;
 pub(crate) mod connection_gate;
 pub(crate) mod drain_file;
 pub mod drain_socket;
@@ -48,6 +49,7 @@ pub(crate) struct Pod {
     pub app: watch::Receiver<AppStatus>,
     /// Reports of the app's processes.
     pub processes: watch::Sender<Processes>,
+    pub commands: Arc<command_runner::CommandRunner>,
     /// Whether the pod is about to end. Never reset.
     pub draining: watch::Sender<bool>,
     /// Whether the pod's gate is open. It never closes again.
@@ -77,6 +79,7 @@ impl Pod {
             config,
             app,
             processes: watch::Sender::default(),
+            commands: Arc::default(),
             draining: watch::Sender::new(false),
             gate: watch::Sender::new(false),
             elector: watch::Sender::default(),
@@ -84,6 +87,16 @@ impl Pod {
             breakers: Arc::new(breakers),
             history: Arc::new(history),
             metrics: Metrics::default(),
+        }
+    }
+
+    /// Returns the time for which the app has been able to start. `None` while it waits for a command.
+    pub(crate) fn app_age(&self) -> Option<std::time::Duration> {
+        let age = SystemClock.now().since(self.started);
+        match self.commands.time_since_release() {
+            Some(since_release) => Some(age.min(since_release)),
+            None if self.commands.holds_app() => None,
+            None => Some(age),
         }
     }
 

@@ -116,6 +116,15 @@ pub fn number(value: u64) -> String {
     }
 }
 
+/// Returns a program with its arguments, as a person would type it.
+pub fn command_line(argv: &[String]) -> String {
+    let words: Vec<_> = argv
+        .iter()
+        .map(|word| cabloy_crds::shell::quoted(word))
+        .collect();
+    words.join(" ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

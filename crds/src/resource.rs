@@ -169,19 +169,19 @@ pub use crate::model::enums::{
     ),
     validation = Rule::new(
         "self.app.framework != 'generic' || !has(self.schedules) || \
-         self.schedules.all(s, has(s.target.http))"
+         self.schedules.all(s, has(s.target.http) || has(s.target.command))"
     )
     .message(
         "the targets bean, queue and broadcast are those of CabloyJS, and framework generic has \
-         none: write target.http, or another framework"
+         none: write target.http, target.command, or another framework"
     ),
     validation = Rule::new(
         "self.app.framework != 'generic' || !has(self.startups) || \
          self.startups.all(s, !has(s.target.bean))"
     )
     .message(
-        "the target bean is one of CabloyJS, and framework generic has none: write target.http, or \
-         another framework"
+        "the target bean is one of CabloyJS, and framework generic has none: write target.http, \
+         target.command, or another framework"
     ),
     validation = Rule::new(
         "!has(self.startups) || self.app.framework != 'cabloy4' || \

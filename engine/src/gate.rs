@@ -43,6 +43,17 @@ impl StartupPlan {
     }
 }
 
+/// Whether the app may start. Only a command can hold it back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Boot {
+    /// It waits for a command that one pod runs for all. So the pod may lead, although its app does not answer.
+    AwaitsMigration,
+    /// It waits for a command that each pod runs, or until the pod knows its tasks.
+    AwaitsPod,
+    /// It does not wait.
+    Allowed,
+}
+
 /// Startup tasks of one pod, and the state of its gate.
 #[derive(Debug)]
 pub struct StartupGate {
@@ -51,6 +62,8 @@ pub struct StartupGate {
     /// Creation of the pod. Until the driver knows it, the pod counts as older than any failure.
     pod_created: Timestamp,
     plan: StartupPlan,
+    /// Whether `plan` comes from a file that has the pod's revision.
+    is_planned: bool,
     /// Runs by id. Those with `OncePerRevision` are copies from the ledger, and include other revisions.
     runs: StartupRuns,
     done: BTreeSet<String>,
@@ -79,6 +92,7 @@ impl StartupGate {
             environment,
             pod_created: Timestamp::MIN,
             plan: StartupPlan::default(),
+            is_planned: false,
             runs: StartupRuns::new(),
             delegated: BTreeMap::new(),
             reported_attempts: BTreeSet::new(),
@@ -100,6 +114,25 @@ impl StartupGate {
         self.open
     }
 
+    /// Returns what the app waits for before its first line.
+    #[must_use]
+    pub fn boot(&self) -> Boot {
+        let is_pending = |task: &&Task| {
+            task.startup.target.runs_before_boot() && !self.done.contains(&task.id())
+        };
+        let pending: Vec<_> = self.plan.tasks.iter().filter(is_pending).collect();
+        if self.open || (self.is_planned && pending.is_empty()) {
+            Boot::Allowed
+        } else if pending
+            .iter()
+            .any(|task| task.startup.run == StartupRun::OncePerRevision)
+        {
+            Boot::AwaitsMigration
+        } else {
+            Boot::AwaitsPod
+        }
+    }
+
     /// Opens the gate, even if tasks are not done.
     pub fn open(&mut self) {
         self.open = true;
@@ -112,7 +145,7 @@ impl StartupGate {
     }
 
     /// Applies the agent's file and returns the calls that are due. `healthy` says whether the app passes its health
-    /// check.
+    /// check. A command before the app's start needs no healthy app.
     #[must_use]
     pub fn step(&mut self, file: &AgentFile, healthy: bool, now: Timestamp) -> Vec<CallRequest> {
         // The file does not contain the pod's revision yet, so the tasks are unknown.
@@ -128,13 +161,10 @@ impl StartupGate {
         self.record_finished_tasks(&plan, now);
         self.open_per_pod_runs(&plan);
 
-        let calls = if healthy {
-            self.start_per_pod_tasks(&plan, now)
-        } else {
-            Vec::new()
-        };
+        let calls = self.start_per_pod_tasks(&plan, healthy, now);
         self.open = plan.is_open(&self.done) || (self.open && self.rules.hold(Rule::GateStaysOpen));
         self.plan = plan;
+        self.is_planned = true;
         calls
     }
 
@@ -165,10 +195,17 @@ impl StartupGate {
     }
 
     /// Starts the attempts of tasks with `OncePerPod` that are due. They need no claim in the ledger.
-    fn start_per_pod_tasks(&mut self, plan: &StartupPlan, now: Timestamp) -> Vec<CallRequest> {
+    fn start_per_pod_tasks(
+        &mut self,
+        plan: &StartupPlan,
+        healthy: bool,
+        now: Timestamp,
+    ) -> Vec<CallRequest> {
         let mut calls = Vec::new();
         for task in plan.tasks_with(StartupRun::OncePerPod) {
-            if self.done.contains(&task.id()) || !plan.may_start(task, &self.done) {
+            let can_be_called = healthy || task.startup.target.runs_before_boot();
+            if !can_be_called || self.done.contains(&task.id()) || !plan.may_start(task, &self.done)
+            {
                 continue;
             }
             let Some(run) = self.runs.get_mut(&task.id()) else {

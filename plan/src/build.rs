@@ -38,7 +38,7 @@ use serde_json::Value;
 
 pub use agent_resources::is_quota_used_up;
 pub(crate) use boot_config_map::wanted_clients;
-pub use boot_config_map::{BootConfig, PRELOAD};
+pub use boot_config_map::{BootConfig, PRELOAD, RUNNER};
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_config_map::FLAT_KEYS;
 pub use role_moves::{RoleMoves, pods_on_old_server, progress};

@@ -4,7 +4,7 @@
 //! and removes nothing else. If that `ConfigMap` is lost, the names of the fields identify them.
 
 use cabloy_crds::{
-    names::{AGENT_CONTAINER, BOOT_DIR},
+    names::{AGENT_CONTAINER, AGENT_PORT, BOOT_DIR, STARTED_PATH},
     object_names::{
         APP_CONFIG_VOLUME, BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, CONFIG_VOLUME,
         FORMER_SECRETS_VOLUME, HEADER_SECRET_VOLUME, INJECTED_FIELDS, NOTIFY_VOLUME,
@@ -70,6 +70,11 @@ impl InjectedFields {
             if has_our_hook(container["name"].as_str()?) && hook["sleep"].is_object() {
                 app["lifecycle"] = json!({ "preStop": hook });
             }
+            let probe = &container["startupProbe"];
+            let path = probe["httpGet"]["path"].as_str().unwrap_or_default();
+            if probe["httpGet"]["port"] == AGENT_PORT && path.starts_with(STARTED_PATH) {
+                app["startupProbe"] = probe.clone();
+            }
             Some(app)
         };
         let annotations = [BOOT_CONFIG_MAP, SECRETS_CHANGED_AT]
@@ -130,6 +135,11 @@ impl InjectedFields {
                 remove_items(container, ours, "env", contains);
                 remove_items(container, ours, "volumeMounts", contains);
                 remove_entries(container, ours, "lifecycle");
+                if let Some(probe) = ours.get("startupProbe")
+                    && contains(&container["startupProbe"], probe)
+                {
+                    remove_key(container, "startupProbe");
+                }
             }
         }
     }

@@ -31,8 +31,8 @@ mod validate;
 mod workload;
 
 pub use build::{
-    Blocked, BuildError, ChangedImage, FLAT_KEYS, Obstacle, PRELOAD, Prepared, RoleMoves, Settings,
-    SwitchoverReports, Switchovers, WorkloadNotice, WorkloadPlan, build, build_requests,
+    Blocked, BuildError, ChangedImage, FLAT_KEYS, Obstacle, PRELOAD, Prepared, RUNNER, RoleMoves,
+    Settings, SwitchoverReports, Switchovers, WorkloadNotice, WorkloadPlan, build, build_requests,
     changed_images, is_quota_used_up, labels, pods_in_the_way, pods_on_old_server, progress,
     refusal_hint,
 };

@@ -4,6 +4,7 @@
 
 mod annotations;
 mod calendars;
+mod commands;
 mod config_merge;
 mod connection_secrets;
 mod guard;
@@ -344,6 +345,7 @@ fn resolve_as_written(
     if !errors.is_empty() {
         return Err(errors);
     }
+    commands::order_before_boot(&mut startups);
     startups.extend(warm_up::task(app, &schedules, &startups));
     Ok(ValidatedCluster {
         identity: identity.clone(),

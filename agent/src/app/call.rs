@@ -6,6 +6,7 @@
 use crate::app::trace_context::Context;
 use cabloy_crds::agent_config::Target;
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::task_id::TaskId;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
 use jiff::Timestamp;
 use std::time::Duration;
@@ -26,6 +27,9 @@ pub(crate) const CONNECTION_BROKE: &str = "ConnectionBroke";
 pub(crate) const NO_CONNECTION: &str = "NoConnection";
 /// Reason of an attempt that the app answered with 503.
 pub(crate) const UNAVAILABLE: &str = "Unavailable";
+
+/// [`Call::kind`] of a startup task.
+pub(crate) const STARTUP: &str = "startup";
 
 /// One attempt at a run, as the app receives it.
 #[derive(Clone, Debug)]
@@ -66,6 +70,16 @@ impl Call {
             cluster, name, run, ..
         } = self;
         [cluster, "/", name, "@", run].concat()
+    }
+
+    /// Returns the schedule, shard or startup task of the run.
+    #[must_use]
+    pub fn task(&self) -> TaskId<'_> {
+        if self.kind == STARTUP {
+            TaskId::Startup(&self.name)
+        } else {
+            TaskId::parse(&self.name)
+        }
     }
 }
 

@@ -216,10 +216,14 @@ impl Processes {
 
 /// Listens in the state folder. Everybody may write to the socket, because the app runs as another user.
 pub(crate) fn listen(state_dir: &Path) -> io::Result<UnixListener> {
-    let path = state_dir.join(APP_SOCKET);
+    listen_at(&state_dir.join(APP_SOCKET))
+}
+
+/// Does the same for another socket.
+pub(crate) fn listen_at(path: &Path) -> io::Result<UnixListener> {
     // If the socket of an earlier agent stays, `bind` reports that.
-    _ = fs::remove_file(&path);
-    let listener = UnixListener::bind(&path)?;
+    _ = fs::remove_file(path);
+    let listener = UnixListener::bind(path)?;
     fs::set_permissions(path, Permissions::from_mode(0o666))?;
     Ok(listener)
 }

@@ -10,7 +10,6 @@ use std::time::Duration;
 use cabloy_crds::enums::Framework;
 
 use super::Pod;
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::files::LoadedConfig;
 
 /// Timeout after which a pod becomes ready although its app neither reports nor passes the health check.
@@ -56,6 +55,6 @@ impl Pod {
         loaded.file.app.framework == Framework::Vona
             && loaded.app_redis.is_injected()
             && !self.app.borrow().healthy
-            && SystemClock.now().since(self.started) < FIRST_REPORT_TIMEOUT
+            && self.app_age().is_none_or(|age| age < FIRST_REPORT_TIMEOUT)
     }
 }

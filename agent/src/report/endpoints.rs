@@ -12,6 +12,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use cabloy_crds::activity::Query;
 use cabloy_crds::agent_status::AgentStatus;
+use cabloy_crds::names::STARTED_PATH;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::termination::explain_row;
 use jiff::Timestamp;
@@ -38,6 +39,7 @@ pub(crate) async fn serve_status(
     let router = Router::new()
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(readyz))
+        .route(STARTED_PATH, get(started))
         .route("/status", get(status))
         .route("/leader", get(leader))
         .route("/history", get(activity))
@@ -59,6 +61,23 @@ async fn readyz(State(overview): State<Arc<Overview>>) -> Response {
         not_ready_reasons(&overview.status()),
     )
         .into_response()
+}
+
+/// Answers the startup probe that keeps the liveness probe away from a migration. After the migration, the app has the
+/// `delay` of its liveness probe for its start, in seconds.
+async fn started(State(overview): State<Arc<Overview>>, RawQuery(query): RawQuery) -> Response {
+    let delay = query.and_then(|query| query.strip_prefix("delay=")?.parse().ok());
+    let delay = std::time::Duration::from_secs(delay.unwrap_or_default());
+    let pod = &overview.pod;
+    match pod.commands.time_since_release() {
+        Some(time) if time >= delay || pod.app.borrow().healthy => "ok\n".into_response(),
+        Some(_) => (StatusCode::SERVICE_UNAVAILABLE, "the app starts\n").into_response(),
+        None => (
+            StatusCode::SERVICE_UNAVAILABLE,
+            "the app waits for its startup tasks\n",
+        )
+            .into_response(),
+    }
 }
 
 /// Returns the reasons why a pod is not ready, one per line.

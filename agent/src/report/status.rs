@@ -109,6 +109,10 @@ impl Overview {
                 .collect(),
             switchovers: self.roles.switchovers.all(),
         };
+        if self.pod.commands.holds_app() && !status.app.healthy {
+            status.app.message =
+                Some("it starts after the commands of its startup tasks".to_owned());
+        }
         let processes = self.pod.processes.borrow();
         processes.report_running_startup(&mut status, jiff::Timestamp::now());
         status

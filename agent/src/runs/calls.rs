@@ -20,14 +20,12 @@ use tracing::{Instrument as _, Span};
 
 use self::open_call::OpenCall;
 use crate::app::Call;
+use crate::app::STARTUP;
 use crate::clock::{Clock as _, Instant, SystemClock};
 use crate::config::files::LoadedConfig;
 use crate::election::Term;
 use crate::election::ledger::Ledger;
 use crate::runs::Runs;
-
-/// Kind of the call of a startup task.
-const STARTUP: &str = "startup";
 
 /// A call that has ended.
 #[derive(Debug)]

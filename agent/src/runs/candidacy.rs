@@ -1,6 +1,6 @@
 //! Decides whether this agent wants to lead, and runs a [`leader`](super::leader) engine for each term that it wins.
 //!
-//! An agent may lead only while its app is healthy, its pod does not drain, and its configuration is not outdated.
+//! An agent may lead only while its app is healthy or waits for a migration, its pod does not drain, and its configuration is not outdated.
 //! When that ends, the order matters: the engine must finish its pending claims before the lease is released, or the
 //! next leader finds claims without calls.
 
@@ -78,6 +78,7 @@ pub(crate) async fn run_leadership(
         app.mark_unchanged();
         wanted.mark_unchanged();
         outdated.mark_unchanged();
+        let commands_changed = runs.pod.commands.changed();
         let candidacy = runs.candidacy();
         if tracing::enabled!(tracing::Level::DEBUG) {
             let reason = reason_for(candidacy, &runs);
@@ -112,6 +113,7 @@ pub(crate) async fn run_leadership(
         tokio::select! {
             () = end.cancelled() => break,
             Ok(()) = app.changed() => {}
+            () = commands_changed => {}
             Ok(()) = draining.changed() => {}
             Ok(()) = wanted.changed() => {}
             Ok(()) = outdated.changed() => {}

@@ -233,6 +233,7 @@ fn publish_state(
     gate_file: Option<&Path>,
 ) {
     runs.record_finished_startup(gate.done().iter().cloned());
+    runs.pod.commands.set_boot(gate.boot());
     {
         let mut board = runs.board.lock();
         board.startups = gate.tasks(now);

@@ -186,12 +186,14 @@ impl Runs {
             connections: &self.calls.idle_connections,
             app_limit: &self.calls.app_limit,
             redis_limit: &self.calls.redis_limit,
+            commands: &self.pod.commands,
         }
     }
 
     /// Returns the candidacy that the current state allows.
     pub(crate) fn candidacy(&self) -> Candidacy {
-        if self.has_working_app() && !*self.has_outdated_config.borrow() {
+        let can_migrate = self.pod.commands.can_migrate() && !*self.pod.draining.borrow();
+        if (self.has_working_app() || can_migrate) && !*self.has_outdated_config.borrow() {
             *self.startups.candidacy.borrow()
         } else {
             Candidacy::Withdrawn

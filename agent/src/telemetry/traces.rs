@@ -380,6 +380,15 @@ fn describe_target(target: &Target) -> (String, SpanKind, Vec<KeyValue>) {
             SpanKind::Producer,
             message("bullmq", &job.queue),
         ),
+        Target::Command(command) => {
+            // The arguments may have secrets.
+            let program = command.argv.first().map_or("", String::as_str);
+            (
+                format!("run {program}"),
+                SpanKind::Client,
+                vec![text("process.executable.name", program)],
+            )
+        }
         Target::WarmUp(_) => ("warm up".to_owned(), SpanKind::Client, vec![]),
         Target::Broadcast(broadcast) => (
             format!("publish {}", broadcast.channel),

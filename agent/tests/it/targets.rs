@@ -248,6 +248,7 @@ impl Sender {
     async fn attempt(&self, attempt: u32, run: &str) -> Outcome {
         let limit = CallLimit::default();
         let ways = Transports {
+            commands: &cabloy_agent::pod::command_runner::CommandRunner::default(),
             loaded: &self.loaded,
             roles: &self.roles,
             signing: &self.signing,

@@ -12,6 +12,7 @@ mod header_secrets;
 mod log;
 #[cfg(test)]
 mod proptests;
+mod runner;
 mod session;
 mod signing_key;
 mod typed_commands;
@@ -81,6 +82,9 @@ pub struct DevArgs {
     /// Send notifications, to the addresses in the files RECEIVER.url of this folder
     #[arg(long, value_name = "DIR")]
     notify_dir: Option<PathBuf>,
+    /// Run the commands of the file on this computer, in the current folder
+    #[arg(long)]
+    commands: bool,
     /// Print the log of the agents
     #[arg(short, long)]
     verbose: bool,
@@ -94,6 +98,7 @@ impl DevArgs {
             redis: self.redis.clone(),
             secrets_dir: self.secrets_dir.clone(),
             notify_dir: self.notify_dir.clone(),
+            runs_commands: self.commands,
             started: whole_seconds(started).to_string(),
         }
     }
@@ -139,6 +144,7 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
         config_dir: session.config_dir().to_owned(),
         signing_key_file: signing_key_file.as_ref().ok().cloned(),
         notify_dir: args.notify_dir,
+        runs_commands: args.commands,
         memory_master: args.redis.is_none().then(MemoryMaster::default),
     };
     let mut agents = Agents::start(shared, args.agents.into()).await?;

@@ -231,7 +231,7 @@ impl Schedule {
             target: "its bean, for each tenant".to_owned(),
             settings: plan.map(|plan| Settings {
                 retries: plan.retry.limit,
-                timeout: Duration::from_millis(plan.timeout_ms),
+                timeout: Duration::from_millis(plan.timeout_ms - plan.target.grace_ms()),
                 overlap: plan.overlap,
             }),
             state: state_name(&evaluation, !status.results.is_empty()),
@@ -388,9 +388,12 @@ fn target(target: &Target) -> String {
         bean,
         queue,
         broadcast,
+        command,
     } = target;
     if let Some(http) = http {
         format!("{} {}", http.method.unwrap_or_default().as_str(), http.path)
+    } else if let Some(argv) = command {
+        crate::format::command_line(argv)
     } else if let Some(bean) = bean {
         format!("bean {}.{}", bean.module, bean.name)
     } else if let Some(queue) = queue {

@@ -5,6 +5,7 @@
 //!
 //! Agents of earlier versions read these files too. They ignore unknown fields.
 
+mod commands;
 mod history;
 mod incidents;
 mod installation;
@@ -14,6 +15,7 @@ mod tracing;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use commands::CommandsFile;
 pub use history::RunHistory;
 pub use incidents::{Incident, Incidents};
 pub use installation::{Installation, Keyspace};
@@ -21,8 +23,8 @@ use jiff::Timestamp;
 pub use notifications::{Notifications, Receiver};
 use serde::{Deserialize, Serialize};
 pub use target::{
-    Backoff, BeanTarget, BroadcastTarget, Header, HttpTarget, JobOptions, QueueTarget, Target,
-    Tenants, WarmUpTarget,
+    Backoff, BeanTarget, BroadcastTarget, CommandTarget, Header, HttpTarget, JobOptions,
+    QueueTarget, Target, Tenants, WarmUpTarget,
 };
 pub use tracing::Tracing;
 

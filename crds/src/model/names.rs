@@ -67,6 +67,15 @@ pub const BOOT_FILE: &str = "boot.json";
 /// File with the preload script, in the boot `ConfigMap`.
 pub const PRELOAD_FILE: &str = "preload.cjs";
 
+/// File in the boot folder with the commands that the pod may run. It exists only if there are some.
+pub const COMMANDS_FILE: &str = "commands.json";
+
+/// Script in that folder that starts the runner of commands, and holds the app during a migration.
+pub const HOLD_FILE: &str = "hold.cjs";
+
+/// Path on which the agent answers the startup probe that the operator adds for a migration.
+pub const STARTED_PATH: &str = "/started";
+
 /// Folder of the agent's configuration, in which the preload reads `leader.json`. Outside Kubernetes, a flag of the
 /// agent sets another one.
 pub const CONFIG_DIR: &str = "/etc/cabloy/config";

@@ -261,6 +261,11 @@ problems! {
         ///
         /// Move its flags to `workloads[].nodeOptions`, and remove the variable from the manifest.
         NodeOptionsConflict: Error, Operator, Operator, ClusterNotReady, None;
+        /// The startup probe of a workload could restart the container while a command migrates. The operator leaves
+        /// the workload as it is.
+        ///
+        /// Write the `failureThreshold` that the message names, or a shorter `timeout` for the startup task.
+        StartupProbeTooShort: Error, Operator, Operator, ClusterNotReady, None;
         /// The manifest of a workload uses names that the agent needs. Or one of its containers declares the agent's
         /// port.
         ///

@@ -33,11 +33,11 @@ use crate::syntax::duration::{Duration, between};
     ),
     validation = Rule::new(
         "!has(self.runOn) || self.runOn == 'Leader' || has(self.target.http) || \
-         has(self.target.bean)"
+         has(self.target.bean) || has(self.target.command)"
     )
     .message(
-        "runOn: AnyPod goes with target.http or target.bean: remove it, because all pods share \
-         jobs and broadcasts anyway"
+        "runOn: AnyPod goes with target.http, target.command or target.bean: remove it, because \
+         all pods share jobs and broadcasts anyway"
     ),
     validation = Rule::new("!has(self.workloads) || (has(self.runOn) && self.runOn == 'AnyPod')")
         .message("workloads goes with runOn: AnyPod: add it, or remove workloads")
@@ -121,7 +121,7 @@ pub struct Schedule {
     /// Default: one run.
     #[schemars(range(min = 2, max = 64))]
     pub shards: Option<i32>,
-    /// Which pod runs an `http` or `bean` target. Default `Leader`.
+    /// Which pod runs an `http`, `command` or `bean` target. Default `Leader`.
     pub run_on: Option<RunOn>,
     /// Names of the workloads whose pods run the schedule, also of those with `elect: false`. Only with
     /// `runOn: AnyPod`. Default: all workloads that may lead.

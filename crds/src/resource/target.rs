@@ -17,9 +17,9 @@ use crate::syntax::json_text::JsonText;
 #[x_kube(
     validation = Rule::new(
         "(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + (has(self.queue) ? 1 : 0) + \
-         (has(self.broadcast) ? 1 : 0) == 1"
+         (has(self.broadcast) ? 1 : 0) + (has(self.command) ? 1 : 0) == 1"
     )
-    .message("exactly one of http, bean, queue and broadcast must be written")
+    .message("exactly one of http, command, bean, queue and broadcast must be written")
 )]
 pub struct Target {
     /// HTTP request to the app in the pod that `runOn` selects.
@@ -30,6 +30,10 @@ pub struct Target {
     pub queue: Option<QueueTarget>,
     /// Broadcast to all processes of the app.
     pub broadcast: Option<BroadcastTarget>,
+    /// Program and arguments, such as [npm, run, report]. It runs in the app's container, without a shell.
+    /// The image needs Node.js. An edit restarts the pods.
+    #[schemars(length(min = 1, max = 32), inner(length(max = 1024)))]
+    pub command: Option<Vec<String>>,
 }
 
 /// Target of a startup task. Write exactly one field.
@@ -37,10 +41,10 @@ pub struct Target {
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
-    validation = Rule::new("has(self.http) != has(self.bean)")
+    validation = Rule::new("(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + (has(self.command) ? 1 : 0) == 1")
         .message(
-            "exactly one of http and bean must be written: a queue or a broadcast does not report \
-             when the work is done"
+            "exactly one of http, command and bean must be written: a queue or a broadcast does not \
+             report when the work is done"
         )
 )]
 pub struct StartupTarget {
@@ -48,6 +52,11 @@ pub struct StartupTarget {
     pub http: Option<HttpTarget>,
     /// Bean of the app. The app needs the integration module.
     pub bean: Option<BeanTarget>,
+    /// Program and arguments, such as [npx, knex, "migrate:latest"]. It runs in the app's container, without a shell.
+    /// With gate `Ready`, the app starts only after it.
+    /// The image needs Node.js. An edit restarts the pods.
+    #[schemars(length(min = 1, max = 32), inner(length(max = 1024)))]
+    pub command: Option<Vec<String>>,
 }
 
 /// HTTP request to the app.

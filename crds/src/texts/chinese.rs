@@ -12,6 +12,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::WorkloadNotFound => "工作负载不存在",
         ProblemKind::AlreadyClaimed => "工作负载属于其他资源",
         ProblemKind::ContainerNotFound => "找不到应用的容器",
+        ProblemKind::StartupProbeTooShort => "启动探针时间过短",
         ProblemKind::NodeOptionsConflict => "NODE_OPTIONS 冲突",
         ProblemKind::NameConflict => "名称冲突",
         ProblemKind::ConfigMapConflict => "ConfigMap 冲突",
@@ -155,6 +156,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::AlreadyClaimed => "请只在一个资源中列出该工作负载。",
         Kind::ContainerNotFound | Kind::ContainerUnclear => {
             "请在 workloads[].container 中写明应用的容器。"
+        }
+        Kind::StartupProbeTooShort => {
+            "请按消息中的数值设置 failureThreshold，或缩短该启动任务的 timeout。"
         }
         Kind::NodeOptionsConflict | Kind::AppliedOverEnvFrom => {
             "请把 NODE_OPTIONS 的参数移到 workloads[].nodeOptions。"

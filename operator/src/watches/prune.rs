@@ -132,7 +132,7 @@ impl Watched for ConfigMap {
         if self.name_any().starts_with(&boot_prefix(&cluster))
             && let Some(data) = &mut self.data
         {
-            for (script, _) in cabloy_plan::PRELOAD {
+            for (script, _) in cabloy_plan::PRELOAD.into_iter().chain(cabloy_plan::RUNNER) {
                 data.remove(script);
             }
         }

@@ -6,10 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
-    agent_config::{BootFile, to_text},
+    agent_config::{BootFile, CommandsFile, to_text},
     digest::hex,
     format::Format,
-    names::{APP_CONFIG_DIR, BOOT_FILE, CONFIG_DIR, LEADER_FILE, REDLOCK_ROLE},
+    names::{
+        APP_CONFIG_DIR, BOOT_FILE, COMMANDS_FILE, CONFIG_DIR, HOLD_FILE, LEADER_FILE, REDLOCK_ROLE,
+    },
     object_names::{INJECTED_FIELDS, boot_prefix},
     resource::{Framework, Role},
     switchover::{Borrowing, NamedClients},
@@ -63,6 +65,23 @@ pub const PRELOAD: [(&str, &str); 34] = scripts!(
     "workers.cjs"
 );
 
+/// Scripts that run commands. Only pods with a command get them.
+pub const RUNNER: [(&str, &str); 4] = [
+    (HOLD_FILE, include_str!("../../../preload/runner/hold.cjs")),
+    (
+        "command.cjs",
+        include_str!("../../../preload/runner/command.cjs"),
+    ),
+    (
+        "container.cjs",
+        include_str!("../../../preload/runner/container.cjs"),
+    ),
+    (
+        "runner.cjs",
+        include_str!("../../../preload/runner/runner.cjs"),
+    ),
+];
+
 /// Files that the app's processes read at startup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BootConfig {
@@ -75,6 +94,21 @@ pub struct BootConfig {
 }
 
 impl BootConfig {
+    /// Returns the same files with the runner, and the commands of one workload.
+    pub(super) fn with_commands(&self, commands: &CommandsFile) -> Self {
+        let mut files = self.files.clone();
+        files.insert(
+            COMMANDS_FILE.to_owned(),
+            format!("{:#}\n", serde_json::json!(commands)),
+        );
+        files.extend(RUNNER.map(|(name, script)| (name.to_owned(), script.to_owned())));
+        Self {
+            hash: hash_of(&files),
+            files,
+            ..self.clone()
+        }
+    }
+
     /// Returns the name of the `ConfigMap` that contains the files and `contents`.
     pub(super) fn name(&self, cluster: &ClusterRef, contents: &[&str]) -> String {
         let parts = [self.hash.as_str()]
@@ -152,15 +186,24 @@ pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfi
     if has_preload(validated.app.framework) {
         files.extend(PRELOAD.map(|(name, script)| (name.to_owned(), script.to_owned())));
     }
-    let parts = files
-        .iter()
-        .flat_map(|(name, text)| [name.as_bytes(), text.as_bytes()]);
     Ok(BootConfig {
-        hash: hex(&parts.collect::<Vec<_>>(), 64),
+        hash: hash_of(&files),
         takes_over: file.takes_over,
         clients,
         files,
     })
+}
+
+fn hash_of(files: &BTreeMap<String, String>) -> String {
+    let parts = files
+        .iter()
+        .flat_map(|(name, text)| [name.as_bytes(), text.as_bytes()]);
+    hex(&parts.collect::<Vec<_>>(), 64)
+}
+
+/// Returns the commands in a stored boot `ConfigMap`.
+pub(super) fn stored_commands(boot: &ConfigMap) -> Option<CommandsFile> {
+    serde_json::from_str(boot.data.as_ref()?.get(COMMANDS_FILE)?).ok()
 }
 
 /// Returns whether the app's processes can use another server than their own: that takes the preload and the agents.

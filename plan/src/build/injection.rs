@@ -5,6 +5,7 @@
 
 mod agent_sidecar;
 mod agent_update;
+mod commands;
 mod conflicts;
 mod hints;
 mod pod_restarts;
@@ -81,13 +82,21 @@ fn injection(
     let last_change = live
         .secrets_changed_at()
         .or_else(|| recorded?[SECRETS_CHANGED_AT].as_str());
+    let pre_stop = pre_stop::seconds(validated.pause, &manifest, &container, &mut notes);
+    let commands = commands::plan(
+        validated,
+        &container,
+        pre_stop.unwrap_or_default(),
+        manifest.grace_period(),
+    )?;
     let mut target = Target {
         validated,
         workload,
         settings,
         container: container_name,
         runs_as_root: manifest.run_as_user() == Some(0),
-        pre_stop: pre_stop::seconds(validated.pause, &manifest, &container, &mut notes),
+        pre_stop,
+        commands,
         secrets_changed_at: secrets_changed_at(
             validated,
             live,

@@ -41,6 +41,20 @@ pub enum Blocked {
         /// Container that sets it.
         container: String,
     },
+    /// The user's startup probe could end a migration.
+    #[error(
+        "its startupProbe restarts the app after {seconds} s, but the commands before the app's \
+         start may need {needed} s: write failureThreshold: {failure_threshold} in that probe, or \
+         a shorter timeout in startups"
+    )]
+    StartupProbeTooShort {
+        /// Time that the probe allows.
+        seconds: i64,
+        /// Time that it must allow.
+        needed: i64,
+        /// Lowest threshold that does.
+        failure_threshold: i64,
+    },
     /// Something keeps removing the injected fields.
     #[error(
         "a tool removed the agent three times in ten minutes, so the operator stopped adding \
@@ -87,6 +101,7 @@ impl Blocked {
             Self::AlreadyClaimed(_) => ProblemKind::AlreadyClaimed,
             Self::ContainerNotFound { .. } => ProblemKind::ContainerNotFound,
             Self::NodeOptionsConflict { .. } => ProblemKind::NodeOptionsConflict,
+            Self::StartupProbeTooShort { .. } => ProblemKind::StartupProbeTooShort,
             Self::RepeatedlyRemoved => ProblemKind::RepeatedlyRemoved,
             Self::NameConflict(_) | Self::PortConflict(_) => ProblemKind::NameConflict,
             Self::ConfigMapConflict(_) => ProblemKind::ConfigMapConflict,

@@ -8,12 +8,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
-    agent_config::{OperatorState, Revision},
+    agent_config::{CommandsFile, OperatorState, Revision, Startup, Target},
     agent_status::StartupState,
     digest::hex,
     former,
     resource::StartupRun,
-    task_id::TaskRevision,
+    task_id::{TaskId, TaskRevision},
 };
 
 use super::workload_revisions::{app_container, is_newest, owner};
@@ -41,6 +41,28 @@ pub(super) fn task_revisions(
         .iter()
         .filter(|task| task.run == StartupRun::OncePerRevision)
     {
+        // A pod has its commands from its start, so a new or edited one is for the revision that the edit brings.
+        if kept.is_none() && lacks_command(observed, revision, task) {
+            let before = observed
+                .agent_file
+                .iter()
+                .filter_map(|file| file.revisions.get(&revision.hash));
+            if let Some(text) = before
+                .filter_map(|before| before.startups.get(&task.name))
+                .next()
+            {
+                startups.insert(task.name.clone(), text.clone());
+                continue;
+            }
+            // Pods that have not served yet may have new code, and must wait for the task.
+            if observed
+                .pods
+                .iter()
+                .any(|pod| pod.revision == revision.hash && pod.was_ready)
+            {
+                continue;
+            }
+        }
         let written = validated.tasks.get(&task.name);
         let fixed = match kept {
             Some(kept) => match kept.startups.get(&task.name) {
@@ -59,6 +81,22 @@ pub(super) fn task_revisions(
         startups.insert(task.name.clone(), text);
     }
     Ok(startups)
+}
+
+/// Returns whether a task is a command that the pods of a revision do not have in this form.
+fn lacks_command(observed: &ObservedState, revision: &ObservedRevision, task: &Startup) -> bool {
+    let boot = revision
+        .boot
+        .as_ref()
+        .and_then(|name| observed.config_maps.get(name));
+    let (Target::Command(command), Some(boot)) = (&task.target, boot) else {
+        return false;
+    };
+    let stored = super::boot_config_map::stored_commands(boot).unwrap_or_default();
+    stored
+        .commands
+        .get(&CommandsFile::key(TaskId::Startup(&task.name)))
+        != Some(&command.argv)
 }
 
 /// Returns the revision of a startup task that names none: usually a hash of the app's image and the task.

@@ -124,8 +124,8 @@ fn add_shard(
                 .get_or_insert_with(|| format!("shard-{index}"));
             ("queue.data", &mut queue.data)
         }
-        // The schema refuses shards for these.
-        Target::Broadcast(_) | Target::WarmUp(_) => return Ok(()),
+        // A command gets its shard in variables, and the schema refuses shards for the others.
+        Target::Command(_) | Target::Broadcast(_) | Target::WarmUp(_) => return Ok(()),
     };
     let text = data.as_ref().map_or("{}", JsonText::as_str);
     let mut object: Map<_, _> = serde_json::from_str(text).map_err(|_| {

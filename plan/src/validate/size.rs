@@ -38,7 +38,7 @@ fn bodies(validated: &ValidatedCluster) -> impl Iterator<Item = (String, &JsonTe
                 Target::Bean(target) => ("bean.data", &target.data),
                 Target::Queue(target) => ("queue.data", &target.data),
                 Target::Broadcast(target) => ("broadcast.data", &target.data),
-                Target::WarmUp(_) => return None,
+                Target::WarmUp(_) | Target::Command(_) => return None,
             };
             Some((format!("{list}[{name}].target.{field}"), body.as_ref()?))
         })

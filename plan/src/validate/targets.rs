@@ -12,7 +12,7 @@ use cabloy_crds::{
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::{ResolvedRole, ValidationError, headers, roles::has_one_connection};
+use super::{ResolvedRole, ValidationError, commands, headers, roles::has_one_connection};
 use crate::error::shortened;
 
 /// Maximum length of a name.
@@ -45,6 +45,7 @@ pub(super) fn of_schedule(
         bean,
         queue,
         broadcast,
+        command,
     } = target;
     let tenants = resolve_tenants(tenants, field, errors);
     if tenants != agent_config::Tenants::default() && bean.is_none() {
@@ -61,6 +62,9 @@ pub(super) fn of_schedule(
 
     if let Some(http) = http {
         return Some(resolve_http(http, field, errors));
+    }
+    if let Some(argv) = command {
+        return Some(commands::resolve(argv, field, errors));
     }
     if let Some(bean) = bean {
         return Some(resolve_bean(context, bean, tenants));
@@ -79,7 +83,14 @@ pub(super) fn of_startup(
     field: &impl Field,
     errors: &mut Vec<ValidationError>,
 ) -> Option<agent_config::Target> {
-    let StartupTarget { http, bean } = target;
+    let StartupTarget {
+        http,
+        bean,
+        command,
+    } = target;
+    if let Some(argv) = command {
+        return Some(commands::resolve(argv, field, errors));
+    }
     if let Some(http) = http {
         return Some(resolve_http(http, field, errors));
     }

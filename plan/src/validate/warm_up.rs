@@ -58,6 +58,7 @@ fn tenants(app: &App, schedules: &[Schedule]) -> Vec<String> {
                 ..
             })
             | Target::Http(_)
+            | Target::Command(_)
             | Target::WarmUp(_) => vec![],
         });
     let all: BTreeSet<String> = app

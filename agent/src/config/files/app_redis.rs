@@ -92,7 +92,7 @@ impl AppRedis {
             match &mut schedule.target {
                 Target::Queue(queue) => keep(&mut queue.role, QUEUE_ROLE),
                 Target::Broadcast(broadcast) => keep(&mut broadcast.role, BROADCAST_ROLE),
-                Target::Http(_) | Target::Bean(_) | Target::WarmUp(_) => {}
+                Target::Http(_) | Target::Bean(_) | Target::WarmUp(_) | Target::Command(_) => {}
             }
         }
     }

@@ -339,6 +339,7 @@ fn check_target(framework: Framework, target: &Target) -> Vec<FieldError> {
                 "write the broadcast's name",
             ),
         ]),
+        Target::Command(_) => Vec::new(),
         Target::WarmUp(WarmUpTarget { tenants }) => {
             let is_subdomain = |tenant: &String| {
                 tenant

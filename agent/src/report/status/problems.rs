@@ -78,7 +78,7 @@ impl Overview {
     }
 
     pub(super) fn app_problem(&self, app: &AppStatus) -> Option<Problem> {
-        is_unhealthy(app, SystemClock.now().since(self.pod.started)).then(|| {
+        is_unhealthy(app, self.pod.app_age()?).then(|| {
             let message = app.message.as_deref().unwrap_or("it has not answered yet");
             problem(ProblemKind::AppUnhealthy, message.to_owned(), None)
         })

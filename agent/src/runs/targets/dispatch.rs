@@ -4,7 +4,7 @@
 //! This module maps the errors to that, and limits how many calls run at once.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use cabloy_crds::agent_config::{BroadcastTarget, HttpTarget, QueueTarget, Target};
 use cabloy_engine::runs::{Outcome, OutcomeKind};
@@ -22,6 +22,7 @@ use crate::app::warm_up::warm_up;
 use crate::app::{AppClient, Call, CallResult, not_started, outcome_now};
 use crate::bullmq::add_job::{Added, Job};
 use crate::config::files::LoadedConfig;
+use crate::pod::command_runner::CommandRunner;
 use crate::redis::Server;
 use crate::redis::error::{NodeError, classify, needs_reconnect, reason};
 use crate::redis::role_connections::RoleConnections;
@@ -115,6 +116,8 @@ pub struct Transports<'a> {
     pub app_limit: &'a CallLimit,
     /// Limit of calls through Redis, which take no time of the app.
     pub redis_limit: &'a CallLimit,
+    /// Runner of commands in the app's container.
+    pub commands: &'a CommandRunner,
 }
 
 /// Makes a call and waits until it has finished. Returns `None` after the deadline, which is `left` from now, or if
@@ -141,6 +144,11 @@ pub async fn dispatch(
             Target::Broadcast(broadcast) => {
                 let publish = || publish(transports, call, broadcast);
                 by(transports.redis_limit.call(limit, left, publish).await)
+            }
+            Target::Command(_) => {
+                let deadline = Instant::now() + left;
+                let run = || transports.commands.call(call, deadline);
+                by(transports.app_limit.call(limit, left, run).await)
             }
             Target::WarmUp(target) => {
                 let warmed = Box::pin(warm_up(

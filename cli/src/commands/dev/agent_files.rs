@@ -8,11 +8,11 @@ use std::str::FromStr;
 
 use cabloy_crds::{
     agent_config::{
-        AgentFile, Election, HostPort, OperatorState, Queues, RedisClient, Revision, RunHistory,
-        Target, Workload, to_text,
+        AgentFile, CommandsFile, Election, HostPort, OperatorState, Queues, RedisClient, Revision,
+        RunHistory, Target, Workload, to_text,
     },
     enums::{Framework, StartupRun},
-    names::{AGENT_FILE, role_file},
+    names::{AGENT_FILE, COMMANDS_FILE, role_file},
 };
 use cabloy_plan::ValidatedCluster;
 
@@ -68,6 +68,8 @@ pub struct Laptop {
     pub secrets_dir: Option<PathBuf>,
     /// Folder with the addresses of receivers. `None`: no message is sent.
     pub notify_dir: Option<PathBuf>,
+    /// Whether the commands of the file may run on this computer.
+    pub runs_commands: bool,
     /// Start of this session. Each startup task runs once in a session.
     pub started: String,
 }
@@ -175,7 +177,7 @@ fn use_local_names(target: &mut Target, app: &str) {
     let name = match target {
         Target::Queue(queue) => &mut queue.prefix,
         Target::Broadcast(broadcast) => &mut broadcast.channel,
-        Target::Http(_) | Target::Bean(_) | Target::WarmUp(_) => return,
+        Target::Http(_) | Target::Bean(_) | Target::WarmUp(_) | Target::Command(_) => return,
     };
     use_local_name(name, app);
 }
@@ -212,6 +214,12 @@ pub fn write(
     }
     fs::create_dir_all(&root)?;
     fs::write(root.join(AGENT_FILE), to_text(file)?)?;
+    let commands = folder.join("..commands");
+    fs::write(
+        &commands,
+        to_text(&CommandsFile::new(&file.schedules, &file.startups))?,
+    )?;
+    fs::rename(commands, folder.join(COMMANDS_FILE))?;
     let link = folder.join("..data");
     let next = folder.join("..next");
     std::os::unix::fs::symlink(&name, &next)?;
@@ -228,6 +236,7 @@ pub fn describe(target: &Target) -> String {
             "broadcast {} of {}",
             broadcast.broadcast_name, broadcast.module
         ),
+        Target::Command(command) => crate::format::command_line(&command.argv),
         Target::WarmUp(_) => "warm-up".to_owned(),
     }
 }
@@ -256,6 +265,7 @@ mod tests {
             host: None,
             port: Some(7102),
             redis: None,
+            runs_commands: false,
             started: "now".into(),
         };
         let mut file = agent_file(&validated, &laptop);

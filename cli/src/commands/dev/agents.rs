@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::agent_files::REVISION;
 use super::log::leads;
+use super::runner::Runner;
 
 /// Delay until a killed agent starts again.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
@@ -36,6 +37,8 @@ pub struct Shared {
     pub signing_key_file: Option<PathBuf>,
     /// Folder with the addresses of receivers. `None`: no message is sent.
     pub notify_dir: Option<PathBuf>,
+    /// Whether each agent gets a runner of commands.
+    pub runs_commands: bool,
     /// Master in memory. `None`: a Redis server elects the leader.
     pub memory_master: Option<MemoryMaster>,
 }
@@ -47,6 +50,7 @@ pub struct Agents {
     running: BTreeMap<String, Running>,
     /// Killed agents, with the time of their next start.
     killed: BTreeMap<String, Instant>,
+    runners: BTreeMap<String, Runner>,
 }
 
 /// Threads of one agent. They end at once when this is dropped.
@@ -80,6 +84,7 @@ impl Agents {
             shared,
             running: BTreeMap::new(),
             killed: BTreeMap::new(),
+            runners: BTreeMap::new(),
         };
         for number in 1..=count {
             agents.add(format!("agent-{number}")).await?;
@@ -88,6 +93,11 @@ impl Agents {
     }
 
     async fn add(&mut self, name: String) -> anyhow::Result<()> {
+        if self.shared.runs_commands && !self.runners.contains_key(&name) {
+            self.runners
+                .insert(name.clone(), Runner::start(&self.shared.config_dir)?);
+        }
+        let runner = self.runners.get(&name);
         let options = Options {
             identity: Identity {
                 pod: name.clone(),
@@ -99,10 +109,10 @@ impl Agents {
             },
             config_dir: self.shared.config_dir.clone(),
             signing_key_file: self.shared.signing_key_file.clone(),
-            boot_dir: None,
+            boot_dir: runner.map(|_| self.shared.config_dir.clone()),
             secrets_dir: self.shared.config_dir.join("secrets"),
             notify_dir: self.shared.notify_dir.clone(),
-            state_dir: None,
+            state_dir: runner.map(|runner| runner.state_dir().to_owned()),
             duty_intervals: BTreeMap::new(),
             faulty_task: None,
             listen: (Ipv4Addr::LOCALHOST, 0).into(),
@@ -193,5 +203,6 @@ impl Agents {
         }
         let ended = self.running.values_mut().map(|agent| &mut agent.ended);
         _ = tokio::time::timeout(STOP_TIMEOUT, join_all(ended)).await;
+        join_all(self.runners.into_values().map(Runner::stop)).await;
     }
 }

@@ -25,7 +25,11 @@ pub fn resolve(
     let targets = targets.chain(file.startups.iter_mut().map(|task| &mut task.target));
     let target_headers = targets.filter_map(|target| match target {
         Target::Http(http) => Some(&mut http.headers),
-        Target::Bean(_) | Target::Queue(_) | Target::Broadcast(_) | Target::WarmUp(_) => None,
+        Target::Bean(_)
+        | Target::Queue(_)
+        | Target::Broadcast(_)
+        | Target::WarmUp(_)
+        | Target::Command(_) => None,
     });
     let mut hints = Vec::new();
     for header in target_headers.flatten().chain(&mut file.app.headers) {

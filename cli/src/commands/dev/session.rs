@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use cabloy_crds::CabloyCluster;
-use cabloy_crds::agent_config::{AgentFile, Queues, Target};
+use cabloy_crds::agent_config::{AgentFile, CommandsFile, Queues, Target};
 use cabloy_crds::request::{Request, RequestState, unused_id};
 use cabloy_crds::{agent_status::AgentStatus, resource::RequestStatus};
 use cabloy_plan::{ObservedState, PollResult, Settings, build, settle_requests};
@@ -266,6 +266,16 @@ fn render(
     let validated = validated(cluster, Timestamp::now())
         .map_err(|errors| errors.iter().map(ToString::to_string).collect::<Vec<_>>())?;
     let mut file = agent_files::agent_file(&validated, laptop);
+    if !laptop.runs_commands
+        && let Some(name) = CommandsFile::new(&file.schedules, &file.startups)
+            .commands
+            .keys()
+            .next()
+    {
+        return Err(vec![format!(
+            "{name} is a command, and would run on this computer: add --commands to allow that"
+        )]);
+    }
     settle_requests(
         &mut file,
         &validated.requests,
@@ -290,6 +300,7 @@ mod tests {
             host: None,
             port: None,
             redis: None,
+            runs_commands: false,
             started: "now".into(),
         };
         Session::start(Path::new("shop.yaml"), SHOP, None, laptop).unwrap()

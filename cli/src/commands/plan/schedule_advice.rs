@@ -1,6 +1,7 @@
-//! Warns of schedules that a short outage or a deploy would cost their run.
+//! Warns of schedules that a short outage or a deploy would cost their run, and of jobs that overtake a migration.
 
-use cabloy_crds::enums::OnInterrupt;
+use cabloy_crds::agent_config::Target;
+use cabloy_crds::enums::{Framework, Gate, OnInterrupt, StartupRun};
 use cabloy_plan::{DEFAULT_GRACE_PERIOD, ObservedState, ValidatedCluster};
 
 /// Returns rows of the output: title, subject and description.
@@ -37,9 +38,12 @@ pub(super) fn advice(planned: &ValidatedCluster, observed: &ObservedState) -> Ve
             && schedule.target.role().is_none()
             && schedule.on_interrupt != OnInterrupt::Retry
         {
+            let limit = match schedule.target {
+                Target::Command(_) => "app.drain.pause".to_owned(),
+                _ => format!("the pod's terminationGracePeriodSeconds, {grace} s"),
+            };
             let text = format!(
-                "a deploy ends a run after the pod's terminationGracePeriodSeconds, {grace} \
-                 s, whatever its timeout is: write onInterrupt: Retry to repeat it"
+                "a deploy ends a run after {limit}, whatever its timeout is: write onInterrupt: Retry to repeat it"
             );
             add(
                 if schedule.retry.limit == 0 {
@@ -51,6 +55,22 @@ pub(super) fn advice(planned: &ValidatedCluster, observed: &ObservedState) -> Ve
             );
         }
     }
+    rows.extend(early_jobs(planned));
     rows.sort_by_key(|[title, ..]| title == "Hints");
     rows
+}
+
+/// Nothing holds the workers of a generic app back, other than a command before its start.
+fn early_jobs(planned: &ValidatedCluster) -> Option<[String; 3]> {
+    if planned.app.framework != Framework::Generic || planned.queues.is_none() {
+        return None;
+    }
+    let migration = planned.startups.iter().find(|task| {
+        task.run == StartupRun::OncePerRevision
+            && task.gate == Gate::Ready
+            && matches!(task.target, Target::Http(_))
+    })?;
+    let text = "new pods take jobs before this task has finished: if it is a migration, write \
+                target: {command: [...]}, which runs before the app starts";
+    Some(["Warnings", &format!("startup/{}", migration.name), text].map(str::to_owned))
 }

@@ -20,19 +20,53 @@ pub enum Target {
     Broadcast(BroadcastTarget),
     /// First request to each worker process of the app, which makes it start its work.
     WarmUp(WarmUpTarget),
+    /// Program in the app's container.
+    Command(CommandTarget),
+}
+
+/// Program in the app's container.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CommandTarget {
+    /// Program and arguments. Agents only show them: a pod runs those in its own `commands.json`.
+    pub argv: Vec<String>,
+    /// Whether the app waits for this startup task before its first line.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub before_boot: bool,
+}
+
+impl CommandTarget {
+    /// Time after its timeout in which a command is ended, first gently. The deadline of an attempt includes it, so
+    /// that no other attempt starts before. `preload/runner/command.cjs` uses it up.
+    pub const GRACE_MS: u64 = 10_000;
 }
 
 impl Target {
     /// Returns whether the agent can safely repeat a call after an unknown result.
     ///
-    /// The integration module remembers runs by their key, and an HTTP target can declare that it does. A queue accepts
+    /// The integration module and the runner of commands remember runs by their key, and an HTTP target can declare that it does. A queue accepts
     /// each job id only once, and a second warm-up has no effect. But the app would receive a repeated broadcast twice.
     #[must_use]
     pub fn is_idempotent(&self) -> bool {
         match self {
             Self::Http(http) => http.idempotent,
-            Self::Bean(_) | Self::Queue(_) | Self::WarmUp(_) => true,
+            Self::Bean(_) | Self::Queue(_) | Self::WarmUp(_) | Self::Command(_) => true,
             Self::Broadcast(_) => false,
+        }
+    }
+
+    /// Returns whether this is a command for which the app waits before its first line.
+    #[must_use]
+    pub fn runs_before_boot(&self) -> bool {
+        matches!(self, Self::Command(command) if command.before_boot)
+    }
+
+    /// Returns the part of an attempt's time that comes after the user's timeout, in milliseconds.
+    #[must_use]
+    pub fn grace_ms(&self) -> u64 {
+        match self {
+            Self::Command(_) => CommandTarget::GRACE_MS,
+            _ => 0,
         }
     }
 
@@ -41,7 +75,11 @@ impl Target {
     pub fn headers(&self) -> &[Header] {
         match self {
             Self::Http(http) => &http.headers,
-            Self::Bean(_) | Self::Queue(_) | Self::Broadcast(_) | Self::WarmUp(_) => &[],
+            Self::Bean(_)
+            | Self::Queue(_)
+            | Self::Broadcast(_)
+            | Self::WarmUp(_)
+            | Self::Command(_) => &[],
         }
     }
 
@@ -49,7 +87,7 @@ impl Target {
     #[must_use]
     pub fn role(&self) -> Option<&str> {
         match self {
-            Self::Http(_) | Self::Bean(_) | Self::WarmUp(_) => None,
+            Self::Http(_) | Self::Bean(_) | Self::WarmUp(_) | Self::Command(_) => None,
             Self::Queue(queue) => Some(&queue.role),
             Self::Broadcast(broadcast) => Some(&broadcast.role),
         }

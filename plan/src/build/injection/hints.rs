@@ -55,11 +55,16 @@ pub(super) fn hints(
             notes.push(WorkloadNotice::PortUnclear);
         }
     }
-    if has_preload(validated.app.framework) {
+    if target.node_options().is_some() {
+        // A generic app gets the variable with its first command.
+        let gains_variable =
+            !has_preload(validated.app.framework) && !has_node_options(live, target.container);
         let sources = container["envFrom"].as_array();
         if sources.is_some_and(|sources| !sources.is_empty()) {
             notes.push(WorkloadNotice::EnvFrom);
-        } else if workload.node_options.is_empty() && is_first_injection(workload, live, observed) {
+        } else if workload.node_options.is_empty()
+            && (gains_variable || is_first_injection(workload, live, observed))
+        {
             notes.push(WorkloadNotice::ImageNodeOptions);
         }
     }
@@ -85,6 +90,15 @@ fn emptied_list(live: &LiveWorkload, observed: &ObservedState) -> Option<String>
         .rev()
         .take(2)
         .find_map(|revision| revision.emptied_list.clone())
+}
+
+fn has_node_options(live: &LiveWorkload, container: &str) -> bool {
+    let apps = live
+        .containers()
+        .iter()
+        .filter(|app| app["name"] == container);
+    let mut variables = apps.filter_map(|app| app["env"].as_array()).flatten();
+    variables.any(|variable| variable["name"] == "NODE_OPTIONS")
 }
 
 /// Returns whether the first rollout with the injected fields is still to finish.

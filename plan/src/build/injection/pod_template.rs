@@ -1,6 +1,7 @@
 //! Renders the fields that are injected into the pod template of one workload: variables such as `NODE_OPTIONS`,
 //! volumes and mounts. [`super::agent_sidecar`] renders the agent's container.
 
+use super::commands::Commands;
 use crate::build::boot_config_map::{can_borrow, has_preload};
 use crate::build::{BootConfig, Settings, former_secrets};
 use crate::validate::{Secret, ValidatedCluster, Workload};
@@ -12,8 +13,8 @@ use cabloy_crds::{
     digest::hex,
     names::{
         AGENT_FILE, APP_CONFIG_DIR, BOOT_DIR, CLIENT_FILE, CONFIG_DIR, FORMER_SECRETS_DIR,
-        HEADER_SECRETS_DIR, LEADER_FILE, NOTIFY_DIR, PRELOAD_FILE, REDLOCK_ROLE, SECRETS_DIR,
-        SIGNING_DIR, SIGNING_KEY, STATE_DIR, role_file,
+        HEADER_SECRETS_DIR, HOLD_FILE, LEADER_FILE, NOTIFY_DIR, PRELOAD_FILE, REDLOCK_ROLE,
+        SECRETS_DIR, SIGNING_DIR, SIGNING_KEY, STATE_DIR, role_file,
     },
     object_names::{
         BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, REDIS_INPUTS, SECRETS_CHANGED_AT,
@@ -35,6 +36,8 @@ pub(super) struct Target<'a> {
     pub runs_as_root: bool,
     /// Seconds for which the app continues to serve before SIGTERM. `None` if the operator adds no `preStop` hook.
     pub pre_stop: Option<i64>,
+    /// `None` if the resource has no command.
+    pub commands: Option<Commands>,
     pub secrets_changed_at: Option<String>,
     /// Files of servers that roles have left, as `<secret>/<key>`.
     pub former_files: BTreeSet<String>,
@@ -50,6 +53,11 @@ pub(super) struct AgentSecret<'a> {
 impl Target<'_> {
     /// Renders the boot `ConfigMap`. Its name contains a hash of its contents.
     pub(super) fn config_map(&self, boot: &BootConfig) -> ConfigMap {
+        let with_commands = self
+            .commands
+            .as_ref()
+            .map(|commands| boot.with_commands(&commands.file));
+        let boot = with_commands.as_ref().unwrap_or(boot);
         let identity = &self.validated.identity;
         let reference = self.workload.reference.to_string();
         let fields = self.fields("").to_string();
@@ -110,6 +118,9 @@ impl Target<'_> {
             "pause": pause,
             "otherPause": (!is_pause_as_requested).then(|| self.pre_stop.unwrap_or_default()),
         });
+        if let Some(commands) = &self.commands {
+            inputs["commands"] = json!([commands.file, commands.startup_probe.is_some()]);
+        }
         let secrets = self.agent_secrets();
         if !secrets.is_empty() {
             inputs["agentSecrets"] = secrets
@@ -145,6 +156,21 @@ impl Target<'_> {
         headers.chain(notify).collect()
     }
 
+    /// Returns the value of `NODE_OPTIONS`, if the app's processes must load a script.
+    pub(super) fn node_options(&self) -> Option<String> {
+        let scripts = [
+            self.commands.as_ref().map(|_| HOLD_FILE),
+            has_preload(self.validated.app.framework).then_some(PRELOAD_FILE),
+        ];
+        let flags: Vec<_> = scripts
+            .iter()
+            .flatten()
+            .map(|script| format!("--require {BOOT_DIR}/{script}"))
+            .collect();
+        let all = format!("{} {}", flags.join(" "), self.workload.node_options);
+        (!flags.is_empty()).then(|| all.trim_end().to_owned())
+    }
+
     /// Renders the fields of the pod template.
     pub(super) fn fields(&self, boot_config_map: &str) -> Value {
         let cluster = &self.validated.identity.name;
@@ -153,12 +179,8 @@ impl Target<'_> {
             annotations[SECRETS_CHANGED_AT] = json!(since);
         }
         let mut env = vec![json!({ "name": "CABLOY_BOOT_DIR", "value": BOOT_DIR })];
-        if has_preload(self.validated.app.framework) {
-            let flags = format!(
-                "--require {BOOT_DIR}/{PRELOAD_FILE} {}",
-                self.workload.node_options
-            );
-            env.push(json!({ "name": "NODE_OPTIONS", "value": flags.trim_end() }));
+        if let Some(flags) = self.node_options() {
+            env.push(json!({ "name": "NODE_OPTIONS", "value": flags }));
         }
         let mut volumes =
             vec![json!({ "name": BOOT_VOLUME, "configMap": { "name": boot_config_map } })];
@@ -212,6 +234,13 @@ impl Target<'_> {
         let mut app = json!({ "name": self.container, "env": env, "volumeMounts": mounts });
         if let Some(seconds) = self.pre_stop {
             app["lifecycle"] = json!({ "preStop": { "sleep": { "seconds": seconds } } });
+        }
+        if let Some(Commands {
+            startup_probe: Some(probe),
+            ..
+        }) = &self.commands
+        {
+            app["startupProbe"] = probe.clone();
         }
         pod["containers"] = json!([app]);
         pod["volumes"] = Value::Array(volumes);

@@ -44,7 +44,8 @@ impl OpenCall {
             at: self.runner.now(),
             ..result.outcome
         };
-        if outcome.reason == CONNECTION_BROKE && self.calls_local_app() && *pod.draining.borrow() {
+        let is_request = self.calls_local_app() && !self.runs_command();
+        if outcome.reason == CONNECTION_BROKE && is_request && *pod.draining.borrow() {
             let took = elapsed(started, outcome.at);
             outcome.message = explain_shutdown(&pod.identity.pod, took).into();
         }
@@ -96,11 +97,20 @@ impl OpenCall {
         match outcome.reason.as_str() {
             UNCLEAR_ANSWER => app_restarted,
             UNAVAILABLE => is_draining,
+            // The runner reports that only when no process of the command is left.
+            CONNECTION_BROKE if self.runs_command() => true,
             CONNECTION_BROKE | NO_CONNECTION => {
                 is_draining || AppClient::new(&self.loaded.file.app).has_ended().await
             }
             _ => false,
         }
+    }
+
+    fn runs_command(&self) -> bool {
+        matches!(
+            self.call.target,
+            cabloy_crds::agent_config::Target::Command(_)
+        )
     }
 
     fn retries_on_interrupt(&self) -> bool {

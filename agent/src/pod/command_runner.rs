@@ -1,0 +1,263 @@
+//! The agent's side of the runner, a Node.js process that runs commands in the app's container.
+//!
+//! The runner connects to a socket in the state folder, which nothing outside the pod reaches. `messages` has what both
+//! send. `preload/runner/` is the other side, and also holds the app until the agent allows its start.
+
+mod messages;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use cabloy_crds::names::COMMANDS_FILE;
+use cabloy_engine::gate::Boot;
+use cabloy_engine::runs::Outcome;
+use parking_lot::Mutex;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::UnixStream;
+use tokio::sync::{mpsc, oneshot, watch};
+
+use self::messages::{Ending, Order, Reply, RunnerCall};
+use crate::app::{Call, not_started};
+use crate::log::OrLog as _;
+
+const SOCKET: &str = "commands.sock";
+
+/// File in the state folder that exists once the app may start. It lives as long as the pod, so a restarted container
+/// needs neither Redis nor the agent.
+const BOOT_FILE: &str = "boot";
+
+/// Time for which a call waits for a runner that is starting or reconnecting.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Maximum length of a line of the runner, in bytes.
+const MAX_LINE: u64 = 64 << 10;
+
+/// Runner of this pod.
+#[derive(Debug)]
+pub struct CommandRunner {
+    /// State folder. `None` if the pod has no commands.
+    dir: Option<PathBuf>,
+    session: watch::Sender<Option<Arc<Session>>>,
+    boot: watch::Sender<Boot>,
+    /// Time at which the app was allowed to start, if it has waited for that.
+    released: Mutex<Option<Instant>>,
+}
+
+/// One connection of a runner.
+#[derive(Debug)]
+struct Session {
+    orders: mpsc::UnboundedSender<Order>,
+    /// Calls that wait for their replies, by the number of their order.
+    open: Mutex<BTreeMap<u64, oneshot::Sender<Ending>>>,
+    next_number: AtomicU64,
+}
+
+impl Default for CommandRunner {
+    fn default() -> Self {
+        Self::new(None, None)
+    }
+}
+
+impl CommandRunner {
+    pub(crate) fn new(state_dir: Option<&Path>, boot_dir: Option<&Path>) -> Self {
+        let has_commands = boot_dir.is_some_and(|dir| dir.join(COMMANDS_FILE).exists());
+        let dir = state_dir.filter(|_| has_commands);
+        let may_wait = dir.is_some_and(|dir| !dir.join(BOOT_FILE).exists());
+        Self {
+            dir: dir.map(Path::to_owned),
+            session: watch::Sender::default(),
+            boot: watch::Sender::new(if may_wait {
+                Boot::AwaitsPod
+            } else {
+                Boot::Allowed
+            }),
+            released: Mutex::default(),
+        }
+    }
+
+    /// Records what the app waits for. Once it may start, it never waits again.
+    pub(crate) fn set_boot(&self, boot: Boot) {
+        let before = *self.boot.borrow();
+        let Some(dir) = self
+            .dir
+            .as_ref()
+            .filter(|_| ![Boot::Allowed, boot].contains(&before))
+        else {
+            return;
+        };
+        if boot == Boot::Allowed {
+            tracing::info!("the app may start");
+            *self.released.lock() = Some(Instant::now());
+            if let Err(error) = std::fs::write(dir.join(BOOT_FILE), "") {
+                tracing::error!(%error, "the app cannot be told that it may start");
+            }
+        }
+        self.boot.send_replace(boot);
+    }
+
+    /// Returns the time since the app may start. `None` while it waits, and the longest time if it never has.
+    pub(crate) fn time_since_release(&self) -> Option<Duration> {
+        let is_allowed = *self.boot.borrow() == Boot::Allowed;
+        is_allowed.then(|| {
+            self.released
+                .lock()
+                .map_or(Duration::MAX, |at| at.elapsed())
+        })
+    }
+
+    /// Returns whether the app provably waits before its first line. Without a runner, it may have crashed instead.
+    pub(crate) fn holds_app(&self) -> bool {
+        *self.boot.borrow() != Boot::Allowed && self.session.borrow().is_some()
+    }
+
+    /// Returns whether the pod can run the migration for which its app waits.
+    pub(crate) fn can_migrate(&self) -> bool {
+        *self.boot.borrow() == Boot::AwaitsMigration && self.session.borrow().is_some()
+    }
+
+    /// Returns a future that ends when the result of [`Self::can_migrate`] may have changed.
+    pub(crate) fn changed(&self) -> impl Future<Output = ()> + use<> {
+        let mut boot = self.boot.subscribe();
+        let mut session = self.session.subscribe();
+        async move {
+            tokio::select! {
+                _ = boot.changed() => {}
+                _ = session.changed() => {}
+            }
+        }
+    }
+
+    /// Runs a command, and waits until its last process has ended. Dropping the future ends it.
+    pub(crate) async fn call(&self, call: &Call, deadline: Instant) -> Outcome {
+        if self.dir.is_none() {
+            return Ending::UnknownCommand.outcome(call);
+        }
+        let mut sessions = self.session.subscribe();
+        let mut is_query = call.is_query;
+        if !is_query {
+            let connected = sessions.wait_for(Option::is_some);
+            if tokio::time::timeout(CONNECT_TIMEOUT, connected)
+                .await
+                .is_err()
+            {
+                return not_started(messages::NO_RUNNER, messages::HOW_TO_GET_A_RUNNER);
+            }
+        }
+        loop {
+            let session = sessions.borrow_and_update().clone();
+            if let Some(session) = session {
+                let order =
+                    RunnerCall::new(call, deadline.saturating_duration_since(Instant::now()));
+                if let Some(ending) = session.send(order, is_query).await {
+                    return ending.outcome(call);
+                }
+                // The command may have outlived its runner. Only the next one can tell, after it has ended the rest.
+                tracing::warn!("the runner of commands is gone; waiting for the next one");
+                is_query = true;
+            }
+            // The sender lives as long as `self`.
+            _ = sessions.changed().await;
+        }
+    }
+
+    /// Serves one runner after another, for ever.
+    pub(crate) async fn serve(self: Arc<Self>) {
+        let listener = self.dir.as_ref().and_then(|dir| {
+            crate::app::processes::listen_at(&dir.join(SOCKET))
+                .or_log("listen for the runner of commands")
+        });
+        while let Some(listener) = &listener {
+            match listener.accept().await {
+                Ok((stream, _)) => self.serve_one(stream).await,
+                Err(error) => {
+                    tracing::warn!(%error, "the runner of commands cannot connect");
+                    tokio::time::sleep(CONNECT_TIMEOUT).await;
+                }
+            }
+        }
+        std::future::pending().await
+    }
+
+    async fn serve_one(&self, stream: UnixStream) {
+        tracing::info!("the runner of commands has connected");
+        let (orders, mut outbox) = mpsc::unbounded_channel();
+        let session = Arc::new(Session {
+            orders,
+            open: Mutex::default(),
+            next_number: AtomicU64::new(0),
+        });
+        self.session.send_replace(Some(Arc::clone(&session)));
+
+        let (reader, mut writer) = stream.into_split();
+        let mut reader = BufReader::new(reader);
+        let read = async {
+            let mut line = String::new();
+            while (&mut reader).take(MAX_LINE).read_line(&mut line).await? > 0 {
+                let Reply { number, ending } = serde_json::from_str(&std::mem::take(&mut line))?;
+                if let Some(caller) = session.open.lock().remove(&number) {
+                    // The call may have been cancelled.
+                    _ = caller.send(ending);
+                }
+            }
+            anyhow::Ok(())
+        };
+        let write = async {
+            while let Some(order) = outbox.recv().await {
+                writer
+                    .write_all(format!("{}\n", serde_json::to_string(&order)?).as_bytes())
+                    .await?;
+            }
+            anyhow::Ok(())
+        };
+        let ended = tokio::select! {
+            ended = read => ended,
+            ended = write => ended,
+        };
+        tracing::info!(
+            error = ended.err().map(|error| error.to_string()),
+            "the runner of commands has left"
+        );
+        outbox.close();
+        self.session.send_replace(None);
+        session.open.lock().clear();
+    }
+}
+
+impl Session {
+    /// Returns `None` if the connection ends before the reply.
+    async fn send(&self, call: RunnerCall, is_query: bool) -> Option<Ending> {
+        let number = self.next_number.fetch_add(1, Ordering::Relaxed);
+        let (caller, reply) = oneshot::channel();
+        self.open.lock().insert(number, caller);
+        let _cancellation = CancelOnDrop {
+            session: self,
+            number,
+        };
+        let order = if is_query {
+            Order::Query { number, call }
+        } else {
+            Order::Start { number, call }
+        };
+        self.orders.send(order).ok()?;
+        reply.await.ok()
+    }
+}
+
+/// Ends a command whose caller has given up before the reply.
+struct CancelOnDrop<'a> {
+    session: &'a Session,
+    number: u64,
+}
+
+impl Drop for CancelOnDrop<'_> {
+    fn drop(&mut self) {
+        let Self { session, number } = *self;
+        if session.open.lock().remove(&number).is_some() {
+            // Without a connection, the runner still enforces the deadline.
+            _ = session.orders.send(Order::Cancel { number });
+        }
+    }
+}

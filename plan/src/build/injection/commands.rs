@@ -1,0 +1,92 @@
+//! Prepares a pod for commands: the list of them, and a startup probe under which a migration can finish.
+//!
+//! While a migration runs, the app has not started and answers no probe. A restart would kill the migration, and most
+//! tools then leave their lock behind.
+
+use cabloy_crds::agent_config::CommandsFile;
+use cabloy_crds::names::{AGENT_PORT, STARTED_PATH};
+use serde_json::{Value, json};
+
+use crate::build::Blocked;
+use crate::validate::ValidatedCluster;
+
+/// Time that a pod needs besides the migrations themselves: to claim them, and to start the app.
+const OVERHEAD_SECONDS: i64 = 30;
+
+/// Defaults of Kubernetes.
+const DEFAULT_PERIOD: i64 = 10;
+const DEFAULT_FAILURE_THRESHOLD: i64 = 3;
+
+/// What the app's container gets for its commands.
+pub(super) struct Commands {
+    pub file: CommandsFile,
+    /// Kubelet starts the liveness probe only after this one has succeeded.
+    pub startup_probe: Option<Value>,
+}
+
+/// Returns `None` if the resource has no command. `container` is as its owner has written it.
+pub(super) fn plan(
+    validated: &ValidatedCluster,
+    container: &Value,
+    pause_seconds: i64,
+    grace_seconds: i64,
+) -> Result<Option<Commands>, Blocked> {
+    let mut file = CommandsFile {
+        pause_seconds,
+        grace_seconds,
+        ..CommandsFile::new(&validated.schedules, &validated.startups)
+    };
+    if file.commands.is_empty() {
+        return Ok(None);
+    }
+
+    let mut startup_probe = None;
+    let own_probe = &container["startupProbe"];
+    let liveness = &container["livenessProbe"];
+    let holds_app = !file.before_boot.is_empty();
+    if holds_app && own_probe.is_object() {
+        file.startup_seconds = Some(checked_time(own_probe, validated)?);
+    } else if holds_app && liveness.is_object() {
+        // The app keeps the time for its start that it had.
+        let delay = liveness["initialDelaySeconds"].as_i64().unwrap_or_default();
+        startup_probe = Some(json!({
+            "httpGet": { "path": format!("{STARTED_PATH}?delay={delay}"), "port": AGENT_PORT },
+            "periodSeconds": 1,
+            "failureThreshold": i32::MAX,
+        }));
+    }
+    Ok(Some(Commands {
+        file,
+        startup_probe,
+    }))
+}
+
+/// Returns the seconds after which a startup probe restarts the container, if one attempt at each task fits into them.
+/// The runner starts no later attempt that does not fit.
+fn checked_time(probe: &Value, validated: &ValidatedCluster) -> Result<i64, Blocked> {
+    let delay = probe["initialDelaySeconds"].as_i64().unwrap_or_default();
+    let period = probe["periodSeconds"]
+        .as_i64()
+        .unwrap_or(DEFAULT_PERIOD)
+        .max(1);
+    let failures = probe["failureThreshold"]
+        .as_i64()
+        .unwrap_or(DEFAULT_FAILURE_THRESHOLD);
+    // The first probe comes at once.
+    let seconds = delay + period * (failures - 1);
+
+    let tasks = validated
+        .startups
+        .iter()
+        .filter(|task| task.target.runs_before_boot());
+    let timeouts_ms: u64 = tasks.map(|task| task.timeout_ms).sum();
+    let needed = timeouts_ms.div_ceil(1_000).cast_signed() + OVERHEAD_SECONDS;
+    if seconds >= needed {
+        return Ok(seconds);
+    }
+    Err(Blocked::StartupProbeTooShort {
+        seconds,
+        needed,
+        failure_threshold: (needed - delay + period - 1) / period + 1,
+    })
+}

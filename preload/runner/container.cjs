@@ -1,0 +1,103 @@
+// What the hold and the runner know about their container: its files, its processes, and whether a runner exists.
+'use strict';
+
+const fs = require('fs');
+const path = require('path');
+
+const STATE_DIR = process.env.CABLOY_STATE_DIR || '/etc/cabloy/state';
+
+/** Variable that each process of a command inherits. Its value tells the pods of one test machine apart. */
+const MARKER = 'CABLOY_RUNNER';
+
+/** Name of the abstract socket that a runner holds. Linux frees it when that process ends, however it ends. */
+const LOCK = `cabloy-runner${STATE_DIR}`.slice(-100);
+
+/**
+ * @typedef {object} Commands `commands.json`, which the operator writes.
+ * @property {Record<string, string[]>} commands Program and arguments, by the name of a schedule or `startup/<name>`.
+ * @property {string[]} beforeBoot Those for which the app waits.
+ * @property {number} pauseSeconds Time between the start of the pod's shutdown and the app's SIGTERM.
+ * @property {number} graceSeconds Time between that start and SIGKILL.
+ * @property {number} [startupSeconds] Time after which the user's startup probe restarts the container.
+ */
+
+/** @typedef {{pid: number, parent: number, group: number, startedAt: number}} Process */
+
+/** @returns {Commands} */
+function readCommands() {
+  return JSON.parse(fs.readFileSync(path.join(process.env.CABLOY_BOOT_DIR || __dirname, 'commands.json'), 'utf8'));
+}
+
+/** @param {string} text It goes to the standard error, because a script may read the output of this process. */
+function log(text) {
+  try {
+    fs.writeSync(2, `cabloy: ${text}\n`);
+  } catch (_) { /* Nobody reads the log, or it is full. */ }
+}
+
+/** @type {(name: string) => boolean} */
+const hasStateFile = name => fs.existsSync(path.join(STATE_DIR, name));
+
+const isDraining = () => hasStateFile('draining');
+
+/** Agents up to 0.4.0 write only the second file. */
+const mayBoot = () => hasStateFile('boot') || hasStateFile('ready');
+
+/** @type {(read: () => string) => string} A process may end at any time, or belong to another user. */
+function orEmpty(read) {
+  try {
+    return read();
+  } catch (_) {
+    return '';
+  }
+}
+
+/** @type {(file: string) => string} */
+const readProc = file => orEmpty(() => fs.readFileSync(`/proc/${file}`, 'latin1'));
+
+const hasRunner = () => readProc('net/unix').includes(`@${LOCK}`);
+
+/** @returns {Process[]} Those that run. Process 1 is often no init, so ended ones may stay for ever. */
+function processes() {
+  const pids = fs.readdirSync('/proc').filter(name => /^\d+$/.test(name));
+  return pids.flatMap(pid => {
+    const stat = readProc(`${pid}/stat`);
+    // The name before these fields may have spaces and brackets.
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    if (!stat || fields[0] === 'Z') return [];
+    return [{ pid: Number(pid), parent: Number(fields[1]), group: Number(fields[2]), startedAt: Number(fields[19]) }];
+  });
+}
+
+/**
+ * Returns the container's first process, if `pid` descends from it. One of `kubectl exec`, of a probe or of a hook does not.
+ * @type {(pid: number, all: Process[], isInContainer: (pid: number) => boolean) => number | undefined}
+ */
+function mainAncestor(pid, all, isInContainer) {
+  let root = all.find(other => other.pid === pid);
+  for (let next = root; next; next = all.find(other => root && other.pid === root.parent)) root = next;
+  if (!root) return undefined;
+  if (root.pid === 1) return 1;
+  // With `shareProcessNamespace`, process 1 belongs to the pod, and the container's first process has no parent either.
+  const { startedAt } = root;
+  return all.some(other => other.startedAt < startedAt && isInContainer(other.pid)) ? undefined : root.pid;
+}
+
+/** @returns {number | undefined} */
+function mainAncestorOfSelf() {
+  /** @type {(pid: number | string) => string} */
+  const mounts = pid => orEmpty(() => fs.readlinkSync(`/proc/${pid}/ns/mnt`));
+  // Process 1 may run as another user, and then hides its mounts. That of a pod is called `pause`.
+  const isShared = readProc('1/comm') === 'pause\n';
+  return mainAncestor(process.pid, processes(), pid => (pid === 1 ? !isShared : mounts(pid) === mounts('self')));
+}
+
+/** @returns {number[]} Processes of the commands that any runner of this container has started. */
+function commandProcesses() {
+  const isMarked = (/** @type {number} */ pid) => readProc(`${pid}/environ`).split('\0').includes(`${MARKER}=${STATE_DIR}`);
+  return processes().map(({ pid }) => pid).filter(isMarked);
+}
+
+module.exports = {
+  LOCK, MARKER, STATE_DIR, commandProcesses, hasRunner, isDraining, log, mainAncestor, mainAncestorOfSelf, mayBoot, processes, readCommands,
+};

@@ -1,0 +1,88 @@
+// Starts the runner of commands, and holds the app before its first line until the migrations are done. In a pod with
+// commands, NODE_OPTIONS loads this file in each Node.js process. It patches nothing.
+'use strict';
+
+const fs = require('fs');
+const path = require('path');
+const { MARKER, hasRunner, isDraining, log, mainAncestorOfSelf, mayBoot, readCommands } = require('./container.cjs');
+
+const POLL_MS = 100;
+
+/** Interval between two checks whether the runner still exists. */
+const SUPERVISE_MS = 5000;
+
+/** Interval between two lines about the wait. */
+const REMIND_MS = 60000;
+
+const sleep = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
+
+/** The app may change both before a runner must be replaced. */
+const env = { ...process.env, NODE_OPTIONS: '', CABLOY_NODE_OPTIONS: process.env.NODE_OPTIONS };
+const cwd = process.cwd();
+
+/**
+ * Opens the container's log. The output of this process may be a pipe, whose reader would wait for the runner's end.
+ * @type {(main: number, stream: number) => number}
+ */
+function openLog(main, stream) {
+  try {
+    return fs.openSync(`/proc/${main}/fd/${stream}`, fs.constants.O_WRONLY | fs.constants.O_APPEND);
+  } catch (_) {
+    // The first process runs as another user.
+    return 2;
+  }
+}
+
+/** @param {number} main The container's first process. */
+function ensureRunner(main) {
+  if (hasRunner() || isDraining()) return;
+  const streams = [openLog(main, 1), openLog(main, 2)];
+  // In a session of its own, the runner outlives a short script, and gets no signal that is meant for the app.
+  require('child_process')
+    .spawn(process.execPath, [path.join(__dirname, 'runner.cjs')], { env, cwd, detached: true, stdio: ['ignore', ...streams] })
+    .on('error', error => log(`warning: commands cannot run: ${error.message}`))
+    .unref();
+  streams.filter(stream => stream !== 2).forEach(stream => fs.closeSync(stream));
+}
+
+/** When the pod ends, the runner stays only while a command runs. The end of the container would kill that. */
+function waitForCommands() {
+  while (isDraining() && hasRunner()) sleep();
+}
+
+/** @type {(main: number, tasks: string[]) => void} */
+function waitForMigrations(main, tasks) {
+  const ignore = () => {};
+  process.on('SIGTERM', ignore);
+  for (let waited = 0; !mayBoot(); waited += POLL_MS) {
+    if (isDraining()) {
+      waitForCommands();
+      log('the pod ends, so the app does not start');
+      process.exit(0);
+    }
+    if (waited % REMIND_MS === 0) log(`the app waits for ${tasks.join(', ')}; cabloy status shows how far that is`);
+    if (waited > 0 && waited % SUPERVISE_MS === 0) ensureRunner(main);
+    sleep();
+  }
+  process.removeListener('SIGTERM', ignore);
+}
+
+function start() {
+  if (process.env[MARKER] || !require('worker_threads').isMainThread) return;
+  const main = mainAncestorOfSelf();
+  if (!main) return;
+
+  ensureRunner(main);
+  const { beforeBoot } = readCommands();
+  if (beforeBoot.length > 0) waitForMigrations(main, beforeBoot);
+  setInterval(ensureRunner, SUPERVISE_MS, main).unref();
+  // A child of the app, such as a worker process, must end when the app tells it to.
+  if (!process.send) process.on('exit', waitForCommands);
+}
+
+try {
+  start();
+} catch (error) {
+  // The agent then says that the pod cannot run commands, and a migration keeps it unready.
+  log(`warning: commands cannot run: ${error}`);
+}
