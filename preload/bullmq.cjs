@@ -60,7 +60,7 @@ const MAX_SEARCHED = 100;
 /** Time for which a queue must stand still before a job overtakes. A job in another pod may itself wait for this one. */
 const STANDSTILL_MS = { idle: 5000, busy: 60000 };
 
-/** @type {WeakMap<object, {first: string, state: 'idle' | 'busy', since: number}>} Front of the queue of each worker. */
+/** @type {WeakMap<object, {first: string, state: 'idle' | 'busy', since: number, isStill?: boolean}>} Front of the queue of each worker. */
 const fronts = new WeakMap();
 
 /** @type {(queue: any) => Promise<any>} Returns the client of a queue or a worker. BullMQ 6 has it in a backend. */
@@ -76,7 +76,11 @@ const redisOf = async queue => queue.client || queue.backend.client;
 /** @type {(worker: any, first: string, state: 'idle' | 'busy') => boolean} */
 function standsStill(worker, first, state) {
   const front = fronts.get(worker);
-  if (front && front.first === first && front.state === state) return Date.now() - front.since >= STANDSTILL_MS[state];
+  if (front && front.first === first) {
+    // Once it is known, the jobs with which other pods overtake prove no progress.
+    front.isStill = front.isStill || (front.state === state && Date.now() - front.since >= STANDSTILL_MS[state]);
+    if (front.isStill || front.state === state) return front.isStill;
+  }
   fronts.set(worker, { first, state, since: Date.now() });
   return false;
 }

@@ -129,6 +129,7 @@ function adapterOf(app) {
     queues: () => meta.queue,
     redis: () => app.redis.get('queue'),
     scheduleOf,
+    retire: ({ name: jobName, data: info }) => meta.queue._getQueue(info).removeRepeatableByKey(repeatKey(meta.queue, jobName, info.jobOptions.repeat)),
     async accept(job) {
       const { config } = meta.schedules[String(scheduleOf(job))] || { config: { disable: true } };
       if (config.disable || !config.repeat) return false;

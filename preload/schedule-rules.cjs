@@ -101,11 +101,14 @@ function nextStep(facts, own, peers) {
 }
 
 /**
- * Decides about a tick of a schedule that this process lacks. With `retire`, the framework deletes the schedule.
- * @type {(tick: {name: string, unclaimedMs: number}, own: Release, peers: Peers) => 'requeue' | 'offer' | 'skip' | 'retire'}
+ * Decides about a tick of a schedule that this process lacks, or that `isDeclared` but meant for newer code. With
+ * `retire`, the framework deletes the schedule.
+ * @type {(tick: {name: string, isDeclared?: boolean, unclaimedMs: number}, own: Release, peers: Peers) => 'requeue' | 'offer' | 'run' | 'skip' | 'retire'}
  */
-function tickStep({ name, unclaimedMs }, own, peers) {
-  if (peers.releases.some(release => digestOf(release, name))) return 'requeue';
+function tickStep({ name, isDeclared, unclaimedMs }, own, peers) {
+  const isNewer = (/** @type {Release} */ { outdated, revision }) => !outdated && revision !== own.revision;
+  if (peers.releases.some(release => digestOf(release, name) && (!isDeclared || isNewer(release)))) return 'requeue';
+  if (isDeclared) return 'run';
   const isKnown = (/** @type {string} */ hash) => peers.releases.some(({ revision, schedules }) => revision === hash && schedules);
   const areAllKnown = [own.revision, ...peers.revisions].every(isKnown);
   if (unclaimedMs < (areAllKnown ? UNCLAIMED_MS.allKnown : UNCLAIMED_MS.someUnknown)) return 'offer';
@@ -114,7 +117,7 @@ function tickStep({ name, unclaimedMs }, own, peers) {
 
 /**
  * Workloads that get the same image, or that are restarted in the same minute, make one rollout.
- * @type {(own: Release, rolledOut: Release[]) => boolean} `rolledOut` has the last release of each workload.
+ * @type {(own: Release, rolledOut: Release[]) => boolean} `rolledOut` has the last release of each workload with pods.
  */
 function startsRollout({ revision, workload, since }, rolledOut) {
   const previous = rolledOut.find(release => release.workload === workload);

@@ -134,7 +134,8 @@ class ScheduleStore {
     const own = { revision, workload, since };
     /** @type {Release[]} */
     const rolledOut = JSON.parse(await this.redis.hget(`${this.prefix}rollouts`, field) || '[]');
-    if (startsRollout(own, rolledOut)) await run();
+    const { revisions } = await this.peers();
+    if (startsRollout(own, rolledOut.filter(other => other.workload === workload || revisions.includes(other.revision)))) await run();
     await this.redis.hset(`${this.prefix}rollouts`, field, JSON.stringify([...rolledOut.filter(other => other.workload !== workload), own]));
   }
 }

@@ -216,7 +216,8 @@ class Schedules {
   async takeLeaseIfDue(wanted) {
     const { lease, startups: { link, started } } = this;
     if (Date.now() < lease.dueAt) return false;
-    const key = `reconciler:${digest([wanted, [...started].sort()])}`;
+    // An outdated pod restores nothing that a newer one declares, so it must not keep that one from comparing.
+    const key = `reconciler:${digest([wanted, [...started].sort()])}${link.orders.outdated ? ':outdated' : ''}`;
     const standsBy = link.orders.leads === false && lease.lostKey === key && Date.now() < Number(lease.lostAt) + STANDBY_MS;
     lease.dueAt = Date.now() + INTERVAL_MS;
     if (standsBy) return false;

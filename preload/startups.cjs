@@ -33,6 +33,7 @@ const START_TIMEOUT_MS = 30000;
  * @property {() => any} redis Client of role `queue`.
  * @property {number} [workers] Number of worker processes, if the framework does not replace one that dies.
  * @property {(job: any) => string | undefined} scheduleOf Returns `<module>.<name>` for a job of a schedule.
+ * @property {(job: any) => Promise<unknown>} [retire] Deletes the schedule of such a job, if the framework may miss it.
  * @property {(job: any) => Promise<boolean>} accept Lets the framework run such a job, whatever its timetable. Resolves
  *   to false if this code has no use for the job, so that the framework would delete its schedule.
  */

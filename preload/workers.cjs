@@ -10,13 +10,13 @@ const { isDuplicate } = require('./tick-claims.cjs');
 /** Maximum number of queues in a report. If a process has more, the agents scan Redis for them. */
 const MAX_QUEUES = 2000;
 
-/** Pause of a worker that has requeued a tick, in which another one takes it. */
+/** Longest pause of a worker that has requeued a tick, in which another one takes it. */
 const REQUEUE_PAUSE_MS = 500;
 
 /** Time for which a process remembers such a tick. */
 const REMEMBER_MS = 600000;
 
-/** @type {Map<string, {since: number, step: string}>} Last decision about each tick that this code cannot run, by ID. */
+/** @type {Map<string, {since: number, step: string, count: number}>} Last decision about each tick that this code cannot run, by ID. */
 const foreignTicks = new Map();
 
 /** @type {(job: any) => boolean} Whether it is no manual run. */
@@ -28,13 +28,16 @@ const isSuspended = ({ suspended = [] }, job, schedule) => isTick(job) && suspen
 /** @type {(startups: import('./startups.cjs').Startups, job: any) => Promise<boolean>} Whether another pod should run it. */
 async function isForOtherPod({ adapter, link, schedules }, job) {
   const name = schedules.isInCharge() && attempt('ticks', () => adapter.scheduleOf(job));
-  if (!name || !schedules.declared || schedules.declared.some(own => own.name === name)) return false;
+  if (!name || !schedules.declared) return false;
+  const isDeclared = schedules.declared.some(own => own.name === name);
+  // The run of a schedule with `immediately` has no timetable, and is meant for the new code.
+  if (isDeclared && !(link.orders.outdated && isTick(job) && !job.opts.repeat)) return false;
   if (isSuspended(link.orders, job, name) || (link.orders.takenOver || []).includes(name)) return false;
   const last = foreignTicks.get(job.id);
   if (!last) setTimeout(id => foreignTicks.delete(id), REMEMBER_MS, job.id).unref();
   const since = last && last.step !== 'requeue' ? last.since : Date.now();
-  const step = tickStep({ name, unclaimedMs: Date.now() - since }, schedules.ownRelease(), await schedules.openStore().peers());
-  foreignTicks.set(job.id, { since, step });
+  const step = tickStep({ name, isDeclared, unclaimedMs: Date.now() - since }, schedules.ownRelease(), await schedules.openStore().peers());
+  foreignTicks.set(job.id, { since, step, count: last ? last.count + 1 : 1 });
   return step === 'requeue' || step === 'offer';
 }
 
@@ -68,6 +71,7 @@ async function runJob({ adapter, link }, job, run) {
   if (!isAccepted && outdated && !(foreign && foreign.step === 'retire')) return 'cabloy:skipped';
   announce(job).catch(error => log(`warning: the history will not name the pod of a run of ${schedule}: ${error}`));
   const result = await run();
+  if (foreign && foreign.step === 'retire' && job.opts.repeat && adapter.retire) await adapter.retire(job);
   return isAccepted ? result : 'cabloy:retired';
 }
 
@@ -88,7 +92,11 @@ function hookTicks(methods, startups) {
       log(`warning: job ${id} cannot be left to another pod: ${error}`);
       return proceed();
     }
-    return new Promise(resolve => { setTimeout(resolve, REQUEUE_PAUSE_MS); });
+    // The worker must look at the queue again, and not repeat its last sleep.
+    worker.drained = false;
+    // Two workers that hold each other's ticks would do so for ever in equal pauses. So each tries the next job first.
+    const { count = 0 } = foreignTicks.get(id) || {};
+    return new Promise(resolve => { setTimeout(resolve, count % 2 === 1 ? 0 : Math.random() * REQUEUE_PAUSE_MS); });
   });
 }
 

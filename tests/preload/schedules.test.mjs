@@ -69,6 +69,37 @@ test('a lost schedule returns, and is reported', async () => {
   assert.deepEqual([world.writes.length, loop.report().restored], [2, ['bill']]);
 });
 
+test('an outdated pod with the same schedules does not keep a lost one from returning', async () => {
+  const world = new World();
+  const old = world.start(release('web', 1), { bill: 1, mail: 1 });
+  await world.pass(70);
+  old.orders.outdated = true;
+  world.start(release('web', 2), { bill: 1, mail: 1 });
+  await world.pass(70);
+  world.stored.delete('/bill');
+  await world.pass(70);
+  assert(world.stored.has('/bill'));
+});
+
+test('a canary that has ended does not stand for a later rollout of its image', async () => {
+  const world = new World();
+  world.start(release('web', 1), { rates: 1 });
+  const canary = world.start(release('canary', 2), { rates: 1 });
+  await world.pass(70);
+  world.stop(canary);
+  await world.pass(70);
+  world.writes.length = 0;
+  world.start(release('web', 2, 500), { rates: 1 });
+  await world.pass(70);
+  assert.deepEqual(world.writes, ['/rates now']);
+});
+
+test('old code leaves the run of a rollout to the new code, as long as that is ready', () => {
+  const [old, next] = [1, 2].map(image => ({ ...release('web', image), outdated: image === 1, schedules: { rates: 'a' } }));
+  const step = releases => rules.tickStep({ name: 'rates', isDeclared: true, unclaimedMs: 0 }, old, { releases, revisions: [], outdated: [] });
+  assert.deepEqual([step([old, next]), step([old, { ...next, schedules: undefined }])], ['requeue', 'run']);
+});
+
 test('an idle process without the lease asks for it every five minutes, unless its agent leads or does not say', async () => {
   for (const [leads, requests] of [[false, 2], [true, 10], [undefined, 10]]) {
     const world = new World();
