@@ -3,7 +3,7 @@
 
 const { spawn } = require('child_process');
 const fs = require('fs');
-const { processes } = require('./container.cjs');
+const { commandProcesses, processes, sendSignal } = require('./container.cjs');
 
 /** Time between SIGTERM and SIGKILL. The deadline of an attempt is one second more after its timeout. */
 const GRACE_MS = 9000;
@@ -18,6 +18,9 @@ const MAX_TAIL = 4096;
 
 /** Lines that follow the error of Node.js or npm, and say nothing about it. */
 const FILLER = /^\s+at |^[\s}\]]*$|^Node\.js v\d|^npm (notice|(error|ERR!)\s*($|A complete log|\/.*\.log$))/;
+
+/** Properties of an error, which Node.js prints in braces after its stack. */
+const PROPERTIES = /^ +at .* \{\n[^]*?^\}/gm;
 
 // eslint-disable-next-line no-control-regex
 const COLOURS = /\x1b\[[0-9;]*[A-Za-z]/g;
@@ -34,23 +37,19 @@ const sleep = ms => new Promise(resolve => { setTimeout(resolve, ms); });
 
 /** @type {(output: string) => string} */
 function lastLine(output) {
-  const lines = output.replace(COLOURS, '').split(/[\r\n]/);
-  const last = (lines.filter(line => !FILLER.test(line)).pop() || '').trim();
+  const lines = output.replace(COLOURS, '').replace(PROPERTIES, '').split(/[\r\n]/);
+  const said = lines.filter(line => !FILLER.test(line));
+  // The first error of npm is the cause, and the others are advice.
+  const last = (said.find(line => /^npm (error|ERR!) (?!code|Lifecycle)/.test(line) && /^npm /.test(said[said.length - 1])) || said.pop() || '').trim();
   // The conversion replaces half a surrogate pair, which the agent would refuse.
   return Buffer.from(last).toString();
 }
 
-/** @type {(group: number, signal: NodeJS.Signals | 0) => boolean} Whether the group has a process. */
-function signalGroup(group, signal) {
-  try {
-    return process.kill(-group, signal);
-  } catch (_) {
-    return false;
-  }
-}
+/** A laptop may lack it, but it has an init. */
+const HAS_PROC = fs.existsSync('/proc/self');
 
-/** @type {(group: number) => boolean} A laptop may lack /proc, but it has an init. */
-const isAlive = group => signalGroup(group, 0) && (!fs.existsSync('/proc/self') || processes().some(other => other.group === group));
+/** @type {(group: number) => boolean} */
+const isAlive = group => sendSignal(-group, 0) && (!HAS_PROC || processes().some(other => other.group === group));
 
 class Command {
   /**
@@ -65,6 +64,7 @@ class Command {
     /** @type {Promise<void> | undefined} */
     this.ending = undefined;
     this.tail = '';
+    this.key = env.CABLOY_IDEMPOTENCY_KEY;
     /** @type {Promise<Ending>} It resolves when no process of the group is left. */
     this.ended = this.run(argv, env).catch(error => ({ end: 'cannotStart', error: error.message }));
   }
@@ -109,14 +109,22 @@ class Command {
     this.endGroup();
   }
 
+  /** @returns {number[]} Processes of a stopped command that have left its group, as those of `timeout` and `setsid` do. */
+  strays() {
+    const all = this.stopCause && HAS_PROC ? commandProcesses(`CABLOY_IDEMPOTENCY_KEY=${this.key}`) : [];
+    return all.filter(other => other.group !== this.group).map(other => other.pid);
+  }
+
   /** @returns {Promise<void>} */
   endGroup() {
     const { group } = this;
     const end = async () => {
-      if (!group || !signalGroup(group, 'SIGTERM')) return;
+      if (!group) return;
+      const signalAll = (/** @type {NodeJS.Signals} */ signal) => [-group, ...this.strays()].forEach(pid => sendSignal(pid, signal));
+      signalAll('SIGTERM');
       const killAt = Date.now() + GRACE_MS;
-      while (isAlive(group)) {
-        if (Date.now() >= killAt) signalGroup(group, 'SIGKILL');
+      while (isAlive(group) || this.strays().length > 0) {
+        if (Date.now() >= killAt) signalAll('SIGKILL');
         await sleep(POLL_MS);
       }
     };

@@ -10,7 +10,13 @@ const STATE_DIR = process.env.CABLOY_STATE_DIR || '/etc/cabloy/state';
 const MARKER = 'CABLOY_RUNNER';
 
 /** Name of the abstract socket that a runner holds. Linux frees it when that process ends, however it ends. */
-const LOCK = `cabloy-runner${STATE_DIR}`.slice(-100);
+const LOCK = `cabloy-runner${STATE_DIR.slice(-80)}`;
+
+/** Name of the one with which it asks the waiting app to exit. The container may have no writable folder. */
+const RESTART = `cabloy-restart${STATE_DIR.slice(-80)}`;
+
+/** Unit of the start times in /proc. */
+const TICKS_PER_SECOND = 100;
 
 /**
  * @typedef {object} Commands `commands.json`, which the operator writes.
@@ -32,7 +38,7 @@ function readCommands() {
 function log(text) {
   try {
     fs.writeSync(2, `cabloy: ${text}\n`);
-  } catch (_) { /* Nobody reads the log, or it is full. */ }
+  } catch { /* Nobody reads the log, or it is full. */ }
 }
 
 /** @type {(name: string) => boolean} */
@@ -47,7 +53,7 @@ const mayBoot = () => hasStateFile('boot') || hasStateFile('ready');
 function orEmpty(read) {
   try {
     return read();
-  } catch (_) {
+  } catch {
     return '';
   }
 }
@@ -56,6 +62,8 @@ function orEmpty(read) {
 const readProc = file => orEmpty(() => fs.readFileSync(`/proc/${file}`, 'latin1'));
 
 const hasRunner = () => readProc('net/unix').includes(`@${LOCK}`);
+
+const wantsRestart = () => readProc('net/unix').includes(`@${RESTART}`);
 
 /** @returns {Process[]} Those that run. Process 1 is often no init, so ended ones may stay for ever. */
 function processes() {
@@ -92,12 +100,35 @@ function mainAncestorOfSelf() {
   return mainAncestor(process.pid, processes(), pid => (pid === 1 ? !isShared : mounts(pid) === mounts('self')));
 }
 
-/** @returns {number[]} Processes of the commands that any runner of this container has started. */
-function commandProcesses() {
-  const isMarked = (/** @type {number} */ pid) => readProc(`${pid}/environ`).split('\0').includes(`${MARKER}=${STATE_DIR}`);
-  return processes().map(({ pid }) => pid).filter(isMarked);
+/** @type {(pid: number) => number} Seconds by which a process is older than this one. */
+function headStartOf(pid) {
+  const all = processes();
+  const [other, own] = [pid, process.pid].map(wanted => all.find(found => found.pid === wanted));
+  return other && own ? (own.startedAt - other.startedAt) / TICKS_PER_SECOND : 0;
+}
+
+/**
+ * Returns the processes of the commands that any runner of this container has started.
+ * @param {...string} variables Each must also have these, written as `NAME=value`.
+ * @returns {Process[]}
+ */
+function commandProcesses(...variables) {
+  return processes().filter(({ pid }) => {
+    const own = readProc(`${pid}/environ`).split('\0');
+    return [`${MARKER}=${STATE_DIR}`, ...variables].every(variable => own.includes(variable));
+  });
+}
+
+/** @type {(pid: number, signal: NodeJS.Signals | 0) => boolean} Whether it exists. A negative ID stands for a group. */
+function sendSignal(pid, signal) {
+  try {
+    return process.kill(pid, signal);
+  } catch {
+    return false;
+  }
 }
 
 module.exports = {
-  LOCK, MARKER, STATE_DIR, commandProcesses, hasRunner, isDraining, log, mainAncestor, mainAncestorOfSelf, mayBoot, processes, readCommands,
+  LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, hasRunner, headStartOf, isDraining, log, mainAncestor, mainAncestorOfSelf,
+  mayBoot, processes, readCommands, sendSignal, wantsRestart,
 };

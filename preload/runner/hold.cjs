@@ -4,12 +4,15 @@
 
 const fs = require('fs');
 const path = require('path');
-const { MARKER, hasRunner, isDraining, log, mainAncestorOfSelf, mayBoot, readCommands } = require('./container.cjs');
+const { MARKER, hasRunner, isDraining, log, mainAncestorOfSelf, mayBoot, readCommands, wantsRestart } = require('./container.cjs');
 
 const POLL_MS = 100;
 
 /** Interval between two checks whether the runner still exists. */
 const SUPERVISE_MS = 5000;
+
+/** Interval between two checks whether it asks for a restart. */
+const RESTART_POLL_MS = 1000;
 
 /** Interval between two lines about the wait. */
 const REMIND_MS = 60000;
@@ -18,7 +21,7 @@ const sleep = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0,
 
 /** The app may change both before a runner must be replaced. */
 const env = { ...process.env, NODE_OPTIONS: '', CABLOY_NODE_OPTIONS: process.env.NODE_OPTIONS };
-const cwd = process.cwd();
+let cwd = '';
 
 /**
  * Opens the container's log. The output of this process may be a pipe, whose reader would wait for the runner's end.
@@ -27,7 +30,7 @@ const cwd = process.cwd();
 function openLog(main, stream) {
   try {
     return fs.openSync(`/proc/${main}/fd/${stream}`, fs.constants.O_WRONLY | fs.constants.O_APPEND);
-  } catch (_) {
+  } catch {
     // The first process runs as another user.
     return 2;
   }
@@ -37,11 +40,17 @@ function openLog(main, stream) {
 function ensureRunner(main) {
   if (hasRunner() || isDraining()) return;
   const streams = [openLog(main, 1), openLog(main, 2)];
-  // In a session of its own, the runner outlives a short script, and gets no signal that is meant for the app.
-  require('child_process')
-    .spawn(process.execPath, [path.join(__dirname, 'runner.cjs')], { env, cwd, detached: true, stdio: ['ignore', ...streams] })
-    .on('error', error => log(`warning: commands cannot run: ${error.message}`))
-    .unref();
+  const warn = (/** @type {unknown} */ error) => log(`warning: commands cannot run: ${error}`);
+  try {
+    // In a session of its own, the runner outlives a short script, and gets no signal that is meant for the app.
+    require('child_process')
+      .spawn(process.execPath, [path.join(__dirname, 'runner.cjs'), String(main)], { env, cwd, detached: true, stdio: ['ignore', ...streams] })
+      .on('error', warn)
+      .unref();
+  } catch (error) {
+    // Node.js throws some errors, such as a lack of memory. They must neither crash nor release the app.
+    warn(error);
+  }
   streams.filter(stream => stream !== 2).forEach(stream => fs.closeSync(stream));
 }
 
@@ -55,10 +64,14 @@ function waitForMigrations(main, tasks) {
   const ignore = () => {};
   process.on('SIGTERM', ignore);
   for (let waited = 0; !mayBoot(); waited += POLL_MS) {
+    waitForCommands();
     if (isDraining()) {
-      waitForCommands();
       log('the pod ends, so the app does not start');
       process.exit(0);
+    }
+    if (waited % RESTART_POLL_MS === 0 && wantsRestart()) {
+      log('the container restarts, so that its startup probe cannot end the next attempt at a startup task');
+      process.exit(1);
     }
     if (waited % REMIND_MS === 0) log(`the app waits for ${tasks.join(', ')}; cabloy status shows how far that is`);
     if (waited > 0 && waited % SUPERVISE_MS === 0) ensureRunner(main);
@@ -72,6 +85,7 @@ function start() {
   const main = mainAncestorOfSelf();
   if (!main) return;
 
+  cwd = process.cwd();
   ensureRunner(main);
   const { beforeBoot } = readCommands();
   if (beforeBoot.length > 0) waitForMigrations(main, beforeBoot);

@@ -8,7 +8,9 @@ const fs = require('fs');
 const net = require('net');
 const path = require('path');
 const { Command, GRACE_MS, sleep } = require('./command.cjs');
-const { LOCK, MARKER, STATE_DIR, commandProcesses, isDraining, log, mayBoot, readCommands } = require('./container.cjs');
+const {
+  LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, headStartOf, isDraining, log, mayBoot, readCommands, sendSignal,
+} = require('./container.cjs');
 
 const POLL_MS = 250;
 
@@ -54,12 +56,41 @@ const remembered = [];
 function environmentOf(call) {
   /** @type {NodeJS.ProcessEnv} */
   const { CABLOY_NODE_OPTIONS, ...env } = { ...process.env, [MARKER]: STATE_DIR };
-  if (CABLOY_NODE_OPTIONS) env.NODE_OPTIONS = CABLOY_NODE_OPTIONS;
+  // A tool may hide the marker from its children. Then the hold would make a migration wait for itself.
+  if (CABLOY_NODE_OPTIONS) env.NODE_OPTIONS = CABLOY_NODE_OPTIONS.replace(/--require \S+\/hold\.cjs/, '').trim();
   for (const [field, value] of Object.entries(call)) {
     const variable = VARIABLES[/** @type {keyof VARIABLES} */ (field)];
     if (typeof variable === 'string') env[variable] = String(value);
   }
   return env;
+}
+
+/** @type {(name: string) => Promise<boolean>} Whether no other process has that name. */
+const takeLock = name => new Promise(resolve => {
+  net.createServer(client => client.destroy()).on('error', () => resolve(false)).listen(`\0${name}`, () => resolve(true));
+});
+
+/** The hold names the container's first process. */
+const headStart = Number(process.argv[2]) ? headStartOf(Number(process.argv[2])) : 0;
+
+let isRestarting = false;
+
+/**
+ * Keeps the user's startup probe from ending a migration. A restart of the container gives it the probe's whole time.
+ * @param {number} latestStart Age of the container, in seconds, up to which the attempt fits.
+ * @returns {Reply | undefined} Why it does not start now.
+ */
+function makeRoom(latestStart) {
+  if (!isRestarting && headStart + process.uptime() <= latestStart) return undefined;
+  if (headStart + MARGIN_MS / 1000 > latestStart) {
+    const error = `Node.js starts ${Math.ceil(headStart)} s after its container, so the startup probe could end this task: raise its failureThreshold`;
+    return { end: 'cannotStart', error };
+  }
+  if (!isRestarting && ![...open].some(other => other.command)) {
+    isRestarting = true;
+    takeLock(RESTART);
+  }
+  return { end: 'deferred', why: 'the startup probe could end this attempt, so the container restarts first' };
 }
 
 /** @type {(attempt: Attempt) => Promise<Reply>} */
@@ -74,9 +105,8 @@ async function run(attempt) {
   if (!Object.keys(commands).includes(call.command)) return { end: 'unknownCommand' };
   if (isDraining()) return { end: 'deferred', why: 'the pod shuts down' };
   if (attempt.isCancelled || Date.now() >= stopAt) return { end: 'deferred', why: 'an earlier run was still ending' };
-  if (beforeBoot.includes(call.command) && !mayBoot() && process.uptime() * 1000 + call.leftMs > startupSeconds * 1000) {
-    return { end: 'deferred', why: 'the startup probe could end this attempt, so it waits for the restart of the container' };
-  }
+  const obstacle = beforeBoot.includes(call.command) && !mayBoot() && makeRoom(startupSeconds - call.leftMs / 1000);
+  if (obstacle) return obstacle;
 
   const command = new Command(commands[call.command], environmentOf(call));
   attempt.command = command;
@@ -145,20 +175,13 @@ async function endLeftovers() {
   const signalled = new Set();
   for (let left = commandProcesses(); left.length > 0; left = commandProcesses()) {
     const isLate = Date.now() >= killAt;
-    for (const pid of left.filter(other => isLate || !signalled.has(other))) {
+    for (const { pid } of left.filter(other => isLate || !signalled.has(other.pid))) {
       signalled.add(pid);
-      try {
-        process.kill(pid, isLate ? 'SIGKILL' : 'SIGTERM');
-      } catch (_) { /* It has just ended. */ }
+      sendSignal(pid, isLate ? 'SIGKILL' : 'SIGTERM');
     }
     await sleep(POLL_MS);
   }
 }
-
-/** @returns {Promise<boolean>} Whether this is the only runner. Several processes of the app may start one at once. */
-const takeLock = () => new Promise(resolve => {
-  net.createServer(client => client.destroy()).on('error', () => resolve(false)).listen(`\0${LOCK}`, () => resolve(true));
-});
 
 async function main() {
   // Without a reader of the log, the commands must still end in order.
@@ -169,7 +192,8 @@ async function main() {
   const end = () => { isEnding = true; };
   process.on('SIGTERM', end).on('SIGINT', end);
   if (isOnLaptop) process.stdin.on('end', end).resume();
-  else if (!await takeLock()) return;
+  // Several processes of the app may start a runner at once.
+  else if (!await takeLock(LOCK)) return;
   if (fs.existsSync('/proc/self')) await endLeftovers();
 
   /** @type {number | undefined} */
@@ -177,7 +201,9 @@ async function main() {
   while (open.size > 0 || !(isEnding || isDraining())) {
     if (!socket) connect();
     if (isEnding) stopAt = 0;
-    else if (isDraining() && stopAt === undefined) stopAt = Date.now() + shutdownDelayMs();
+    // Kubelet also drains an agent that it only restarts.
+    else if (!isDraining()) stopAt = undefined;
+    else if (stopAt === undefined) stopAt = Date.now() + shutdownDelayMs();
     if (stopAt !== undefined && Date.now() >= stopAt) open.forEach(({ command }) => command && command.stop('shutdown'));
     await sleep(POLL_MS);
   }

@@ -1,0 +1,198 @@
+// The real runner of commands, with a stand-in for the agent.
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { on, once } from 'node:events';
+import fs from 'node:fs';
+import net from 'node:net';
+import os from 'node:os';
+import path from 'node:path';
+import readline from 'node:readline';
+import { describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { lastLine } from '../../preload/runner/command.cjs';
+import container from '../../preload/runner/container.cjs';
+
+const RUNNER = new URL('../../preload/runner/runner.cjs', import.meta.url).pathname;
+const GRACE_MS = 10000;
+
+/** Starts a grandchild, writes its ID to the file `pid`, and waits. Both note a SIGTERM in the file `term`. */
+const FAMILY = ['sh', '-c', `sh -c 'trap "echo >> term; exit" TERM; echo $$ > pid.new; mv pid.new pid; while :; do sleep 0.1; done' & wait`];
+
+async function until(what, holds) {
+  for (const end = Date.now() + 60000; !holds(); await sleep(20)) assert(Date.now() < end, what);
+}
+
+async function start(context, commands, more = {}, variables = {}) {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'runner-'));
+  const file = name => path.join(dir, name);
+  fs.writeFileSync(file('commands.json'), JSON.stringify({ commands, beforeBoot: [], pauseSeconds: 0, graceSeconds: 30, ...more }));
+  const server = net.createServer().listen(file('commands.sock'));
+  const connections = on(server, 'connection');
+  const pod = { file, output: '', number: 0 };
+  pod.spawn = () => {
+    const env = { ...process.env, ...variables, CABLOY_STATE_DIR: dir, CABLOY_BOOT_DIR: dir, SECRET: 'of the app' };
+    const runner = spawn(process.execPath, [RUNNER], { cwd: dir, env, stdio: ['ignore', 'pipe', 'inherit'] });
+    runner.stdout.on('data', text => { pod.output = (pod.output + text).slice(-1000); });
+    context.after(() => runner.kill());
+    return runner;
+  };
+  pod.accept = async () => {
+    [pod.socket] = (await connections.next()).value;
+    pod.replies = readline.createInterface({ input: pod.socket })[Symbol.asyncIterator]();
+  };
+  pod.send = (order, call, number = pod.number += 1) => {
+    const whole = { name: call.command, id: 'run', deadline: 'first', leftMs: 600000, ...call };
+    pod.socket.write(`${JSON.stringify({ order, number, call: whole })}\n`);
+  };
+  pod.reply = async () => {
+    const reply = JSON.parse((await pod.replies.next()).value);
+    delete reply.number;
+    return reply;
+  };
+  pod.run = call => {
+    pod.send('start', call);
+    return pod.reply();
+  };
+  pod.untilFile = name => until(name, () => fs.existsSync(file(name)));
+  pod.isGrandchildAlive = () => container.processes().some(({ pid }) => pid === Number(fs.readFileSync(file('pid'))));
+  context.after(() => {
+    pod.socket.destroy();
+    server.close();
+    fs.rmSync(dir, { recursive: true });
+  });
+  pod.runner = pod.spawn();
+  await pod.accept();
+  return pod;
+}
+
+describe('the runner', { concurrency: true }, () => {
+  test('gives a command the variables of the app and of its run, and its arguments without a shell', async context => {
+    const script = 'console.log(process.argv[1], ...["SECRET", "CABLOY_TICK", "CABLOY_FENCING_TOKEN"].map(name => process.env[name]))';
+    const pod = await start(context, { report: [process.execPath, '-e', script, '$HOME; *'] });
+    const line = '$HOME; * of the app noon 7';
+    assert.deepEqual(await pod.run({ command: 'report', time: 'noon', token: '7' }), { end: 'exited', code: 0, line });
+    await until('the log', () => pod.output === `${line}\n`);
+  });
+
+  test('lets a call select only a name', async context => {
+    const pod = await start(context, { env: ['sh', '-c', 'echo "$#$NODE_OPTIONS$argv"'] });
+    for (const command of ['true', 'constructor', ['env']]) assert.deepEqual(await pod.run({ command }), { end: 'unknownCommand' });
+    assert.equal((await pod.run({ command: 'env', argv: ['true'], NODE_OPTIONS: '--inspect' })).line, '0');
+  });
+
+  test('names an exit code, a signal and a misspelt program', async context => {
+    const pod = await start(context, { fails: ['sh', '-c', 'echo no ink >&2; exit 3'], dies: ['sh', '-c', 'kill -9 $$'], typo: ['knexx'] });
+    assert.deepEqual(await pod.run({ command: 'fails' }), { end: 'exited', code: 3, line: 'no ink' });
+    assert.deepEqual(await pod.run({ command: 'dies' }), { end: 'killed', signal: 'SIGKILL', line: '' });
+    assert.deepEqual(await pod.run({ command: 'typo' }), { end: 'cannotStart', error: 'spawn knexx ENOENT' });
+  });
+
+  for (const [cause, stop] of Object.entries({
+    timeout: () => {},
+    cancel: pod => pod.send('cancel', {}, pod.number),
+    shutdown: pod => fs.writeFileSync(pod.file('draining'), ''),
+  })) {
+    test(`ends the whole group gently at a ${cause}`, async context => {
+      const pod = await start(context, { family: FAMILY });
+      pod.send('start', { command: 'family', leftMs: GRACE_MS + (cause === 'timeout' ? 5000 : 600000) });
+      await pod.untilFile('pid');
+      stop(pod);
+      assert.equal((await pod.reply()).cause, cause);
+      assert.deepEqual([pod.isGrandchildAlive(), fs.existsSync(pod.file('term'))], [false, true]);
+      if (cause === 'shutdown') await until('the end of the runner', () => pod.runner.exitCode === 0);
+    });
+  }
+
+  test('kills what ignores SIGTERM, and starts the next run only then', async context => {
+    const pod = await start(context, { deaf: ['sh', '-c', 'if [ -e pid ]; then ! kill -0 $(cat pid); exit; fi; trap "" TERM; echo $$ > pid; sleep 600'] });
+    pod.send('start', { command: 'deaf' });
+    await pod.untilFile('pid');
+    pod.send('cancel', {}, pod.number);
+    pod.send('start', { command: 'deaf', id: 'next' });
+    assert.deepEqual([(await pod.reply()).cause, (await pod.reply()).code], ['cancel', 0]);
+  });
+
+  test('lets a command outlive the agent, and gives its result to the next one', async context => {
+    const pod = await start(context, { migrate: ['sh', '-c', 'echo >> starts; until [ -e go ]; do sleep 0.1; done'] });
+    pod.send('start', { command: 'migrate' });
+    await pod.untilFile('starts');
+    pod.socket.destroy();
+    await pod.accept();
+    pod.send('query', { command: 'migrate' });
+    pod.send('start', { command: 'migrate', deadline: 'second' });
+    pod.send('query', { command: 'migrate', id: 'another' });
+    assert.deepEqual(await pod.reply(), { end: 'unknownRun' });
+    fs.writeFileSync(pod.file('go'), '');
+    assert.deepEqual([(await pod.reply()).code, (await pod.reply()).code, fs.readFileSync(pod.file('starts'), 'utf8')], [0, 0, '\n']);
+  });
+
+  test('exists once, and its successor first ends what it has left', async context => {
+    const pod = await start(context, { family: FAMILY });
+    assert.deepEqual(await once(pod.spawn(), 'exit'), [0, null]);
+    pod.send('start', { command: 'family' });
+    await pod.untilFile('pid');
+    pod.runner.kill('SIGKILL');
+    await once(pod.runner, 'exit');
+    assert(pod.isGrandchildAlive());
+    pod.spawn();
+    await pod.accept();
+    assert(!pod.isGrandchildAlive());
+  });
+
+  test('starts no migration that the startup probe could end, and lets one finish while its pod ends', async context => {
+    const migrate = ['sh', '-c', 'touch draining; sleep 1'];
+    const pod = await start(context, { migrate }, { beforeBoot: ['migrate'], startupSeconds: 600 });
+    assert.match((await pod.run({ command: 'migrate', leftMs: 600000 })).error, /raise its failureThreshold/);
+    assert.deepEqual(await pod.run({ command: 'migrate', leftMs: 300000 }), { end: 'exited', code: 0, line: '' });
+  });
+
+  test('asks for a restart of the container if an attempt would have fitted at its start', async context => {
+    const pod = await start(context, { migrate: ['sh', '-c', 'sleep 2; exit 1'] }, { beforeBoot: ['migrate'], startupSeconds: 600 });
+    assert.equal((await pod.run({ command: 'migrate', leftMs: 300000 })).code, 1);
+    for (const leftMs of [598500, 300000]) assert.match((await pod.run({ command: 'migrate', leftMs })).why, /restarts first/);
+    await until('the request', () => fs.readFileSync('/proc/net/unix', 'latin1').includes(`@cabloy-restart${pod.file('')}`));
+  });
+
+  test('also ends the processes that have left the group', async context => {
+    const pod = await start(context, { family: ['setsid', '--fork', '--wait', ...FAMILY] });
+    pod.send('start', { command: 'family' });
+    await pod.untilFile('pid');
+    pod.send('cancel', {}, pod.number);
+    assert.equal((await pod.reply()).cause, 'cancel');
+    assert(!pod.isGrandchildAlive());
+  });
+
+  test('keeps the options of Node.js for a command, other than the hold', async context => {
+    const env = { CABLOY_NODE_OPTIONS: '--no-warnings --require /etc/cabloy/boot/hold.cjs' };
+    const pod = await start(context, { env: ['printenv', 'NODE_OPTIONS'] }, {}, env);
+    assert.equal((await pod.run({ command: 'env' })).line, '--no-warnings');
+  });
+
+  test('stops no command after a drain that was only the restart of the agent', async context => {
+    const pod = await start(context, { report: ['sh', '-c', 'touch draining; sleep 1; rm draining; sleep 5'] }, { pauseSeconds: 5 });
+    assert.equal((await pod.run({ command: 'report' })).code, 0);
+  });
+
+  test('keeps only the end of an endless output', async context => {
+    const pod = await start(context, { flood: ['sh', '-c', 'head -c 400000000 /dev/zero; echo; echo done'] });
+    assert.equal((await pod.run({ command: 'flood' })).line, 'done');
+    const peakKb = /VmHWM:\s+(\d+)/.exec(fs.readFileSync(`/proc/${pod.runner.pid}/status`, 'utf8'))[1];
+    assert(peakKb < 200000, peakKb);
+  });
+});
+
+test('the last line of a failure is its error, not the stack or the advice of npm', () => {
+  const output = '> report\n\x1b[31mError: no ink\x1b[0m\n    at main (report.js:1:1)\n}\n\nNode.js v20.1.0\nnpm error A complete log is in /x\n';
+  assert.equal(lastLine(output), 'Error: no ink');
+  assert.equal(lastLine('npm error Missing script: x\nnpm error\nnpm error   npm run\n'), 'npm error Missing script: x');
+  assert.equal(lastLine('Error: refused\n    at connect (net.js:1:1) {\n  errno: -111,\n  port: 5432\n}\n'), 'Error: refused');
+});
+
+test('only the first process of the container and its descendants are held', () => {
+  const table = rows => rows.map(([pid, parent]) => ({ pid, parent, startedAt: pid }));
+  const own = table([[1, 0], [7, 1], [9, 7], [20, 0], [21, 20]]);
+  const shared = table([[1, 0], [5, 0], [7, 0], [9, 7], [20, 0]]);
+  for (const [pid, all, main] of [[1, own, 1], [9, own, 1], [21, own, undefined], [9, shared, 7], [20, shared, undefined]]) {
+    assert.equal(container.mainAncestor(pid, all, other => all === own || other > 5), main, String(pid));
+  }
+});
