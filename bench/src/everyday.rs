@@ -96,7 +96,7 @@ async fn apply(stage: &Testbed, count: u32, cron: &str) -> anyhow::Result<()> {
 }
 
 /// Returns the processes in the namespace whose name begins with `name`.
-async fn processes(stage: &Testbed, name: &str) -> Vec<u32> {
+pub async fn processes(stage: &Testbed, name: &str) -> Vec<u32> {
     let uids = stage
         .kubectl(&["get", "pods", "--output=jsonpath={.items[*].metadata.uid}"])
         .await;
@@ -179,7 +179,7 @@ async fn commands(stage: &Testbed, rounds: u32, section: &mut Section) -> anyhow
 }
 
 /// Sleeps until this second of a minute.
-async fn until_second(second: i64) {
+pub async fn until_second(second: i64) {
     let wait = (second * 1_000 - Timestamp::now().as_millisecond()).rem_euclid(60_000);
     sleep(Duration::from_millis(wait.unsigned_abs())).await;
 }

@@ -3,8 +3,10 @@
 //! This program only starts others, and reads what they have counted. So a debug build of it is enough.
 
 mod chart;
+mod commands;
 mod election;
 mod everyday;
+mod failed_jobs;
 mod fleet;
 mod history;
 mod idle_app;
@@ -68,6 +70,8 @@ enum Part {
     Idle,
     /// Delay and cost of runs beside `CronJobs`, and the cost of an ordinary app
     Everyday,
+    /// Delay of a command beside a `CronJob` with the same script, and the memory of the runner
+    Commands,
     /// Runs of schedules, beside job schedulers of BullMQ
     Ticks,
     /// Times without a leader, beside Redlock libraries and Leases of Kubernetes
@@ -84,6 +88,8 @@ enum Part {
     Native,
     /// Bytes and round trips for the list of all runs
     History,
+    /// The list of 100,000 failed jobs, and their removal
+    FailedJobs,
 }
 
 /// Settings that all parts share.
@@ -140,6 +146,8 @@ async fn main() -> anyhow::Result<()> {
             Part::Operator => vec![operator::run(&settings).await?],
             Part::Fleet => vec![fleet::run(&settings).await?],
             Part::Everyday => vec![everyday::run(&settings).await?],
+            Part::Commands => vec![commands::run(&settings).await?],
+            Part::FailedJobs => vec![failed_jobs::run(&settings).await?],
             Part::Native => vec![native::run(&settings).await?],
             Part::History => vec![history::run(&settings).await?],
             Part::Move => vec![moves::run(&settings).await?],

@@ -46,7 +46,7 @@ const E2E_TASKS: &[Task] = &[
         NodeTools::build().map(drop)
     }),
     ("npm packages of real apps", || {
-        install(&["cabloy-v4", "dashboard", "egg", "node-versions"])
+        install(&["cabloy-v4", "dashboard", "egg", "knex-app", "node-versions"])
     }),
     ("Redis versions", || {
         for version in Version::ALL.into_iter().chain([Version::V5_0]) {

@@ -68,7 +68,10 @@ async fn main() -> anyhow::Result<ExitCode> {
                 .map_or_else(Kind::of_stand_in, |_| RealApp::KINDS.to_vec());
             // These take minutes, so only drawn runs have them.
             kinds.retain(|kind| {
-                !(args.each && (kind.disturbs_migration() || kind.needs_second_node()))
+                let is_long = kind.disturbs_migration()
+                    || kind.needs_second_node()
+                    || *kind == Kind::DeployWithCommand;
+                !(args.each && is_long)
             });
             kinds
         } else {

@@ -79,6 +79,8 @@ pub enum Kind {
     FailingMigration,
     /// Deploys the next version while the migration of another one runs.
     DeployDuringMigration,
+    /// Adds a startup task that is a command, deploys the next version, and removes the task.
+    DeployWithCommand,
     /// Deploys a real app whose framework migrates it, because a module has a higher `fileVersion`.
     FileVersion,
     /// Does the same with three pods and two tenants. The migration fails, its fix takes two minutes, and loses a pod.
@@ -238,6 +240,7 @@ impl Kind {
         matches!(
             self,
             Self::Deploy
+                | Self::DeployWithCommand
                 | Self::RollBack
                 | Self::Restart
                 | Self::Scale
@@ -277,6 +280,8 @@ impl Kind {
             ),
             // It waits for its own deploys. A killed agent would leave the attempt open for ten minutes.
             one if one.disturbs_migration() => another != Self::KillOperator,
+            // It counts the runs in its own release, and a killed pod would add one.
+            Self::DeployWithCommand => another != Self::KillOperator,
             // These run commands on the server.
             Self::FailOver | Self::ChangePassword => {
                 matches!(another, Self::RestartRedis | Self::FailOver)
@@ -614,6 +619,28 @@ kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revision
         .join("\n")
     }
 
+    fn deploy_with_command(&mut self) -> String {
+        let version = self.next_version();
+        let count = r"const audit = net.connect(6379, `audit`).on(`data`, () => audit.end());
+audit.write(`INCR command-${process.env.VERSION}\r\n`)";
+        // A long run repeats versions, and a task with the same name would not run again for them.
+        let name = format!("count-{}", self.random.random::<u16>());
+        let task =
+            json!({"name": name, "timeout": "60s", "target": {"command": ["node", "-e", count]}});
+        let edit = |step: serde_json::Value| {
+            format!("kubectl patch cabloycluster shop --type=json --patch='[{step}]'")
+        };
+        [
+            format!("{AUDIT} DEL command-{version}"),
+            edit(json!({"op": "add", "path": "/spec/startups/0", "value": task})),
+            deploy(version),
+            ROLLOUT_STATUS.to_owned(),
+            format!("{AUDIT} GET command-{version} | grep -x 1"),
+            edit(json!({"op": "remove", "path": "/spec/startups/0"})),
+        ]
+        .join("\n")
+    }
+
     fn safe_step(&mut self, kind: Kind) -> String {
         let random = &mut self.random;
         match kind {
@@ -621,6 +648,7 @@ kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revision
             Kind::SlowMigration => self.deploy_with_migration("slow"),
             Kind::FailingMigration => self.failing_migration(),
             Kind::DeployDuringMigration => self.deploy_during_migration(),
+            Kind::DeployWithCommand => self.deploy_with_command(),
             Kind::RollBack => self.roll_back(),
             Kind::Restart => "kubectl rollout restart deployment/shop-web".into(),
             Kind::Scale => {

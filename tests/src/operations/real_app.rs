@@ -36,11 +36,12 @@ pub enum RealApp {
 
 impl RealApp {
     /// Operations that need neither schedules of the resource nor the roles of the stand-in.
-    pub const KINDS: [Kind; 30] = [
+    pub const KINDS: [Kind; 31] = [
         Kind::Deploy,
         Kind::SlowMigration,
         Kind::FailingMigration,
         Kind::DeployDuringMigration,
+        Kind::DeployWithCommand,
         Kind::RollBack,
         Kind::FileVersion,
         Kind::RecreateDeployment,
