@@ -44,6 +44,7 @@ use crate::format::url_path;
 use crate::invocation::command_name;
 use crate::model::app::{self, App};
 use crate::model::history::{check_name, complete};
+use crate::model::pod;
 use crate::model::problems::Operator;
 use crate::user_request::{self, UserRequest};
 
@@ -210,7 +211,7 @@ impl Cluster {
             needs_events(
                 pod,
                 answers.0.get(&pod.name_any()),
-                now - app::EXIT_SHOWN_FOR,
+                now - pod::EXIT_SHOWN_FOR,
                 now,
             )
         });
@@ -421,7 +422,7 @@ impl Cluster {
     async fn agent(&self, pod: &Pod) -> Result<AgentStatus, String> {
         self.query(
             &pod.name_any(),
-            app::ip_of(pod),
+            pod::ip_of(pod),
             STATUS_ENDPOINT,
             AGENT_TIMEOUT,
         )

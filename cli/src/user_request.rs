@@ -10,12 +10,11 @@ use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyCluster,
     agent_config::Schedule as Plan,
+    names::MAX_PERSON,
     names::WARM_UP,
     object_names::{PAUSED, SUSPEND, SUSPENDED_BY},
     one_line::one_line,
-    request::{
-        ALL, Backfill, Cancel, MAX_AGE, MAX_PARTS, MAX_PERSON, Request, RequestState, parts,
-    },
+    request::{ALL, Backfill, Cancel, MAX_AGE, MAX_PARTS, Request, RequestState, parts},
     resource::Schedule,
 };
 use cabloy_crds::{native_requests::ALL_NATIVE, task_id::is_native};

@@ -11,8 +11,10 @@ mod admission;
 mod cache;
 mod failed_jobs;
 mod frame;
+mod guard;
 mod history;
 mod language;
+mod layout;
 pub mod pages;
 mod queues;
 mod receipt;
@@ -31,8 +33,8 @@ use std::sync::{Arc, Mutex};
 use anyhow::Context as _;
 use tokio::net::TcpListener;
 
-use self::admission::Guard;
 use self::cache::Shared;
+use self::guard::Guard;
 use self::request_guard::Access;
 use self::source::Source;
 use self::team_guard::TeamAccess;
@@ -61,7 +63,10 @@ impl Dashboard {
     ) -> anyhow::Result<Self> {
         let free = (PORT..PORT + PORTS).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let addresses = address.map_or_else(|| free.collect(), |address| vec![address]);
-        let listener = TcpListener::bind(&addresses[..]).await;
+        let listener = match address {
+            Some(address) => cabloy_agent::http::server::bind(address).await,
+            None => TcpListener::bind(&addresses[..]).await,
+        };
         let listener =
             listener.with_context(|| format!("the web page cannot use {}", addresses[0]))?;
         let port = listener.local_addr()?.port();

@@ -492,3 +492,85 @@ fn an_edit_of_shards_keeps_pause_and_history_and_repeats_no_manual_run() {
         assert!(page.contains(part), "{page}");
     }
 }
+
+/// Returns a resource of a generic app with these lines in its spec.
+fn generic_app(more: &str) -> String {
+    let (head, _) = SHOP.split_once("  schedules:").unwrap();
+    format!("{head}  {more}\n")
+}
+
+#[test]
+fn a_command_runs_on_a_laptop_only_with_the_flag() {
+    let task =
+        "startups: [{name: migrate, target: {command: [node, -p, process.env.CABLOY_NAME + 41]}}]";
+    let file = generic_app(task);
+    let mut refused = Dev::with(&file, &["dev", "shop.yaml"]);
+    let ended = try_until_blocking("the end", SOON, || refused.process.exited()).unwrap();
+    assert_eq!(ended.code(), Some(1));
+    assert!(
+        refused.log().contains("add --commands"),
+        "{}",
+        refused.log()
+    );
+
+    let dev = Dev::with(&file, &["dev", "shop.yaml", "--commands"]);
+    let _app = dev.start_app();
+    dev.wait_for(&["migrate41"], 0);
+    dev.wait_for(&["migrate", "ok"], 0);
+}
+
+#[test]
+fn a_failed_job_is_shown_and_removed_on_a_laptop() {
+    let redis = Redis::start();
+    let () = redis.run(&["SET", "bull:mails:id", "41"]);
+    let () = redis.run(&["ZADD", "bull:mails:failed", "1000", "41"]);
+    let data = r#"{"to":"<b>mei"}"#;
+    let () = redis.run(&[
+        "HSET",
+        "bull:mails:41",
+        "data",
+        data,
+        "failedReason",
+        "no ink",
+    ]);
+    let address = redis.addr().to_string();
+    let file = generic_app("queues: {prefix: bull}");
+    let dev = Dev::with(&file, &["dev", "shop.yaml", "--redis", &address]);
+    let _app = dev.start_app();
+    let browser = Browser::open(&dev);
+
+    let shown = try_until_blocking("the job's page", SOON, || {
+        let page = browser.get("/shop/failed?name=mails&job=41");
+        page.contains("no ink").then(|| page.clone()).ok_or(page)
+    });
+    let page = shown.unwrap_or_else(|missing| panic!("{missing}"));
+    assert!(page.contains("mei") && !page.contains("<b>mei"), "{page}");
+
+    let form = "do=remove&name=mails&job=41&at=1970-01-01T00:00:01Z";
+    let answer = browser.post("/shop/ask", form, &format!("http://{}", browser.host));
+    assert!(answer.contains("location: "), "{answer}");
+    let is_gone = || !redis.run::<bool>(&["EXISTS", "bull:mails:41"]);
+    try_until_blocking("the removal", SOON, is_gone).unwrap();
+}
+
+#[test]
+fn plan_warns_of_jobs_before_a_migration_unless_that_is_a_command() {
+    for (queues, target, warns) in [
+        ("queues: {prefix: bull}", "{http: {path: /migrate}}", true),
+        ("queues: {prefix: bull}", "{command: [npx, knex]}", false),
+        ("", "{http: {path: /migrate}}", false),
+    ] {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let spec = format!("{queues}\n  startups: [{{name: migrate, target: {target}}}]");
+        fs::write(&file, generic_app(&spec)).unwrap();
+        let mut plan = child_command(env!("CARGO_BIN_EXE_cabloy"));
+        let output = plan
+            .args(["plan", "--offline"])
+            .arg(file.path())
+            .output()
+            .unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        assert!(output.status.success(), "{text}");
+        assert_eq!(text.contains("new pods take jobs before"), warns, "{text}");
+    }
+}

@@ -9,6 +9,7 @@ use std::fmt::Display;
 use crate::model::finished_run::Verdict;
 use crate::model::problem::ProblemKind;
 use crate::reports::agent_status::StartupState;
+use crate::reports::queue_report::JobFailure;
 use crate::schedule_state::Health;
 
 macro_rules! texts {
@@ -222,7 +223,13 @@ texts! {
     no_such_job: "Redis keeps no such failed job. It may have been retried or removed.",
         "Redis 中没有这个失败作业。它可能已被重试或删除。";
     may_have_crashed: "it may have ended its process", "该作业可能导致了进程退出";
-    explain_stalled: "A job stalls if its worker vanishes, for example in a crash or for lack of memory. \
+    jobs_stay: "A flow or a schedule needs them. Remove a failed parent first. If the parent still \
+        waits, retry its child, or call job.remove() of the parent in the app. The newest job of a \
+        schedule always stays.",
+        "流程或定时任务还需要这些作业。请先删除失败的父作业。如果父作业仍在等待，请重试它的子作业，或在应用里调用父作业的 job.remove()。定时任务的最新作业始终保留。";
+    some_jobs_stay: "The last removal has left some jobs.", "上一次删除留下了一些作业。";
+    explain_stalled: "A job stalls if its worker vanishes, for example in a crash or for lack of \
+        memory. \
         A retry can end a pod again. Look at the job first, and fix the cause or remove the job.",
         "worker 消失时（例如崩溃或内存不足），作业会停滞。重试可能再次导致 Pod 退出。请先查看该作业，再修复原因或将其删除。";
     error: "Error", "错误";
@@ -243,10 +250,12 @@ texts! {
         "只有拥有 Pod exec 权限的用户才能通过 cabloy queues 读取";
     logs_are_off: "This dashboard shows no logs. The chart's value dashboard.logs turns them on.",
         "此控制台不显示日志。可通过 chart 的 dashboard.logs 开启。";
-    shared_read_only: "This dashboard changes nothing. The page of each schedule has the commands that do.",
+    shared_read_only: "This dashboard changes nothing. The page of each schedule has the commands \
+        that do.",
         "此控制台为只读。各任务页面列出了可用的操作命令。";
     last_exit: "Last exit", "上次退出";
-    failed_in_hour: "failed jobs in the last hour: {0}; the last {1} ago", "过去一小时失败的作业：{0}；最近一次在 {1} 前";
+    failed_in_hour: "failed jobs in the last hour: {0}; the last {1} ago", "过去一小时失败的作业：{0}；最近一次在 \
+        {1} 前";
     edit_code: "The app declares it. To change it, edit the app's code.", "此任务由应用声明。如需修改，请编辑应用代码。";
     not_watched: "Native schedules of the app are not watched: they are not listed, and no \
                   suspension stops them.", "应用自带的任务未受监控：这里不会列出，暂停对它们也无效。";
@@ -408,6 +417,16 @@ texts! {
 }
 
 impl Texts {
+    /// Returns the error of a job, and what it means if the job has stalled.
+    #[must_use]
+    pub fn job_error(&self, failure: &JobFailure) -> String {
+        if failure.is_stalled() {
+            format!("{}{}{}", failure.message, self.colon, self.may_have_crashed)
+        } else {
+            failure.message.to_string()
+        }
+    }
+
     /// Returns the words for the state of a schedule.
     #[must_use]
     pub fn health(&self, health: Health) -> &'static str {
@@ -496,7 +515,8 @@ mod tests {
         let of_agents = "Refused Forbidden BadRequest Unavailable TooManyRequests ConnectionBroke \
             NoConnection NotStarted Busy NobodyListens Cancelled DeadlineExceeded AppFailed \
             UnreadableResult UnreadableState UnclearAnswer Skipped NoResult Gone \
-            NotInThisVersion Interrupted PodEnded StaleToken";
+            NotInThisVersion Interrupted PodEnded StaleToken CommandFailed CommandTimedOut \
+            CommandNotFound NoRunner";
         for reason in of_agents.split(' ') {
             assert!(!(ZH.reason)(reason).is_ascii(), "{reason}");
         }

@@ -2,15 +2,21 @@
 //!
 //! Without the right to list Events, a fault has only what the status of its pod shows.
 
+use cabloy_plan::revision;
 use k8s_openapi::api::{core::v1::Pod, events::v1::Event};
 use kube::{Api, Client, ResourceExt as _, api::ListParams};
 
 /// Maximum number of pods whose Events are read. Views name only the first faults, and pods usually share theirs.
 const MAX_PODS: usize = 5;
 
-/// Returns the Events of the newest of these pods.
+/// Returns the Events of the pods that the views would quote: those of the newest revision, in the order of their names.
 pub async fn read_pod_events(client: &Client, mut pods: Vec<&Pod>) -> Vec<Event> {
-    pods.sort_by_key(|pod| std::cmp::Reverse(pod.creation_timestamp()));
+    let newest = pods
+        .iter()
+        .copied()
+        .max_by_key(|pod| pod.creation_timestamp())
+        .map(revision);
+    pods.sort_by_key(|pod| (Some(revision(pod)) != newest, pod.name_any()));
     let mut events = Vec::new();
     for pod in pods.into_iter().take(MAX_PODS) {
         let api = Api::<Event>::namespaced(client.clone(), &pod.namespace().unwrap_or_default());

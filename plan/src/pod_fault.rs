@@ -47,6 +47,9 @@ const NORMAL_WAITS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 /// A runtime reports the end by a signal as this exit code plus the signal's number.
 const SIGNAL_BASE: i32 = 128;
 
+/// Exit codes of a container that kubelet stops: it handles SIGTERM, dies of it, or gets SIGKILL.
+const STOP_CODES: [i32; 3] = [0, SIGNAL_BASE + 15, SIGNAL_BASE + 9];
+
 /// Why a pod does not work.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PodFault {
@@ -169,7 +172,13 @@ fn unready(pod: &Pod, events: &[Event], agent: &AgentStatus, now: Timestamp) -> 
         unready.find_map(|container| events::warning_about(events, pod, container))
         && is_proved
     {
-        let cause = quote(None, warning.note.as_deref());
+        let mut cause = quote(None, warning.note.as_deref());
+        // The rest would be the output of the probe's command, which may have secrets.
+        if has_exec_probe(pod)
+            && let Some(end) = cause.find(':')
+        {
+            cause.truncate(end);
+        }
         return Some(PodFault::new(pod, warning.reason.as_deref(), cause));
     }
     if duration < READINESS_TIME || pod.status.as_ref().is_some_and(was_ready) {
@@ -177,6 +186,18 @@ fn unready(pod: &Pod, events: &[Event], agent: &AgentStatus, now: Timestamp) -> 
     }
     let cause = "its agent is ready, but the pod is not: check its readiness probe";
     Some(PodFault::new(pod, None, cause.to_owned()))
+}
+
+fn has_exec_probe(pod: &Pod) -> bool {
+    let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
+    let mut probes = containers.flat_map(|container| {
+        [
+            &container.readiness_probe,
+            &container.startup_probe,
+            &container.liveness_probe,
+        ]
+    });
+    probes.any(|probe| probe.as_ref().is_some_and(|probe| probe.exec.is_some()))
 }
 
 /// Describes the eviction of a pod by its kubelet.
@@ -454,9 +475,18 @@ pub(crate) fn describe_end(
     {
         return format!("{subject} has ended: {reason}");
     }
-    match code.saturating_sub(SIGNAL_BASE) {
+    let how = match code.saturating_sub(SIGNAL_BASE) {
         signal @ 1..32 => format!("{subject} was killed by signal {signal} (exit code {code})"),
         _ => format!("{subject} exited with code {code}"),
+    };
+    match events::earlier_kill(events, pod, container, end) {
+        Some(kill) if STOP_CODES.contains(&code) => {
+            format!(
+                "{how}, and kubelet has stopped it before: {}",
+                quote(None, kill.note.as_deref())
+            )
+        }
+        _ => how,
     }
 }
 

@@ -4,7 +4,7 @@
 //! the rolling update keeps them until a pod with the agent is ready. Stopping them costs nothing if none has served.
 
 use cabloy_crds::agent_config::Startup;
-use cabloy_crds::resource::{Gate, WorkloadKind};
+use cabloy_crds::resource::{Framework, Gate, WorkloadKind};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::observed::{ObservedState, UngatedRevision};
@@ -15,6 +15,9 @@ use crate::workload::{LiveWorkload, WorkloadRef};
 /// Time in which a new Deployment gets its first pod. A later pod may have replaced one that served.
 const FIRST_POD_DELAY: SignedDuration = SignedDuration::from_secs(10);
 
+/// Age up to which a pod has hardly begun its startups. A running operator needs a second or two.
+const BOOT_TIME: SignedDuration = SignedDuration::from_secs(10);
+
 /// What happens to the pods without the agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Decision {
@@ -24,6 +27,8 @@ pub enum Decision {
     NotScalable,
     /// A pod has been ready, or nothing proves the opposite.
     MayHaveServed,
+    /// The framework may be changing tables in one of them, for a new `fileVersion`. A database does not roll that back.
+    MayMigrate,
     /// The Redis settings of the resource do not work.
     RedisTestFails,
     /// No pod with the agent is starting. For example, a quota refuses it.
@@ -47,12 +52,16 @@ pub fn decide(
 ) -> Decision {
     let injected = observed.pods_of(live);
     let is_starting = |pod: &&AgentPod| pod.agent_image.is_some() && pod.fault.is_none();
+    let mut pods = revisions.iter().flat_map(|revision| &revision.pods);
+    let has_booted = pods.any(|pod| observed.at.duration_since(pod.created) > BOOT_TIME);
     let test = validated.redis_edit.state.test.as_ref();
 
     if reference.kind != WorkloadKind::Deployment || live.0["spec"]["paused"] == true {
         Decision::NotScalable
     } else if may_have_served(live, revisions) || injected.iter().any(|pod| pod.was_ready) {
         Decision::MayHaveServed
+    } else if validated.app.framework != Framework::Generic && has_booted {
+        Decision::MayMigrate
     } else if test.is_some_and(|test| test.failure.is_some()) {
         Decision::RedisTestFails
     } else if injected.iter().any(is_starting) {

@@ -1,12 +1,5 @@
--- Functions for the scripts that delete finished jobs. `job` is the key of a job.
-
---- A parent waits for its failed child, and a child cannot finish without its failed parent.
----@param job string
----@return boolean
-local function is_in_open_flow(job) ---@diagnostic disable-line: unused-function, unused-local
-  local parent = redis.call('HMGET', job, 'parentKey')[1] or job
-  return redis.pcall('EXISTS', job .. ':dependencies', parent .. ':dependencies') ~= 0
-end
+-- For the scripts that delete finished jobs. `job` is the key of a job.
+-- luacheck: ignore delete_job
 
 ---@param job string
 local function delete_job(job) ---@diagnostic disable-line: unused-function, unused-local

@@ -2,6 +2,15 @@
 --   KEYS  the set
 --   ARGV  prefix of the queue's keys, number of jobs to keep, maximum number of jobs to remove, number of jobs that
 --         earlier batches have spared
+
+--- A parent waits for its failed child, and a child cannot finish without its failed parent.
+---@param job string
+---@return boolean
+local function is_in_open_flow(job)
+  local parent = redis.call('HMGET', job, 'parentKey')[1] or job
+  return redis.pcall('EXISTS', job .. ':dependencies', parent .. ':dependencies') ~= 0
+end
+
 local set = KEYS[1]
 local prefix, keep, batch, first = ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
 local surplus = math.min(redis.call('ZCARD', set) - keep - first, batch)

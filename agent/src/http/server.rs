@@ -67,7 +67,10 @@ pub(crate) async fn listen(address: SocketAddr) -> Result<TcpListener, ListenErr
 }
 
 /// Opens a port. `[::]` means IPv4 and IPv6, or IPv4 alone if the machine has no IPv6.
-async fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
+///
+/// # Errors
+/// The address cannot be used.
+pub async fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
     if address.ip() != Ipv6Addr::UNSPECIFIED {
         return TcpListener::bind(address).await;
     }

@@ -273,7 +273,8 @@ impl PodReports {
         Some(Problem {
             reason: ProblemKind::ScheduleWaiting,
             message: format!(
-                "the old pods lack {}, which will start when they have ended, or beside them if they stay",
+                "the old pods lack {}, which will start when they have ended, or beside them if \
+                 they stay",
                 list(names)
             ),
             path: None,

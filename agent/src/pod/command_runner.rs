@@ -49,8 +49,8 @@ pub struct CommandRunner {
 /// One connection of a runner.
 #[derive(Debug)]
 struct Session {
-    orders: mpsc::UnboundedSender<Order>,
-    /// Calls that wait for their replies, by the number of their order.
+    outgoing: mpsc::UnboundedSender<Order>,
+    /// Calls that wait for their replies, by the number of their message.
     open: Mutex<BTreeMap<u64, oneshot::Sender<Ending>>>,
     next_number: AtomicU64,
 }
@@ -178,14 +178,14 @@ impl CommandRunner {
                 }
             }
         }
-        std::future::pending().await
+        std::future::pending::<()>().await;
     }
 
     async fn serve_one(&self, stream: UnixStream) {
         tracing::info!("the runner of commands has connected");
-        let (orders, mut outbox) = mpsc::unbounded_channel();
+        let (outgoing, mut outbox) = mpsc::unbounded_channel();
         let session = Arc::new(Session {
-            orders,
+            outgoing,
             open: Mutex::default(),
             next_number: AtomicU64::new(0),
         });
@@ -241,7 +241,7 @@ impl Session {
         } else {
             Order::Start { number, call }
         };
-        self.orders.send(order).ok()?;
+        self.outgoing.send(order).ok()?;
         reply.await.ok()
     }
 }
@@ -257,7 +257,7 @@ impl Drop for CancelOnDrop<'_> {
         let Self { session, number } = *self;
         if session.open.lock().remove(&number).is_some() {
             // Without a connection, the runner still enforces the deadline.
-            _ = session.orders.send(Order::Cancel { number });
+            _ = session.outgoing.send(Order::Cancel { number });
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::harness::{Agent, SOON, Stage};
 use crate::targets::App;
 
 /// Frameworks with the name of their queue `shop-report.render`.
-const FRAMEWORKS: [(&str, &str); 2] = [
+pub const FRAMEWORKS: [(&str, &str); 2] = [
     ("cabloy4", "-||shop-report||render"),
     ("vona", "-||shop-report.queue.render"),
 ];
@@ -19,7 +19,7 @@ const RENDER: &str = "/queues?name=shop-report.render";
 const HASH: &str = "bull_shop:queue:cabloy-agent:queues";
 
 /// Returns a stage whose agents watch the queues on `server`.
-fn watching(framework: &str, server: &Redis) -> Stage {
+pub fn watching(framework: &str, server: &Redis) -> Stage {
     let stage = Stage::new(1);
     stage.files.role(
         "queue",
@@ -55,7 +55,7 @@ async fn refused(agent: &Agent, status: u16, text: &str) {
 }
 
 /// Adds a waiting job to a queue, as far as counts can tell.
-fn add_job(server: &Redis, queue: &str) {
+pub fn add_job(server: &Redis, queue: &str) {
     let id: u64 = server.run(&["INCR", &format!("bull_shop:queue:{queue}:id")]);
     let () = server.run(&[
         "LPUSH",

@@ -1468,6 +1468,17 @@ spec:
                           - broadcastName
                           - module
                           type: object
+                        command:
+                          description: |-
+                            Program and arguments, such as [npm, run, report]. It runs in the app's container, without a shell.
+                            The image needs Node.js. An edit restarts the pods.
+                          items:
+                            maxLength: 1024
+                            type: string
+                          maxItems: 32
+                          minItems: 1
+                          nullable: true
+                          type: array
                         http:
                           description: HTTP request to the app in the pod that `runOn` selects.
                           nullable: true
@@ -1658,8 +1669,8 @@ spec:
                           type: object
                       type: object
                       x-kubernetes-validations:
-                      - message: exactly one of http, bean, queue and broadcast must be written
-                        rule: '(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + (has(self.queue) ? 1 : 0) + (has(self.broadcast) ? 1 : 0) == 1'
+                      - message: exactly one of http, command, bean, queue and broadcast must be written
+                        rule: '(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + (has(self.queue) ? 1 : 0) + (has(self.broadcast) ? 1 : 0) + (has(self.command) ? 1 : 0) == 1'
                     tenants:
                       description: |-
                         Tenants for which a bean runs: Default, All, or a list of subdomains such as [north, south]. Default: the
@@ -1704,8 +1715,8 @@ spec:
                     rule: '!has(self.calendar) || has(self.cron)'
                   - message: 'shards goes with neither takesOver nor target.broadcast, because each shard would do all the work: remove shards'
                     rule: '!has(self.shards) || (!has(self.takesOver) && !has(self.target.broadcast))'
-                  - message: 'runOn: AnyPod goes with target.http or target.bean: remove it, because all pods share jobs and broadcasts anyway'
-                    rule: '!has(self.runOn) || self.runOn == ''Leader'' || has(self.target.http) || has(self.target.bean)'
+                  - message: 'runOn: AnyPod goes with target.http, target.command or target.bean: remove it, because all pods share jobs and broadcasts anyway'
+                    rule: '!has(self.runOn) || self.runOn == ''Leader'' || has(self.target.http) || has(self.target.bean) || has(self.target.command)'
                   - message: 'workloads goes with runOn: AnyPod: add it, or remove workloads'
                     rule: '!has(self.workloads) || (has(self.runOn) && self.runOn == ''AnyPod'')'
                   - message: 'onUnknown is the former name of onTimeout: remove onUnknown'
@@ -1835,6 +1846,18 @@ spec:
                           - module
                           - name
                           type: object
+                        command:
+                          description: |-
+                            Program and arguments, such as [npx, knex, "migrate:latest"]. It runs in the app's container, without a shell.
+                            With gate `Ready`, the app starts only after it.
+                            The image needs Node.js. An edit restarts the pods.
+                          items:
+                            maxLength: 1024
+                            type: string
+                          maxItems: 32
+                          minItems: 1
+                          nullable: true
+                          type: array
                         http:
                           description: HTTP request to the app.
                           nullable: true
@@ -1932,8 +1955,8 @@ spec:
                             rule: '!has(self.remembersRuns) || !has(self.idempotent)'
                       type: object
                       x-kubernetes-validations:
-                      - message: 'exactly one of http and bean must be written: a queue or a broadcast does not report when the work is done'
-                        rule: has(self.http) != has(self.bean)
+                      - message: 'exactly one of http, command and bean must be written: a queue or a broadcast does not report when the work is done'
+                        rule: '(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + (has(self.command) ? 1 : 0) == 1'
                     timeout:
                       description: Deadline of an attempt. Default 10m.
                       maxLength: 20
@@ -2034,9 +2057,9 @@ spec:
               rule: '!has(self.nativeScheduleHistory) || !has(self.nativeSchedules) || self.nativeSchedules == ''Guard'''
             - message: 'workloads[].nodeOptions is for the preload, which framework generic does without: remove it'
               rule: '(has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'' || self.workloads.all(w, !has(w.nodeOptions))'
-            - message: 'the targets bean, queue and broadcast are those of CabloyJS, and framework generic has none: write target.http, or another framework'
-              rule: '(has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'' || !has(self.schedules) || self.schedules.all(s, has(s.target.http))'
-            - message: 'the target bean is one of CabloyJS, and framework generic has none: write target.http, or another framework'
+            - message: 'the targets bean, queue and broadcast are those of CabloyJS, and framework generic has none: write target.http, target.command, or another framework'
+              rule: '(has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'' || !has(self.schedules) || self.schedules.all(s, has(s.target.http) || has(s.target.command))'
+            - message: 'the target bean is one of CabloyJS, and framework generic has none: write target.http, target.command, or another framework'
               rule: '(has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'' || !has(self.startups) || self.startups.all(s, !has(s.target.bean))'
             - message: 'warm-up is the name of the startup task that warms up an app of framework cabloy4: write another name, or set app.warmUp to false'
               rule: '!has(self.startups) || (has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''cabloy4'' || (has(self.app.warmUp) && !self.app.warmUp) || self.startups.all(s, s.name != ''warm-up'')'

@@ -251,6 +251,7 @@ mod tests {
                 namespace: "shop".into(),
                 app: None,
                 forwarding: None,
+                direct: None,
             };
             let excerpt = Excerpt {
                 pod: Some("web".into()),

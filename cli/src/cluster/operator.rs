@@ -28,6 +28,10 @@ impl Cluster {
 
     /// Returns the outage of the operator. Without the right to see the operator, a user learns of none.
     pub async fn operator_outage(&self) -> Option<Outage> {
+        // The account of a team's dashboard may not list Deployments.
+        if self.direct.is_some() {
+            return None;
+        }
         match tokio::time::timeout(CHECK_TIMEOUT, self.operators()).await {
             Ok(Ok(operators)) => outage(&operators),
             // `cabloy doctor` shows this error.

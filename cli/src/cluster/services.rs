@@ -88,6 +88,7 @@ mod tests {
                 namespace: "shop".into(),
                 app: None,
                 forwarding: None,
+                direct: None,
             };
             let mut app = loaded();
             let role = json!([{ "name": "io", "configMap": "", "endpoints": ["redis-io:6379/0"] }]);

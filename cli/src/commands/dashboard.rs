@@ -26,7 +26,8 @@ pub struct DashboardArgs {
     #[arg(long, value_name = "FILE", help_heading = TEAM)]
     key_file: Option<PathBuf>,
     /// Address on which it listens
-    #[arg(long, value_name = "IP:PORT", requires = "key_file", conflicts_with = "port", help_heading = TEAM)]
+    #[arg(long, value_name = "IP:PORT", help_heading = TEAM)]
+    #[arg(requires = "key_file", conflicts_with = "port")]
     listen: Option<SocketAddr>,
     /// Address under which people open it, such as `https://ops.example.com/cabloy`
     #[arg(long, requires = "key_file", help_heading = TEAM)]

@@ -165,24 +165,23 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
     let mut reread = interval(READ_INTERVAL);
     loop {
         tokio::select! {
-                    _ = interrupt.recv() => break,
-                    _ = terminate.recv() => break,
-                    _ = poll.tick() => {
-                        agents.restart().await?;
-                        let status = agents.poll().await;
-                        session.update_requests(&status).iter().for_each(print);
-        leads.send_replace(agents.leader());
-                        let lines = log.new_lines(&status, session.file());
-                        let leader = agents.leader();
-                let lines = with_answers(lines, &mut log, leader, session.file()).await;
+            _ = interrupt.recv() => break,
+            _ = terminate.recv() => break,
+            _ = poll.tick() => {
+                agents.restart().await?;
+                let status = agents.poll().await;
+                session.update_requests(&status).iter().for_each(print);
+                leads.send_replace(agents.leader());
+                let lines = log.new_lines(&status, session.file());
+                let lines = with_answers(lines, &mut log, agents.leader(), session.file()).await;
                 lines.iter().for_each(print);
-                        let app = app_state::app(session.cluster(), &status, Timestamp::now());
-                        log.new_states(&app.schedules).iter().for_each(print);
-                        state.send_replace(app);
-                    }
-                    _ = reread.tick(), if !is_stdin => {
-                        // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
-                        let current = manifest::text(&file).map_err(|error| error.to_string());
+                let app = app_state::app(session.cluster(), &status, Timestamp::now());
+                log.new_states(&app.schedules).iter().for_each(print);
+                state.send_replace(app);
+            }
+            _ = reread.tick(), if !is_stdin => {
+                // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
+                let current = manifest::text(&file).map_err(|error| error.to_string());
                 if current != applied && current == last_read {
                     let changes = match &current {
                         Ok(text) => session.apply(text),
@@ -196,19 +195,19 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
                     hints.iter().filter(|hint| !previous_hints.contains(hint)).for_each(print);
                 }
                 last_read = current;
-                    }
-                    Some(LaptopRequest { request, answer }) = received.recv() => {
-                        // The browser may have gone.
-                        _ = answer.send(session.request(&request));
-                    }
-                    Some(command) = next(&mut input) => match command.trim() {
-                        "q" => break,
-                        command => {
+            }
+            Some(LaptopRequest { request, answer }) = received.recv() => {
+                // The browser may have gone.
+                _ = answer.send(session.request(&request));
+            }
+            Some(command) = next(&mut input) => match command.trim() {
+                "q" => break,
+                command => {
                     let app = state.borrow();
                     run_command(command, &mut session, &mut agents, &mut log, &app, print);
                 }
-                    },
-                }
+            },
+        }
     }
     agents.stop().await;
     Ok(())

@@ -15,7 +15,7 @@ use crate::exit_code::Failure;
 use crate::format::number;
 use crate::leader_wait::{MAX_WAIT, POLL_INTERVAL, warn_if_operator_is_down};
 use crate::model::app::App;
-use crate::model::failed_jobs::{has_stalled_job, only_job};
+use crate::model::failed_jobs::{has_stalled_job, only_job, request_time};
 use crate::model::history::check_name;
 use crate::terminal;
 use crate::user_request::UserRequest;
@@ -95,7 +95,8 @@ pub async fn run(action: JobAction, args: JobRequestArgs) -> Result<(), Failure>
         _ => only_job(&failed, &EN)?,
     };
     // The request covers failures up to this time. So it leaves a job alone that fails later, or again.
-    let request = JobRequest::new(action, jobs, newest.failure.at, &cluster.user().await);
+    let until = request_time(action, newest.failure.at, jiff::Timestamp::now());
+    let request = JobRequest::new(action, jobs, until, &cluster.user().await);
     announce(&request, &failed).await?;
     cluster
         .request(&UserRequest::Add(Request::FailedJobs(request.clone())))
@@ -181,14 +182,15 @@ fn result(receipt: &JobReceipt, list: &str) -> Result<String, Failure> {
             "Jobs back in the queue: {count}. `{list}` lists those that fail again.\n"
         )),
         (JobAction::Remove, 0, 0) => Err(anyhow!(
-            "no job was removed, because somebody has retried or removed it meanwhile: `{list}` lists the failed ones"
+            "no job was removed, because somebody has retried or removed it meanwhile: `{list}` \
+             lists the failed ones"
         )
         .into()),
         (JobAction::Remove, _, 0) => Ok(format!("Jobs removed: {count}.\n")),
         (JobAction::Remove, _, skipped) => Err(anyhow!(
-            "jobs removed: {count}; jobs that stay: {}. An unfinished flow or a schedule needs them: retry \
-             them, or remove their parents first",
-            number(skipped)
+            "jobs removed: {count}; jobs that stay: {}. {}",
+            number(skipped),
+            EN.jobs_stay
         )
         .into()),
     }

@@ -97,7 +97,7 @@ fn table(report: &QueueReport, now: Timestamp) -> String {
                 after,
                 "{name} failed {} ago: {}",
                 format::span(failure.at, now),
-                failure.text(&EN)
+                EN.job_error(failure)
             );
         }
         let mut row = vec![name, number(queue.waiting), oldest(queue)];

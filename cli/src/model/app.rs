@@ -1,19 +1,17 @@
 //! State of an app in one model. The terminal and JSON show the same. This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 
 use cabloy_crds::{
     CabloyCluster, CabloyClusterStatus,
     agent_status::{
         self, AgentStatus, ElectionStatus, MasterStatus, ReceiverStatus, RemovedRun, RunStatus,
-        StartupState,
     },
     diagnosis::Finding,
     enums::Framework,
     former,
     native_requests::JobReceipt,
-    problem::{ConditionStatus, ConditionType, ProblemKind, Source},
+    problem::{ConditionStatus, ProblemKind, Source},
     queue_report::QueueCounts,
     redis_edit::EditStep,
     resource::{
@@ -23,14 +21,10 @@ use cabloy_crds::{
     schedule_state::Health,
     suspension::Suspensions,
     task_id::TaskId,
-    termination::Termination,
     texts::{Texts, fill},
 };
 use cabloy_plan::pod_fault::PodFault;
-use cabloy_plan::{
-    ClusterRef, Requests, ValidatedCluster, ValidationError, pod_fault, revision,
-    terminations::last_exit, validate,
-};
+use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, revision, validate};
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 use k8s_openapi::api::{core::v1 as core, events::v1::Event};
 use kube::ResourceExt as _;
@@ -39,16 +33,13 @@ use serde::Serialize;
 use crate::exit_code::Failure;
 use crate::invocation::command_name;
 use crate::lookup::{find, select};
+use crate::model::pod::{Pod, message, pod};
 use crate::model::problems::{Observations, Operator};
-use crate::model::run_log::log_container;
 use crate::model::schedule::{Schedule, Sources};
 use crate::model::startup_reports::StartupReport;
 
 /// Time for which the views mention a finished switchover.
 const SWITCHOVER_SHOWN_FOR: SignedDuration = SignedDuration::from_hours(24);
-
-/// Time for which they mention the end of a container.
-pub const EXIT_SHOWN_FOR: SignedDuration = SignedDuration::from_hours(1);
 
 /// State of an app.
 #[serde_with::skip_serializing_none]
@@ -201,7 +192,8 @@ impl App {
     /// Returns why jobs cannot be removed now.
     pub fn obstacle_to_removal(&self) -> Option<String> {
         if self.moves.iter().any(|role_move| role_move.data == "jobs") {
-            let wait = "jobs are moving to another Redis server, so none is removed: try again when the move has ended";
+            let wait = "jobs are moving to another Redis server, so none is removed: try again \
+                when the move has ended";
             return Some(wait.to_owned());
         }
         self.warning_if_unsupported(agent_status::REMOVES_JOBS)
@@ -311,42 +303,6 @@ pub struct Leader {
     /// Features of its agent. `None` if the agent has not answered.
     #[serde(skip)]
     pub features: Option<BTreeSet<String>>,
-}
-
-/// Pod of the app.
-#[serde_with::skip_serializing_none]
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
-pub struct Pod {
-    pub name: String,
-    pub ready: bool,
-    pub leading: bool,
-    /// Hash of the pod's revision.
-    pub revision: String,
-    /// Whether its workload has no newer revision.
-    pub newest: bool,
-    pub draining: bool,
-    /// Error of the app's health check.
-    pub app_error: Option<String>,
-    /// What the pod waits for, such as a startup task, and problems of its agent.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub problems: Vec<String>,
-    /// The one of these problems that quotes Kubernetes.
-    #[serde(skip)]
-    pub fault: Option<PodFault>,
-    #[serde(skip)]
-    pub ip: Option<IpAddr>,
-    /// Last end of one of its containers, if that was in the last hour.
-    pub last_exit: Option<Termination>,
-    /// Absent if the agent was not queried or did not answer.
-    pub agent_version: Option<String>,
-    /// Name of the app's container.
-    #[serde(skip)]
-    pub container: Option<String>,
-    /// Release of that agent. Early releases share one version.
-    #[serde(skip)]
-    pub agent_release: Option<String>,
 }
 
 /// Combines the resource, its pods and the answers of their agents. `pods` is `None` if they were not read. `agents`
@@ -466,10 +422,6 @@ pub fn app_with(
     app
 }
 
-pub fn ip_of(pod: &core::Pod) -> Option<IpAddr> {
-    pod.status.as_ref()?.pod_ip.as_ref()?.parse().ok()
-}
-
 fn leader(
     status: &CabloyClusterStatus,
     leading: Option<(&AgentStatus, &ElectionStatus)>,
@@ -573,75 +525,6 @@ fn newest_revisions<'a>(status: &'a CabloyClusterStatus, pods: &'a [core::Pod]) 
         }
     }
     newest.into_values().collect()
-}
-
-/// Returns the message of a problem with its place, such as the address of a Redis server.
-pub fn message(problem: &agent_status::Problem) -> String {
-    let place = problem.path.as_ref().map(|path| format!("{path}: "));
-    format!("{}{}", place.unwrap_or_default(), problem.message)
-}
-
-/// Returns what a pod waits for, and the problems of its agent that concern no other pod.
-pub fn pod_problems(agent: &AgentStatus) -> Vec<String> {
-    let tasks = agent.startups.iter().filter_map(|task| {
-        let text = match task.state {
-            StartupState::Done => return None,
-            StartupState::Pending => "waits".to_owned(),
-            StartupState::Running => format!("runs, attempt {}", task.attempt),
-            StartupState::Failed => "failed".to_owned(),
-        };
-        let message = Some(&task.message).filter(|text| !text.is_empty());
-        let message = message.map(|text| format!(": {text}")).unwrap_or_default();
-        Some(format!("startup task {} {text}{message}", task.name))
-    });
-    let problems = agent.problems.iter().filter(|problem| {
-        problem.reason.condition() == ConditionType::AgentsHealthy
-            && problem.reason != ProblemKind::AppUnhealthy
-    });
-    tasks.chain(problems.map(message)).collect()
-}
-
-fn pod(
-    pod: &core::Pod,
-    events: &[Event],
-    agents: &BTreeMap<String, AgentStatus>,
-    newest: &[&str],
-    now: Timestamp,
-) -> Option<Pod> {
-    let status = pod.status.as_ref();
-    if pod_fault::has_ended(pod) {
-        return None;
-    }
-    let name = pod.name_any();
-    let agent = agents.get(&name);
-    let revision = revision(pod);
-    let fault = pod_fault::find(pod, events, agent, now);
-    let mut problems = Vec::from_iter(fault.as_ref().map(PodFault::to_string));
-    problems.extend(agent.into_iter().flat_map(pod_problems));
-    Some(Pod {
-        ready: status
-            .iter()
-            .flat_map(|status| status.conditions.iter().flatten())
-            .any(|condition| condition.type_ == "Ready" && condition.status == "True"),
-        leading: agent
-            .and_then(|agent| agent.election.as_ref())
-            .is_some_and(|election| election.leading),
-        revision: revision.to_owned(),
-        newest: newest.contains(&revision),
-        draining: pod.metadata.deletion_timestamp.is_some(),
-        app_error: agent
-            .filter(|agent| !agent.app.healthy)
-            .map(|agent| agent.app.message.clone().unwrap_or_default()),
-        problems,
-        fault,
-        ip: ip_of(pod),
-        last_exit: last_exit(pod, events)
-            .filter(|exit| now.duration_since(exit.at) < EXIT_SHOWN_FOR),
-        agent_version: agent.map(|agent| agent.version.clone()),
-        container: log_container(pod).map(str::to_owned),
-        agent_release: agent.map(|agent| cabloy_crds::former::release_of(agent).to_owned()),
-        name,
-    })
 }
 
 fn schedules(

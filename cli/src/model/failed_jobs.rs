@@ -6,8 +6,7 @@ use cabloy_crds::enums::Framework;
 use cabloy_crds::native_requests::{JobAction, JobSelector};
 use cabloy_crds::queue_report::{FailedJob, FailedJobs, JobData, MAX_JOB_DATA};
 use cabloy_crds::texts::{Texts, fill};
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 
 use crate::exit_code::Failure;
 use crate::format::{self, number};
@@ -40,7 +39,7 @@ pub fn error_counts(failed: &FailedJobs, texts: &Texts) -> Option<ErrorCounts> {
     let errors: Vec<_> = failed
         .jobs
         .iter()
-        .map(|job| job.failure.text(texts))
+        .map(|job| texts.job_error(&job.failure))
         .collect();
     let mut rows = count_by(&errors, str::to_owned);
     // Errors often name an order or an address, although they have one cause.
@@ -129,6 +128,20 @@ pub fn selector_of(queue: &str, job: &FailedJob) -> JobSelector {
         queue: queue.to_owned(),
         tenant: job.tenant.clone(),
         id: Some(job.id.clone()),
+    }
+}
+
+/// Returns the time up to which a request covers failures.
+///
+/// A removal that has skipped a job may succeed later, so it must differ from the earlier one, which has a receipt.
+/// Redis knows only milliseconds, so a fraction of one tells them apart.
+pub fn request_time(action: JobAction, newest_failure: Timestamp, now: Timestamp) -> Timestamp {
+    let fraction = SignedDuration::from_nanos(now.as_microsecond() % 1_000_000);
+    match action {
+        JobAction::Retry => newest_failure,
+        JobAction::Remove => newest_failure
+            .checked_add(fraction)
+            .unwrap_or(newest_failure),
     }
 }
 

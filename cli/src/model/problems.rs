@@ -13,7 +13,7 @@ use cabloy_crds::schedule_view::ScheduleView;
 use cabloy_crds::task_id::is_native;
 use cabloy_crds::texts::{EN, fill};
 
-use crate::model::app::Pod;
+use crate::model::pod::Pod;
 use crate::model::schedule::Schedule;
 
 /// What is known about the operator.

@@ -2,8 +2,8 @@
 
 use askama::Template;
 
-use super::frame::query;
-use super::pages::Page;
+use super::layout::Page;
+use super::widgets::query;
 
 /// Request that a page offers.
 pub struct Action {

@@ -12,7 +12,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::history::{self, Run};
 use super::language::Words;
-use super::pages::Page;
+use super::layout::Page;
 use super::widgets::{result_style, run_link, times};
 use crate::format::{zone_name, zoned};
 use crate::model::app::App;

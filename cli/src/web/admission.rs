@@ -9,10 +9,12 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
 use super::cache::Shared;
-use super::frame::{LANGUAGE, PageContext, fields, query};
+use super::frame::{LANGUAGE, PageContext, fields};
+use super::guard::Guard;
 use super::language::Words;
 use super::request_guard::Access;
 use super::team_guard::{Admission, TeamAccess};
+use super::widgets::query;
 
 /// Headers of all answers. With `no-referrer`, browsers would send `Origin: null`, and each request would be refused.
 const HEADERS: [(&str, &str); 4] = [
@@ -25,22 +27,6 @@ const HEADERS: [(&str, &str); 4] = [
     ("referrer-policy", "same-origin"),
     ("x-content-type-options", "nosniff"),
 ];
-
-/// Who may see the pages.
-pub enum Guard {
-    User(Access),
-    Team(TeamAccess),
-}
-
-impl Guard {
-    /// Returns the start of all links.
-    pub fn prefix(&self) -> &str {
-        match self {
-            Self::User(_) => "",
-            Self::Team(access) => &access.url.prefix,
-        }
-    }
-}
 
 /// Admits requests that have the key, and stores key and language in cookies. A redirect removes both from the address.
 pub(super) async fn check(

@@ -1,6 +1,6 @@
 //! Keeps the last state of each app, so that pages share a read and outlive a silent cluster.
 
-use super::admission::Guard;
+use super::guard::Guard;
 use super::source::Source;
 use crate::exit_code::Failure;
 use crate::model::app::App;

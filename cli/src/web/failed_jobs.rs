@@ -11,8 +11,8 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::action::{Action, Actions};
-use super::frame::query;
-use super::pages::Page;
+use super::layout::Page;
+use super::widgets::query;
 use crate::format::number;
 use crate::model::failed_jobs::{
     ErrorCounts, error_counts, facts, has_stalled_job, named_tenant, remark_on_data,
@@ -39,6 +39,8 @@ pub struct FailedPage {
     counts: Option<ErrorCounts>,
     caption: String,
     failed: FailedJobs,
+    /// Whether the last removal has skipped jobs of this queue.
+    pub has_skipped: bool,
     now: Timestamp,
 }
 
@@ -55,6 +57,7 @@ impl FailedPage {
         };
         Self {
             actions,
+            has_skipped: false,
             counts: error_counts(&failed, page.w),
             caption: fill(
                 page.w.newest_jobs,

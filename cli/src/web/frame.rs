@@ -2,9 +2,11 @@
 
 use super::cache::{Shared, Snapshot};
 use super::language::{EN, Words};
-use super::pages::{MessagePage, Page, Tab};
+use super::layout::{Page, Tab};
+use super::pages::MessagePage;
 use super::receipt::Receipt;
 use super::request_guard::cookies;
+use super::widgets::query;
 use crate::exit_code::Failure;
 use crate::format::{local_zone, zone_name};
 use crate::model::app::App;
@@ -39,16 +41,6 @@ pub(super) fn fields(text: &str) -> BTreeMap<String, String> {
     form_urlencoded::parse(text.as_bytes())
         .into_owned()
         .collect()
-}
-
-pub(super) fn query(fields: &BTreeMap<String, String>) -> String {
-    if fields.is_empty() {
-        return String::new();
-    }
-    let text = form_urlencoded::Serializer::new(String::new())
-        .extend_pairs(fields)
-        .finish();
-    format!("?{text}")
 }
 
 /// What a page needs to know about its request.
@@ -106,7 +98,11 @@ impl PageContext {
             },
         };
         let read = read.unwrap_or_else(|error| Err(anyhow::Error::from(error).into()));
-        read.map_err(|failure| self.failure(&failure))
+        read.map_err(|failure| {
+            // Otherwise each misspelt name would keep its entry.
+            self.shared.apps().remove(name);
+            self.failure(&failure)
+        })
     }
 
     /// Returns the frame of a page.

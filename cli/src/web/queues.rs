@@ -4,8 +4,8 @@ use askama::Template;
 use cabloy_crds::queue_report::QueueReport;
 use jiff::Timestamp;
 
-use super::frame::query;
-use super::pages::Page;
+use super::layout::Page;
+use super::widgets::query;
 use crate::format::number;
 use crate::model::queue_cells::{failed, limits, oldest};
 

@@ -15,7 +15,8 @@ use super::failed_jobs::selected_jobs;
 use super::frame::{PageContext, fields, render};
 use super::pages::{self, ConfirmationPage};
 use crate::format::{local_zone, number, zone_name, zoned};
-use crate::model::failed_jobs::has_stalled_job;
+use crate::model::app::App;
+use crate::model::failed_jobs::{has_stalled_job, request_time};
 use crate::model::open_runs;
 use crate::user_request::{self, Names, UserRequest};
 
@@ -87,6 +88,51 @@ fn words_of_request(context: &PageContext) -> Option<(&'static str, &'static str
     )
 }
 
+/// Returns the fields of the query that the form passes on. `offers_ticks`: the form has its own choice of a tick.
+fn passed_fields(context: &PageContext, offers_ticks: bool) -> Vec<(&'static str, String)> {
+    let names: &[&str] = match context.field("do") {
+        "retry" => &["at", "tenant", "job"],
+        "remove" => &["tenant", "job"],
+        "failed" => &["from", "to"],
+        "dismiss" => &["at"],
+        "tick" if !offers_ticks => &["tick"],
+        _ => &[],
+    };
+    let with_value = |name: &&'static str| (*name, context.field(name).to_owned());
+    let mut passed: Vec<_> = names.iter().map(with_value).collect();
+    if let ("remove", Ok(at)) = (context.field("do"), context.field("at").parse()) {
+        let until = request_time(JobAction::Remove, at, Timestamp::now());
+        passed.push(("at", until.to_string()));
+    }
+    passed
+}
+
+/// Returns what a person must know before a retry or a removal. It refuses a request that would find no job.
+async fn remarks_on_jobs(context: &PageContext, app: &App) -> Result<Vec<String>, Response> {
+    let w = context.w;
+    let jobs = selected_jobs(&context.fields);
+    let failed = context.shared.source.failed_jobs(app, &jobs).await;
+    let failed =
+        failed.map_err(|why| context.message(StatusCode::BAD_GATEWAY, w.unavailable, &why))?;
+    if failed.jobs.is_empty() {
+        return Err(context.message(StatusCode::CONFLICT, w.refused, w.no_such_job));
+    }
+
+    let mut remarks = Vec::new();
+    if jobs.id.is_none() {
+        remarks.push(format!(
+            "{}{}{}",
+            w.failed_jobs,
+            w.colon,
+            number(failed.total)
+        ));
+    }
+    if context.field("do") == "retry" && has_stalled_job(&failed) {
+        remarks.push(w.explain_stalled.to_owned());
+    }
+    Ok(remarks)
+}
+
 /// Explains a request. It changes nothing.
 pub(super) async fn request_page(
     context: PageContext,
@@ -120,18 +166,7 @@ pub(super) async fn request_page(
         ("name", name.clone()),
         ("id", id.clone()),
     ];
-    let passed: &[&str] = match context.field("do") {
-        "retry" | "remove" => &["at", "tenant", "job"],
-        "failed" => &["from", "to"],
-        "dismiss" => &["at"],
-        "tick" if ticks.is_empty() => &["tick"],
-        _ => &[],
-    };
-    hidden.extend(
-        passed
-            .iter()
-            .map(|field| (*field, context.field(field).to_owned())),
-    );
+    hidden.extend(passed_fields(&context, !ticks.is_empty()));
     let obstacle = match context.field("do") {
         "dismiss" => snapshot.app.warning_if_unsupported(DISMISSES),
         "remove" => snapshot.app.obstacle_to_removal(),
@@ -161,30 +196,10 @@ pub(super) async fn request_page(
             .trim_end()
             .to_owned(),
     };
-    let mut remarks = Vec::new();
-    if let "retry" | "remove" = context.field("do") {
-        let failed = context
-            .shared
-            .source
-            .failed_jobs(&snapshot.app, &selected_jobs(&fields))
-            .await;
-        let failed =
-            failed.map_err(|why| context.message(StatusCode::BAD_GATEWAY, w.unavailable, &why))?;
-        if failed.jobs.is_empty() {
-            return Err(context.message(StatusCode::CONFLICT, w.refused, w.no_such_job));
-        }
-        if context.field("job").is_empty() {
-            remarks.push(format!(
-                "{}{}{}",
-                w.failed_jobs,
-                w.colon,
-                number(failed.total)
-            ));
-        }
-        if context.field("do") == "retry" && has_stalled_job(&failed) {
-            remarks.push(w.explain_stalled.to_owned());
-        }
-    }
+    let mut remarks = match context.field("do") {
+        "retry" | "remove" => remarks_on_jobs(&context, &snapshot.app).await?,
+        _ => Vec::new(),
+    };
     let has_open_run =
         schedule.is_some_and(|found| found.shards.iter().any(|shard| !shard.runs.is_empty()));
     if has_open_run

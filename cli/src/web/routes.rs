@@ -6,7 +6,8 @@ use super::cache::Shared;
 use super::failed_jobs::{FailedPage, JobPage, selected_jobs};
 use super::frame::{PageContext, render};
 use super::history::PastRuns;
-use super::pages::{AppsPage, Filter, Page, PodsPage, SchedulePage, SchedulesPage};
+use super::layout::Page;
+use super::pages::{AppsPage, Filter, PodsPage, SchedulePage, SchedulesPage};
 use super::queues::QueuesPage;
 use super::requests::{post_request, request_page};
 use super::run::{self, RunPage};
@@ -28,6 +29,7 @@ use std::sync::Arc;
 pub(super) fn router(shared: Arc<Shared>) -> Router {
     let pages = Router::new()
         .route("/", get(index))
+        .route("/{app}", get(add_last_slash))
         .route("/{app}/", get(schedules))
         .route("/{app}/schedules/{*name}", get(schedule))
         .route("/{app}/activity", get(activity))
@@ -71,6 +73,16 @@ async fn index(context: PageContext) -> Response {
         )),
         Err(failure) => context.failure(&failure),
     }
+}
+
+/// Chat programs often leave the last slash out of a link.
+async fn add_last_slash(
+    context: PageContext,
+    Path(app): Path<String>,
+) -> Result<Response, Response> {
+    let snapshot = context.app(&app).await?;
+    let key = context.shared.source.key(&snapshot.app);
+    Ok(context.shared.redirect(&format!("/{key}/")))
 }
 
 async fn schedules(context: PageContext, Path(app): Path<String>) -> Result<Response, Response> {
@@ -224,12 +236,14 @@ async fn failed_jobs(context: PageContext, Path(app): Path<String>) -> Result<Re
         ..context.live_page(context.w.failed_jobs, &snapshot)
     };
     if jobs.id.is_none() {
-        return Ok(render(&FailedPage::new(
-            page,
-            jobs,
-            failed,
-            Timestamp::now(),
-        )));
+        let receipts = app.job_receipts.iter();
+        let last = receipts
+            .filter(|receipt| receipt.request.jobs.queue == jobs.queue)
+            .max_by_key(|receipt| receipt.request.until);
+        let has_skipped = failed.total > 0 && last.is_some_and(|receipt| receipt.skipped > 0);
+        let mut page = FailedPage::new(page, jobs, failed, Timestamp::now());
+        page.has_skipped = has_skipped;
+        return Ok(render(&page));
     }
     let job = only_job(&failed, context.w).map_err(|why| {
         context.message(StatusCode::NOT_FOUND, context.w.not_found, &why.to_string())

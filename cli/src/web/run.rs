@@ -12,7 +12,7 @@ use jiff::tz::TimeZone;
 use super::action::{Action, Actions};
 use super::history::{self, Run};
 use super::language::Words;
-use super::pages::Page;
+use super::layout::Page;
 use super::widgets::path_of;
 use crate::cluster::logs::Entry;
 use crate::format::zone_name;

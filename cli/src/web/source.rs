@@ -10,7 +10,7 @@ use cabloy_crds::activity::{Activity, Query};
 use cabloy_crds::history::{History, Row};
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{FailedJobs, JobData, QueueReport};
-use cabloy_crds::{request::Request, task_id::TaskId};
+use cabloy_crds::{CabloyCluster, request::Request, task_id::TaskId};
 use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -222,15 +222,7 @@ impl Source {
                 let apps = match namespaces {
                     Namespaces::Own => cluster.resources().await?,
                     Namespaces::All => cluster.resources_everywhere().await?,
-                    Namespaces::These(names) => {
-                        let mut apps = Vec::new();
-                        for name in names {
-                            let mut cluster = cluster.clone();
-                            cluster.namespace.clone_from(name);
-                            apps.extend(cluster.resources().await?);
-                        }
-                        apps
-                    }
+                    Namespaces::These(names) => resources_in(cluster, names).await?,
                 };
                 let agents = BTreeMap::new();
                 let now = jiff::Timestamp::now();
@@ -248,6 +240,10 @@ impl Source {
         match self {
             Self::Cluster { cluster, .. } => {
                 let cluster = self.locate(cluster, name);
+                // Only a person has a namespace of their own.
+                if self.is_shared() && !name.starts_with(&format!("{}_", cluster.namespace)) {
+                    return Err(Failure::Usage(format!("there is no app {name}")));
+                }
                 let resource = cluster.resource().await?;
                 cluster.inspect(&resource).await
             }
@@ -412,6 +408,30 @@ impl Source {
                 answered.await.map_err(|_| gone())?
             }
         }
+    }
+}
+
+/// Lists the apps of some namespaces. One that was deleted has lost its Role, and must not hide the others.
+async fn resources_in(
+    cluster: &Cluster,
+    namespaces: &[String],
+) -> Result<Vec<CabloyCluster>, Failure> {
+    let mut apps = Vec::new();
+    let mut failure = None;
+    for namespace in namespaces {
+        let mut cluster = cluster.clone();
+        cluster.namespace.clone_from(namespace);
+        match cluster.resources().await {
+            Ok(found) => apps.extend(found),
+            Err(error) => {
+                anstream::eprintln!("warning: namespace {namespace} cannot be read: {error}");
+                failure = Some(error);
+            }
+        }
+    }
+    match failure {
+        Some(failure) if apps.is_empty() => Err(failure),
+        _ => Ok(apps),
     }
 }
 

@@ -113,7 +113,8 @@ impl TeamAccess {
             let path = if prefix.is_empty() { "/" } else { prefix };
             let secure = if *is_https { "; Secure" } else { "" };
             Admission::ByKey(format!(
-                "{COOKIE}={expected}; Path={path}; Max-Age={COOKIE_AGE}; HttpOnly; SameSite=Lax{secure}"
+                "{COOKIE}={expected}; Path={path}; Max-Age={COOKIE_AGE}; HttpOnly; \
+                 SameSite=Lax{secure}"
             ))
         } else {
             Admission::Refused

@@ -1,11 +1,23 @@
 //! Parts that several pages share.
 
+use std::collections::BTreeMap;
+
 use cabloy_crds::finished_run::Verdict;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::language::Words;
 use crate::format::url_path;
+
+pub(super) fn query(fields: &BTreeMap<String, String>) -> String {
+    if fields.is_empty() {
+        return String::new();
+    }
+    let text = form_urlencoded::Serializer::new(String::new())
+        .extend_pairs(fields)
+        .finish();
+    format!("?{text}")
+}
 
 /// Link that chooses a part of a list.
 pub struct Choice {

@@ -119,3 +119,6 @@ pub fn role_file(role: &str) -> String {
 
 /// Socket in [`STATE_DIR`] on which the app's processes report to the agent.
 pub const APP_SOCKET: &str = "app.sock";
+
+/// Maximum size of the name of the person who cancels a run or removes jobs, in bytes.
+pub const MAX_PERSON: usize = 128;

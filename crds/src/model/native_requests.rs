@@ -6,7 +6,7 @@ use std::fmt::{self, Write as _};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::request::MAX_PERSON;
+use super::names::MAX_PERSON;
 use crate::syntax::is_default;
 
 /// Name by which a suspension means all native schedules.

@@ -411,7 +411,8 @@ problems! {
         /// the lock of that startup.
         ///
         /// Wait, and do not restart the pod that runs it. See `docs/guides/migrations.md#migrate-with-fileversion`.
-        NativeStartupRunning: Transient, App, Agent, ClusterNotReady, None, [Blocks, Progress, LikelyCause];
+        NativeStartupRunning: Transient, App, Agent, ClusterNotReady, None,
+            [Blocks, Progress, LikelyCause];
         /// A ready pod runs the startups of another tenant, or waits for their lock. That tenant's requests may wait.
         ///
         /// Wait, and do not restart the pod that runs them. See `docs/guides/migrations.md#migrate-with-fileversion`.

@@ -40,9 +40,6 @@ pub const ALL: &str = "*";
 /// Maximum number of requests in one annotation, other than suspensions.
 pub const MAX_PARTS: usize = 100;
 
-/// Maximum size of the name of the person who cancels a run or removes jobs, in bytes.
-pub const MAX_PERSON: usize = 128;
-
 /// Maximum age of a request of the command that still counts as new.
 pub const MAX_AGE: SignedDuration = SignedDuration::from_hours(24);
 

@@ -9,9 +9,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::foreign_text::ForeignText;
-
 use crate::syntax::is_default;
-use crate::texts::Texts;
 
 /// Response of `/queues`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,16 +93,6 @@ impl JobFailure {
     #[must_use]
     pub fn is_stalled(&self) -> bool {
         STALLED.contains(&&*self.message)
-    }
-
-    /// Returns the error, and what it means if the job has stalled.
-    #[must_use]
-    pub fn text(&self, texts: &Texts) -> String {
-        if self.is_stalled() {
-            format!("{}{}{}", self.message, texts.colon, texts.may_have_crashed)
-        } else {
-            self.message.to_string()
-        }
     }
 }
 

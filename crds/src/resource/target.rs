@@ -41,10 +41,11 @@ pub struct Target {
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
-    validation = Rule::new("(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + (has(self.command) ? 1 : 0) == 1")
+    validation = Rule::new("(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + \
+        (has(self.command) ? 1 : 0) == 1")
         .message(
-            "exactly one of http, command and bean must be written: a queue or a broadcast does not \
-             report when the work is done"
+            "exactly one of http, command and bean must be written: a queue or a broadcast does \
+             not report when the work is done"
         )
 )]
 pub struct StartupTarget {

@@ -142,6 +142,10 @@ fn result(reason: &str) -> &str {
         "Interrupted" => "执行被中断",
         "PodEnded" => "Pod 已结束",
         "StaleToken" => "令牌已过期",
+        "CommandFailed" => "命令失败",
+        "CommandTimedOut" => "命令超时",
+        "CommandNotFound" => "找不到程序",
+        "NoRunner" => "该 Pod 无法执行命令",
         other => other,
     }
 }
@@ -211,7 +215,8 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
             "请等待，不要重启正在执行启动项的 Pod。"
         }
         Kind::NativeStartupFailed => {
-            "请发布一个能正常启动的版本。如果这是你自己的启动项，且应用没有它也能工作，请把它加入 app.optionalStartups。如果镜像比数据库旧，请重新发布较新的镜像，或者恢复数据库。"
+            "请发布一个能正常启动的版本。如果这是你自己的启动项，且应用没有它也能工作，请把它加入 \
+             app.optionalStartups。如果镜像比数据库旧，请重新发布较新的镜像，或者恢复数据库。"
         }
         Kind::Unreachable | Kind::RoleUnreachable | Kind::MastersMissing => {
             "请检查服务器是否在运行，以及主机、端口和网络策略。"

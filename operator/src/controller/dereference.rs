@@ -13,7 +13,6 @@ use cabloy_crds::{
     object_names::{CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map, role_config_map},
     resource::WorkloadKind,
     switchover::Stage,
-    termination::Termination,
 };
 use cabloy_plan::{
     AgentPod, ClusterRef, LiveWorkload, ObservedState, PollResult, RedisEdit, WorkloadRef,

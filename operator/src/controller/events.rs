@@ -57,7 +57,8 @@ pub fn workload_event(reference: &WorkloadRef, notice: &WorkloadNotice) -> Optio
         WorkloadNotice::EarlierRelease(number) => {
             let note = format!(
                 "{reference}: the operator has added a revision, so a plain undo stays on \
-                 this release. To go back: kubectl rollout undo {}/{} --to-revision={number}",
+                 this release. To go back, unless it has raised a fileVersion: kubectl rollout \
+                 undo {}/{} --to-revision={number}",
                 reference.kind.as_str().to_lowercase(),
                 reference.name
             );

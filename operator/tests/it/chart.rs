@@ -8,7 +8,7 @@ use std::time::Duration;
 use cabloy_testkit::wait;
 use cabloy_tests::cluster::{Cluster, Shape};
 use cabloy_tests::tools::Tools;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Returns the path of a file in the checkout.
 fn checkout(path: &str) -> PathBuf {
@@ -188,6 +188,72 @@ fn values_choose_the_objects() {
     );
 }
 
+const DASHBOARD: &str = "dashboard.enabled=true,dashboard.keySecretRef.name=team";
+
+#[test]
+fn the_dashboard_is_off_by_default_and_needs_a_key() {
+    assert!(
+        !json!(template(&["crds.enabled=false"]))
+            .to_string()
+            .contains("cabloy-cli")
+    );
+    let output = helm(&["template", &chart(), "--set=dashboard.enabled=true"]);
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        !output.status.success() && error.contains("keySecretRef"),
+        "{error}"
+    );
+}
+
+#[test]
+fn the_dashboard_only_reads_and_only_in_the_chart_s_namespaces() {
+    for (logs, more) in [
+        ("dashboard.logs=false", None),
+        ("dashboard.logs=true", Some("get pods/log")),
+    ] {
+        let mut roles = template(&[DASHBOARD, logs, "watchNamespaces={prod}"]);
+        roles.retain(|object| {
+            let name = object["metadata"]["name"].as_str().unwrap();
+            name.ends_with("dashboard") && object["rules"].is_array()
+        });
+        assert_eq!(kinds(&roles), ["Role"]);
+        assert_eq!(roles[0]["metadata"]["namespace"], "prod");
+        let words = |list: &Value| {
+            serde_json::from_value::<Vec<String>>(list.clone())
+                .unwrap()
+                .join(",")
+        };
+        let granted = roles[0]["rules"].as_array().unwrap().iter();
+        let rights: Vec<_> = granted
+            .map(|rule| format!("{} {}", words(&rule["verbs"]), words(&rule["resources"])))
+            .collect();
+        let usual = ["list cabloyclusters", "list pods", "list events"].into_iter();
+        assert_eq!(rights, usual.chain(more).collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn the_ingress_gives_the_dashboard_and_the_messages_their_address() {
+    let objects = template(&[
+        DASHBOARD,
+        "dashboard.ingress.enabled=true",
+        "dashboard.ingress.hosts[0].host=ops.example.com",
+        "dashboard.ingress.hosts[0].paths[0].path=/cabloy",
+        "dashboard.ingress.tls[0].hosts[0]=ops.example.com",
+    ]);
+    assert_eq!(
+        find(&objects, "Ingress")["spec"]["rules"][0]["host"],
+        "ops.example.com"
+    );
+    let linked = objects.iter().filter(|object| {
+        object["kind"] == "Deployment"
+            && object
+                .to_string()
+                .contains("url=https://ops.example.com/cabloy")
+    });
+    assert_eq!(linked.count(), 2);
+}
+
 #[test]
 fn images_come_from_the_values() {
     let version = cabloy_tests::images::VERSION;
@@ -331,6 +397,8 @@ async fn api_server_takes_every_object() {
         ],
         &[
             &watched,
+            DASHBOARD,
+            "dashboard.ingress.enabled=true,dashboard.ingress.hosts[0].host=ops.example.com",
             "networkPolicy.enabled=true",
             "networkPolicy.from[0].podSelector.matchLabels.app=prometheus",
         ],

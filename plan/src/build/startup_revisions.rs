@@ -43,14 +43,11 @@ pub(super) fn task_revisions(
     {
         // A pod has its commands from its start, so a new or edited one is for the revision that the edit brings.
         if kept.is_none() && lacks_command(observed, revision, task) {
-            let before = observed
+            let mut before = observed
                 .agent_file
                 .iter()
                 .filter_map(|file| file.revisions.get(&revision.hash));
-            if let Some(text) = before
-                .filter_map(|before| before.startups.get(&task.name))
-                .next()
-            {
+            if let Some(text) = before.find_map(|before| before.startups.get(&task.name)) {
                 startups.insert(task.name.clone(), text.clone());
                 continue;
             }

@@ -39,12 +39,31 @@ pub(super) fn kill<'a>(
 ) -> Option<&'a Event> {
     let started = end.started_at.as_ref()?.0;
     let finished = end.finished_at.as_ref()?.0;
-    of_pod(events, pod).find(|event| {
-        event.reason.as_deref() == Some("Killing")
-            && is_about(event, container)
-            && first_time(event) <= Some(finished)
-            && last_time(event) >= Some(started)
+    // Times have whole seconds, and kubelet can start a container in the second in which it stopped the one before.
+    let is_in_life = |at: Timestamp| at > started || at == finished;
+    kills(events, pod, container).find(|event| {
+        first_time(event) <= Some(finished) && last_time(event).is_some_and(is_in_life)
     })
+}
+
+/// Returns an Event with which kubelet has caused an earlier end. After some restarts, it drops most Events of a pod.
+pub(super) fn earlier_kill<'a>(
+    events: &'a [Event],
+    pod: &Pod,
+    container: &ContainerStatus,
+    end: &ContainerStateTerminated,
+) -> Option<&'a Event> {
+    let started = end.started_at.as_ref()?.0;
+    kills(events, pod, container).find(|event| first_time(event) <= Some(started))
+}
+
+fn kills<'a>(
+    events: &'a [Event],
+    pod: &Pod,
+    container: &ContainerStatus,
+) -> impl Iterator<Item = &'a Event> {
+    of_pod(events, pod)
+        .filter(|event| event.reason.as_deref() == Some("Killing") && is_about(event, container))
 }
 
 fn of_pod<'a>(events: &'a [Event], pod: &Pod) -> impl Iterator<Item = &'a Event> {

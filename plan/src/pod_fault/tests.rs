@@ -66,8 +66,12 @@ fn only_a_pod_that_is_pending_for_a_minute_may_lack_a_volume() {
         ("Running", 60, false),
     ] {
         let pod = with_unmet_condition(phase, "PodReadyToStartContainers", "", age);
-        assert_eq!(may_lack_volume(&pod, NOW), expected, "{phase}, {age} s");
-        assert!(!may_lack_volume(&deleted(pod), NOW));
+        assert_eq!(
+            needs_events(&pod, None, NOW, NOW),
+            expected,
+            "{phase}, {age} s"
+        );
+        assert!(!needs_events(&deleted(pod), None, NOW, NOW));
     }
 }
 
@@ -87,10 +91,6 @@ fn only_the_required_volumes_of_the_user_are_named() {
     let cause = cause(&pod).unwrap();
     let volumes = "a volume (PersistentVolumeClaim uploads, Secret tls),";
     assert!(cause.contains(volumes), "{cause}");
-    assert_eq!(
-        describe_failed_mount(&pod, "secret tls not found."),
-        format!("pod web-0: FailedMount: secret tls not found; {MORE}")
-    );
 }
 
 #[test]
@@ -280,7 +280,11 @@ fn an_end_that_kubelet_has_caused_names_the_probe() {
             "kubelet stopped the app: Container app failed liveness probe",
         ),
         ([500, 20], "kubelet stopped the app"),
-        ([500, 200], "the app exited with code 0"),
+        (
+            [500, 200],
+            "the app exited with code 0, and kubelet has stopped it before: Container app failed",
+        ),
+        ([100, 100], "the app exited with code 0, and"),
         ([5, 5], "the app exited with code 0"),
     ] {
         let events = [event("Normal", "Killing", note, times)];
@@ -312,6 +316,10 @@ fn a_pod_without_containers_quotes_its_newest_warning_whatever_it_says() {
     ));
     events.push(event("Normal", "Pulling", "an image", [1, 1]));
     let fault = find(&pod, &events, None, NOW).unwrap();
+    assert_eq!(
+        fault.to_string(),
+        format!("pod web-0: FailedMount: /srv/files is not a directory; {MORE}")
+    );
     assert_eq!(
         (&*fault.reason, &*fault.line()),
         ("FailedMount", "pod web-0: /srv/files is not a directory")
@@ -357,6 +365,29 @@ fn a_failed_probe_counts_only_some_time_after_the_agent_became_ready() {
             ready_for >= Some(45)
         );
     }
+}
+
+#[test]
+fn the_output_of_a_probe_s_command_is_not_quoted() {
+    let mut pod = pod(&json!({
+        "conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": ago(600)}],
+        "containerStatuses": [{"name": "app", "state": {"running": {"startedAt": ago(590)}}}],
+    }));
+    let probe = serde_json::from_value(json!({"exec": {"command": ["check"]}})).unwrap();
+    pod.spec.as_mut().unwrap().containers[0].readiness_probe = probe;
+    let failed = event(
+        "Warning",
+        "Unhealthy",
+        "Readiness probe failed: mei:s3cret",
+        [580, 5],
+    );
+    let agent = AgentStatus {
+        ready: true,
+        ready_since: Some(ago(500)),
+        ..AgentStatus::default()
+    };
+    let fault = find(&pod, &[failed], Some(&agent), NOW).unwrap();
+    assert_eq!(fault.line(), "pod web-0: Readiness probe failed");
 }
 
 #[test]

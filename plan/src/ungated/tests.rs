@@ -45,7 +45,7 @@ impl World {
             },
             validated,
             observed: ObservedState {
-                at: at(1_100),
+                at: at(1_005),
                 revisions: vec![revision],
                 pods: vec![AgentPod {
                     agent_image: Some("agent".into()),
@@ -78,13 +78,24 @@ fn first_pods_that_were_never_ready_are_stopped() {
         Decision::ScaleDown,
         &[
             ("new", |_| {}),
-            ("the operator is late", |world| {
+            ("the operator is late for a generic app", |world| {
+                world.validated.app.framework = Framework::Generic;
                 world.observed.at = at(9_000);
             }),
             ("the controller is slow", |world| {
                 world.first.pods[0].created = at(1_010);
             }),
         ],
+    );
+}
+
+#[test]
+fn a_framework_that_may_be_migrating_is_not_stopped() {
+    assert_decides(
+        Decision::MayMigrate,
+        &[("the operator is late", |world| {
+            world.observed.at = at(1_012);
+        })],
     );
 }
 

@@ -6,14 +6,13 @@ use cabloy_crds::agent_config::{CommandTarget, Startup, Target};
 use cabloy_crds::enums::{Gate, StartupRun};
 
 use super::ValidationError;
-use super::targets::Field;
 
 /// Words that only a shell understands. Without one, the program would get them as arguments.
 const OPERATORS: [&str; 7] = ["&&", "||", "|", ">", ">>", "<", "2>&1"];
 
 pub(super) fn resolve(
     argv: &[String],
-    field: &impl Field,
+    field: &impl Fn(&str) -> String,
     errors: &mut Vec<ValidationError>,
 ) -> Target {
     if let Some(fix) = mistake(argv) {
@@ -34,11 +33,27 @@ fn mistake(argv: &[String]) -> Option<&'static str> {
         )
     } else if program.contains('=') || argv.iter().any(|word| OPERATORS.contains(&word.as_str())) {
         Some("it runs without a shell: for variables, && or >, write [sh, -c, \"the whole line\"]")
+    } else if argv.iter().any(|word| has_kubernetes_variable(word)) {
+        Some("nothing replaces $(NAME): write [sh, -c, \"the whole line, with $NAME\"]")
     } else if argv.iter().any(|word| word.contains('\0')) {
         Some("remove the character NUL")
     } else {
         None
     }
+}
+
+/// Kubelet replaces `$(NAME)` in the command of a `CronJob`, from which people copy theirs.
+fn has_kubernetes_variable(word: &str) -> bool {
+    let names = word
+        .split("$(")
+        .skip(1)
+        .filter_map(|rest| rest.split_once(')'));
+    names.map(|(name, _)| name).any(|name| {
+        name.starts_with(|first: char| first.is_ascii_uppercase())
+            && name
+                .bytes()
+                .all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
+    })
 }
 
 /// Marks the commands for which the app waits: those that gate the pod, and those before them. A command that comes
@@ -75,7 +90,7 @@ pub(super) fn order_before_boot(startups: &mut [Startup]) {
     for task in startups {
         match &mut task.target {
             Target::Command(command) if before_boot.contains(&task.name) => {
-                command.before_boot = true
+                command.before_boot = true;
             }
             // A pod that leads for its migration would also claim the other tasks, while its app cannot answer.
             _ => {
@@ -103,6 +118,8 @@ mod tests {
             (&[""], Some("an item of its own")),
             (&["npm", "ci", "&&", "npm", "test"], Some("[sh, -c,")),
             (&["NODE_ENV=production", "node"], Some("[sh, -c,")),
+            (&["node", "--url=$(DB_URL)"], Some("$NAME")),
+            (&["sh", "-c", "echo $(date)"], None),
             (&["node", "a\0"], Some("NUL")),
         ] {
             let argv: Vec<_> = argv.iter().map(ToString::to_string).collect();

@@ -541,6 +541,12 @@ impl Dashboard {
         }
     }
 
+    /// Returns the address with the key, for a browser.
+    pub fn url(&self) -> String {
+        let (host, key) = &self.address;
+        format!("http://{host}/?key={key}")
+    }
+
     /// Waits until a page has all of `parts`.
     pub async fn await_page(&self, path: &str, parts: &[&str]) {
         until(&format!("{path}: {parts:?}"), OPERATOR, async || {

@@ -41,8 +41,15 @@ struct Progress {
     request: JobRequest,
     stage: Stage,
     count: u64,
-    /// Number of skipped jobs in each queue. They are its oldest ones, so the next batch begins after them.
-    skipped: BTreeMap<String, u64>,
+    passes: BTreeMap<String, Pass>,
+}
+
+/// One pass over the failed jobs of a queue.
+#[derive(Debug, Default)]
+struct Pass {
+    handled: u64,
+    /// These are the queue's oldest jobs, so the next batch begins after them.
+    skipped: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,7 +79,7 @@ impl JobRequests {
                 request: request.clone(),
                 stage: Stage::Waiting,
                 count: 0,
-                skipped: BTreeMap::new(),
+                passes: BTreeMap::new(),
             }));
         }
         for progress in &mut self.progress {
@@ -100,7 +107,7 @@ impl JobRequests {
             .map(|progress| JobReceipt {
                 request: progress.request.clone(),
                 count: progress.count,
-                skipped: progress.skipped.values().sum(),
+                skipped: progress.passes.values().map(|pass| pass.skipped).sum(),
             })
     }
 }
@@ -177,7 +184,7 @@ impl Progress {
             JobAction::Remove => REMOVE,
         });
         let connection = &mut store.client.connection;
-        let skipped_before = self.skipped.entry(queue.to_owned()).or_default();
+        let pass = self.passes.entry(queue.to_owned()).or_default();
         for _ in 0..MAX_BATCHES {
             let mut call = script.arg(&root);
             call.arg(until.as_millisecond()).arg(BATCH);
@@ -188,14 +195,19 @@ impl Progress {
                     (call.invoke_async(connection).await?, 0)
                 }
                 JobAction::Remove => {
-                    call.arg(*skipped_before).arg(&jobs.id);
+                    call.arg(pass.skipped).arg(&jobs.id);
                     call.invoke_async(connection).await?
                 }
             };
             self.count += count;
-            *skipped_before += skipped;
+            pass.handled += count;
+            pass.skipped += skipped;
             if count + skipped < BATCH {
-                return Ok(true);
+                if pass.handled == 0 || pass.skipped == 0 {
+                    return Ok(true);
+                }
+                // A parent that has just been removed may have kept its children.
+                *pass = Pass::default();
             }
         }
         Ok(false)

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::CommandsFile;
 use cabloy_crds::task_id::TaskId;
-use cabloy_engine::runs::{NOT_IN_THIS_VERSION, Outcome, OutcomeKind};
+use cabloy_engine::runs::{Outcome, OutcomeKind, missing_route::NOT_IN_THIS_VERSION};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -72,7 +72,7 @@ impl RunnerCall {
             token: call.token.map(|token| token.to_string()),
             shard: task.shard().map(|shard| shard.index),
             shards: task.shard().map(|shard| shard.total),
-            traceparent: call.context.traceparent().to_string(),
+            traceparent: call.context.traceparent(),
         }
     }
 }
@@ -150,7 +150,7 @@ impl Ending {
             Self::Stopped {
                 cause: StopCause::Timeout,
                 line,
-            } => failed("Timeout", "ended after its timeout", &line),
+            } => failed("CommandTimedOut", "ended after its timeout", &line),
             Self::Stopped {
                 cause: StopCause::Cancel,
                 line,

@@ -8,7 +8,8 @@ use cabloy_crds::resource::{self, CabloyClusterStatus};
 use jiff::Timestamp;
 
 use super::log::leads;
-use crate::model::app::{self, App, AppState, Pod};
+use crate::model::app::{self, App, AppState};
+use crate::model::pod::{Pod, pod_problems};
 use crate::model::problems::Operator;
 
 /// Returns the state of the app, from what its agents report.
@@ -66,7 +67,7 @@ fn pod(agent: &AgentStatus) -> Pod {
         newest: true,
         draining: agent.draining,
         app_error: (!agent.app.healthy).then(|| agent.app.message.clone().unwrap_or_default()),
-        problems: app::pod_problems(agent),
+        problems: pod_problems(agent),
         agent_version: Some(agent.version.clone()),
         container: None,
         fault: None,

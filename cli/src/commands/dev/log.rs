@@ -15,7 +15,7 @@ use cabloy_crds::schedule_view::ScheduleView;
 use jiff::{Timestamp, Unit};
 
 use super::agent_files::describe;
-use crate::model::app::message;
+use crate::model::pod::message;
 use crate::model::schedule::Schedule;
 
 /// Line of the log.

@@ -14,10 +14,7 @@ use proptest::{collection::vec, prelude::*, sample::select};
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 
-use super::{
-    agent_files::{Laptop, Redis},
-    session::Session,
-};
+use super::{agent_files::Laptop, session::Session};
 
 /// Returns an object with each of the `required` fields, and some of the `optional` ones.
 fn object(

@@ -130,10 +130,8 @@ impl Session {
             .into_iter()
             .collect();
         let before = RequestStatus::of(&self.file.operator_state.requests);
-        let mut job_requests = self.file.queues.iter().flat_map(Queues::requests);
-        if job_requests.next().is_some()
-            || before.iter().any(|known| known.state == RequestState::Open)
-        {
+        let has_job_requests = self.file.queues.iter().flat_map(Queues::requests).count() > 0;
+        if has_job_requests || before.iter().any(|known| known.state == RequestState::Open) {
             // The next poll tries again.
             _ = self.write(self.cluster.clone());
         }
@@ -289,7 +287,7 @@ fn render(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::dev::agent_files::{REVISION, Redis};
+    use crate::commands::dev::agent_files::REVISION;
 
     const SHOP: &str = include_str!("../../../../examples/shop.yaml");
 

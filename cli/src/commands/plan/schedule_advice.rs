@@ -43,7 +43,8 @@ pub(super) fn advice(planned: &ValidatedCluster, observed: &ObservedState) -> Ve
                 _ => format!("the pod's terminationGracePeriodSeconds, {grace} s"),
             };
             let text = format!(
-                "a deploy ends a run after {limit}, whatever its timeout is: write onInterrupt: Retry to repeat it"
+                "a deploy ends a run after {limit}, whatever its timeout is: write onInterrupt: \
+                 Retry to repeat it"
             );
             add(
                 if schedule.retry.limit == 0 {

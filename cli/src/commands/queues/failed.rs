@@ -49,7 +49,9 @@ pub(super) async fn show(
         if let Some(output) = output {
             return output.print(&failed);
         }
-        terminal::print(&list(&jobs.queue, &failed, &zone, args));
+        // An id may look like a time, and must stay as it is.
+        let text = list(&jobs.queue, &failed, &zone, args);
+        terminal::print_plain(terminal::sanitize(&text).trim_end());
         return Ok(());
     }
 
@@ -103,7 +105,7 @@ fn list(queue: &str, failed: &FailedJobs, zone: &TimeZone, args: &ClusterArgs) -
                 .attempts
                 .map_or("-".to_owned(), |count| count.to_string()),
             format::time(job.failure.at, zone),
-            job.failure.text(&EN),
+            EN.job_error(&job.failure),
         ]
     }));
     if !has_tenants(failed) {
@@ -138,7 +140,7 @@ fn details(
 ) -> String {
     let mut rows = vec![(EN.job, job.id.clone())];
     rows.extend(facts(&selector.queue, job, framework, &EN, zone));
-    rows.push((EN.error, job.failure.text(&EN)));
+    rows.push((EN.error, EN.job_error(&job.failure)));
     let rows: Vec<_> = rows
         .iter()
         .map(|(name, value)| vec![format!("{name}:"), escaped(value)])

@@ -89,7 +89,7 @@ fn last_hour(app: &App, cluster: &ClusterArgs) -> Vec<Vec<String>> {
         );
         rows.push(vec![
             queue.name.clone(),
-            format!("{count}: {}", failure.text(&EN)),
+            format!("{count}: {}", EN.job_error(failure)),
         ]);
         if queue.failed > 0 {
             let list = cluster.command(&format!("queues {} --failed", quoted(&queue.name)));

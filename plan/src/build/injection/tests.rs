@@ -1,3 +1,4 @@
+mod commands;
 mod notices;
 mod patches;
 

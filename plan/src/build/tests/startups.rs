@@ -225,3 +225,36 @@ fn the_file_lists_the_last_32_finished_revisions_of_a_task() {
     let finished = file(&everything(), &observed).operator_state.startups;
     assert_eq!(finished["migrate"], revisions[1..]);
 }
+
+#[test]
+fn a_new_or_edited_command_is_not_for_pods_that_have_served_without_it() {
+    let spec = |program: &str| json!({"startups": [{"name": "migrate", "target": {"command": [program]}}]});
+    let mut observed = ObservedState {
+        revisions: vec![revision("old", 1, "shop:1")],
+        ..observed()
+    };
+    observed.revisions[0].boot = Some("boot".into());
+    observed.config_maps.insert(
+        "boot".into(),
+        k8s_openapi::api::core::v1::ConfigMap::default(),
+    );
+    observed.pods = vec![crate::AgentPod {
+        revision: "old".into(),
+        was_ready: true,
+        ..crate::AgentPod::default()
+    }];
+    assert!(
+        file(&spec("knexx"), &observed).revisions["old"]
+            .startups
+            .is_empty()
+    );
+
+    // A pod that waits must not start unmigrated because its task was edited.
+    observed.pods[0].was_ready = false;
+    let before = file(&spec("knexx"), &observed);
+    observed.agent_file = Some(before.clone());
+    assert_eq!(
+        migration(&file(&spec("knex"), &observed), "old"),
+        migration(&before, "old")
+    );
+}

@@ -68,7 +68,9 @@ pub(in crate::native::queues) fn failing_warnings<'a>(
     for queue in queues.filter(|queue| queue.keeps_failing(now)) {
         let (_, name) = split_name(&queue.name, framework);
         let failure = queue.counted.counts.last_failure.as_ref();
-        let error = failure.map(|failure| failure.text(&EN)).unwrap_or_default();
+        let error = failure
+            .map(|failure| EN.job_error(failure))
+            .unwrap_or_default();
         let message = format!(
             "no job has succeeded for 5 minutes; see cabloy queues {} --failed: {error}",
             cabloy_crds::shell::quoted(&name)

@@ -1,0 +1,132 @@
+//! Real agents and the real runner, with commands as targets.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use cabloy_crds::agent_status::{AgentStatus, StartupState};
+use cabloy_testkit::pod::Pod;
+use cabloy_testkit::process::{Process, child_command};
+use cabloy_testkit::wait::until;
+use serde_json::{Value, json};
+use tokio::net::TcpSocket;
+
+use crate::harness::{SOON, Stage, schedule, startup};
+
+/// Notes its start in the file `starts`, and ends when the file `go` exists.
+const WAITS: &str = "echo $CABLOY_NAME >> starts; until [ -e go ]; do sleep 0.1; done";
+
+fn with_command(mut task: Value, before_boot: bool) -> Value {
+    task["target"] = json!({"command": {"argv": ["shown"], "beforeBoot": before_boot}});
+    task["timeoutMs"] = json!(600_000);
+    task
+}
+
+/// Gives a pod the commands `startup/migrate` and `report`.
+fn with_commands(stage: &Stage, pod: Pod) -> Pod {
+    let boot = stage.dir().join("boot");
+    fs::create_dir_all(&boot).unwrap();
+    let commands = json!({"startup/migrate": ["sh", "-c", WAITS], "report": ["sh", "-c", "echo no ink; exit 3"]});
+    let file =
+        json!({"commands": commands, "beforeBoot": [], "pauseSeconds": 0, "graceSeconds": 30});
+    fs::write(boot.join("commands.json"), file.to_string()).unwrap();
+    pod.boot_dir(&boot)
+}
+
+fn state_dir(stage: &Stage, pod: &str) -> PathBuf {
+    stage.dir().join(format!("state-{pod}"))
+}
+
+fn start_runner(stage: &Stage, pod: &str) -> Process {
+    let mut node = child_command("node");
+    node.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../preload/runner/runner.cjs"))
+        .env("CABLOY_STATE_DIR", state_dir(stage, pod))
+        .env("CABLOY_BOOT_DIR", stage.dir().join("boot"))
+        .current_dir(stage.dir());
+    Process::spawn(
+        "runner",
+        node,
+        &stage.dir().join(format!("runner-{pod}.log")),
+    )
+    .unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_migration_runs_once_before_any_app_listens_also_across_a_crash_of_its_agent() {
+    let stage = Stage::new(1);
+    stage.files.edit(|file| {
+        file["schedules"] = json!([]);
+        file["startups"] = json!([with_command(startup("migrate"), true)]);
+        file["revisions"] = json!({"new": {"startups": {"migrate": "r1"}}});
+    });
+    let closed_port = TcpSocket::new_v4().unwrap();
+    closed_port.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let port = closed_port.local_addr().unwrap().port();
+    let pod = |name| {
+        with_commands(
+            &stage,
+            stage.agent_beside(name, port).revision("new").uid(name),
+        )
+    };
+    let starts = || fs::read_to_string(stage.dir().join("starts")).unwrap_or_default();
+    let may_boot = |name| state_dir(&stage, name).join("boot").exists();
+
+    let first = pod("a").start();
+    let _runner = start_runner(&stage, "a");
+    until("the migration", SOON, async || !starts().is_empty()).await;
+    assert_eq!(first.get("/started").await.0, 503);
+    first.kill();
+
+    let agents = [pod("a").start(), pod("b").start()];
+    let _other_runner = start_runner(&stage, "b");
+    for agent in &agents {
+        let waits = |status: &AgentStatus| {
+            let is_held = status
+                .app
+                .message
+                .as_ref()
+                .is_some_and(|text| text.contains("after the commands"));
+            is_held
+                && status
+                    .startups
+                    .iter()
+                    .any(|task| task.state == StartupState::Running)
+        };
+        agent.until("the wait", waits).await;
+    }
+    assert!(!may_boot("a") && !may_boot("b"));
+
+    fs::write(stage.dir().join("go"), "").unwrap();
+    until("the release", SOON, async || may_boot("a") && may_boot("b")).await;
+    assert_eq!(starts(), "startup/migrate\n");
+    assert_eq!(agents[1].get("/started?delay=0").await.0, 200);
+    assert_eq!(agents[1].get("/started?delay=600").await.0, 503);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
+    let stage = Stage::new(1);
+    stage.files.edit(|file| {
+        file["schedules"] = json!([with_command(schedule("report", 1_000), false)]);
+        file["startups"] = json!([with_command(startup("migrate"), true)]);
+        file["revisions"] = json!({"new": {"startups": {"migrate": "r1"}}});
+    });
+    fs::write(stage.dir().join("go"), "").unwrap();
+    let agent = with_commands(&stage, stage.agent("a").revision("new")).start();
+    let lacks_node = |status: &AgentStatus| {
+        status
+            .startups
+            .iter()
+            .any(|task| task.message.contains("must be a Node.js process"))
+    };
+    assert!(!agent.until("the cause", lacks_node).await.ready);
+
+    let _runner = start_runner(&stage, "a");
+    let has_failed = |status: &AgentStatus| {
+        let mut results = status
+            .schedules
+            .iter()
+            .flat_map(|schedule| &schedule.results);
+        results.any(|run| run.reason == "CommandFailed" && run.message == "exit code 3: no ink")
+    };
+    agent.until("a run", has_failed).await;
+}

@@ -1,0 +1,42 @@
+//! What the template around each page shows.
+
+use super::language::Words;
+use super::receipt::Receipt;
+use crate::cluster::ClusterArgs;
+
+/// What all pages have in common.
+pub struct Page {
+    pub w: &'static Words,
+    pub title: String,
+    /// Start of all paths. It is empty unless the dashboard has a path prefix.
+    pub root: String,
+    /// Start of the paths of the app's pages, such as `/shop`.
+    pub base: String,
+    /// Options with which a command reaches the app.
+    pub cli: ClusterArgs,
+    /// Name of the app.
+    pub name: String,
+    /// Where the app runs: what each part is, and its name.
+    pub place: Vec<(&'static str, String)>,
+    /// This page in the other language.
+    pub language_link: String,
+    pub tabs: Vec<Tab>,
+    /// Interval in seconds at which the page fetches itself.
+    pub every: Option<u64>,
+    pub may_act: bool,
+    /// Whether a team shares the dashboard.
+    pub is_shared: bool,
+    /// Answer to a request that has just been stored.
+    pub receipt: Option<Receipt>,
+    /// Time of day at which the state was read.
+    pub updated: Option<String>,
+    /// Reason why the state is old.
+    pub error: Option<String>,
+}
+
+/// Link to a part of an app.
+pub struct Tab {
+    pub name: &'static str,
+    pub link: String,
+    pub is_current: bool,
+}

@@ -1,0 +1,73 @@
+// Follows an incident in Chromium, at the width of a phone. SCREENSHOTS names a folder for a picture of each page.
+//   node on-call.js job ADDRESS      from the queues to a poison job, and removes it
+//   node on-call.js team LINK KEY    from the link in a message to the error of a run
+/* global document, innerWidth */
+const assert = require('node:assert');
+const { AxeBuilder } = require('@axe-core/playwright');
+const { chromium } = require('playwright-core');
+
+const [story, address, key] = process.argv.slice(2);
+
+/** Checks the present page, and returns its text. */
+async function read(page, name) {
+  await page.waitForLoadState();
+  if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${story}-${name}.png`, fullPage: true });
+  const { violations } = await new AxeBuilder({ page }).analyze();
+  assert.deepStrictEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), [], name);
+  assert(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than the phone`);
+  return page.innerText('main');
+}
+
+const stories = {
+  async job(open) {
+    const page = await open();
+    await page.goto(address);
+    await page.click('nav >> text=Queues');
+    await page.click('text=Failed jobs');
+    assert.match(await read(page, 'list'), /Errors of all \d+ jobs/);
+    assert.strictEqual(await page.innerText('nav [aria-current]'), 'Queues');
+    await page.click('tr:has-text("poison") a');
+    const text = await read(page, 'job');
+    assert.match(text, /may have ended its process/);
+    assert.match(text, /<script>mei@example\.com/);
+    await page.click('.button.first:text("Remove")');
+    await read(page, 'question');
+    await page.click('button');
+    assert.match(await page.innerText('#receipt'), /accepted/);
+  },
+
+  async team(open) {
+    const stranger = await open();
+    const refusal = await stranger.request.get(address);
+    assert.deepStrictEqual([refusal.status(), await refusal.text()], [401, '']);
+
+    const page = await open({ httpCredentials: { username: '', password: key } });
+    await page.goto(address);
+    const text = await read(page, 'run');
+    assert.match(text, /the printer has no ink/);
+    assert.match(text, /cabloy run fails.* --namespace/);
+    assert.match(text, /shows no logs/);
+    for (const [name, link] of [
+      ['schedule', 'h1 a'], ['schedules', 'nav >> text=Schedules'], ['migration', 'a:text-is("migrate")'],
+      ['activity', 'nav a >> nth=1'], ['pods', 'nav >> text=Pods'], ['queues', 'nav >> text=Queues'],
+      ['list', 'text=Failed jobs'], ['job', '.jobs a >> nth=0'],
+    ]) {
+      await page.click(link);
+      assert.doesNotMatch(await read(page, name), /example\.com/);
+      assert.strictEqual(await page.locator('.button, button').count(), 0, name);
+      assert.strictEqual(await page.evaluate(() => document.styleSheets[0].cssRules.length > 0), true, name);
+    }
+    assert.strictEqual((await page.request.post(new URL('ask', page.url()).href, { form: { do: 'suspend' } })).status(), 405);
+  },
+};
+
+async function main() {
+  const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] });
+  try {
+    await stories[story](async options => (await browser.newContext({ viewport: { width: 390, height: 800 }, ...options })).newPage());
+  } finally {
+    await browser.close();
+  }
+}
+
+main();
