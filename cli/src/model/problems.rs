@@ -117,15 +117,15 @@ impl Observations<'_> {
         let fault = &fault.to_string();
         let mut finding = Finding::new(ProblemKind::RollingOut, fault);
         let agent = self.agents.iter().find(|agent| agent.pod == pod.name);
-        // If only a probe fails, the agent finds its app healthy.
-        if let Some(agent) = agent.filter(|agent| pod.ready || !agent.ready) {
-            let kind = ProblemKind::AppUnhealthy;
+        let kind = ProblemKind::AppUnhealthy;
+        let mut problems = agent.iter().flat_map(|agent| &agent.problems);
+        if let Some(problem) = problems.find(|problem| problem.reason == kind) {
+            let symptom = Finding::from(problem);
+            findings.retain(|other| *other != symptom);
+            finding = Finding::new(kind, format!("{fault}; {}", symptom.message));
+        } else if agent.is_some_and(|agent| pod.ready || !agent.ready) {
+            // Otherwise only a probe fails, and the agent finds its app healthy.
             finding = Finding::new(kind, fault);
-            if let Some(problem) = agent.problems.iter().find(|problem| problem.reason == kind) {
-                let symptom = Finding::from(problem);
-                findings.retain(|other| *other != symptom);
-                finding.message = format!("{fault}; {}", symptom.message);
-            }
         }
         finding.pod = Some(pod.name.clone());
         findings.push(finding);

@@ -110,8 +110,8 @@ export function problems() {
  */
 function chineseTexts(name) {
   const [body] = captures(read('crds/src/texts/chinese.rs'), new RegExp(`fn ${name}\\(([^]*?)^\\}`, 'gm'));
-  const arms = [...body.matchAll(/((?:\w*Kind::\w+[\s|]*)+)=> \{?\s*"(.*)"/g)];
-  return new Map(arms.flatMap(([, kinds, text]) => captures(kinds, /::(\w+)/g).map(kind => [kind, text])));
+  const arms = [...body.matchAll(/((?:\w*Kind::\w+[\s|]*)+)=> \{?\s*"((?:.*\\\n)*.*)"/g)];
+  return new Map(arms.flatMap(([, kinds, text]) => captures(kinds, /::(\w+)/g).map(kind => [kind, text.replace(/\\\n */g, '')])));
 }
 
 /** Returns the Chinese entries, with one sentence in each line. */

@@ -104,6 +104,8 @@ async fn log(stage: &Testbed) -> String {
             "--selector=cabloy.io/cluster=shop",
             "--container=app",
             "--tail=-1",
+            // An old pod may go meanwhile.
+            "--ignore-errors",
         ])
         .await
 }

@@ -570,7 +570,7 @@ fn after_the_removal_of_roles_each_pod_uses_the_servers_of_its_own_app() {
     file["app"]["framework"] = json!("vona");
     file["guard"] = json!({
         "role": "default", "prefix": "bull_shop:queue", "queue": "||a-schedule.queue.schedule",
-        "startups": {"role": "default", "keys": "worker_shop:*"},
+        "startups": {"role": "default", "keys": "worker_shop:startupDebounce:*"},
     });
     file["schedules"][0]["target"] = json!({"broadcast": {
         "role": "default", "channel": "c", "module": "m", "broadcastName": "b", "subdomain": "",

@@ -468,8 +468,6 @@ data:
     the preload script
   old-connection.cjs: |
     the preload script
-  old-pods.cjs: |
-    the preload script
   own-jobs.cjs: |
     the preload script
   preload.cjs: |
@@ -494,7 +492,9 @@ data:
     the preload script
   running-startups.cjs: |
     the preload script
-  schedule-writer.cjs: |
+  schedule-rules.cjs: |
+    the preload script
+  schedule-store.cjs: |
     the preload script
   schedules.cjs: |
     the preload script

@@ -73,6 +73,7 @@ fn a_ready_pod_is_an_incident_only_if_its_release_should_have_waited() {
         let mut world = World::new();
         change(&mut world);
         world.first.pods[0].ready_at = Some(at(1_020));
+        world.observed.at = at(1_100);
         assert_eq!(reconcile(&mut world), expected, "{name}");
     }
 }

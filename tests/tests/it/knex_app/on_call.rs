@@ -18,17 +18,19 @@ async fn add_jobs(stage: &Testbed, name: &str, count: u32) {
     let script = format!(
         "for (let i = 0; i < {count}; i++) fetch('http://127.0.0.1:7002/add/{name}').catch(() => {{}})"
     );
-    stage
-        .kubectl(&[
-            "exec",
-            "deployment/shop-web",
-            "--container=app",
-            "--",
-            "node",
-            "-e",
-            &script,
-        ])
-        .await;
+    let exec = [
+        "--namespace",
+        stage.namespace(),
+        "exec",
+        "deployment/shop-web",
+        "--container=app",
+        "--",
+        "node",
+        "-e",
+        &script,
+    ];
+    // A poison job can end the container before this script has ended.
+    _ = stage.cluster.kubectl(&exec).await;
 }
 
 /// Waits until Redis has this number of failed jobs. Returns the newest one's id.
