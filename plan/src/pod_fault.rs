@@ -29,6 +29,9 @@ const READINESS_TIME: SignedDuration = SignedDuration::from_mins(3);
 /// Maximum number of characters of a quoted message.
 const MAX_QUOTE: usize = 160;
 
+/// Time in which kubelet has tried a mount several times.
+const MOUNT_TIME: SignedDuration = SignedDuration::from_secs(20);
+
 /// Time in which kubelet normally mounts the volumes of a pod, and gives it a network.
 const SANDBOX_TIME: SignedDuration = SignedDuration::from_mins(1);
 
@@ -135,7 +138,7 @@ pub fn needs_events(
         && ends.any(|end| end.finished_at.as_ref().is_some_and(|at| at.0 > since));
     let is_unready = agent.and_then(|agent| unready_for(pod, agent, now)) >= Some(PROBE_TIME);
     pod.metadata.deletion_timestamp.is_none()
-        && (has_restarted || is_unready || missing_sandbox(pod, &[], now).is_some())
+        && (has_restarted || is_unready || time_without_sandbox(pod, now) >= Some(MOUNT_TIME))
 }
 
 /// Returns the statuses of all containers, init containers first.
@@ -251,20 +254,32 @@ fn unschedulable(pod: &Pod, now: Timestamp) -> Option<PodFault> {
     Some(PodFault::new(pod, scheduled.reason.as_deref(), cause))
 }
 
-/// Kubelet names a volume that it cannot mount only in an Event. Without one, this lists those that can be missing.
-fn missing_sandbox(pod: &Pod, events: &[Event], now: Timestamp) -> Option<PodFault> {
+fn time_without_sandbox(pod: &Pod, now: Timestamp) -> Option<SignedDuration> {
     let sandbox = false_condition(pod, "PodReadyToStartContainers")?;
     let is_pending = pod.status.as_ref()?.phase.as_deref() == Some("Pending");
-    if !is_pending || now.duration_since(sandbox.last_transition_time.as_ref()?.0) < SANDBOX_TIME {
-        return None;
-    }
-    if let Some(warning) = events::newest_warning(events, pod) {
+    let since = sandbox.last_transition_time.as_ref()?.0;
+    is_pending.then(|| now.duration_since(since))
+}
+
+/// Kubelet names a volume that it cannot mount only in an Event. Without one, this lists those that can be missing.
+fn missing_sandbox(pod: &Pod, events: &[Event], now: Timestamp) -> Option<PodFault> {
+    let waited = time_without_sandbox(pod, now).filter(|waited| *waited >= MOUNT_TIME)?;
+    // Many pods fail to mount a new ConfigMap once, so at first only a warning that kubelet has repeated counts.
+    let delay = if waited < SANDBOX_TIME {
+        MOUNT_TIME / 2
+    } else {
+        SignedDuration::ZERO
+    };
+    if let Some(warning) = events::newest_warning(events, pod, delay) {
         let reason = warning.reason.as_deref();
         return Some(PodFault::new(
             pod,
             reason,
             quote(reason, warning.note.as_deref()),
         ));
+    }
+    if waited < SANDBOX_TIME {
+        return None;
     }
     let volumes = pod.spec.as_ref()?.volumes.iter().flatten();
     let sources: Vec<_> = volumes.flat_map(required_sources).collect();

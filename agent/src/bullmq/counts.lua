@@ -61,7 +61,7 @@ local function read_events(root)
         fields[event[2][index]] = event[2][index + 1]
         spent = spent + #event[2][index + 1]
       end
-      if fields.event == 'failed' or fields.event == 'completed' then
+      if fields.event == 'failed' or fields.event == 'completed' or (fields.event == 'removed' and fields.last) then
         seen.lastEnd = seen.lastEnd or fields.event
       end
       if fields.event == 'failed' then

@@ -89,6 +89,7 @@ impl PollContext<'_> {
                 version: self.keys.version(),
                 ticks: &queue.schedules,
                 state: self.state.queues.get(name)?,
+                move_start: self.move_start(),
             })
         })
     }

@@ -396,6 +396,20 @@ async fn failures_count_also_if_the_app_removes_failed_jobs() {
     wait::until("the start of the failures", SOON, async || is_failing()).await;
     end_job(&server, "completed", "");
     wait::until("their end", SOON, async || !is_failing()).await;
+
+    end_job(&server, "failed", "poison");
+    let () = server.run(&[
+        "ZADD",
+        &format!("bull_shop:queue:{queue}:failed"),
+        "1000",
+        "7",
+    ]);
+    wait::until("a new failure", SOON, async || is_failing()).await;
+    let removal = json!({"action": "Remove", "jobs": {"queue": "shop-report.render"}, "until": "1970-01-01T00:00:01Z"});
+    stage
+        .files
+        .edit(|file| file["queues"]["removals"] = json!([removal]));
+    wait::until("its removal", SOON, async || !is_failing()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

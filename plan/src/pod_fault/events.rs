@@ -1,12 +1,21 @@
 //! Selects the Events that explain a pod. Only they say that a probe or a mount has failed.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod};
 use k8s_openapi::api::events::v1::Event;
 
-/// Returns the newest warning since the pod has got its node.
-pub(super) fn newest_warning<'a>(events: &'a [Event], pod: &Pod) -> Option<&'a Event> {
-    let start = pod.status.as_ref()?.start_time.as_ref().map(|at| at.0);
+/// Returns the newest warning that came at least `delay` after the pod has got its node.
+pub(super) fn newest_warning<'a>(
+    events: &'a [Event],
+    pod: &Pod,
+    delay: SignedDuration,
+) -> Option<&'a Event> {
+    let start = pod
+        .status
+        .as_ref()?
+        .start_time
+        .as_ref()
+        .map(|at| at.0 + delay);
     newest(of_pod(events, pod), start)
 }
 

@@ -391,6 +391,21 @@ fn the_output_of_a_probe_s_command_is_not_quoted() {
 }
 
 #[test]
+fn a_mount_that_has_failed_again_is_named_within_half_a_minute() {
+    let mut pod = with_unmet_condition("Pending", "PodReadyToStartContainers", "", 25);
+    pod.status.as_mut().unwrap().start_time = Some(serde_json::from_value(json!(ago(25))).unwrap());
+    assert!(needs_events(&pod, None, NOW, NOW));
+    for (times, is_fault) in [([24, 24], false), ([24, 9], true)] {
+        let events = [event("Warning", "FailedMount", "not found", times)];
+        assert_eq!(
+            find(&pod, &events, None, NOW).is_some(),
+            is_fault,
+            "{times:?}"
+        );
+    }
+}
+
+#[test]
 fn a_long_chain_of_errors_keeps_what_failed_and_why() {
     let middle = "failed to resolve reference \"registry.example.com/shop/web:1.2.3\": ".repeat(4);
     let message =

@@ -33,6 +33,8 @@ pub(super) struct TenantQueue<'a> {
     /// Next tick of each schedule, by key.
     pub ticks: &'a BTreeMap<String, i64>,
     pub state: &'a QueueState,
+    /// Start of the open move of the queues.
+    pub move_start: Option<Timestamp>,
 }
 
 pub(super) fn time(millisecond: i64) -> Timestamp {

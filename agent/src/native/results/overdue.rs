@@ -26,6 +26,10 @@ impl TenantQueue<'_> {
         now: i64,
     ) {
         let next = self.ticks[key];
+        // A server to which the app returns still lists the ticks of its last day there. Their jobs have moved away.
+        if next_job == NextJob::Missing && self.move_start.is_some_and(|start| time(next) < start) {
+            return;
+        }
         let jobs_of_schedule = || active.iter().filter(|job| job.schedule == name);
 
         // A second job of a schedule only waits for the lock of the first.
@@ -103,6 +107,7 @@ mod tests {
             version: BullMqVersion::V2,
             ticks,
             state,
+            move_start: None,
         };
         assert_eq!(queue.schedule_of(key).unwrap(), "app/shop.restock");
         let open = [NativeJob {
@@ -127,5 +132,34 @@ mod tests {
             "for tenant eu.acme, it waits behind app/shop.bill, which runs since \
              1970-01-01T00:00:01Z"
         );
+    }
+
+    #[test]
+    fn a_tick_without_a_job_is_overdue_unless_it_is_older_than_an_open_move() {
+        let key = "shop.restock::::3000";
+        for (move_start, next_job, is_overdue) in [
+            (None, NextJob::Missing, true),
+            (Some(2_000), NextJob::Missing, true),
+            (Some(70_000), NextJob::Exists, true),
+            (Some(70_000), NextJob::Missing, false),
+        ] {
+            let queue = TenantQueue {
+                name: "",
+                tenant: "",
+                version: BullMqVersion::V2,
+                ticks: &[(key.to_owned(), 3_000)].into(),
+                state: &QueueState::default(),
+                move_start: move_start.map(time),
+            };
+            let mut observed = Observed::default();
+            queue.add_to(
+                &mut observed,
+                ("app/shop.restock", key),
+                next_job,
+                &[],
+                80_000,
+            );
+            assert_eq!(observed.delayed.is_some(), is_overdue, "{move_start:?}");
+        }
     }
 }
