@@ -17,7 +17,7 @@ const OUTPUT_MS = 500;
 const MAX_TAIL = 4096;
 
 /** Lines that follow the error of Node.js or npm, and say nothing about it. */
-const FILLER = /^\s+at |^[\s}\]]*$|^Node\.js v\d|^npm (notice|(error|ERR!)\s*($|A complete log|\/.*\.log$))/;
+const FILLER = /^\s+at |^[\s}\]]*$|^Node\.js v\d|^Emitted 'error' event|^npm (notice|(error|ERR!)\s*($|A complete log|\/.*\.log$))/;
 
 /** Properties of an error, which Node.js prints in braces after its stack. */
 const PROPERTIES = /^ +at .* \{\n[^]*?^\}/gm;

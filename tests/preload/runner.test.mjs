@@ -185,7 +185,7 @@ test('the last line of a failure is its error, not the stack or the advice of np
   const output = '> report\n\x1b[31mError: no ink\x1b[0m\n    at main (report.js:1:1)\n}\n\nNode.js v20.1.0\nnpm error A complete log is in /x\n';
   assert.equal(lastLine(output), 'Error: no ink');
   assert.equal(lastLine('npm error Missing script: x\nnpm error\nnpm error   npm run\n'), 'npm error Missing script: x');
-  assert.equal(lastLine('Error: refused\n    at connect (net.js:1:1) {\n  errno: -111,\n  port: 5432\n}\n'), 'Error: refused');
+  assert.equal(lastLine('Error: refused\nEmitted \'error\' event on Socket instance at:\n    at connect (net.js:1:1) {\n  errno: -111,\n  port: 5432\n}\n'), 'Error: refused');
 });
 
 test('only the first process of the container and its descendants are held', () => {

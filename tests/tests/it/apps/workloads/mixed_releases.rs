@@ -40,13 +40,16 @@ async fn the_ready_pods_of_all_workloads_decide_the_schedules(framework: Framewo
     assert_nothing_has_failed(shop, &shop.leader().unwrap().pod);
     shop.app.check_no_job_ran_twice()?;
 
-    shop.app.redis.flush();
+    // The canary may have done this just before its end. But only Redis itself loses the agents' keys too.
+    let _: u32 = shop.app.redis.run(&["DEL", &shop.app.repeat_key("north")]);
     until_problem(
         shop,
         ProblemKind::SchedulesRestored,
         "a pod with other code",
     )
-    .await
+    .await?;
+    shop.app.redis.flush();
+    until_problem(shop, ProblemKind::SchedulesRestored, "Redis had lost").await
 }
 
 /// The schedule with `immediately` counts them.
