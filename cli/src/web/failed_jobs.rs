@@ -51,7 +51,8 @@ impl FailedPage {
                 &page,
                 &jobs,
                 newest.failure.at,
-                first_choice(has_stalled_job(&failed)),
+                // One poison job must not invite the removal of all others.
+                first_choice(failed.jobs.iter().all(|job| job.failure.is_stalled())),
             ),
             None => Actions::new(&page, []),
         };

@@ -16,6 +16,7 @@ pub struct QueuesPage {
     pub page: Page,
     /// Counts, or the reason why there are none.
     pub report: Result<QueueReport, String>,
+    pub has_tenants: bool,
     pub by_tenant: bool,
     pub now: Timestamp,
 }
@@ -39,6 +40,7 @@ mod tests {
             QueuesPage {
                 page: page(),
                 report,
+                has_tenants: true,
                 by_tenant: false,
                 now: now(),
             }

@@ -21,6 +21,7 @@ use axum::http::{StatusCode, header};
 use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use cabloy_crds::enums::Framework;
 use cabloy_crds::history::{History, Verdict};
 use cabloy_crds::schedule_view::ScheduleView;
 use jiff::Timestamp;
@@ -216,6 +217,7 @@ async fn queues(context: PageContext, Path(app): Path<String>) -> Result<Respons
     Ok(render(&QueuesPage {
         page,
         report,
+        has_tenants: snapshot.app.framework != Framework::Generic,
         by_tenant,
         now: Timestamp::now(),
     }))

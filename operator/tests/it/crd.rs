@@ -886,12 +886,12 @@ async fn invalid_resources_are_rejected_with_the_field_and_the_fix() {
         (
             schedule(&json!({"target": {"http": null}})),
             "spec.schedules[0].target",
-            "exactly one of http, bean, queue and broadcast",
+            "exactly one of http, command, bean, queue and broadcast",
         ),
         (
             schedule(&json!({"target": {"bean": {"module": "m", "name": "n"}}})),
             "spec.schedules[0].target",
-            "exactly one of http, bean, queue and broadcast",
+            "exactly one of http, command, bean, queue and broadcast",
         ),
         (
             schedule(&json!({"target": {"http": null, "bean": {"module": "m", "name": "a b"}}})),

@@ -69,7 +69,8 @@ impl Pod {
         symlink(modules(), dir.path().join("node_modules")).unwrap();
         symlink(modules(), dir.path().join("app/node_modules")).unwrap();
         let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join("../preload");
-        for script in fs::read_dir(preload).unwrap().flatten() {
+        let entries = fs::read_dir(preload).unwrap().flatten();
+        for script in entries.filter(|entry| entry.path().is_file()) {
             fs::copy(
                 script.path(),
                 dir.path().join("boot").join(script.file_name()),
