@@ -44,7 +44,7 @@ async function isAccessible(browser) {
 }
 
 /** Returns the schedules that the list shows. */
-const listed = page => page.locator('th a:visible').allTextContents();
+const listed = page => page.locator('th a[href*="/schedules/"]:visible').allTextContents();
 
 async function worksWithoutJavaScript(browser) {
   const page = await open(browser, { javaScriptEnabled: false });
