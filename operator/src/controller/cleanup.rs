@@ -52,6 +52,9 @@ const RESTORE_TIME: SignedDuration = SignedDuration::from_hours(1);
 /// Time for which a restored workload waits for its resource. It is short, because a copy uses the original's Redis.
 const WORKLOAD_RESTORE_TIME: SignedDuration = SignedDuration::from_mins(3);
 
+/// Time by which the deletion of a resource can seem later than the next creation, whose time has whole seconds.
+const WATCH_DELAY: SignedDuration = SignedDuration::from_secs(2);
+
 /// Last state of the resources that the watch has shown, by namespace and name.
 #[derive(Clone, Debug, Default)]
 pub struct SeenResources(Arc<Mutex<HashMap<(String, String), Seen>>>);
@@ -109,10 +112,20 @@ struct Orphan {
 
 impl Orphan {
     /// Returns whether the workload has just been created with its claim, so that a restore may still bring the
-    /// resource. That has been absent at least since `absent_since`.
-    fn awaits_resource(&self, absent_since: Timestamp, now: Timestamp) -> bool {
+    /// resource. The watch has shown that for the last time at `last_seen`, if at all since it `started`.
+    fn awaits_resource(
+        &self,
+        last_seen: Option<Timestamp>,
+        started: Timestamp,
+        now: Timestamp,
+    ) -> bool {
         // An injection raises the generation.
-        let is_copy = self.generation == 1 || self.created > absent_since;
+        let is_unedited = self.generation == 1;
+        let is_copy = match last_seen {
+            Some(seen) if is_unedited => seen.duration_since(self.created) < WATCH_DELAY,
+            Some(seen) => self.created > seen,
+            None => is_unedited || self.created > started,
+        };
         is_copy && now.duration_since(self.created) < WORKLOAD_RESTORE_TIME
     }
 }
@@ -154,9 +167,8 @@ impl Cleanup {
                 .retain(|_, seen| Timestamp::now().duration_since(seen.at) < RESTORE_TIME);
         }
         for orphan in orphans {
-            let seen = self.seen.get(&orphan.cluster);
-            let absent_since = seen.map_or(self.started, |seen| seen.at);
-            if orphan.awaits_resource(absent_since, Timestamp::now()) {
+            let last_seen = self.seen.get(&orphan.cluster).map(|seen| seen.at);
+            if orphan.awaits_resource(last_seen, self.started, Timestamp::now()) {
                 tracing::debug!(workload = %orphan.workload, "waits for the resource: it may come");
                 continue;
             }
@@ -412,11 +424,19 @@ mod tests {
     #[test]
     fn only_a_workload_that_was_created_with_its_claim_waits_three_minutes() {
         let at = |second| Timestamp::from_second(second).unwrap();
-        for (name, generation, absent_since, now, expected) in [
-            ("restored before the operator", 1, 5, 179, true),
-            ("restored and scaled", 2, -5, 179, true),
-            ("no resource has come", 1, -5, 180, false),
-            ("the resource was deleted", 2, 5, 6, false),
+        for (name, generation, last_seen, now, expected) in [
+            ("restored before the operator", 1, None, 179, true),
+            ("restored and scaled", 2, Some(-5), 179, true),
+            ("restored just after a deletion", 1, Some(1), 6, true),
+            ("no resource has come", 1, Some(-5), 180, false),
+            ("the resource was deleted", 2, Some(5), 6, false),
+            (
+                "both were restored, and it was deleted",
+                1,
+                Some(5),
+                6,
+                false,
+            ),
         ] {
             let orphan = Orphan {
                 cluster: ClusterRef::default(),
@@ -430,7 +450,7 @@ mod tests {
                 generation,
             };
             assert_eq!(
-                orphan.awaits_resource(at(absent_since), at(now)),
+                orphan.awaits_resource(last_seen.map(at), at(5), at(now)),
                 expected,
                 "{name}"
             );
