@@ -152,6 +152,12 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
     let namespace = format!("--namespace={}", stage.namespace());
     let context = ["config", "set-context", "--current", &namespace];
     let _ = cluster.kubectl(&context).await.success();
+    // Pods from before the injection could serve while the Redis servers still start. The status would say so for an hour.
+    stage.apply(&setup::without_app_pods(&setup)).await;
+    let agent = "--for=jsonpath={.spec.template.spec.initContainers[0].name}";
+    stage
+        .kubectl(&["wait", "deployment/shop-web", agent, "--timeout=3m"])
+        .await;
     stage.apply(&setup).await;
 
     let mut world = World {

@@ -99,6 +99,21 @@ pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
     Ok(all.collect::<Vec<_>>().join("\n---\n"))
 }
 
+/// Returns the same manifests, with the app's Deployment scaled to zero.
+pub fn without_app_pods(manifests: &str) -> String {
+    let scaled = |text: &str| match serde_json::from_str::<Value>(text) {
+        Ok(mut object)
+            if object["kind"] == "Deployment" && object["metadata"]["name"] == "shop-web" =>
+        {
+            object["spec"]["replicas"] = json!(0);
+            object.to_string()
+        }
+        _ => text.to_owned(),
+    };
+    let documents: Vec<_> = manifests.split("\n---\n").map(scaled).collect();
+    documents.join("\n---\n")
+}
+
 /// Makes the server of a manifest read its time from [`CLOCK`], as `cabloy_testkit::redis::clock` does.
 fn with_clock(manifest: &str, faketime: &Path) -> String {
     let start = format!(
