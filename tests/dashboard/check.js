@@ -82,7 +82,8 @@ async function leadsFromTheTimelineToARun(browser) {
   // The oldest runs may leave the history at any moment.
   await page.locator('.lane rect.failed').last().click();
   assert.match(await page.innerText('main'), /ServerError[^]*Attempts/);
-  await page.click('text=Run again');
+  // It repeats what has failed, or the whole tick if the state does not list that yet.
+  await page.click('a.button.first');
   assert.match(await page.innerText('h1'), /: fails/);
   await page.context().close();
 }
