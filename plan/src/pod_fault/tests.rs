@@ -60,17 +60,15 @@ fn a_pod_without_a_node_has_a_fault_after_15_seconds_unless_a_gate_holds_it() {
 
 #[test]
 fn only_a_pod_that_is_pending_for_a_minute_may_lack_a_volume() {
-    for (phase, age, expected) in [
-        ("Pending", 59, false),
-        ("Pending", 60, true),
-        ("Running", 60, false),
+    for (phase, age, reads_events, is_fault) in [
+        ("Pending", 19, false, false),
+        ("Pending", 59, true, false),
+        ("Pending", 60, true, true),
+        ("Running", 60, false, false),
     ] {
         let pod = with_unmet_condition(phase, "PodReadyToStartContainers", "", age);
-        assert_eq!(
-            needs_events(&pod, None, NOW, NOW),
-            expected,
-            "{phase}, {age} s"
-        );
+        let found = (needs_events(&pod, None, NOW, NOW), cause(&pod).is_some());
+        assert_eq!(found, (reads_events, is_fault), "{phase}, {age} s");
         assert!(!needs_events(&deleted(pod), None, NOW, NOW));
     }
 }
