@@ -574,3 +574,10 @@ fn plan_warns_of_jobs_before_a_migration_unless_that_is_a_command() {
         assert_eq!(text.contains("new pods take jobs before"), warns, "{text}");
     }
 }
+
+#[test]
+fn a_command_in_one_string_is_refused_with_its_line() {
+    let file = generic_app("startups: [{name: migrate, target: {command: npx knex}}]");
+    let dev = Dev::with(&file, &["dev", "shop.yaml", "--commands"]);
+    dev.wait_for(&["shop.yaml:11:", "target.command: must be a list"], 0);
+}

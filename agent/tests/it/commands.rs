@@ -7,6 +7,7 @@ use cabloy_crds::agent_status::{AgentStatus, StartupState};
 use cabloy_testkit::pod::Pod;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait::until;
+use cabloy_testkit::{release::Release, require};
 use serde_json::{Value, json};
 use tokio::net::TcpSocket;
 
@@ -129,4 +130,24 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
         results.any(|run| run.reason == "CommandFailed" && run.message == "exit code 3: no ink")
     };
     agent.until("a run", has_failed).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn an_agent_of_the_last_release_says_that_it_cannot_run_a_command() {
+    let program = require!(Release::last()).agent();
+    let stage = Stage::new(1);
+    stage.files.edit(|file| {
+        file["startups"] = json!([with_command(startup("migrate"), true)]);
+        file["revisions"] = json!({"new": {"startups": {"migrate": "r1"}}});
+    });
+    let agent = stage.agent("old").program(&program).revision("new").start();
+    let status = until("its problem", SOON, async || {
+        let status = agent.status_json().await;
+        let problems = status["problems"].to_string();
+        let is_named = problems.contains("migrate") && problems.contains("command");
+        is_named.then(|| status.clone()).ok_or(status)
+    })
+    .await;
+    assert_eq!(status["ready"], false);
 }
