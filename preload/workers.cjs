@@ -81,7 +81,7 @@ async function runJob({ adapter, link }, job, run) {
  */
 function hookTicks(methods, startups) {
   patch('ticks', () => methods, 'callProcessJob', (run, [job]) => runJob(startups, job, run));
-  // This method adds the next tick. So a tick that returns before it is as if nobody had taken it, and none piles up.
+  // This method schedules the next tick. A tick is handed back before that, so that ticks do not pile up.
   patch('foreign ticks', () => methods, 'nextJobFromJobData', async (proceed, [data, id], worker) => {
     if (!data || !/^(repeat:|cabloy~)/.test(id)) return proceed();
     const job = attempt('foreign ticks', () => worker.createJob(data, id));

@@ -19,6 +19,9 @@ const MAX_TAIL = 4096;
 /** Lines that follow the error of Node.js or npm, and say nothing about it. */
 const FILLER = /^\s+at |^[\s}\]]*$|^Node\.js v\d|^Emitted 'error' event|^npm (notice|(error|ERR!)\s*($|A complete log|\/.*\.log$))/;
 
+/** An error of npm that names a cause. */
+const NPM_ERROR = /^npm (error|ERR!) (?!code|Lifecycle)/;
+
 /** Properties of an error, which Node.js prints in braces after its stack. */
 const PROPERTIES = /^ +at .* \{\n[^]*?^\}/gm;
 
@@ -38,14 +41,15 @@ const sleep = ms => new Promise(resolve => { setTimeout(resolve, ms); });
 /** @type {(output: string) => string} */
 function lastLine(output) {
   const lines = output.replace(COLOURS, '').replace(PROPERTIES, '').split(/[\r\n]/);
-  const said = lines.filter(line => !FILLER.test(line));
+  const meaningful = lines.filter(line => !FILLER.test(line));
+  let last = meaningful[meaningful.length - 1] || '';
   // The first error of npm is the cause, and the others are advice.
-  const last = (said.find(line => /^npm (error|ERR!) (?!code|Lifecycle)/.test(line) && /^npm /.test(said[said.length - 1])) || said.pop() || '').trim();
+  if (last.startsWith('npm ')) last = meaningful.find(line => NPM_ERROR.test(line)) || last;
   // The conversion replaces half a surrogate pair, which the agent would refuse.
-  return Buffer.from(last).toString();
+  return Buffer.from(last.trim()).toString();
 }
 
-/** A laptop may lack it, but it has an init. */
+/** macOS has no /proc. Its init removes ended processes, so there a signal shows whether a group is alive. */
 const HAS_PROC = fs.existsSync('/proc/self');
 
 /** @type {(group: number) => boolean} */
@@ -88,7 +92,7 @@ class Command {
     await this.endGroup();
     await Promise.race([closed, sleep(OUTPUT_MS)]);
     const line = lastLine(this.tail);
-    // A command that obeys SIGTERM may exit with 0, although its work is not done.
+    // A command that handles SIGTERM may exit with 0, although its work is not done.
     if (cause) return { end: 'stopped', cause, line };
     return code === null ? { end: 'killed', signal: String(signal), line } : { end: 'exited', code, line };
   }

@@ -153,7 +153,7 @@ fn actions(page: &Page, jobs: &JobSelector, until: Timestamp, order: [JobAction;
 mod tests {
     use super::*;
     use crate::fixtures::{failed_jobs, now, zone};
-    use crate::web::pages::tests::page;
+    use crate::web::pages::tests::{main_button, page};
 
     fn job_page(page: Page, error: &str, data: &str) -> String {
         let job = failed_jobs([error.to_owned()]).jobs.remove(0);
@@ -192,13 +192,7 @@ mod tests {
             ("job stalled more than allowable limit", "Remove"),
         ] {
             let html = job_page(page(), error, "");
-            let button = html
-                .split("button first")
-                .nth(1)
-                .unwrap()
-                .split("</a>")
-                .next()
-                .unwrap();
+            let button = main_button(&html);
             assert!(button.ends_with(main), "{button}");
             assert_eq!(
                 html.contains("may have ended its process"),

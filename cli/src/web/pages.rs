@@ -771,6 +771,12 @@ pub mod tests {
     use super::*;
     use crate::fixtures::zone;
 
+    /// Returns the HTML of the main button, up to the end of its label.
+    pub fn main_button(html: &str) -> &str {
+        let (_, rest) = html.split_once("button first").unwrap();
+        rest.split_once("</a>").unwrap().0
+    }
+
     #[test]
     fn all_times_of_a_column_have_seconds_or_none() {
         let texts = |given: [&str; 2]| {
@@ -893,13 +899,7 @@ pub mod tests {
                 .unwrap()
         };
         let shown = html(page());
-        let main = shown
-            .split("button first")
-            .nth(1)
-            .unwrap()
-            .split("</a>")
-            .next()
-            .unwrap();
+        let main = main_button(&shown);
         assert!(main.ends_with("Repeat what failed"), "{main}");
         assert_eq!(shown.matches(&*failed.message).count(), 1, "{shown}");
 

@@ -56,7 +56,7 @@ for _, id in ipairs(only and {only} or redis.call('ZRANGE', failed, first, tonum
     delete_job(root .. id)
     redis.call('ZREM', failed, id)
     deleted = deleted + 1
-    -- The events still end with a failure. This one tells the agents that somebody has dealt with all of them.
+    -- Without this event, the last one would be a failure, and counts.lua would report the queue as failing.
     if redis.call('EXISTS', failed) == 0 then
       redis.call('XADD', root .. 'events', '*', 'event', 'removed', 'jobId', id, 'prev', 'failed', 'last', '1')
     end
