@@ -1,6 +1,6 @@
 //! Random everyday operations on a real Kubernetes node: `make operations`.
 //!
-//! * [`operation`] draws the operations from a seed. [`checks`] holds the conditions that must be true after each step.
+//! * [`operation`] draws operations of each [`kind`] from a seed. [`checks`] holds what must be true after each step.
 //! * [`setup`] holds the app. It has schedules that tick each second, a queue and a startup task. It records its calls
 //!   and jobs. Visitors send it requests.
 //! * [`harm`] holds the operations that end badly. [`views`] reads what people see, and [`truth`] compares that with the
@@ -15,6 +15,7 @@
 mod checks;
 mod file_version;
 mod harm;
+mod kind;
 mod layouts;
 mod messages;
 mod neighbour;
@@ -53,8 +54,9 @@ use crate::{
     images, load,
     testbed::{POD, Testbed, redis_manifest},
 };
+pub use kind::Kind;
 use operation::{FollowUp, NEXT_VERSION};
-pub use operation::{Kind, Operation, Operations};
+pub use operation::{Operation, Operations};
 pub use real_app::RealApp;
 use truth::{Log, Says};
 
