@@ -1,5 +1,6 @@
 // A generic app that needs the table of its release to boot, and whose worker takes jobs at once.
 const http = require('node:http');
+const net = require('node:net');
 const { Queue, Worker } = require('bullmq');
 const knex = require('knex')(require('./knexfile.js'));
 
@@ -20,8 +21,11 @@ const server = http.createServer(async (request, response) => {
   if (route === 'robot') console.log(body);
   if (route === 'order') await Promise.all([orders().insert({}), queue.add('order', {})]);
   if (route === 'add') await queue.add(name, { to: '<script>mei@example.com\u001b[2J', customer: null });
+  if (!server.listening) response.shouldKeepAlive = false;
   response.end('{}');
 });
 
 orders().count().then(() => server.listen(7002));
-process.on('SIGTERM', () => worker.close().then(() => process.exit()));
+// A generic app finishes its own requests. The `close` of HTTP would also cut idle connections, which a client may just use.
+const finishRequests = () => new Promise(resolve => net.Server.prototype.close.call(server, resolve));
+process.on('SIGTERM', () => Promise.all([finishRequests(), worker.close()]).then(() => process.exit()));
