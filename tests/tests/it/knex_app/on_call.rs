@@ -236,9 +236,13 @@ async fn with_the_team(stage: &Testbed) {
             .lines()
             .find(|line| line.contains("io.cabloy.notification") && line.contains("no ink"));
         let message: Option<Value> = message.map(|line| serde_json::from_str(line).unwrap());
-        message
-            .and_then(|message| Some(message["items"][0]["link"].as_str()?.to_owned()))
-            .ok_or(log)
+        // The message can have other lines too.
+        let link = message.and_then(|message| {
+            let mut items = message["items"].as_array()?.iter();
+            let item = items.find(|item| item["name"] == "fails")?;
+            Some(item["link"].as_str()?.to_owned())
+        });
+        link.ok_or(log)
     })
     .await;
     assert!(link.contains("/runs/fails"), "{link}");
