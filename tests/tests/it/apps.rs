@@ -20,6 +20,7 @@ macro_rules! stories {
     };
 }
 
+mod backlog;
 mod deploys;
 mod guard;
 mod idle;
