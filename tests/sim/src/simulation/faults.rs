@@ -439,13 +439,13 @@ impl Simulation {
     pub(crate) fn jump(&mut self, id: NodeId, by: i64) {
         self.log_event(|| format!("the clock of n{id} jumps by {} ms", by / 1_000_000));
         self.now_by_median();
-        if by < 0 && self.with_engine {
-            self.clocks_go_back();
-        }
         let now = self.now;
         let server = &mut self.nodes[id];
         server.clock.jump(now, by);
         server.jumped = now;
+        if self.with_engine {
+            self.clock_has_jumped(id, by);
+        }
         for pod in &mut self.pods {
             pod.tainted[id] = true;
         }

@@ -309,6 +309,14 @@ fn the_catch_up_after_a_failed_release_costs_no_new_tick() {
 }
 
 #[test]
+fn the_old_time_of_a_silent_node_and_a_clock_that_jumps_ahead_may_end_an_attempt() {
+    let seed = 1_798_977_453_068_633;
+    let rules = with_releases(Rules::default());
+    let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
+    assert!(found.is_none(), "{found:?}");
+}
+
+#[test]
 #[ignore = "e2e"]
 fn every_rule_for_releases_is_missed() {
     for (rule, worlds, profile, invariants) in RELEASES {

@@ -18,16 +18,26 @@ use super::workload::task_revision;
 use crate::clock::{MS, Time};
 use crate::invariants::{Invariant, Violation, broken};
 use crate::profile::Clocks;
-use crate::simulation::{PodId, Simulation, nanos};
+use crate::simulation::{NodeId, PodId, Simulation, nanos};
 
 /// Ticks up to this late run under every catch-up policy (`schedule/catch_up.rs`).
 const ON_TIME_TOLERANCE: Time = 10_000 * MS;
+
+/// A jump of a node's clock into the past, which an agent may not have noticed yet.
+#[derive(Debug)]
+struct SetBack {
+    node: NodeId,
+    by: Time,
+    noticed_at: Time,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct RunOracle {
     runs: BTreeMap<String, Run>,
     /// Latest time that the median of the nodes' clocks has shown.
     high: i128,
+    /// Clocks that have been set back lately.
+    set_backs: Vec<SetBack>,
     /// The process that has claimed the calls with a token.
     callers: BTreeMap<u64, (PodId, u32)>,
     /// Nonces of claims, and the number of losses when they were sent.
@@ -288,14 +298,21 @@ impl RunOracle {
 impl Simulation {
     /// Returns the true median of the nodes' clocks.
     pub(crate) fn now_by_median(&mut self) -> i128 {
-        let mut clocks: Vec<_> = self
-            .ledger_set()
-            .map(|node| i128::from(self.shows(node).as_nanos()))
-            .collect();
-        clocks.sort_unstable();
-        let now = clocks[clocks.len() / 2];
+        let now = self.median_without(&[]);
         self.run_oracle.high = self.run_oracle.high.max(now);
         now
+    }
+
+    /// Returns the median that the nodes' clocks would have without these jumps.
+    fn median_without(&self, set_backs: &[SetBack]) -> i128 {
+        let clock = |node| {
+            let own = set_backs.iter().filter(|set_back| set_back.node == node);
+            let lost: Time = own.map(|set_back| set_back.by).sum();
+            i128::from(self.shows(node).as_nanos()) + i128::from(lost)
+        };
+        let mut clocks: Vec<_> = self.ledger_set().map(clock).collect();
+        clocks.sort_unstable();
+        clocks[clocks.len() / 2]
     }
 
     /// Returns how far an agent's time of day may be ahead of the median: the drift between two replies.
@@ -310,14 +327,24 @@ impl Simulation {
         part + i128::from(5 * MS)
     }
 
-    /// Prepares the oracle for a clock that is set back. The leader uses the old time until the next reply, for one
-    /// lease at most.
-    pub(crate) fn clocks_go_back(&mut self) {
-        let lease = i128::from(nanos(self.longest_ttl));
-        self.run_oracle.high = self
-            .run_oracle
-            .high
-            .max(self.now_by_median() + lease * 3 / 2);
+    /// Records the jump of a clock. If it is set back, the leader uses its old time until the next reply, for one lease
+    /// at most. Meanwhile that time forms a majority with each other clock that is ahead, or jumps ahead.
+    pub(crate) fn clock_has_jumped(&mut self, node: NodeId, by: i64) {
+        let now = self.now;
+        let set_backs = &mut self.run_oracle.set_backs;
+        set_backs.retain(|set_back| set_back.noticed_at > now);
+        if by < 0 {
+            set_backs.push(SetBack {
+                node,
+                by: by.unsigned_abs(),
+                noticed_at: now + nanos(self.longest_ttl) * 3 / 2,
+            });
+        }
+        if let Some(latest) = self.run_oracle.set_backs.last() {
+            let believed = self.median_without(&self.run_oracle.set_backs);
+            let last_believed = believed + i128::from(latest.noticed_at - now);
+            self.run_oracle.high = self.run_oracle.high.max(last_believed);
+        }
     }
 
     pub(super) fn is_past(&mut self, time: Timestamp) -> bool {
