@@ -51,6 +51,9 @@ const ROLLOUT_POLL: Duration = Duration::from_secs(5);
 /// Interval between two reconciliations while a pod terminates. No event says that it has failed to end in time.
 const TERMINATION_POLL: Duration = Duration::from_secs(10);
 
+/// Interval between two reconciliations while a terminating pod without the agent boots. No event says that it serves.
+const UNGATED_POLL: Duration = Duration::from_secs(2);
+
 /// Reason why a reconciliation failed, with one variant for each step.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -224,6 +227,12 @@ async fn run_steps(
     let next =
         status_writer::update_status(resource, identity, &observed, &outcome, context).await?;
 
+    if next.delay > UNGATED_POLL && has_ending_ungated_pod(&observed) {
+        return Ok(Requeue::new(
+            UNGATED_POLL,
+            "a pod without the agent may serve",
+        ));
+    }
     if is_argo_rollout_in_progress(&observed) {
         return Ok(Requeue::new(ROLLOUT_POLL, "an Argo Rollout is in progress"));
     }
@@ -232,6 +241,12 @@ async fn run_steps(
         return Ok(Requeue::new(TERMINATION_POLL, "a pod should end soon"));
     }
     Ok(next)
+}
+
+fn has_ending_ungated_pod(observed: &ObservedState) -> bool {
+    let revisions = observed.ungated.values().flatten();
+    let mut pods = revisions.flat_map(|revision| &revision.pods);
+    pods.any(|pod| pod.is_ending && pod.ready_at.is_none())
 }
 
 fn is_argo_rollout_in_progress(observed: &ObservedState) -> bool {

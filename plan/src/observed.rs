@@ -73,6 +73,8 @@ pub struct UngatedPod {
     pub created: Timestamp,
     /// Last change of its readiness. `None` if it has never been ready.
     pub ready_at: Option<Timestamp>,
+    /// Whether its grace period runs. It can still become ready, and then gets requests while no other pod is ready.
+    pub is_ending: bool,
 }
 
 /// State of all objects related to a resource.

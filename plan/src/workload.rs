@@ -267,7 +267,8 @@ impl LiveWorkload {
     }
 
     /// Returns whether the workload should have pods, and none is ready.
-    pub(crate) fn is_down(&self, kind: WorkloadKind) -> bool {
+    #[must_use]
+    pub fn is_down(&self, kind: WorkloadKind) -> bool {
         let ready = self
             .number("/status/readyReplicas")
             .or(self.number("/status/numberReady"));

@@ -49,6 +49,19 @@ async fn serve(stage: &Stage) -> String {
     pod
 }
 
+/// Only a pod on a node has a grace period.
+fn on_node() -> Value {
+    let mut web = deployment("web");
+    web["spec"]["template"]["spec"]["nodeName"] = json!("absent");
+    web
+}
+
+async fn grace_periods(stage: &Stage) -> Vec<Option<i64>> {
+    let pods = without_agent(stage, "pod").await.into_iter();
+    pods.map(|pod| pod["metadata"]["deletionGracePeriodSeconds"].as_i64())
+        .collect()
+}
+
 async fn operator_state(stage: &Stage) -> Value {
     let map = stage.get("configmap", "shop-agent").await;
     let file: Value = serde_json::from_str(&text(&map["data"]["leader.json"])).unwrap_or_default();
@@ -89,17 +102,39 @@ async fn a_new_deployment_keeps_no_pod_without_the_agent_even_if_it_is_scaled() 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_starting_pod_without_the_agent_gets_no_time_to_finish_its_boot() {
     let stage = Stage::set("no-grace").await;
-    let mut web = deployment("web");
-    // Only a pod on a node has a grace period.
-    web["spec"]["template"]["spec"]["nodeName"] = json!("absent");
+    let mut web = on_node();
+    // Kubernetes replaces the first evicted pods while the operator evicts the others.
+    web["spec"]["replicas"] = json!(20);
     stage.apply(&web).await;
-    let pod = first_pod(&stage).await;
-    stage.apply(&migrating("Deployment")).await;
-    let grace = until("the pod to terminate", SOON, async || {
-        stage.get("pod", &pod).await["metadata"]["deletionGracePeriodSeconds"].as_i64()
+    until("all pods", SOON, async || {
+        stage.list("pod").await.len() == 20
     })
     .await;
-    assert_eq!(grace, 1);
+    stage.apply(&migrating("Deployment")).await;
+    until("each pod to end within a second", SOON, async || {
+        let periods = grace_periods(&stage).await;
+        let are_short = periods.len() >= 20 && periods.iter().all(|period| *period == Some(1));
+        are_short.then_some(()).ok_or(format!("{periods:?}"))
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pod_that_serves_during_its_grace_period_is_named() {
+    let stage = Stage::set("ending").await;
+    let mut web = on_node();
+    web["spec"]["replicas"] = json!(1);
+    web["spec"]["strategy"] = json!({ "type": "Recreate" });
+    stage.apply(&web).await;
+    first_pod(&stage).await;
+    stage.apply(&migrating("Deployment")).await;
+    until("the pod to terminate", SOON, async || {
+        matches!(grace_periods(&stage).await[..], [Some(_)])
+    })
+    .await;
+    stage.reconcile("shop").await;
+    let pod = serve(&stage).await;
+    await_warning(&stage, "StartupBypassed", &pod).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -39,7 +39,7 @@ impl World {
                 pods: vec![UngatedPod {
                     name: "web-0".into(),
                     created: at(1_001),
-                    ready_at: None,
+                    ..UngatedPod::default()
                 }],
                 ..UngatedRevision::default()
             },

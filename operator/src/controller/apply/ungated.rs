@@ -5,16 +5,24 @@ use std::time::Duration;
 use cabloy_crds::object_names::FIELD_MANAGER;
 use cabloy_plan::ungated::{Decision, decide};
 use cabloy_plan::{ClusterRef, ObservedState, UngatedRevision, ValidatedCluster};
+use futures::future::join_all;
 use k8s_openapi::api::{apps::v1::ReplicaSet, core::v1::Pod};
-use kube::api::{Patch, PatchParams, PostParams};
-use kube::{Api, Client};
+use kube::api::{ListParams, Patch, PatchParams, PostParams};
+use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 
 use super::{Applied, Error, WorkloadOutcome, log_refusal};
 use crate::api_error::{describe, refusal};
 
-/// Maximum wait for an eviction. The `ReplicaSet` replaces evicted pods until it is scaled down.
-const EVICTION_TIMEOUT: Duration = Duration::from_secs(1);
+/// Grace period of an evicted pod. With 0, Kubernetes would forget the pod while it still runs.
+const GRACE_SECONDS: i64 = 1;
+
+/// Maximum wait for the first evictions. The `ReplicaSet` replaces evicted pods until it is scaled down.
+const FIRST_EVICTIONS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Maximum wait for the evictions after that, and the pause between their attempts.
+const LAST_EVICTIONS_TIMEOUT: Duration = Duration::from_secs(10);
+const EVICTION_RETRY: Duration = Duration::from_millis(100);
 
 /// Scales their `ReplicaSets` to zero, and returns the number of those. The rights for that are optional.
 ///
@@ -76,32 +84,84 @@ async fn scale_down(
         .await?;
 
     // Evictions come first, because kubelet does not shorten a grace period that has started.
-    let evictions = set
-        .pods
-        .iter()
-        .map(|pod| evict(client, identity, &pod.name));
-    futures::future::join_all(evictions).await;
+    let pods = Api::<Pod>::namespaced(client.clone(), &identity.namespace);
+    let first = evict_all(&pods, set.pods.iter().map(|pod| pod.name.clone()).collect());
+    if let Err(error) = within(FIRST_EVICTIONS_TIMEOUT, first).await {
+        tracing::debug!(set.name, error, "scales down before all pods are evicted");
+    }
     api.patch_scale(&set.name, &parameters, &patch(json!({ "uid": set.uid })))
         .await?;
+
+    if let Err(error) = within(LAST_EVICTIONS_TIMEOUT, evict_rest(&api, &pods, set)).await {
+        tracing::warn!(
+            set.name,
+            error,
+            "a pod without the agent may keep its grace period"
+        );
+    }
     Ok(())
 }
 
-/// Ends a pod without its grace period. Process 1 ignores SIGTERM until it has a handler, so an app that has just
-/// started would finish its boot in that period, and take jobs.
-async fn evict(client: &Client, identity: &ClusterRef, pod: &str) {
-    let api = Api::<Pod>::namespaced(client.clone(), &identity.namespace);
-    let eviction = json!({
-        "apiVersion": "policy/v1",
-        "kind": "Eviction",
-        "metadata": { "name": pod },
-        "deleteOptions": { "gracePeriodSeconds": 1 },
-    });
-    let parameters = PostParams::default();
-    let request = api.create_subresource::<_, Value>("eviction", pod, &parameters, &eviction);
-    let error = match tokio::time::timeout(EVICTION_TIMEOUT, request).await {
-        Ok(Ok(_)) => return,
-        Ok(Err(error)) => describe(&error),
-        Err(elapsed) => elapsed.to_string(),
+/// Returns the text of an error, or of the timeout.
+async fn within(
+    timeout: Duration,
+    requests: impl Future<Output = kube::Result<()>>,
+) -> Result<(), String> {
+    match tokio::time::timeout(timeout, requests).await {
+        Ok(result) => result.map_err(|error| describe(&error)),
+        Err(elapsed) => Err(elapsed.to_string()),
+    }
+}
+
+/// Evicts the pods that the `ReplicaSet` has left, such as the replacements of the first ones. Kubelet begins the grace
+/// period of a pod only after it has started that pod, so an eviction still shortens it.
+async fn evict_rest(
+    sets: &Api<ReplicaSet>,
+    pods: &Api<Pod>,
+    set: &UngatedRevision,
+) -> kube::Result<()> {
+    let of_revision = format!("pod-template-hash={}", set.revision.hash);
+    let of_revision = ListParams::default().labels(&of_revision);
+    let is_left = |pod: &Pod| {
+        let mut owners = pod.owner_references().iter();
+        let grace = pod.metadata.deletion_grace_period_seconds;
+        owners.any(|owner| owner.uid == set.uid)
+            && grace.is_none_or(|seconds| seconds > GRACE_SECONDS)
     };
-    tracing::warn!(pod, error, "a pod without the agent keeps its grace period");
+    loop {
+        let live = sets.get(&set.name).await?;
+        let observed_generation = live.status.and_then(|status| status.observed_generation);
+        let may_create_pods = observed_generation < live.metadata.generation;
+
+        let mut left = pods.list(&of_revision).await?.items;
+        left.retain(is_left);
+        if left.is_empty() && !may_create_pods {
+            return Ok(());
+        }
+        match evict_all(pods, left.iter().map(Pod::name_any).collect()).await {
+            Err(kube::Error::Api(status)) if status.is_forbidden() => {
+                return Err(kube::Error::Api(status));
+            }
+            Err(error) => tracing::debug!(error = describe(&error), "repeats an eviction"),
+            Ok(()) => {}
+        }
+        tokio::time::sleep(EVICTION_RETRY).await;
+    }
+}
+
+/// Ends pods without their grace period. Process 1 ignores SIGTERM until it has a handler, so an app that has just
+/// started would finish its boot in that period, and take jobs and requests.
+async fn evict_all(pods: &Api<Pod>, names: Vec<String>) -> kube::Result<()> {
+    let evict = |name: String| async move {
+        let eviction = json!({
+            "apiVersion": "policy/v1",
+            "kind": "Eviction",
+            "metadata": { "name": name },
+            "deleteOptions": { "gracePeriodSeconds": GRACE_SECONDS },
+        });
+        pods.create_subresource::<_, Value>("eviction", &name, &PostParams::default(), &eviction)
+            .await
+    };
+    let answers = join_all(names.into_iter().map(evict)).await;
+    answers.into_iter().try_for_each(|answer| answer.map(drop))
 }

@@ -15,7 +15,7 @@ use kube::{Api, Client, Resource, ResourceExt as _, api::ListParams};
 
 use super::{Error, revisions};
 
-/// Returns these revisions for each workload. Makes requests only during a rollout whose pods wait for a task.
+/// Returns these revisions for each workload. Makes requests only if its pods wait for a task, and it rolls or is down.
 ///
 /// # Errors
 /// The API server does not answer, or rejects a request.
@@ -32,7 +32,7 @@ pub async fn read(
         let reference = &workload.reference;
         if let Some(live) = observed.live(reference)
             && !live.refuses_injection()
-            && (!live.is_injected() || !live.is_observed() || live.is_rolling(reference.kind))
+            && may_have_pods(live, reference.kind)
         {
             let listed = list(client, &validated.identity.namespace, reference.kind, live).await;
             let listed = listed.map_err(|source| Error::ListPods(Box::new(source)))?;
@@ -40,6 +40,11 @@ pub async fn read(
         }
     }
     Ok(all)
+}
+
+/// The status of a workload does not count terminating pods. Those get requests only while the workload is down.
+fn may_have_pods(live: &LiveWorkload, kind: WorkloadKind) -> bool {
+    !live.is_injected() || !live.is_observed() || live.is_rolling(kind) || live.is_down(kind)
 }
 
 async fn list(
@@ -109,6 +114,8 @@ fn read_pod(pod: &Pod) -> Option<UngatedPod> {
         name,
         created,
         was_ready,
+        terminating,
+        is_overdue,
         ..
     } = AgentPod::of(pod, Timestamp::now())?;
     let mut conditions = pod
@@ -121,5 +128,6 @@ fn read_pod(pod: &Pod) -> Option<UngatedPod> {
         name,
         created,
         ready_at: was_ready.then(|| changed.map_or(created, |time| time.0)),
+        is_ending: terminating && !is_overdue,
     })
 }
