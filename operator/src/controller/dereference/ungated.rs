@@ -15,7 +15,7 @@ use kube::{Api, Client, Resource, ResourceExt as _, api::ListParams};
 
 use super::{Error, revisions};
 
-/// Returns these revisions for each workload. Makes requests only if its pods wait for a task, and it rolls or is down.
+/// Returns these revisions for each workload. Makes requests only if a task gates a workload that rolls or is down.
 ///
 /// # Errors
 /// The API server does not answer, or rejects a request.
@@ -32,7 +32,7 @@ pub async fn read(
         let reference = &workload.reference;
         if let Some(live) = observed.live(reference)
             && !live.refuses_injection()
-            && may_have_pods(live, reference.kind)
+            && may_have_ungated_pods(live, reference.kind)
         {
             let listed = list(client, &validated.identity.namespace, reference.kind, live).await;
             let listed = listed.map_err(|source| Error::ListPods(Box::new(source)))?;
@@ -43,7 +43,7 @@ pub async fn read(
 }
 
 /// The status of a workload does not count terminating pods. Those get requests only while the workload is down.
-fn may_have_pods(live: &LiveWorkload, kind: WorkloadKind) -> bool {
+fn may_have_ungated_pods(live: &LiveWorkload, kind: WorkloadKind) -> bool {
     !live.is_injected() || !live.is_observed() || live.is_rolling(kind) || live.is_down(kind)
 }
 
