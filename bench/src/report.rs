@@ -297,6 +297,8 @@ pub fn number(value: f64) -> String {
     let rounded = value.round();
     if value.is_nan() {
         "–".to_owned()
+    } else if value < 0.0 {
+        format!("-{}", number(-value))
     } else if rounded >= 1_000.0 {
         format!("{:.0},{:03.0}", (rounded / 1e3).trunc(), rounded % 1e3)
     } else if value >= 100.0 || value.fract() == 0.0 {
@@ -321,6 +323,12 @@ mod tests {
             numbers,
             ["0.12", "3", "12.3", "123", "1,235", "13,000", "–"]
         );
+    }
+
+    #[test]
+    fn a_negative_difference_is_as_short_as_a_positive_one() {
+        let numbers = [-0.1621, -12.34, -1_234.5].map(number);
+        assert_eq!(numbers, ["-0.16", "-12.3", "-1,235"]);
     }
 
     #[test]
