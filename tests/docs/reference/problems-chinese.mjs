@@ -3,6 +3,7 @@
 const LOAD_ENDS = '低于该阈值 10 个百分点时，警告解除。';
 const PRINTS_EDIT = '`cabloy redis` 会给出修改建议。';
 const NO_READY_POD = '如果提示信息中有 has no ready pod，请启动 Redis。';
+const STAYS_AN_HOUR = '这条警告保留一小时，不会使任何条件变为 False。';
 const COUNTING = '提示信息中有 Redis 的错误，或者需要放行的命令。';
 
 /** @type {Record<string, string>} */
@@ -14,6 +15,9 @@ export const LONGER_ADVICE = {
   RedisNotChecked: '请留意新 Pod 能否就绪。如果提示信息提到注解 `cabloy.io/skip-redis-test`，现在可以删除它。',
   RolloutPending: '`rollout.onRedisChange` 是 Manual，所以 Pod 仍在使用旧配置。可以重启 Pod 时，请把它改为 `Restart`。',
   StartupFailed: '如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 `kubectl rollout restart`。如果写了 `retry.limit: 0`，请改为运行 `cabloy run startup/NAME`。',
+  StartupProbeTooShort: 'Operator 不会修改这个工作负载。请按提示信息中的数值设置 `failureThreshold`，或缩短该启动任务的 `timeout`。',
+  StartupBypassed: `${STAYS_AN_HOUR}请在应用日志中查找失败的请求，并重试失败的作业。`,
+  SuspensionLost: `${STAYS_AN_HOUR}如果任务仍不应执行，请再次运行 \`cabloy suspend NAME\`。发布时不要使用 \`kubectl replace --force\`。`,
   ImageChanged: '请先运行 `kubectl rollout restart`，让所有 Pod 使用新的构建，再运行 `cabloy run startup/NAME`。请给每次构建单独的标签。',
   Unreachable: `${NO_READY_POD}否则请检查主机、端口和网络策略。`,
   Timeout:
