@@ -12,7 +12,8 @@ use cabloy_agent::{
 };
 use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_engine::{record_id::RecordId, schedule::ScheduleState};
-use cabloy_redlock::{ledger::Put, record::Data};
+use cabloy_redlock::ledger::{Put, PutError};
+use cabloy_redlock::record::Data;
 use futures::future::select_all;
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::json;
@@ -21,10 +22,22 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-/// A candidate with its own thread, so that it can end without a word.
+/// Number of terms in which the leader tries to fill the ledger.
+const MAX_TERMS: u32 = 5;
+
+/// A candidate with its own thread. When it is dropped, it ends without a word, as in a crash.
 struct Candidate {
     elector: Elector,
-    runtime: Runtime,
+    runtime: Option<Runtime>,
+}
+
+impl Drop for Candidate {
+    fn drop(&mut self) {
+        // A runtime that is dropped in async code panics, which would hide the error that `main` returns.
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
+    }
 }
 
 impl Candidate {
@@ -44,33 +57,16 @@ impl Candidate {
             Elector::spawn(&tasks, shutdown, pod, masters, timing, "bench/elector")
         };
         elector.set_candidacy(Candidacy::Candidate);
+        let runtime = Some(runtime);
         Ok(Self { elector, runtime })
     }
 
-    /// Saves the states of schedules that have run many times.
-    async fn save_states(&self, count: u32) -> anyhow::Result<()> {
-        let now = Timestamp::from_second(Timestamp::now().as_second())?;
-        let mut state = ScheduleState::new(now, now, "0 * * * * * UTC".to_owned(), false);
-        for minute in 0..100 {
-            let result = json!({"tick": now + minute.minutes(), "verdict": "Done", "attempts": 1,
-                "at": now + minute.minutes() + 123.milliseconds()});
-            state.add(serde_json::from_value(result)?);
-        }
-        let put = |index| Put {
-            id: RecordId::State(&format!("schedule-{index}")).to_string(),
-            attempt: 0,
-            nonce: "m".to_owned(),
-            data: Data::new(&state),
-        };
+    async fn save(&self, puts: Vec<Put>) -> Result<(), PutError> {
         let Role::Leader(term) = self.elector.watch().borrow().clone() else {
-            anyhow::bail!("the first leader has lost its lease");
+            return Err(PutError::TermLost);
         };
-        let results = self
-            .elector
-            .ledger()
-            .put(&term, (0..count).map(put).collect())
-            .await;
-        Ok(results.into_iter().collect::<Result<(), _>>()?)
+        let results = self.elector.ledger().put(&term, puts).await;
+        results.into_iter().collect()
     }
 
     async fn leads(&self) {
@@ -88,6 +84,39 @@ async fn leader(candidates: &[Candidate]) -> usize {
         .iter()
         .map(|candidate| Box::pin(candidate.leads()));
     select_all(all).await.1
+}
+
+/// Returns the states of schedules that have run many times.
+fn schedule_states(count: u32) -> anyhow::Result<Vec<Put>> {
+    let now = Timestamp::from_second(Timestamp::now().as_second())?;
+    let mut state = ScheduleState::new(now, now, "0 * * * * * UTC".to_owned(), false);
+    for minute in 0..100 {
+        let result = json!({"tick": now + minute.minutes(), "verdict": "Done", "attempts": 1,
+            "at": now + minute.minutes() + 123.milliseconds()});
+        state.add(serde_json::from_value(result)?);
+    }
+    let put = |index| Put {
+        id: RecordId::State(&format!("schedule-{index}")).to_string(),
+        attempt: 0,
+        nonce: "m".to_owned(),
+        data: Data::new(&state),
+    };
+    Ok((0..count).map(put).collect())
+}
+
+/// Lets the leader save the records.
+///
+/// The candidates start together, so a loser can leave a higher promise on one master. The winner then replaces its
+/// first term within milliseconds (PROTOCOL 2).
+async fn fill_ledger(candidates: &[Candidate], puts: &[Put]) -> anyhow::Result<()> {
+    for _ in 0..MAX_TERMS {
+        let current = &candidates[leader(candidates).await];
+        match current.save(puts.to_vec()).await {
+            Err(PutError::TermLost) => eprintln!("a term ended before the ledger was filled"),
+            result => return Ok(result?),
+        }
+    }
+    anyhow::bail!("no leader has filled the ledger in {MAX_TERMS} terms")
 }
 
 fn master(host: &str, port: u16) -> Server {
@@ -126,9 +155,9 @@ async fn main() -> anyhow::Result<()> {
     let term = || sleep(Duration::from_millis(rand::random_range(10..50)));
     let milliseconds = |since: Instant| since.elapsed().as_secs_f64() * 1e3;
     let mut hand_overs = Vec::new();
-    let first = leader(&candidates).await;
+    leader(&candidates).await;
     if let Ok(count) = std::env::var("SCHEDULES") {
-        candidates[first].save_states(count.parse()?).await?;
+        fill_ledger(&candidates, &schedule_states(count.parse()?)?).await?;
     }
     let begun = Instant::now();
     while begun.elapsed().as_secs() < *seconds || hand_overs.len() < 10 {
@@ -146,12 +175,9 @@ async fn main() -> anyhow::Result<()> {
     let current = candidates.swap_remove(current);
     term().await;
     let left = Instant::now();
-    current.runtime.shutdown_background();
+    drop(current);
     leader(&candidates).await;
     let crash = milliseconds(left);
     println!("{}", json!({"handOvers": hand_overs, "crash": crash}));
-    for candidate in candidates {
-        candidate.runtime.shutdown_background();
-    }
     Ok(())
 }
