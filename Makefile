@@ -89,7 +89,7 @@ e2e-operations: build ## Does each kind of everyday operation once on the node.
 
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 alpha-3 release-0-2 release-0-3 \
-	oldest-kubernetes ipv6 old-redis others election engine any-pod nights releases cut-nodes chaos moves operations \
+	release-0-4 oldest-kubernetes ipv6 old-redis others election engine any-pod nights releases cut-nodes chaos moves operations \
 	operations-cabloy4 operations-vona operations-nodes file-version newest-cabloy4 newest-vona each-world \
 	each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
@@ -128,7 +128,8 @@ nightly-alpha-2: build build-release
 nightly-alpha-3: export CABLOY_LAST_RELEASE = 0.1.0-alpha.3
 nightly-release-0-2: export CABLOY_LAST_RELEASE = 0.2.0
 nightly-release-0-3: export CABLOY_LAST_RELEASE = 0.3.0
-nightly-alpha-3 nightly-release-0-2 nightly-release-0-3: build build-release
+nightly-release-0-4: export CABLOY_LAST_RELEASE = 0.4.0
+nightly-alpha-3 nightly-release-0-2 nightly-release-0-3 nightly-release-0-4: build build-release
 	$(ignored) --profile e2e -E '$(WITH_LAST_RELEASE)'
 nightly-oldest-kubernetes: build
 	CABLOY_KUBERNETES=1.30.3 $(ignored) --profile nightly platforms::

@@ -134,7 +134,7 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
-async fn an_agent_of_the_last_release_says_that_it_cannot_run_a_command() {
+async fn an_agent_of_the_last_release_stays_unready_and_says_why_it_cannot_run_a_command() {
     let program = require!(Release::last()).agent();
     let stage = Stage::new(1);
     stage.files.edit(|file| {
@@ -144,8 +144,9 @@ async fn an_agent_of_the_last_release_says_that_it_cannot_run_a_command() {
     let agent = stage.agent("old").program(&program).revision("new").start();
     let status = until("its problem", SOON, async || {
         let status = agent.status_json().await;
-        let problems = status["problems"].to_string();
-        let is_named = problems.contains("migrate") && problems.contains("command");
+        // Releases before 0.5.0 do not know the target. Later ones say that the pod lacks the command.
+        let reports = json!([status["problems"], status["startups"]]).to_string();
+        let is_named = reports.contains("migrate") && reports.contains("command");
         is_named.then(|| status.clone()).ok_or(status)
     })
     .await;

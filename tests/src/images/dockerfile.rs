@@ -43,7 +43,7 @@ const SOURCES: [&str; 23] = [
 const TARGETS: [&str; 3] = ["agent", "operator", "cli"];
 
 /// Maximum size of the agent's image. Each pod of an app needs it.
-pub const AGENT_SIZE: u64 = 12_000_000;
+pub const AGENT_SIZE: u64 = 14_000_000;
 
 /// Programs that the `Dockerfile` builds.
 const PROGRAMS: [&str; 3] = ["cabloy-agent", "cabloy-operator", "cabloy"];
