@@ -7,6 +7,7 @@ const path = require('path');
 const { ENV } = require('./boot-files.cjs');
 const { hasMarkers, passMarkerOn, takeOneOf } = require('./bullmq.cjs');
 const { patch } = require('./hooks.cjs');
+const { deferStartupsWhile, isStartupRunning } = require('./running-startups.cjs');
 
 /** File that exists while the pod shuts down. The agent creates it long before the app gets SIGTERM. */
 const DRAINING = path.join(ENV.CABLOY_STATE_DIR || '/etc/cabloy/state', 'draining');
@@ -37,6 +38,7 @@ class Drain {
     /** @type {import('./startups.cjs').Startups | undefined} It holds further queues, and knows the jobs that still run. */
     this.startups = undefined;
     hookServers(this, name);
+    deferStartupsWhile(() => this.draining && !this.hasWork());
     setInterval(() => this.poll(), DRAIN_POLL_MS).unref();
   }
 
@@ -70,6 +72,11 @@ class Drain {
     }
   }
 
+  /** @returns {boolean} Whether a request, a job or a startup is unfinished. Each of them may need a further startup. */
+  hasWork() {
+    return this.responses.size > 0 || this.jobs > 0 || isStartupRunning();
+  }
+
   /** Resolves when this process has finished its work. Kubelet limits the time. */
   async end() {
     this.ending = true;
@@ -77,7 +84,7 @@ class Drain {
     const popDeadline = Date.now() + BLOCKING_POP_TIMEOUT_MS;
     // Finished work can start more, such as a job that Redis has just returned. It starts before the next check.
     do await new Promise(resolve => setTimeout(resolve, DRAIN_POLL_MS));
-    while (this.responses.size > 0 || this.jobs > 0 || (this.pendingPops > 0 && Date.now() < popDeadline));
+    while (this.hasWork() || (this.pendingPops > 0 && Date.now() < popDeadline));
   }
 }
 

@@ -21,6 +21,7 @@ function start() {
   if (framework !== 'vona') require('./cabloy4-config.cjs').install(boot, app);
   if (framework !== 'cabloy4') require('./vona-config.cjs').install(boot, app);
   if (!boot) return;
+  if (app) require('./stop-signals.cjs').forwardStopSignals();
 
   const { configuredClients } = framework === 'vona' ? require('./vona.cjs') : require('./cabloy4-config.cjs');
   // A process that is not the app, such as an exec probe, should load as little as possible.

@@ -1,4 +1,5 @@
-// Knows which startups this process runs, so that the status can tell a long migration from an app that is down.
+// Knows which startups this process runs, so that the status can tell a long migration from an app that is down, and a
+// shutdown cuts none off.
 'use strict';
 
 const { missing } = require('./hooks.cjs');
@@ -14,12 +15,22 @@ const { missing } = require('./hooks.cjs');
 /** @type {Set<RunningStartup>} Oldest first. Several tenants can start at once. */
 const open = new Set();
 
+const DEFER_POLL_MS = 250;
+
+let isDeferred = () => false;
+
+/** @param {() => boolean} condition While it holds, no startup begins: the end of the pod could cut it off. */
+function deferStartupsWhile(condition) {
+  isDeferred = condition;
+}
+
 /**
  * Lists a startup until it has ended.
  * @param {{startup: string, tenant: string | undefined, debounce: unknown}} options
  * @param {() => Promise<unknown>} run
  */
 async function track({ startup, tenant, debounce }, run) {
+  while (isDeferred()) await new Promise(resolve => { setTimeout(resolve, DEFER_POLL_MS); });
   const awaitsLock = debounce && !missing.has('startups with debounce');
   /** @type {RunningStartup} */
   const entry = { startup, tenant, phase: awaitsLock ? 'awaitingLock' : 'running', since: new Date() };
@@ -47,4 +58,7 @@ function runningStartup() {
   return entries.find(entry => entry.phase === 'running') || entries[0];
 }
 
-module.exports = { recordLock, runningStartup, track };
+/** @returns {boolean} One that only waits for its lock has changed nothing yet. */
+const isStartupRunning = () => [...open].some(entry => entry.phase === 'running');
+
+module.exports = { deferStartupsWhile, isStartupRunning, recordLock, runningStartup, track };

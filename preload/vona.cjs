@@ -27,14 +27,24 @@ function stopWorkers(signal) {
   return Promise.all(workers.map(worker => new Promise(resolve => worker.once('exit', resolve).process.kill(signal))));
 }
 
+/** @type {(event: any, drain: Drain) => boolean} Outside a shutdown, the app may use the other signals for anything. */
+function isStopSignal(event, drain) {
+  if (event === 'SIGINT' || event === 'SIGTERM') return true;
+  return drain.draining && require('./stop-signals.cjs').STOP_SIGNALS.includes(event);
+}
+
 /**
- * Lets a signal wait for the requests and jobs of this process. That needs no private name of Vona or BullMQ.
+ * Lets a signal wait for the requests, jobs and startups of this process. That needs no private name of Vona or BullMQ.
  * @returns {() => Drain} Starts the drain of a process that has turned out to be the app.
  */
 function hookShutdown() {
   /** @type {Drain | undefined} */
   let drain;
-  const startDrain = () => (drain = drain || new (require('./drain.cjs').Drain)());
+  function startDrain() {
+    require('./stop-signals.cjs').forwardStopSignals();
+    drain = drain || new (require('./drain.cjs').Drain)();
+    return drain;
+  }
   /** @type {Set<any>} Workers that `hookQueues` cannot keep from taking jobs. */
   const unheld = new Set();
   onWorkerClass('jobs at shutdown', methods => {
@@ -49,7 +59,7 @@ function hookShutdown() {
   });
   // Vona ends the process five seconds after a signal. Node.js binds `emit` when the first listener is added.
   patch('jobs at shutdown', () => process, 'emit', (emit, [event]) => {
-    if (!drain || (event !== 'SIGINT' && event !== 'SIGTERM')) return emit();
+    if (!drain || !isStopSignal(event, drain)) return emit();
     const paused = [...unheld].map(worker => worker.pause().catch((/** @type {Error} */ error) => log(`warning: a worker cannot pause: ${error}`)));
     Promise.all([drain.end(), stopWorkers(event), ...paused]).then(emit);
     return true;

@@ -41,13 +41,40 @@ function log(text) {
   } catch { /* Nobody reads the log, or it is full. */ }
 }
 
+/** @type {(error: any) => string} */
+function describeStartError(error) {
+  if (error.code !== 'ERR_ACCESS_DENIED') return `${error.message} (Node.js ${process.versions.node})`;
+  return 'Node.js runs with --permission, which keeps the app from starting the runner: remove that flag';
+}
+
+/**
+ * Tells the log and the agent why there is no runner. That needs no event loop, because the hold blocks it.
+ * @param {unknown} error
+ */
+function reportStartError(error) {
+  const text = describeStartError(error).replace(/\s+/g, ' ');
+  log(`warning: commands cannot run: ${text}`);
+  try {
+    /** @type {any} A connection to a Unix socket is open as soon as this call returns. */
+    const socket = require('net').connect(path.join(STATE_DIR, 'runner-errors.sock')).on('error', () => {});
+    try {
+      fs.writeSync(socket._handle.fd, `${text}\n`);
+    } finally {
+      socket.destroy();
+    }
+  } catch { /* The agent is older or down. It still notices that no runner is connected. */ }
+}
+
 /** @type {(name: string) => boolean} */
 const hasStateFile = name => fs.existsSync(path.join(STATE_DIR, name));
 
 const isDraining = () => hasStateFile('draining');
 
-/** Agents up to 0.4.0 write only the second file. */
-const mayBoot = () => hasStateFile('boot') || hasStateFile('ready');
+/** Until then, the pod serves nobody, and each of its commands is a startup task. */
+const isGateOpen = () => hasStateFile('ready');
+
+/** Agents up to 0.4.0 write only the file of the gate. */
+const mayBoot = () => hasStateFile('boot') || isGateOpen();
 
 /** @type {(read: () => string) => string} A process may end at any time, or belong to another user. */
 function orEmpty(read) {
@@ -129,6 +156,6 @@ function sendSignal(pid, signal) {
 }
 
 module.exports = {
-  LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, hasRunner, headStartOf, isDraining, log, mainAncestor, mainAncestorOfSelf,
-  mayBoot, processes, readCommands, sendSignal, wantsRestart,
+  LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, hasRunner, headStartOf, isDraining, isGateOpen, log, mainAncestor,
+  mainAncestorOfSelf, mayBoot, processes, readCommands, reportStartError, sendSignal, wantsRestart,
 };

@@ -4,7 +4,12 @@
 
 const fs = require('fs');
 const path = require('path');
-const { MARKER, hasRunner, isDraining, log, mainAncestorOfSelf, mayBoot, readCommands, wantsRestart } = require('./container.cjs');
+const {
+  MARKER, hasRunner, isDraining, isGateOpen, log, mainAncestorOfSelf, mayBoot, readCommands, reportStartError, wantsRestart,
+} = require('./container.cjs');
+
+/** @type {NodeJS.Signals[]} An image chooses one as its STOPSIGNAL. Under an init, each would end the container. */
+const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR2', 'SIGALRM', 'SIGPWR', 'SIGABRT'];
 
 const POLL_MS = 100;
 
@@ -40,16 +45,15 @@ function openLog(main, stream) {
 function ensureRunner(main) {
   if (hasRunner() || isDraining()) return;
   const streams = [openLog(main, 1), openLog(main, 2)];
-  const warn = (/** @type {unknown} */ error) => log(`warning: commands cannot run: ${error}`);
   try {
     // In a session of its own, the runner outlives a short script, and gets no signal that is meant for the app.
     require('child_process')
       .spawn(process.execPath, [path.join(__dirname, 'runner.cjs'), String(main)], { env, cwd, detached: true, stdio: ['ignore', ...streams] })
-      .on('error', warn)
+      .on('error', reportStartError)
       .unref();
   } catch (error) {
     // Node.js throws some errors, such as a lack of memory. They must neither crash nor release the app.
-    warn(error);
+    reportStartError(error);
   }
   streams.filter(stream => stream !== 2).forEach(stream => fs.closeSync(stream));
 }
@@ -62,7 +66,7 @@ function waitForCommands() {
 /** @type {(main: number, tasks: string[]) => void} */
 function waitForMigrations(main, tasks) {
   const ignore = () => {};
-  process.on('SIGTERM', ignore);
+  for (const signal of STOP_SIGNALS) process.on(signal, ignore);
   for (let waited = 0; !mayBoot(); waited += POLL_MS) {
     waitForCommands();
     if (isDraining()) {
@@ -77,7 +81,22 @@ function waitForMigrations(main, tasks) {
     if (waited > 0 && waited % SUPERVISE_MS === 0) ensureRunner(main);
     sleep();
   }
-  process.removeListener('SIGTERM', ignore);
+  for (const signal of STOP_SIGNALS) process.removeListener(signal, ignore);
+}
+
+/** Delays a stop signal while a startup task runs beside the app. The signal then has its usual effect. */
+function delayStopSignals() {
+  /** @param {NodeJS.Signals} signal */
+  function delay(signal) {
+    if (!isGateOpen()) waitForCommands();
+    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+  }
+  for (const signal of STOP_SIGNALS) process.prependOnceListener(signal, delay);
+  const timer = setInterval(() => {
+    if (!isGateOpen()) return;
+    clearInterval(timer);
+    for (const signal of STOP_SIGNALS) process.removeListener(signal, delay);
+  }, POLL_MS).unref();
 }
 
 function start() {
@@ -87,16 +106,19 @@ function start() {
 
   cwd = process.cwd();
   ensureRunner(main);
-  const { beforeBoot } = readCommands();
+  const { commands, beforeBoot } = readCommands();
   if (beforeBoot.length > 0) waitForMigrations(main, beforeBoot);
   setInterval(ensureRunner, SUPERVISE_MS, main).unref();
   // A child of the app, such as a worker process, must end when the app tells it to.
-  if (!process.send) process.on('exit', waitForCommands);
+  if (process.send) return;
+  process.on('exit', waitForCommands);
+  const hasLaterTask = Object.keys(commands).some(name => name.startsWith('startup/') && !beforeBoot.includes(name));
+  if (hasLaterTask && !isGateOpen()) delayStopSignals();
 }
 
 try {
   start();
 } catch (error) {
-  // The agent then says that the pod cannot run commands, and a migration keeps it unready.
-  log(`warning: commands cannot run: ${error}`);
+  // A migration then keeps the pod unready.
+  reportStartError(error);
 }

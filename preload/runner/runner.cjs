@@ -9,7 +9,8 @@ const net = require('net');
 const path = require('path');
 const { Command, GRACE_MS, sleep } = require('./command.cjs');
 const {
-  LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, headStartOf, isDraining, log, mayBoot, readCommands, sendSignal,
+  LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, headStartOf, isDraining, isGateOpen, mayBoot, readCommands,
+  reportStartError, sendSignal,
 } = require('./container.cjs');
 
 const POLL_MS = 250;
@@ -66,8 +67,13 @@ function environmentOf(call) {
 }
 
 /** @type {(name: string) => Promise<boolean>} Whether no other process has that name. */
-const takeLock = name => new Promise(resolve => {
-  net.createServer(client => client.destroy()).on('error', () => resolve(false)).listen(`\0${name}`, () => resolve(true));
+const takeLock = name => new Promise((resolve, reject) => {
+  const server = net.createServer(client => client.destroy());
+  server.on('error', (/** @type {NodeJS.ErrnoException} */ error) => {
+    if (error.code === 'EADDRINUSE') resolve(false);
+    else reject(new Error(`no abstract socket (${error.code}), which Node.js 20.4 to 20.7 lack: use another version`));
+  });
+  server.listen(`\0${name}`, () => resolve(true));
 });
 
 /** The hold names the container's first process. */
@@ -88,7 +94,7 @@ function makeRoom(latestStart) {
   }
   if (!isRestarting && ![...open].some(other => other.command)) {
     isRestarting = true;
-    takeLock(RESTART);
+    takeLock(RESTART).catch(reportStartError);
   }
   return { end: 'deferred', why: 'the startup probe could end this attempt, so the container restarts first' };
 }
@@ -162,11 +168,11 @@ function connect() {
   });
 }
 
-/** Commands may finish until shortly before the container could end. An app that waits for its migration never ends it. */
+/** Commands may finish until shortly before the container could end. Before the gate opens, the hold delays that end. */
 function shutdownDelayMs() {
-  const { beforeBoot, pauseSeconds, graceSeconds } = readCommands();
-  const isHeld = beforeBoot.length > 0 && !mayBoot();
-  return (isHeld ? graceSeconds * 1000 - GRACE_MS : pauseSeconds * 1000) - MARGIN_MS;
+  const { pauseSeconds, graceSeconds } = readCommands();
+  const pauseMs = pauseSeconds * 1000;
+  return (isGateOpen() ? pauseMs : Math.max(pauseMs, graceSeconds * 1000 - GRACE_MS)) - MARGIN_MS;
 }
 
 /** Ends what a runner that was killed has left. The agent takes a new connection as proof of that. */
@@ -209,4 +215,4 @@ async function main() {
   }
 }
 
-main().catch(error => log(`warning: the runner of commands has failed: ${error}`)).then(() => process.exit());
+main().catch(reportStartError).then(() => process.exit());

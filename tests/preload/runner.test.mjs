@@ -94,6 +94,7 @@ describe('the runner', { concurrency: true }, () => {
   })) {
     test(`ends the whole group gently at a ${cause}`, async context => {
       const pod = await start(context, { family: FAMILY });
+      fs.writeFileSync(pod.file('ready'), '');
       pod.send('start', { command: 'family', leftMs: GRACE_MS + (cause === 'timeout' ? 5000 : 600000) });
       await pod.untilFile('pid');
       stop(pod);
@@ -146,6 +147,11 @@ describe('the runner', { concurrency: true }, () => {
     assert.deepEqual(await pod.run({ command: 'migrate', leftMs: 300000 }), { end: 'exited', code: 0, line: '' });
   });
 
+  test('gives the grace period also to a startup task that runs beside the app', async context => {
+    const pod = await start(context, { fill: ['sh', '-c', 'touch draining; sleep 1'] });
+    assert.deepEqual(await pod.run({ command: 'fill' }), { end: 'exited', code: 0, line: '' });
+  });
+
   test('asks for a restart of the container if an attempt would have fitted at its start', async context => {
     const pod = await start(context, { migrate: ['sh', '-c', 'sleep 2; exit 1'] }, { beforeBoot: ['migrate'], startupSeconds: 600 });
     assert.equal((await pod.run({ command: 'migrate', leftMs: 300000 })).code, 1);
@@ -170,6 +176,7 @@ describe('the runner', { concurrency: true }, () => {
 
   test('stops no command after a drain that was only the restart of the agent', async context => {
     const pod = await start(context, { report: ['sh', '-c', 'touch draining; sleep 1; rm draining; sleep 5'] }, { pauseSeconds: 5 });
+    fs.writeFileSync(pod.file('ready'), '');
     assert.equal((await pod.run({ command: 'report' })).code, 0);
   });
 

@@ -28,7 +28,7 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 34] = scripts!(
+pub const PRELOAD: [(&str, &str); 35] = scripts!(
     "preload.cjs",
     "agent.cjs",
     "blocking-read.cjs",
@@ -56,6 +56,7 @@ pub const PRELOAD: [(&str, &str); 34] = scripts!(
     "schedule-store.cjs",
     "schedules.cjs",
     "startups.cjs",
+    "stop-signals.cjs",
     "switchover.cjs",
     "tick-claims.cjs",
     "twin.cjs",

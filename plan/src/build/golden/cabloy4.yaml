@@ -834,6 +834,8 @@ data:
     the preload script
   startups.cjs: |
     the preload script
+  stop-signals.cjs: |
+    the preload script
   switchover.cjs: |
     the preload script
   tick-claims.cjs: |
