@@ -21,6 +21,10 @@ const STUCK_AFTER: SignedDuration = SignedDuration::from_mins(5);
 /// Maximum number of tenants that a warning names.
 const MAX_NAMED: usize = 5;
 
+/// Queue in which Vona clears a cache for the second time, after a write without a tenant. Only the process that has
+/// written has a worker for it, so a command that boots Vona leaves a job there. No work is lost by that.
+const VONA_DOUBLE_DELETE: &str = "~||a-orm.queue.doubleDelete";
+
 impl Queue {
     /// Returns the jobs that are next, if they wait without a worker.
     pub(super) fn unattended(&self) -> Option<&String> {
@@ -31,7 +35,8 @@ impl Queue {
             ..
         } = &self.counted;
         let is_throttled = counts.paused || counts.limit == Some(QueueLimit::RateLimit);
-        if counts.waiting == 0 || is_throttled || *has_worker {
+        let needs_worker = counts.waiting > 0 && self.name != VONA_DOUBLE_DELETE;
+        if !needs_worker || is_throttled || *has_worker {
             return None;
         }
         Some(next)
@@ -153,6 +158,15 @@ mod tests {
                 is_stuck.then(|| "queues.shop.render".to_owned()),
                 "{index}"
             );
+        }
+    }
+
+    #[test]
+    fn the_job_that_a_command_of_vona_leaves_is_not_stuck() {
+        for (tenant, is_stuck) in [("~", false), ("acme", true)] {
+            let mut queue = queue(&format!("{tenant}||a-orm.queue.doubleDelete"), 1);
+            queue.conditions = queue.next_conditions(false, minute(0));
+            assert_eq!(queue.is_stuck(minute(5)), is_stuck, "{tenant}");
         }
     }
 
