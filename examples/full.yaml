@@ -99,6 +99,7 @@ spec:
     - name: migrate
       run: OncePerRevision
       revision: v42                        # runs again when this changes; leave it out to run once for each image
+      afterBoot: true                      # a command then runs after the app has started; a route always does
       gate: Ready
       timeout: 10m
       retry: {limit: 5}

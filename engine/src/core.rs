@@ -67,7 +67,7 @@ use crate::runs::{Outcome, Run, saturating_add};
 use crate::safeguards::{Rule, Rules};
 use crate::schedule::ActiveSchedule;
 use crate::silent_runs::HeartbeatMonitor;
-use crate::startup::{RuntimeEnvironment, StartupPlan, StartupRuns};
+use crate::startup::{Capabilities, RuntimeEnvironment, StartupPlan, StartupRuns};
 
 /// Id of a write to the ledger. The core chooses it.
 pub type OpId = u64;
@@ -83,6 +83,8 @@ pub struct Config {
     pub environment: RuntimeEnvironment,
     /// Creation of the agent's pod, by the clock of the masters. The gate must have the same value.
     pub pod_created: Timestamp,
+    /// Targets of startup tasks that the pod can run. [`Event::Capabilities`] reports changes.
+    pub capabilities: Capabilities,
     /// Prefix of all nonces. No other core may ever use the same.
     pub nonces: String,
     /// The safety rules. Only simulators remove some.
@@ -227,6 +229,10 @@ impl Core {
             Event::GateOpen | Event::Wake => {}
             Event::StartupsDone(done) => {
                 self.done.extend(done);
+                self.step_startups(context.now);
+            }
+            Event::Capabilities(capabilities) => {
+                self.config.capabilities = capabilities;
                 self.step_startups(context.now);
             }
             Event::Put { op, results } => self.on_put_results(op, results, context.now),

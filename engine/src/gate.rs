@@ -26,7 +26,8 @@ use crate::runs::{Attempt, NextStep, Outcome, Run, saturating_add, truncate_to_m
 use crate::safeguards::{Rule, Rules};
 use crate::silent_runs::HeartbeatMonitor;
 use crate::startup::{
-    Delegation, RuntimeEnvironment, StartupPlan, StartupRuns, Task, TaskPod, TaskStep, is_outdated,
+    Capabilities, Delegation, RuntimeEnvironment, StartupPlan, StartupRuns, Task, TaskPod,
+    TaskStep, is_outdated,
 };
 
 impl StartupPlan {
@@ -43,24 +44,15 @@ impl StartupPlan {
     }
 }
 
-/// Whether the app may start. Only a command can hold it back.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Boot {
-    /// It waits for a command that one pod runs for all. So the pod may lead, although its app does not answer.
-    AwaitsMigration,
-    /// It waits for a command that each pod runs, or until the pod knows its tasks.
-    AwaitsPod,
-    /// It does not wait.
-    Allowed,
-}
-
 /// Startup tasks of one pod, and the state of its gate.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub struct StartupGate {
     member: Member,
     environment: RuntimeEnvironment,
     /// Creation of the pod. Until the driver knows it, the pod counts as older than any failure.
     pod_created: Timestamp,
+    capabilities: Capabilities,
     plan: StartupPlan,
     /// Whether `plan` comes from a file that has the pod's revision.
     is_planned: bool,
@@ -74,6 +66,8 @@ pub struct StartupGate {
     open: bool,
     /// Whether newer pods get the lease first, so that they make the retries of runs that the rollout interrupts.
     is_reserve: bool,
+    /// Whether anybody gets alerts.
+    has_receivers: bool,
     rules: Rules,
 }
 
@@ -91,6 +85,7 @@ impl StartupGate {
             member,
             environment,
             pod_created: Timestamp::MIN,
+            capabilities: Capabilities::default(),
             plan: StartupPlan::default(),
             is_planned: false,
             runs: StartupRuns::new(),
@@ -99,6 +94,7 @@ impl StartupGate {
             done: BTreeSet::new(),
             open: false,
             is_reserve: false,
+            has_receivers: false,
             rules,
         }
     }
@@ -114,23 +110,16 @@ impl StartupGate {
         self.open
     }
 
-    /// Returns what the app waits for before its first line.
+    /// Returns whether the app may run its first line. Only a command can hold it back.
     #[must_use]
-    pub fn boot(&self) -> Boot {
-        let is_pending = |task: &&Task| {
-            task.startup.target.runs_before_boot() && !self.done.contains(&task.id())
-        };
-        let pending: Vec<_> = self.plan.tasks.iter().filter(is_pending).collect();
-        if self.open || (self.is_planned && pending.is_empty()) {
-            Boot::Allowed
-        } else if pending
+    pub fn may_boot(&self) -> bool {
+        let are_commands_done = self
+            .plan
+            .tasks
             .iter()
-            .any(|task| task.startup.run == StartupRun::OncePerRevision)
-        {
-            Boot::AwaitsMigration
-        } else {
-            Boot::AwaitsPod
-        }
+            .filter(|task| task.startup.target.runs_before_boot())
+            .all(|task| self.done.contains(&task.id()));
+        self.open || (self.is_planned && are_commands_done)
     }
 
     /// Opens the gate, even if tasks are not done.
@@ -144,10 +133,15 @@ impl StartupGate {
         &self.done
     }
 
-    /// Applies the agent's file and returns the calls that are due. `healthy` says whether the app passes its health
-    /// check. A command before the app's start needs no healthy app.
+    /// Applies the agent's file, and returns the calls that are due.
     #[must_use]
-    pub fn step(&mut self, file: &AgentFile, healthy: bool, now: Timestamp) -> Vec<CallRequest> {
+    pub fn step(
+        &mut self,
+        file: &AgentFile,
+        capabilities: Capabilities,
+        now: Timestamp,
+    ) -> Vec<CallRequest> {
+        self.capabilities = capabilities;
         // The file does not contain the pod's revision yet, so the tasks are unknown.
         let Ok(plan) = StartupPlan::with_rules(self.rules, file, &self.environment) else {
             return Vec::new();
@@ -155,13 +149,14 @@ impl StartupGate {
         self.done.extend(plan.done_in_operator_state(file));
         self.is_reserve = is_outdated(file, &self.environment)
             && file.schedules.iter().any(Schedule::repeats_after_deploy);
+        self.has_receivers = file.notifications.is_some();
         for run in self.runs.values_mut() {
             run.apply_terminated_pods(&file.ended);
         }
         self.record_finished_tasks(&plan, now);
         self.open_per_pod_runs(&plan);
 
-        let calls = self.start_per_pod_tasks(&plan, healthy, now);
+        let calls = self.start_per_pod_tasks(&plan, now);
         self.open = plan.is_open(&self.done) || (self.open && self.rules.hold(Rule::GateStaysOpen));
         self.plan = plan;
         self.is_planned = true;
@@ -195,24 +190,18 @@ impl StartupGate {
     }
 
     /// Starts the attempts of tasks with `OncePerPod` that are due. They need no claim in the ledger.
-    fn start_per_pod_tasks(
-        &mut self,
-        plan: &StartupPlan,
-        healthy: bool,
-        now: Timestamp,
-    ) -> Vec<CallRequest> {
+    fn start_per_pod_tasks(&mut self, plan: &StartupPlan, now: Timestamp) -> Vec<CallRequest> {
         let mut calls = Vec::new();
         for task in plan.tasks_with(StartupRun::OncePerPod) {
-            let can_be_called = healthy || task.startup.target.runs_before_boot();
-            if !can_be_called || self.done.contains(&task.id()) || !plan.may_start(task, &self.done)
-            {
+            let can_run = self.capabilities.can_run(&task.startup.target);
+            if !can_run || self.done.contains(&task.id()) || !plan.may_start(task, &self.done) {
                 continue;
             }
             let Some(run) = self.runs.get_mut(&task.id()) else {
                 continue;
             };
             let policy = task.policy();
-            let NextStep::Claim(number) = run.next(&policy, now) else {
+            let Some(number) = task.own_step(run, now).due_attempt(now) else {
                 continue;
             };
 
@@ -259,7 +248,7 @@ impl StartupGate {
         {
             return Some(TaskStep::Delegated(Delegation::Done(other)));
         }
-        Some(TaskStep::Own(run.next(&task.policy(), now)))
+        Some(task.own_step(run, now))
     }
 
     /// Returns the next time at which [`StartupGate::step`] has something to do.
@@ -268,9 +257,10 @@ impl StartupGate {
         let tasks = self.plan.tasks_with(StartupRun::OncePerPod);
         let times = tasks.filter_map(|task| match self.next_step(task, now)? {
             TaskStep::Own(NextStep::Wait(until)) => Some(until),
+            TaskStep::RetryAt(time, _) if now < time => Some(time),
             _ => None,
         });
-        times.min()
+        times.chain(self.next_alert_window_change(now)).min()
     }
 
     /// Records that tasks are done, according to another source.
@@ -293,9 +283,7 @@ impl StartupGate {
             None => run.mark_unanswered(nonce),
         }
         let task = self.plan.tasks.iter().find(|task| task.id() == id)?;
-        let TaskStep::Own(NextStep::Finished(summary)) = self.next_step(task, now)? else {
-            return None;
-        };
+        let summary = self.next_step(task, now)?.into_result()?;
         let row = history::of_startup(self.runs.get(id)?, "", &summary);
         Some((summary, row))
     }

@@ -42,6 +42,9 @@ pub const INTERRUPTED: &str = "Interrupted";
 /// Reason of an attempt whose answer does not say whether the work is done. Its run ends as unknown.
 pub const UNCLEAR_ANSWER: &str = "UnclearAnswer";
 
+/// Reason of an attempt whose command was stopped at its timeout.
+pub const COMMAND_TIMED_OUT: &str = "CommandTimedOut";
+
 /// Reason of an attempt without a result at its deadline.
 pub(crate) const DEADLINE_EXCEEDED: &str = "DeadlineExceeded";
 
@@ -387,6 +390,15 @@ impl Run {
                 now < attempt.deadline || self.needs_ledger_read(now)
             }
             Some(_) | None => false,
+        }
+    }
+
+    /// Returns whether the latest attempt was stopped at its timeout, or has passed its deadline without a result.
+    pub(crate) fn has_timed_out(&self, now: Timestamp) -> bool {
+        match &self.last {
+            Some((_, AttemptStage::Finished(outcome))) => outcome.reason == COMMAND_TIMED_OUT,
+            Some((_, AttemptStage::Started { .. })) => !self.is_open(now),
+            Some((_, AttemptStage::Claiming | AttemptStage::Abandoned)) | None => false,
         }
     }
 

@@ -188,6 +188,7 @@ fn policy(schedule: &Schedule) -> Policy {
         retry: schedule.retry.clone(),
         on_timeout: schedule.on_timeout,
         on_interrupt: schedule.on_interrupt,
+        is_timeout_final: false,
     }
 }
 

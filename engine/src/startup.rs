@@ -2,11 +2,13 @@
 //!
 //! A task runs only on the code that it belongs to. So a pod knows only the tasks of its own revision.
 //!
+//! * `capabilities`: the targets that the pod can run now
 //! * `order`: the tasks that a task waits for
 //! * `other_revisions`: what the agent's file says about the same task in other releases and workloads
 //! * `next_step`: whether this pod runs a task now, waits, or leaves it to others
 //! * `status`: the same in words
 
+mod capabilities;
 mod next_step;
 mod order;
 mod other_revisions;
@@ -14,9 +16,10 @@ mod status;
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Revision, Startup};
+use cabloy_crds::agent_config::{AgentFile, Revision, Startup, Target};
 use cabloy_crds::enums::{OnTimeout, StartupRun};
 
+pub use self::capabilities::Capabilities;
 pub use self::next_step::StartupRuns;
 pub(crate) use self::next_step::{Delegation, TaskPod, TaskStep};
 use self::other_revisions::OtherRevisions;
@@ -57,6 +60,8 @@ pub struct Task {
     /// Revision for which the task counts as done. Empty for `OncePerPod`.
     pub revision: String,
     pub(crate) others: OtherRevisions,
+    /// Whether no pod of the app serves, so that a failure of the task is an outage.
+    pub(crate) has_no_ready_pod: bool,
 }
 
 impl Task {
@@ -79,14 +84,17 @@ impl Task {
 }
 
 /// Returns the settings for the attempts of a task. An attempt without a result is retried, because the task must be
-/// done.
+/// done. But a migration command that has timed out could be applied twice, so only a written `retry` repeats that.
 #[must_use]
 pub fn policy(startup: &Startup) -> Policy {
+    let is_migration_command =
+        startup.run == StartupRun::OncePerRevision && matches!(startup.target, Target::Command(_));
     Policy {
         timeout: Duration::from_millis(startup.timeout_ms),
         retry: startup.retry.clone(),
         on_timeout: OnTimeout::Retry,
         on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
+        is_timeout_final: is_migration_command && startup.has_default_retry,
     }
 }
 
@@ -174,6 +182,7 @@ impl StartupPlan {
                 startup: startup.clone(),
                 others: OtherRevisions::new(file, environment.hash(), startup, &revision),
                 revision,
+                has_no_ready_pod: file.has_no_ready_pod,
             })
         });
         Ok(Self {

@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use cabloy_crds::{CabloyClusterSpec, object_names::PAUSED};
 use cabloy_plan::{
-    AgentPod, BuildError, ClusterRef, ObservedState, ReadError, Requests, StoredCluster,
+    AgentPod, BuildError, ClusterRef, ObservedState, Prepared, ReadError, Requests, StoredCluster,
     ValidatedCluster, ValidationError, build_requests,
 };
 use jiff::Timestamp;
@@ -207,7 +207,13 @@ async fn run_steps(
     observed.ungated = dereference::ungated::read(client, &validated, &observed).await?;
 
     // 3. build
-    let prepared = match block_in_place(|| cabloy_plan::build(&validated, &observed, settings)) {
+    let mut built = block_in_place(|| cabloy_plan::build(&validated, &observed, settings));
+    if built.as_ref().is_ok_and(Prepared::restarts_pods)
+        && dereference::poll_before_restart(&context.agents, &mut observed).await
+    {
+        built = block_in_place(|| cabloy_plan::build(&validated, &observed, settings));
+    }
+    let prepared = match built {
         Err(BuildError::TooLarge(error)) => return refuse(&[error], &observed).await,
         built => built?,
     };

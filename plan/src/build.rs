@@ -152,6 +152,22 @@ pub struct Prepared {
     pub moves: RoleMoves,
 }
 
+impl Prepared {
+    /// Returns whether a workload gets another pod template.
+    #[must_use]
+    pub fn restarts_pods(&self) -> bool {
+        self.workloads.iter().any(|(_, plan)| {
+            matches!(
+                plan,
+                WorkloadPlan::Apply {
+                    template: Some(_),
+                    ..
+                }
+            )
+        })
+    }
+}
+
 /// Renders all objects to write.
 ///
 /// # Errors

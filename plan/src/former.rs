@@ -3,7 +3,7 @@
 use crate::json::items_of;
 use cabloy_crds::{
     agent_config::Schedule,
-    agent_status::{AgentStatus, ScheduleStatus},
+    agent_status::{AgentStatus, Problem, ScheduleStatus},
     former::{is_before_alpha_3, is_format_1},
     names::BOOT_FILE,
     object_names::CLAIMED_BY,
@@ -78,6 +78,16 @@ pub(crate) fn default_ttl_ms(
     let may_run = answers.iter().copied().flatten().any(is_before_alpha_3)
         || (is_unknown && current_ttl_ms == Some(LONG_TTL_MS));
     may_run.then_some(LONG_TTL_MS)
+}
+
+/// Returns whether an agent of 0.5.0 reports a migration by `fileVersion`. It does that only in a message.
+pub(crate) fn reports_migration(status: &AgentStatus) -> bool {
+    let migrates = |problem: &Problem| {
+        problem
+            .message
+            .starts_with("the app has been running startup a-version:")
+    };
+    status.version == "0.5.0" && status.more_problems.iter().any(migrates)
 }
 
 /// Returns whether the last results show the end of a request. Leaders before 0.2.0 report nothing else.

@@ -176,12 +176,21 @@ impl ObservedState {
     /// Returns the error of the app's health check, if the pod's agent reports it as a problem.
     #[must_use]
     pub fn app_problem(&self, pod: &AgentPod) -> Option<&str> {
+        self.problem(pod, ProblemKind::AppUnhealthy)
+    }
+
+    /// Returns the message of a problem that the pod's agent reports.
+    pub(crate) fn problem(&self, pod: &AgentPod, kind: ProblemKind) -> Option<&str> {
         if !pod.agent_runs {
             return None;
         }
-        let mut problems = self.reports.get(&pod.uid)?.status()?.problems.iter();
-        let problem = problems.find(|problem| problem.reason == ProblemKind::AppUnhealthy)?;
-        Some(&problem.message)
+        let status = self.reports.get(&pod.uid)?.status()?;
+        status
+            .problems
+            .iter()
+            .chain(&status.more_problems)
+            .find(|problem| problem.reason == kind)
+            .map(|problem| problem.message.as_str())
     }
 
     /// Returns the recorded incidents that have not expired.

@@ -345,7 +345,7 @@ fn resolve_as_written(
     if !errors.is_empty() {
         return Err(errors);
     }
-    commands::order_before_boot(&mut startups);
+    commands::order_before_boot(&mut startups, &spec.startups);
     startups.extend(warm_up::task(app, &schedules, &startups));
     Ok(ValidatedCluster {
         identity: identity.clone(),

@@ -21,6 +21,9 @@ use crate::json::items_of;
 /// Default of `terminationGracePeriodSeconds` in Kubernetes.
 pub const DEFAULT_GRACE_PERIOD: i64 = 30;
 
+/// Default of `progressDeadlineSeconds`.
+const DEFAULT_PROGRESS_DEADLINE: i64 = 600;
+
 /// Kind and name of a workload.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WorkloadRef {
@@ -269,10 +272,20 @@ impl LiveWorkload {
     /// Returns whether the workload should have pods, and none is ready.
     #[must_use]
     pub fn is_down(&self, kind: WorkloadKind) -> bool {
-        let ready = self
-            .number("/status/readyReplicas")
-            .or(self.number("/status/numberReady"));
-        self.is_observed() && self.replicas(kind) > 0 && ready.unwrap_or_default() == 0
+        self.is_observed() && self.replicas(kind) > 0 && !self.has_ready_pod()
+    }
+
+    /// Returns whether a pod of any revision is ready.
+    pub(crate) fn has_ready_pod(&self) -> bool {
+        self.number("/status/readyReplicas")
+            .or(self.number("/status/numberReady"))
+            .is_some_and(|ready| ready > 0)
+    }
+
+    /// Returns the seconds after which a rollout without progress counts as failed. Only a Deployment can set them.
+    pub(crate) fn progress_deadline(&self) -> i64 {
+        self.number("/spec/progressDeadlineSeconds")
+            .unwrap_or(DEFAULT_PROGRESS_DEADLINE)
     }
 
     /// Adds the pods and conditions of the Argo Rollouts that run the template of this workload.

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::names::COMMANDS_FILE;
-use cabloy_engine::gate::Boot;
 use cabloy_engine::runs::Outcome;
 use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -24,6 +24,9 @@ use crate::app::{Call, not_started};
 use crate::log::OrLog as _;
 
 const SOCKET: &str = "commands.sock";
+
+/// Socket on which the app's container says why its runner cannot start. A connection to the other one counts as a runner.
+const ERROR_SOCKET: &str = "runner-errors.sock";
 
 /// File in the state folder that exists once the app may start. It lives as long as the pod, so a restarted container
 /// needs neither Redis nor the agent.
@@ -41,9 +44,27 @@ pub struct CommandRunner {
     /// State folder. `None` if the pod has no commands.
     dir: Option<PathBuf>,
     session: watch::Sender<Option<Arc<Session>>>,
-    boot: watch::Sender<Boot>,
-    /// Time at which the app was allowed to start, if it has waited for that.
-    released: Mutex<Option<Instant>>,
+    /// Time at which the last runner has left, or the agent has started.
+    left_at: Mutex<Instant>,
+    /// Why no runner has started since then.
+    error: Mutex<Option<ForeignText>>,
+    boot: Mutex<Boot>,
+}
+
+/// Whether the app may run its first line.
+#[derive(Clone, Copy, Debug)]
+enum Boot {
+    Held,
+    ReleasedAt(Instant),
+    /// It did not have to wait for this agent.
+    Allowed,
+}
+
+/// What is known about a runner that should be connected, and is not.
+#[derive(Debug)]
+pub(crate) struct MissingRunner {
+    pub duration: Duration,
+    pub error: Option<ForeignText>,
 }
 
 /// One connection of a runner.
@@ -69,65 +90,59 @@ impl CommandRunner {
         Self {
             dir: dir.map(Path::to_owned),
             session: watch::Sender::default(),
-            boot: watch::Sender::new(if may_wait {
-                Boot::AwaitsPod
-            } else {
-                Boot::Allowed
-            }),
-            released: Mutex::default(),
+            left_at: Mutex::new(Instant::now()),
+            error: Mutex::default(),
+            boot: Mutex::new(if may_wait { Boot::Held } else { Boot::Allowed }),
         }
     }
 
-    /// Records what the app waits for. Once it may start, it never waits again.
-    pub(crate) fn set_boot(&self, boot: Boot) {
-        let before = *self.boot.borrow();
-        let Some(dir) = self
-            .dir
-            .as_ref()
-            .filter(|_| ![Boot::Allowed, boot].contains(&before))
-        else {
+    /// Lets the app start. It never waits again. After an error, the next call tries again.
+    pub(crate) fn release_app(&self) {
+        let mut boot = self.boot.lock();
+        let (Some(dir), Boot::Held) = (&self.dir, *boot) else {
             return;
         };
-        if boot == Boot::Allowed {
+        let written = std::fs::write(dir.join(BOOT_FILE), "");
+        if written.or_log("let the app start").is_some() {
             tracing::info!("the app may start");
-            *self.released.lock() = Some(Instant::now());
-            if let Err(error) = std::fs::write(dir.join(BOOT_FILE), "") {
-                tracing::error!(%error, "the app cannot be told that it may start");
-            }
+            *boot = Boot::ReleasedAt(Instant::now());
         }
-        self.boot.send_replace(boot);
     }
 
     /// Returns the time since the app may start. `None` while it waits, and the longest time if it never has.
     pub(crate) fn time_since_release(&self) -> Option<Duration> {
-        let is_allowed = *self.boot.borrow() == Boot::Allowed;
-        is_allowed.then(|| {
-            self.released
-                .lock()
-                .map_or(Duration::MAX, |at| at.elapsed())
-        })
+        match *self.boot.lock() {
+            Boot::Held => None,
+            Boot::ReleasedAt(at) => Some(at.elapsed()),
+            Boot::Allowed => Some(Duration::MAX),
+        }
     }
 
     /// Returns whether the app provably waits before its first line. Without a runner, it may have crashed instead.
     pub(crate) fn holds_app(&self) -> bool {
-        *self.boot.borrow() != Boot::Allowed && self.session.borrow().is_some()
+        self.time_since_release().is_none() && self.is_connected()
     }
 
-    /// Returns whether the pod can run the migration for which its app waits.
-    pub(crate) fn can_migrate(&self) -> bool {
-        *self.boot.borrow() == Boot::AwaitsMigration && self.session.borrow().is_some()
+    pub(crate) fn is_connected(&self) -> bool {
+        self.session.borrow().is_some()
     }
 
-    /// Returns a future that ends when the result of [`Self::can_migrate`] may have changed.
-    pub(crate) fn changed(&self) -> impl Future<Output = ()> + use<> {
-        let mut boot = self.boot.subscribe();
-        let mut session = self.session.subscribe();
-        async move {
-            tokio::select! {
-                _ = boot.changed() => {}
-                _ = session.changed() => {}
-            }
+    /// Returns `None` if the runner is connected, or the pod has no commands.
+    pub(crate) fn missing(&self) -> Option<MissingRunner> {
+        if self.dir.is_none() || self.is_connected() {
+            return None;
         }
+        Some(MissingRunner {
+            duration: self.left_at.lock().elapsed(),
+            error: self.error.lock().clone(),
+        })
+    }
+
+    /// Returns a future that ends when a runner has connected or left.
+    pub(crate) fn changed(&self) -> impl Future<Output = ()> + use<> {
+        let mut session = self.session.subscribe();
+        // The sender lives as long as the agent.
+        async move { _ = session.changed().await }
     }
 
     /// Runs a command, and waits until its last process has ended. Dropping the future ends it.
@@ -163,22 +178,50 @@ impl CommandRunner {
         }
     }
 
-    /// Serves one runner after another, for ever.
+    /// Serves one runner after another, and reads the errors of those that cannot start, for ever.
     pub(crate) async fn serve(self: Arc<Self>) {
+        tokio::join!(
+            self.accept_each(SOCKET, |stream| self.serve_one(stream)),
+            self.accept_each(ERROR_SOCKET, |stream| self.read_error(stream)),
+        );
+        std::future::pending::<()>().await;
+    }
+
+    /// Returns only if the agent does not listen on that socket.
+    async fn accept_each<F: Future<Output = ()>>(
+        &self,
+        socket: &str,
+        serve: impl Fn(UnixStream) -> F,
+    ) {
         let listener = self.dir.as_ref().and_then(|dir| {
-            crate::app::processes::listen_at(&dir.join(SOCKET))
+            crate::app::processes::listen_at(&dir.join(socket))
                 .or_log("listen for the runner of commands")
         });
         while let Some(listener) = &listener {
             match listener.accept().await {
-                Ok((stream, _)) => self.serve_one(stream).await,
+                Ok((stream, _)) => serve(stream).await,
                 Err(error) => {
                     tracing::warn!(%error, "the runner of commands cannot connect");
                     tokio::time::sleep(CONNECT_TIMEOUT).await;
                 }
             }
         }
-        std::future::pending::<()>().await;
+    }
+
+    async fn read_error(&self, stream: UnixStream) {
+        let mut text = String::new();
+        let mut reader = BufReader::new(stream.take(MAX_LINE));
+        let read = tokio::time::timeout(CONNECT_TIMEOUT, reader.read_line(&mut text)).await;
+        let operation = "read why the runner of commands cannot start";
+        let length = read
+            .or_log(operation)
+            .and_then(|read| read.or_log(operation));
+        if length.is_some_and(|length| length > 0) {
+            let error = ForeignText::new(text.trim());
+            if self.error.lock().replace(error.clone()).is_none() {
+                tracing::warn!(%error, "the runner of commands cannot start");
+            }
+        }
     }
 
     async fn serve_one(&self, stream: UnixStream) {
@@ -221,6 +264,8 @@ impl CommandRunner {
             "the runner of commands has left"
         );
         outbox.close();
+        *self.left_at.lock() = Instant::now();
+        *self.error.lock() = None;
         self.session.send_replace(None);
         session.open.lock().clear();
     }

@@ -68,6 +68,8 @@ impl Notifier {
 impl Duty for Notifier {
     const TASK: OptionalTask = OptionalTask::Notifications;
     const INTERVAL: Duration = Duration::from_secs(5);
+    /// If a failed startup task keeps all pods unready, one of these must send the alert.
+    const NEEDS_READY_POD: bool = false;
     type Findings = Vec<ReceiverStatus>;
     type TermState = (Option<Problems>, StartupCache);
 
@@ -81,6 +83,12 @@ impl Duty for Notifier {
         let ledger = &round.elector.ledger();
         let (problems, startups) = state;
         let deliveries = &mut self.deliveries;
+        let Overview { pod, runs, .. } = &*self.overview;
+        let is_gate_open = *pod.gate.borrow();
+        if !is_gate_open && !(file.has_no_ready_pod && runs.has_failed_startup()) {
+            trace!("notifications wait for a ready pod");
+            return Next::Within(Self::INTERVAL / 10).into();
+        }
 
         let receivers = file.notifications.iter().flat_map(|all| &all.receivers);
         let receivers: Vec<_> = receivers.collect();
@@ -97,9 +105,8 @@ impl Duty for Notifier {
             return Report::default();
         };
         startups.read(ledger, term).await;
-        let Overview { pod, runs, .. } = &*self.overview;
         // Before the engine has started its schedules, each of them would seem to have recovered.
-        if !runs.is_running_schedules() {
+        if is_gate_open && !runs.is_running_schedules() {
             trace!("notifications wait until the schedules have started");
             return Next::Within(Self::INTERVAL / 10).into();
         }
@@ -127,6 +134,7 @@ impl Duty for Notifier {
             cluster: &file.cluster,
             // `cabloy` reaches only apps on Kubernetes.
             has_commands: matches!(pod.identity.environment, RuntimeEnvironment::Pod(_)),
+            runs_schedules: is_gate_open,
             notifications,
             dir: &self.dir,
             sent: &pod.metrics.notifications,
@@ -166,12 +174,12 @@ async fn deliver(
     let failing_receiver = failing_receiver.as_deref();
     let sends = deliveries.iter_mut().map(|(name, delivery)| {
         let send = async move {
-            if delivery.kind() == ReceiverType::Heartbeat {
+            if delivery.kind() != ReceiverType::Heartbeat {
+                delivery.notify(dispatch, ledger, term).await;
+            } else if dispatch.runs_schedules {
                 delivery
                     .send_heartbeat(dispatch, failing_receiver, ledger, term)
                     .await;
-            } else {
-                delivery.notify(dispatch, ledger, term).await;
             }
         };
         send.instrument(debug_span!("receiver", receiver = name))

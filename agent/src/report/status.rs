@@ -3,6 +3,7 @@
 //! The operator and the notifications learn what is wrong in a pod from this document. This module collects the state
 //! of each feature, and lists causes before their effects. [`problems`] writes the messages.
 
+mod missing_runner;
 mod problems;
 
 use std::collections::BTreeSet;
@@ -97,6 +98,7 @@ impl Overview {
             native_schedules: guard.schedules.map(|native| native.to_vec()),
             removed_runs,
             startups: board.startups.clone(),
+            migrating_since: self.pod.processes.borrow().migrating_since(),
             awaits,
             queues_with_failures: queues.with_failures(),
             counted_queues: queues.counts.map(|counts| counts.len()),
@@ -112,6 +114,9 @@ impl Overview {
         if self.pod.commands.holds_app() && !status.app.healthy {
             status.app.message =
                 Some("it starts after the commands of its startup tasks".to_owned());
+        }
+        if let (Some(runner), Some(loaded)) = (self.pod.commands.missing(), &config.loaded) {
+            missing_runner::report(&runner, &loaded.file, &mut status);
         }
         let processes = self.pod.processes.borrow();
         processes.report_running_startup(&mut status, jiff::Timestamp::now());

@@ -73,8 +73,10 @@ pub(crate) async fn run_leadership(
     let mut engine: Option<EngineTask> = None;
     let mut wanted = runs.startups.candidacy.subscribe();
     let mut outdated = runs.has_outdated_config.subscribe();
+    let mut gate = runs.pod.gate.subscribe();
     let mut logged = None;
     loop {
+        gate.mark_unchanged();
         app.mark_unchanged();
         wanted.mark_unchanged();
         outdated.mark_unchanged();
@@ -114,6 +116,7 @@ pub(crate) async fn run_leadership(
             () = end.cancelled() => break,
             Ok(()) = app.changed() => {}
             () = commands_changed => {}
+            Ok(()) = gate.changed() => {}
             Ok(()) = draining.changed() => {}
             Ok(()) = wanted.changed() => {}
             Ok(()) = outdated.changed() => {}
@@ -152,6 +155,7 @@ fn reason_for(candidacy: Candidacy, runs: &Runs) -> &'static str {
             "its workload may not lead, and no startup task needs a claim"
         }
         Candidacy::Withdrawn => "the gate is closed, and no startup task needs a claim",
+        Candidacy::Reserve if !is_gate_open => "no pod is ready to send the alert about a task",
         Candidacy::Reserve => "the revision is outdated, so newer pods lead first",
         Candidacy::Candidate if is_gate_open && pod.identity.elect => {
             "the app is healthy, and the gate is open"

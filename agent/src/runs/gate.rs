@@ -16,6 +16,7 @@ use cabloy_engine::core::CallRequest;
 use cabloy_engine::gate::StartupGate;
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::{Outcome, elapsed};
+use cabloy_engine::startup::Capabilities;
 use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -27,8 +28,8 @@ use crate::app::health::takes_calls;
 use crate::config::files::{LoadedConfig, concerns_agent_file};
 use crate::config::reload::ConfigState;
 use crate::log::OrLog as _;
-use crate::pod::Identity;
 use crate::pod::connection_gate::{Tests, awaits_verification};
+use crate::pod::{Identity, Pod};
 use crate::runs::Runs;
 use crate::runs::calls;
 use crate::runs::targets::dispatch;
@@ -63,6 +64,7 @@ pub(crate) async fn watch_gate(
 ) {
     let mut config = runs.pod.config.clone();
     let mut app = runs.pod.app.clone();
+    let mut processes = runs.pod.processes.subscribe();
     let mut done = runs.startups.finished.subscribe();
     let mut elector = runs.pod.elector.subscribe();
     let mut startup_runs = runs.startups.runs.subscribe();
@@ -99,12 +101,19 @@ pub(crate) async fn watch_gate(
             gate.open();
         }
 
+        app.mark_unchanged();
+        processes.mark_unchanged();
+        let runner_changed = runs.pod.commands.changed();
+        let capabilities = observe_capabilities(&runs.pod);
+        runs.startups
+            .capabilities
+            .send_if_modified(|before| std::mem::replace(before, capabilities) != capabilities);
+
         // An unverified connection holds back the startup tasks too, but never closes an open gate.
-        let healthy = takes_calls(&app.borrow_and_update());
         if let Some(loaded) = loaded
             && (gate.is_open() || !awaits_verification(&loaded, &tests.borrow()))
         {
-            for request in gate.step(&loaded.file, healthy, runs.pod.time()) {
+            for request in gate.step(&loaded.file, capabilities, runs.pod.time()) {
                 start_call(&runs, Arc::clone(&loaded), request, &mut calls);
             }
         }
@@ -139,6 +148,8 @@ pub(crate) async fn watch_gate(
         tokio::select! {
             Ok(()) = config.changed() => {}
             Ok(()) = app.changed() => {}
+            Ok(()) = processes.changed() => {}
+            () = runner_changed => {}
             Ok(()) = done.changed() => {}
             Ok(()) = tests.changed() => {}
             Ok(()) = elector.changed() => {}
@@ -156,6 +167,17 @@ pub(crate) async fn watch_gate(
             () = tokio::time::sleep(pause) => {}
             () = tokio::time::sleep_until(config_due), if is_missing && !gate.is_open() => {}
         }
+    }
+}
+
+fn observe_capabilities(pod: &Pod) -> Capabilities {
+    let app = pod.app.borrow().clone();
+    // Vona passes its health check before the startups of its tenants have finished.
+    let is_in_startups = pod.processes.borrow().are_ready() == Some(false);
+    Capabilities {
+        takes_calls: takes_calls(&app),
+        has_booted: app.healthy && !is_in_startups,
+        has_runner: pod.commands.is_connected(),
     }
 }
 
@@ -233,7 +255,9 @@ fn publish_state(
     gate_file: Option<&Path>,
 ) {
     runs.record_finished_startup(gate.done().iter().cloned());
-    runs.pod.commands.set_boot(gate.boot());
+    if gate.may_boot() {
+        runs.pod.commands.release_app();
+    }
     {
         let mut board = runs.board.lock();
         board.startups = gate.tasks(now);

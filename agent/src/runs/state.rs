@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use cabloy_crds::agent_status::StartupState;
 use cabloy_crds::history::Row;
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::any_pod::{Envelope, Member, Message};
@@ -14,6 +15,7 @@ use cabloy_engine::core::{CallRequest, Core};
 use cabloy_engine::ledger_copy::LedgerCopy;
 use cabloy_engine::runs::{OutcomeKind, Run};
 use cabloy_engine::silent_runs::HeartbeatMonitor;
+use cabloy_engine::startup::Capabilities;
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -65,6 +67,8 @@ pub(super) struct Startups {
     pub pod_age: PodAge,
     /// Candidacy that the gate allows.
     pub candidacy: watch::Sender<Candidacy>,
+    /// Targets that the pod can run, as the gate has last observed them.
+    pub capabilities: watch::Sender<Capabilities>,
     /// Runs by ID, as the engine of the current term reports them.
     pub runs: watch::Sender<BTreeMap<String, Run>>,
     /// IDs of the finished tasks of the pod's revision.
@@ -111,6 +115,7 @@ impl Runs {
             startups: Startups {
                 pod_age: PodAge::read(state_dir),
                 candidacy: watch::Sender::default(),
+                capabilities: watch::Sender::default(),
                 runs: watch::Sender::default(),
                 finished: watch::Sender::default(),
             },
@@ -172,6 +177,15 @@ impl Runs {
         }
     }
 
+    /// Returns whether a startup task of this pod has failed.
+    pub(crate) fn has_failed_startup(&self) -> bool {
+        let board = self.board.lock();
+        board
+            .startups
+            .iter()
+            .any(|task| task.state == StartupState::Failed)
+    }
+
     /// Returns whether the last runs in the app have failed.
     pub(crate) fn is_failing(&self, now: Timestamp) -> bool {
         self.calls.failures.lock().is_failing(now)
@@ -192,7 +206,10 @@ impl Runs {
 
     /// Returns the candidacy that the current state allows.
     pub(crate) fn candidacy(&self) -> Candidacy {
-        let can_migrate = self.pod.commands.can_migrate() && !*self.pod.draining.borrow();
+        // A pod with a closed gate leads only for its startup tasks, and a command needs no port.
+        let can_migrate = self.pod.commands.is_connected()
+            && !*self.pod.gate.borrow()
+            && !*self.pod.draining.borrow();
         if (self.has_working_app() || can_migrate) && !*self.has_outdated_config.borrow() {
             *self.startups.candidacy.borrow()
         } else {

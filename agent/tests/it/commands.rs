@@ -2,8 +2,11 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use cabloy_crds::agent_config::CommandTarget;
 use cabloy_crds::agent_status::{AgentStatus, StartupState};
+use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::pod::Pod;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait::until;
@@ -113,13 +116,17 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
     });
     fs::write(stage.dir().join("go"), "").unwrap();
     let agent = with_commands(&stage, stage.agent("a").revision("new")).start();
-    let lacks_node = |status: &AgentStatus| {
-        status
-            .startups
-            .iter()
-            .any(|task| task.message.contains("must be a Node.js process"))
-    };
-    assert!(!agent.until("the cause", lacks_node).await.ready);
+    let status = until("the cause", Duration::from_mins(1), async || {
+        let status = agent.status().await;
+        let has_not_waited = status.more_problems.iter().any(|problem| {
+            problem.reason == ProblemKind::NoRunner && problem.message.contains("NODE_OPTIONS")
+        });
+        has_not_waited
+            .then(|| status.clone())
+            .ok_or(format!("{status:?}"))
+    })
+    .await;
+    assert_eq!((status.ready, status.startups[0].attempt), (false, 0));
 
     let _runner = start_runner(&stage, "a");
     let has_failed = |status: &AgentStatus| {
@@ -129,7 +136,46 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
             .flat_map(|schedule| &schedule.results);
         results.any(|run| run.reason == "CommandFailed" && run.message == "exit code 3: no ink")
     };
-    agent.until("a run", has_failed).await;
+    assert_eq!(agent.until("a run", has_failed).await.more_problems, []);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_migration_that_times_out_starts_again_only_at_a_request() {
+    let stage = Stage::new(1);
+    stage.files.edit(|file| {
+        let mut task = with_command(startup("migrate"), true);
+        task["timeoutMs"] = json!(CommandTarget::GRACE_MS + 2_000);
+        task["hasDefaultRetry"] = json!(true);
+        task["retry"]["limit"] = json!(5);
+        file["hasNoReadyPod"] = json!(true);
+        file["schedules"] = json!([]);
+        file["startups"] = json!([task]);
+        file["revisions"] = json!({"new": {"startups": {"migrate": "r1"}}});
+    });
+    let starts = || fs::read_to_string(stage.dir().join("starts")).unwrap();
+    let awaits_request = |status: &AgentStatus| {
+        status.problems.iter().any(|problem| {
+            problem.reason == ProblemKind::StartupFailed
+                && problem.message.contains("cabloy run startup/migrate")
+        })
+    };
+    let mut pods = Vec::new();
+    for name in ["first", "new"] {
+        let agent = with_commands(&stage, stage.agent(name).revision("new").uid(name)).start();
+        let runner = start_runner(&stage, name);
+        agent.until("the failure", awaits_request).await;
+        pods.push((agent, runner));
+    }
+    assert_eq!(starts().lines().count(), 1);
+
+    fs::write(stage.dir().join("go"), "").unwrap();
+    stage
+        .files
+        .edit(|file| file["revisions"]["new"]["startups"]["migrate"] = json!("r1~again"));
+    for (agent, _) in &pods {
+        agent.until("readiness", |status| status.ready).await;
+    }
+    assert_eq!(starts().lines().count(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1739,6 +1739,12 @@ spec:
                       maxItems: 8
                       nullable: true
                       type: array
+                    afterBoot:
+                      description: |-
+                        Whether a command runs after the app has started, and so after its migrations by `fileVersion`. The pod stays
+                        unready meanwhile. Default false: the app starts after the command.
+                      nullable: true
+                      type: boolean
                     gate:
                       description: |-
                         Which pods wait for the task. `Ready`: pods of the new revision become ready, and run schedules, after the task is
@@ -1755,7 +1761,9 @@ spec:
                       - message: must be lower-case letters, digits and '-', such as migrate
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                     retry:
-                      description: 'Retries after a failure. Default: 5 retries.'
+                      description: |-
+                        Retries after a failure. Default: 5 retries, and further ones while the app has no ready pod; but none after a
+                        command with `run: OncePerRevision` has timed out.
                       nullable: true
                       properties:
                         factor:
@@ -1796,7 +1804,7 @@ spec:
                     revision:
                       description: |-
                         The task runs again when this value changes. Only with `run: OncePerRevision`. Default: the image of the app's
-                        container and the text of this task. With the tag `latest`, each rollout counts too.
+                        container and the target of this task. With the tag `latest`, each rollout counts too.
                       maxLength: 63
                       minLength: 1
                       nullable: true
@@ -1819,7 +1827,7 @@ spec:
                       - Instance
                       type: string
                     target:
-                      description: 'Target of the task: either `http` or `bean`.'
+                      description: 'Target of the task: exactly one of `command`, `http` and `bean`.'
                       properties:
                         bean:
                           description: Bean of the app. The app needs the integration module.

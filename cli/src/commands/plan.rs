@@ -23,7 +23,7 @@ use cabloy_crds::{
 use cabloy_operator::observe_once;
 use cabloy_plan::{
     ObservedState, Prepared, Requests, ResolvedRole, Settings, StoredCluster, ValidatedCluster,
-    WorkloadPlan, WorkloadRef, build, test_edit,
+    WorkloadNotice, WorkloadPlan, WorkloadRef, build, test_edit,
 };
 use clap::{Args, ValueEnum};
 use jiff::{Timestamp, tz::TimeZone};
@@ -198,6 +198,7 @@ async fn plan_in_cluster(args: &PlanArgs, input: &Input<'_>) -> Result<(), Failu
     let moved = moves::describe(&planned, &observed, &prepared.moves).into_iter();
     rows.extend(moved.map(|(role, text)| ["Moves".into(), role, text]));
     rows.extend(warnings(&planned, manifest));
+    rows.extend(migration_warnings(&prepared));
     let warning = moves::generic_app_warning(&planned, &prepared.moves);
     rows.extend(warning.map(|warning| ["Warnings".into(), "redis".into(), warning]));
     let hint = before.and_then(|before| moves::test_hint(&before, &planned));
@@ -325,11 +326,26 @@ fn warnings(planned: &ValidatedCluster, manifest: &Manifest) -> Vec<Row> {
         .collect()
 }
 
-/// Returns whether a finished task runs again. Without `revision`, the text of the task decides whether it is done.
+/// Returns what the user should know about migrations in each workload.
+fn migration_warnings(prepared: &Prepared) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for (reference, plan) in &prepared.workloads {
+        if let WorkloadPlan::Apply { notes, .. } = plan {
+            let messages = notes.iter().filter_map(WorkloadNotice::migration_message);
+            rows.extend(messages.map(|text| ["Warnings".into(), reference.to_string(), text]));
+        }
+    }
+    rows
+}
+
+/// Returns whether a finished task runs again. Without `revision`, its target decides whether it is done.
 fn runs_again(old: Option<&StartupTask>, new: &StartupTask) -> bool {
     let is_per_pod = new.run == Some(StartupRun::OncePerPod);
-    let is_done = |old: &StartupTask| new.revision.is_some() && old.revision == new.revision;
-    old.is_some_and(|old| old != new && !is_per_pod && !is_done(old))
+    let is_done = |old: &StartupTask| match new.revision {
+        Some(_) => old.revision == new.revision,
+        None => old.target == new.target && old.run == new.run,
+    };
+    old.is_some_and(|old| !is_per_pod && !is_done(old))
 }
 
 /// Returns the next ticks in the time zone of the schedule. A second line says the schedule in words.
@@ -380,10 +396,17 @@ async fn pods(
             pods => format!("{pods} pods restart"),
         }
     };
+    let is_migration =
+        |notice: &WorkloadNotice| matches!(notice, WorkloadNotice::AwaitsMigration(_));
     let mut rows = Vec::new();
     let mut failed = None;
     for (reference, plan) in &prepared.workloads {
         let patch = match plan {
+            WorkloadPlan::Apply { notes, .. } if notes.iter().any(is_migration) => {
+                let text = format!("{} after the migration", pods(reference));
+                rows.push(row(reference, text));
+                continue;
+            }
             WorkloadPlan::Apply { patch, .. } => patch,
             WorkloadPlan::Skip(blocked) => {
                 rows.push(row(reference, format!("stays: {blocked}")));
@@ -514,6 +537,28 @@ mod tests {
     use crate::fixtures::{golden, now, shop};
 
     #[test]
+    fn a_finished_task_runs_again_for_another_target_or_revision_only() {
+        let task = |edit: &Value| -> StartupTask {
+            let mut task = json!({"name": "migrate", "target": {"command": ["knex"]}});
+            task.as_object_mut()
+                .unwrap()
+                .extend(edit.as_object().unwrap().clone());
+            serde_json::from_value(task).unwrap()
+        };
+        for (edit, expected) in [
+            (json!({"timeout": "1m"}), false),
+            (json!({"target": {"command": ["fill"]}}), true),
+            (json!({"revision": "v2"}), true),
+        ] {
+            assert_eq!(
+                runs_again(Some(&task(&json!({}))), &task(&edit)),
+                expected,
+                "{edit}"
+            );
+        }
+    }
+
+    #[test]
     fn edits_are_shown_with_their_effects() {
         let before = shop(&json!({}));
         let mut after = before.clone();
@@ -521,6 +566,7 @@ mod tests {
         after.spec.schedules[0].cron = Some("30 3 * * *".into());
         after.spec.schedules.remove(2);
         after.spec.startups[0].timeout = serde_json::from_value(json!("1m")).unwrap();
+        after.spec.startups[0].revision = Some("v2".into());
         let resources = [before, after];
         let [before, after] = resources
             .each_ref()

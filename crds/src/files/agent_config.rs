@@ -84,6 +84,9 @@ pub struct AgentFile {
     /// Tasks that run when a revision or a pod starts.
     #[serde(default)]
     pub startups: Vec<Startup>,
+    /// Whether a startup task is unfinished, and no pod serves meanwhile. Only the operator sees pods without an agent.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_no_ready_pod: bool,
     /// Terminated pods for whose attempts leaders wait, by UID. Attempts claimed up to this time have ended.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub ended: BTreeMap<String, Timestamp>,
@@ -301,6 +304,10 @@ pub struct OperatorState {
     /// Finished revisions of each startup task.
     #[serde(default)]
     pub startups: BTreeMap<String, Vec<String>>,
+    /// For each startup task and revision of it, a digest of the image and the target that it runs. Agents do not use
+    /// them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub startup_inputs: BTreeMap<String, BTreeMap<String, String>>,
     /// For each task with `OncePerPod`, the workloads in which it has succeeded. It is empty unless there are several.
     #[serde(default, skip_serializing_if = "is_default")]
     pub pod_startups: BTreeMap<String, BTreeSet<String>>,
@@ -632,6 +639,9 @@ pub struct Startup {
     pub timeout_ms: u64,
     /// Retry policy for failed attempts.
     pub retry: Retry,
+    /// Whether the user has written no `retry`. The kind of failure and the state of the app then decide too.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_default_retry: bool,
     /// Target that the task calls.
     pub target: Target,
     /// Reason why this agent cannot run the task. Its pod waits until another agent has done it.

@@ -256,8 +256,8 @@ problems! {
         ///
         /// Correct `workloads[].container`. The message lists the containers of the workload.
         ContainerNotFound: Error, Operator, Operator, ClusterNotReady, None;
-        /// The manifest of a workload sets `NODE_OPTIONS` itself. New pods then start without the preload, and use the
-        /// Redis of the image.
+        /// The manifest of a workload sets `NODE_OPTIONS` itself. New pods then start without the operator's scripts.
+        /// They wait for no migration and run no command, and those of a framework use the Redis of the image.
         ///
         /// Move its flags to `workloads[].nodeOptions`, and remove the variable from the manifest.
         NodeOptionsConflict: Error, Operator, Operator, ClusterNotReady, None;
@@ -288,6 +288,11 @@ problems! {
         /// Allow the agent's container, or write `agent.resources`. The message names the cause, which can also be an
         /// annotation of the workload that forbids the agent. The operator tries again every minute.
         WorkloadRefused: Error, Operator, Operator, ClusterNotReady, None;
+        /// A further container of the pod has the app's image. Only the app's own container waits for startup tasks, so
+        /// this one starts before a migration.
+        ///
+        /// If it takes jobs or uses the database, move it to a Deployment of its own, and add that to `workloads`.
+        ContainerNotGated: Hint, Operator, Operator, None, None;
         /// `envFrom` of a workload may also set `NODE_OPTIONS`. The operator overrides that value.
         ///
         /// If it does set the variable, move its flags to `workloads[].nodeOptions`.
@@ -349,6 +354,11 @@ problems! {
         /// Watch whether the new pods become ready. If the message names the annotation `cabloy.io/skip-redis-test`,
         /// you can remove it now. See `docs/guides/redis-moves.md#the-test`.
         RedisNotChecked: Hint, Redis, Operator, None, None, [LikelyCause];
+        /// An edit will restart the pods, and waits because one of them migrates. It waits for a startup task until the
+        /// `timeout` of its attempt, and for a step of `fileVersion` at most `progressDeadlineSeconds` of the workload.
+        ///
+        /// Wait. If the migration hangs, and the edit would repair that, delete the pod that the message names.
+        AwaitingMigration: Transient, Pods, Operator, ClusterNotReady, None, [Progress];
         /// Pods are being replaced.
         ///
         /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`.
@@ -385,10 +395,10 @@ problems! {
         /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`. See
         /// `docs/guides/migrations.md`.
         StartupRunning: Transient, App, Operator, ClusterNotReady, None, [Progress];
-        /// All attempts of a startup task failed.
+        /// A startup task has used up its retries, or its command has timed out. The message says if it keeps trying.
         ///
-        /// If the code was wrong, deploy a fixed image with a new tag. Otherwise repair the cause, and run
-        /// `kubectl rollout restart`. With `retry.limit: 0`, run `cabloy run startup/NAME` instead. See
+        /// After a timeout, first wait until the database has ended the statement, and check its result. If the code was
+        /// wrong, deploy a fixed image with a new tag. Otherwise repair the cause, and run `cabloy run startup/NAME`. See
         /// `docs/guides/migrations.md#if-the-migration-fails`.
         StartupFailed: Error, App, Agent, ClusterNotReady, RunLog, [Blocks];
         /// The agent that runs a startup task has stopped sending heartbeats. Its pod hangs, or its node is lost.
@@ -572,6 +582,12 @@ problems! {
         /// `docs/guides/troubleshooting.md#a-run-ends-with-its-app` and
         /// `docs/guides/troubleshooting.md#the-apps-port-is-closed`.
         AppUnhealthy: Transient, App, Agent, ClusterNotReady, AppLog, [Blocks, LikelyCause];
+        /// A pod has no runner, the process that starts commands in the app's container. So the pod cannot run a
+        /// startup task, and its app may start before a migration.
+        ///
+        /// If an entrypoint sets `NODE_OPTIONS`, let it keep the present value. Otherwise fix the error in the message.
+        /// See `docs/reference/calls.md#commands`.
+        NoRunner: Warning, Pods, Agent, WorkAtRisk, None, [Blocks, LikelyCause];
         /// The app has not been warmed up.
         ///
         /// Wait, because this usually ends by itself. If it lasts, read the error in the message, and the app's log.

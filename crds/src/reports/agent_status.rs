@@ -68,6 +68,8 @@ pub struct AgentStatus {
     /// Startup tasks of the pod's revision.
     #[serde(default)]
     pub startups: Vec<StartupStatus>,
+    /// Start of the migration by `fileVersion` that the app runs in this pod. Agents up to 0.5.0 leave it out.
+    pub migrating_since: Option<Timestamp>,
     /// Pods for whose attempts the leader waits, because they may still run.
     #[serde(default)]
     pub awaits: BTreeSet<AwaitedPod>,
@@ -614,6 +616,9 @@ pub struct StartupStatus {
     /// `revision` has run.
     #[serde(default, skip_serializing_if = "is_default")]
     pub delegated: bool,
+    /// Whether its command was stopped at its timeout, so that only a person starts the next attempt.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub timed_out: bool,
     /// What the task waits for, or the error of the last attempt.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub message: String,

@@ -180,7 +180,7 @@ pub struct StartupTask {
     /// How often the task runs. Default `OncePerRevision`.
     pub run: Option<StartupRun>,
     /// The task runs again when this value changes. Only with `run: OncePerRevision`. Default: the image of the app's
-    /// container and the text of this task. With the tag `latest`, each rollout counts too.
+    /// container and the target of this task. With the tag `latest`, each rollout counts too.
     #[schemars(length(min = 1, max = 63))]
     #[x_kube(
         validation = Rule::new("self.matches('^[A-Za-z0-9._-]+$')")
@@ -190,14 +190,18 @@ pub struct StartupTask {
     /// Names of tasks that must be done first. Default: none.
     #[schemars(length(max = 8), inner(length(max = 63)))]
     pub after: Option<Vec<String>>,
+    /// Whether a command runs after the app has started, and so after its migrations by `fileVersion`. The pod stays
+    /// unready meanwhile. Default false: the app starts after the command.
+    pub after_boot: Option<bool>,
     /// Which pods wait for the task. Default `Ready`.
     pub gate: Option<Gate>,
     /// Deadline of an attempt. Default 10m.
     #[x_kube(validation = between("1s", "24h"))]
     pub timeout: Option<Duration>,
-    /// Retries after a failure. Default: 5 retries.
+    /// Retries after a failure. Default: 5 retries, and further ones while the app has no ready pod; but none after a
+    /// command with `run: OncePerRevision` has timed out.
     pub retry: Option<RetrySpec>,
-    /// Target of the task: either `http` or `bean`.
+    /// Target of the task: exactly one of `command`, `http` and `bean`.
     pub target: StartupTarget,
 }
 

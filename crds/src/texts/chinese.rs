@@ -19,6 +19,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::RepeatedlyRemoved => "Agent 被反复移除",
         ProblemKind::WorkloadRefused => "工作负载被集群拒绝",
         ProblemKind::AppliedOverEnvFrom => "envFrom 可能设置 NODE_OPTIONS",
+        ProblemKind::ContainerNotGated => "另一个容器不等待启动任务",
         ProblemKind::ContainerUnclear => "无法确定应用所在的容器",
         ProblemKind::PortUnclear => "无法确定应用的端口",
         ProblemKind::OtherDatabase => "应用自己配置了另一个 Redis 数据库",
@@ -32,6 +33,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::RedisTestFailed => "新的 Redis 设置未通过测试",
         ProblemKind::RedisNotChecked => "新的 Redis 设置未经测试",
         ProblemKind::KeyspaceShared => "另一套安装在使用相同的键",
+        ProblemKind::AwaitingMigration => "重启在等待数据库迁移",
         ProblemKind::RollingOut => "正在滚动更新",
         ProblemKind::RolloutFailed => "滚动更新失败",
         ProblemKind::RolloutPending => "等待重启 Pod",
@@ -61,6 +63,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::MissingSecret => "缺少 Secret",
         ProblemKind::UnknownRevision => "Pod 版本未知",
         ProblemKind::AppUnhealthy => "应用不健康",
+        ProblemKind::NoRunner => "该 Pod 无法执行命令",
         ProblemKind::NotWarm => "应用未预热",
         ProblemKind::AgentTaskPaused => "Agent 崩溃后暂停了一项可选工作",
         ProblemKind::PodLost => "应已结束的 Pod 仍在工作",
@@ -145,7 +148,6 @@ fn result(reason: &str) -> &str {
         "CommandFailed" => "命令失败",
         "CommandTimedOut" => "命令超时",
         "CommandNotFound" => "找不到程序",
-        "NoRunner" => "该 Pod 无法执行命令",
         other => other,
     }
 }
@@ -204,7 +206,17 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::MovingData => "迁移结束之前，请不要删除旧服务器。",
         Kind::DataNotMoved => "请排除故障，或者用提示中的命令确认或放弃迁移。不要删除旧服务器。",
         Kind::StartupFailed => {
-            "请排除故障后重新发布。除非 retry.limit 为 0，新建的 Pod 会重新尝试该启动任务。"
+            "如果命令已超时，请先等数据库执行完该语句，并检查结果。如果是代码有错，请用新标签发布修复后的镜像。\
+             否则请排除故障，再运行 cabloy run startup/NAME。"
+        }
+        Kind::ContainerNotGated => {
+            "如果该容器处理作业或使用数据库，请把它移到单独的 Deployment，并加入 workloads。"
+        }
+        Kind::AwaitingMigration => {
+            "请等待。如果迁移卡住了，而这次修改正是为了修复它，请删除提示中的 Pod。"
+        }
+        Kind::NoRunner => {
+            "如果启动脚本设置了 NODE_OPTIONS，请让它保留原有的值。否则请排除提示中的错误。"
         }
         Kind::StartupBypassed => "请在应用日志中查找失败的请求，并重试失败的作业。",
         Kind::SuspensionLost => "如果任务仍不应执行，请再次暂停它。",

@@ -15,6 +15,7 @@ use super::OpId;
 use crate::any_pod::{self, Envelope, Message};
 use crate::call::{CallRequest, Kind};
 use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
+use crate::startup::Capabilities;
 
 /// Event that the driver reports.
 #[derive(Clone, Debug, PartialEq)]
@@ -27,6 +28,8 @@ pub enum Event {
     GateOpen,
     /// These startup tasks are done. The set never shrinks.
     StartupsDone(BTreeSet<String>),
+    /// The pod can run other targets of startup tasks than before.
+    Capabilities(Capabilities),
     /// The ledger has decided a write. The results are in the order of its records.
     Put {
         /// Id of the write.

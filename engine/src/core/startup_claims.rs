@@ -159,17 +159,20 @@ impl Core {
             workload: &self.config.member.workload,
             created: self.config.pod_created,
         };
-        let may_start = self.plan.may_start(task, &self.done);
-        match self.plan.next_step(task, &self.startup_runs, pod, now)? {
-            TaskStep::Own(NextStep::Claim(attempt)) if may_start => {
-                let key = WakeKey::Startup(Arc::clone(name));
-                self.claim(key, id, attempt, task.policy().timeout, None, now);
-                self.notify(EngineUpdate::StartupStarted {
-                    task: Arc::clone(name),
-                    attempt,
-                });
-                None
-            }
+        let may_start = self.plan.may_start(task, &self.done)
+            && self.config.capabilities.can_run(&task.startup.target);
+        let step = self.plan.next_step(task, &self.startup_runs, pod, now)?;
+        if may_start && let Some(attempt) = step.due_attempt(now) {
+            let key = WakeKey::Startup(Arc::clone(name));
+            self.claim(key, id, attempt, task.policy().timeout, None, now);
+            self.notify(EngineUpdate::StartupStarted {
+                task: Arc::clone(name),
+                attempt,
+            });
+            return None;
+        }
+
+        match step {
             TaskStep::StartRound if may_start => {
                 let run = self.startup_runs.get_mut(&id)?;
                 if run.is_sealed() {
@@ -180,6 +183,7 @@ impl Core {
                 self.take_step(name, task, now)
             }
             TaskStep::Own(NextStep::Wait(until)) => Some(until),
+            TaskStep::RetryAt(time, _) if now < time => Some(time),
             TaskStep::Own(NextStep::Finished(summary)) if summary.verdict == Verdict::Done => {
                 self.done.insert(id.clone());
                 self.notify(EngineUpdate::StartupDone(id));
@@ -190,6 +194,8 @@ impl Core {
             // A result, a poll or new files cause the next step. The gate follows a task of another workload.
             TaskStep::Own(_)
             | TaskStep::StartRound
+            | TaskStep::RetryAt(..)
+            | TaskStep::TimedOutIn(_)
             | TaskStep::Superseded
             | TaskStep::Delegated(_) => None,
         }

@@ -65,6 +65,7 @@ impl Term {
         let uid = "u".to_owned();
         let config = Config {
             pod_created: Timestamp::UNIX_EPOCH,
+            capabilities: Capabilities::ALL,
             member: Member {
                 node: String::new(),
                 process: "leader".to_owned(),

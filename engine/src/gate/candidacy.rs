@@ -1,14 +1,23 @@
 //! Decides whether a pod campaigns for the lease. During a rollout, a new pod must lead to claim its migration, but
 //! it must not take the schedules from the old pods before its gate is open.
 
+use std::time::Duration;
+
 use cabloy_crds::enums::StartupRun;
 use cabloy_redlock::Candidacy;
 use jiff::Timestamp;
 
 use super::StartupGate;
-use crate::runs::NextStep;
+use crate::runs::{NextStep, elapsed, saturating_add};
 use crate::safeguards::Rule;
 use crate::startup::{RuntimeEnvironment, TaskStep};
+
+/// Seconds for which a pod leads to send the alert about a failed task, if no ready pod can send it. The pod does not
+/// keep the lease, because its file may be old, and another pod may have become ready.
+const ALERT_WINDOW_SECS: u64 = 15;
+
+/// Seconds after which it does that again, in case a receiver has missed the message.
+const ALERT_INTERVAL_SECS: u64 = 60;
 
 impl StartupGate {
     /// Returns whether this pod wants to lead. `runs_schedules` says whether it runs schedules when its gate is open.
@@ -36,7 +45,9 @@ impl StartupGate {
         };
 
         for task in self.plan.tasks_with(StartupRun::OncePerRevision) {
-            if self.done.contains(&task.id()) || !self.plan.may_start(task, &self.done) {
+            let can_run = self.capabilities.can_run(&task.startup.target);
+            if !can_run || self.done.contains(&task.id()) || !self.plan.may_start(task, &self.done)
+            {
                 continue;
             }
             let for_task = match self.next_step(task, now) {
@@ -51,10 +62,13 @@ impl StartupGate {
                 Some(TaskStep::Own(NextStep::Claim(_)) | TaskStep::StartRound) => {
                     Candidacy::NeedsLease
                 }
+                Some(TaskStep::RetryAt(time, _)) if time <= now => Candidacy::NeedsLease,
                 // There is nothing to claim now, so this task adds no reason to lead.
                 Some(
                     TaskStep::Own(_)
+                    | TaskStep::RetryAt(..)
                     | TaskStep::WaitFor(_)
+                    | TaskStep::TimedOutIn(_)
                     | TaskStep::Superseded
                     | TaskStep::Delegated(_),
                 ) => continue,
@@ -62,7 +76,42 @@ impl StartupGate {
             // `Candidacy` is ordered by urgency: `Withdrawn` < `Reserve` < `Candidate` < `NeedsLease`.
             candidacy = candidacy.max(for_task);
         }
+
+        let is_alert_due = self
+            .seconds_in_alert_interval(now)
+            .is_some_and(|seconds| seconds < ALERT_WINDOW_SECS);
+        if is_alert_due {
+            candidacy = candidacy.max(Candidacy::Reserve);
+        }
         candidacy
+    }
+
+    /// Returns the time at which the pod starts or stops to campaign for an alert.
+    pub(super) fn next_alert_window_change(&self, now: Timestamp) -> Option<Timestamp> {
+        let seconds = self.seconds_in_alert_interval(now)?;
+        let change = if seconds < ALERT_WINDOW_SECS {
+            ALERT_WINDOW_SECS
+        } else {
+            ALERT_INTERVAL_SECS
+        };
+        Some(saturating_add(now, Duration::from_secs(change - seconds)))
+    }
+
+    /// Returns `None` unless a task has failed while the app has no ready pod. The intervals count from that failure.
+    fn seconds_in_alert_interval(&self, now: Timestamp) -> Option<u64> {
+        if self.open || !self.has_receivers {
+            return None;
+        }
+        let failed_at = self
+            .plan
+            .tasks
+            .iter()
+            .filter(|task| task.has_no_ready_pod && !self.done.contains(&task.id()))
+            .find_map(|task| {
+                self.next_step(task, now)?.into_result()?;
+                self.runs.get(&task.id())?.failed_at()
+            })?;
+        Some(elapsed(failed_at, now).as_secs() % ALERT_INTERVAL_SECS)
     }
 }
 
@@ -73,6 +122,7 @@ mod tests {
 
     use super::*;
     use crate::member::Member;
+    use crate::startup::Capabilities;
 
     #[test]
     fn a_pod_that_runs_no_schedules_leads_only_for_its_startup_tasks() {
@@ -91,11 +141,11 @@ mod tests {
         let ids = ["u/migrate/r1".to_owned()];
         let now = Timestamp::UNIX_EPOCH;
         let mut gate = StartupGate::new(Member::default(), RuntimeEnvironment::Pod("new".into()));
-        assert!(gate.step(&file, true, now).is_empty());
+        assert!(gate.step(&file, Capabilities::ALL, now).is_empty());
         gate.read(&ids, &[], now);
         assert_eq!(gate.candidacy(false, now), Candidacy::NeedsLease);
         gate.mark_done(ids);
-        assert!(gate.step(&file, true, now).is_empty());
+        assert!(gate.step(&file, Capabilities::ALL, now).is_empty());
         assert!(gate.is_open());
         assert_eq!(gate.candidacy(false, now), Candidacy::Withdrawn);
         assert_eq!(gate.candidacy(true, now), Candidacy::Candidate);

@@ -1,5 +1,6 @@
 //! Stories of one pod and its gate. Times are in seconds.
 
+mod bad_days;
 mod other_revisions;
 mod per_pod;
 mod per_revision;
@@ -78,6 +79,7 @@ fn rejected(id: &str) -> Record {
 struct Pod {
     gate: StartupGate,
     file: AgentFile,
+    capabilities: Capabilities,
     now: Timestamp,
 }
 
@@ -104,16 +106,20 @@ impl Pod {
         let mut pod = Self {
             gate: StartupGate::new(member, RuntimeEnvironment::Pod(revision.to_owned())),
             file: serde_json::from_value(file).unwrap(),
+            capabilities: Capabilities::ALL,
             now: at(0),
         };
-        assert_eq!(pod.gate.step(&pod.file, false, pod.now), []);
+        assert_eq!(
+            pod.gate.step(&pod.file, Capabilities::default(), pod.now),
+            []
+        );
         pod
     }
 
     /// Makes a step with a healthy app. Returns each call as `name#attempt`.
     fn step(&mut self, second: i64) -> Vec<String> {
         self.now = at(second);
-        let calls = self.gate.step(&self.file, true, self.now);
+        let calls = self.gate.step(&self.file, self.capabilities, self.now);
         let describe = |call: &CallRequest| format!("{}#{}", call.name, call.attempt.number);
         calls.iter().map(describe).collect()
     }
@@ -192,7 +198,7 @@ fn a_gate_that_the_driver_has_opened_waits_for_no_task() {
 fn a_pod_without_a_revision_is_ready_at_once_and_never_leads() {
     let file = Pod::of("new", &[migrate(), task("warm", "OncePerPod", &[])]).file;
     let mut gate = StartupGate::new(Member::default(), RuntimeEnvironment::PodWithoutRevision);
-    assert_eq!(gate.step(&file, true, at(0)), []);
+    assert_eq!(gate.step(&file, Capabilities::ALL, at(0)), []);
     assert!(gate.is_open());
     assert_eq!(gate.candidacy(true, at(0)), Candidacy::Withdrawn);
 }

@@ -18,16 +18,23 @@ pub struct Round {
 }
 
 impl Run {
+    /// Returns the end of the latest attempt, which must have failed.
+    pub(crate) fn failed_at(&self) -> Option<Timestamp> {
+        match self.last.as_ref()? {
+            (_, AttemptStage::Finished(outcome)) => Some(outcome.at),
+            (attempt, AttemptStage::Started { .. }) => Some(attempt.deadline),
+            // Nobody knows when its pod ended. A pod that replaces it was created after the claim.
+            (_, AttemptStage::Abandoned) => {
+                Some(self.origin().map_or(Timestamp::MIN, |(claimed, _)| claimed))
+            }
+            (_, AttemptStage::Claiming) => None,
+        }
+    }
+
     /// Returns whether a pod that was created at this time starts a new round. The latest attempt must have failed.
     pub(crate) fn allows_round_for(&self, pod_created: Timestamp) -> bool {
-        let failed_at = match &self.last {
-            Some((_, AttemptStage::Finished(outcome))) => outcome.at,
-            Some((attempt, AttemptStage::Started { .. })) => attempt.deadline,
-            // Nobody knows when its pod ended. A pod that replaces it was created after the claim.
-            Some((_, AttemptStage::Abandoned)) => {
-                self.origin().map_or(Timestamp::MIN, |(claimed, _)| claimed)
-            }
-            Some((_, AttemptStage::Claiming)) | None => return false,
+        let Some(failed_at) = self.failed_at() else {
+            return false;
         };
 
         // If the clock of the masters is set back, later failures seem older than the pod. It still gets only one

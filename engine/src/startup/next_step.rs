@@ -5,15 +5,19 @@
 //! newer one may have done it already, and the pod's app may not have the route at all.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use cabloy_crds::finished_run::FinishedRun;
+use cabloy_crds::finished_run::{FinishedRun, Verdict};
 use cabloy_crds::task_id::TaskRevision;
 use jiff::Timestamp;
 
 use super::{StartupPlan, Task};
 use crate::record_id::RecordId;
-use crate::runs::{NextStep, Run};
+use crate::runs::{NextStep, Run, saturating_add};
 use crate::safeguards::Rule;
+
+/// Delay between the attempts that follow the last retry while the app has no ready pod.
+pub(super) const OUTAGE_RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// Known runs of startup tasks in all revisions, by id.
 pub type StartupRuns = BTreeMap<String, Run>;
@@ -34,12 +38,35 @@ pub(crate) enum TaskStep<'a> {
     Own(NextStep),
     /// The run has failed before this pod was created. The pod claims the first attempt of a new round.
     StartRound,
+    /// The retries are used up, but the app has no ready pod. So a further attempt is due at this time.
+    RetryAt(Timestamp, FinishedRun),
     /// An attempt is due, but this run of another revision is open.
     WaitFor(&'a Run),
+    /// An attempt is due, but the same command has timed out in this workload, which has another image.
+    TimedOutIn(&'a str),
     /// An attempt is due, but a newer revision has succeeded.
     Superseded,
     /// The pod's app lacks the route.
     Delegated(Delegation<'a>),
+}
+
+impl TaskStep<'_> {
+    /// Returns the number of the attempt that is due now, unless that starts a round.
+    pub(crate) fn due_attempt(&self, now: Timestamp) -> Option<u32> {
+        match self {
+            Self::Own(NextStep::Claim(number)) => Some(*number),
+            Self::RetryAt(time, failure) if *time <= now => Some(failure.attempts + 1),
+            _ => None,
+        }
+    }
+
+    /// Returns how the run has ended, if its retries are over.
+    pub(crate) fn into_result(self) -> Option<FinishedRun> {
+        match self {
+            Self::Own(NextStep::Finished(summary)) | Self::RetryAt(_, summary) => Some(summary),
+            _ => None,
+        }
+    }
 }
 
 /// State of a task that a pod leaves to other workloads.
@@ -65,7 +92,7 @@ impl StartupPlan {
         let own = runs.get(&task.id())?;
         let next = own.next(&task.policy(), now);
         let is_under_way = own.is_open(now) && !matches!(next, NextStep::Claim(_));
-        if own.is_done() || is_under_way {
+        if own.is_done() || is_under_way || task.has_timed_out(own, now) {
             return Some(TaskStep::Own(next));
         }
 
@@ -88,12 +115,20 @@ impl StartupPlan {
             (None, NextStep::Claim(_)) if is_new_pod && !own.is_not_started() => {
                 TaskStep::StartRound
             }
-            (None, next @ NextStep::Claim(_)) => TaskStep::Own(next),
-            (None, next) => return Some(TaskStep::Own(next)),
+            (None, _) => {
+                let step = task.own_step(own, now);
+                if step.due_attempt(now).is_none() {
+                    return Some(step);
+                }
+                step
+            }
         };
 
         if self.is_superseded(task, runs) {
             return Some(TaskStep::Superseded);
+        }
+        if let Some(workload) = task.workload_with_timeout(runs, now) {
+            return Some(TaskStep::TimedOutIn(workload));
         }
         match task.open_runs_of_others(runs, now).next() {
             Some(open) if self.rules.hold(Rule::OneRevisionAtATime) => {
@@ -120,6 +155,40 @@ impl StartupPlan {
 }
 
 impl Task {
+    /// Returns the step that the pod's own run asks for.
+    ///
+    /// An app without a ready pod must not wait for a person, because Kubernetes would restart a plain pod until its
+    /// database is up. That does not hold after a timeout, or another end at which the work may continue.
+    pub(crate) fn own_step(&self, own: &Run, now: Timestamp) -> TaskStep<'static> {
+        let keeps_trying = self.has_no_ready_pod && self.startup.has_default_retry;
+        let may_retry = keeps_trying && !own.has_timed_out(now) && !own.is_sealed();
+        match (own.next(&self.policy(), now), own.outcome()) {
+            (NextStep::Finished(failure), Some(outcome))
+                if may_retry && failure.verdict == Verdict::Failed =>
+            {
+                TaskStep::RetryAt(saturating_add(outcome.at, OUTAGE_RETRY_DELAY), failure)
+            }
+            (next, _) => TaskStep::Own(next),
+        }
+    }
+
+    /// Returns whether a run has timed out, and only a person may start its next attempt.
+    pub(crate) fn has_timed_out(&self, run: &Run, now: Timestamp) -> bool {
+        self.policy().is_timeout_final && run.has_timed_out(now)
+    }
+
+    /// Returns a workload whose newest revision has such a run. A rerun gives all workloads new runs.
+    fn workload_with_timeout(&self, runs: &StartupRuns, now: Timestamp) -> Option<&str> {
+        self.others
+            .workloads
+            .iter()
+            .find(|(_, workload)| {
+                runs.get(&workload.current)
+                    .is_some_and(|run| self.has_timed_out(run, now))
+            })
+            .map(|(name, _)| name.as_str())
+    }
+
     /// Returns whether new pods try again after a failure. A task without retries must not run on what its first
     /// attempt has left behind.
     pub(crate) fn has_rounds(&self) -> bool {

@@ -7,6 +7,7 @@ use cabloy_crds::schedule_state::describe_silence;
 use cabloy_crds::task_id::TaskId;
 use jiff::Timestamp;
 
+use super::next_step::OUTAGE_RETRY_DELAY;
 use super::{Delegation, Task, TaskStep};
 use crate::record_id::RecordId;
 use crate::runs::{NextStep, Run};
@@ -21,6 +22,7 @@ impl Task {
             silent: false,
             lost_pod: None,
             delegated: false,
+            timed_out: false,
             attempt: run.attempt().map_or(0, |attempt| attempt.number),
             pod: run.origin().map(|(_, pod)| pod.to_owned()),
             start: None,
@@ -31,18 +33,37 @@ impl Task {
 
     /// Returns the status of a task with this next step. `run` is that of the pod's own revision.
     pub(crate) fn status(&self, run: &Run, step: &TaskStep<'_>, now: Timestamp) -> StartupStatus {
+        let id = TaskId::Startup(&self.startup.name);
+        let timed_out = self.has_timed_out(run, now);
         let (state, message) = match step {
             TaskStep::Own(NextStep::Claim(_)) | TaskStep::StartRound => self.due(),
+            TaskStep::Own(NextStep::Finished(summary)) if timed_out => {
+                let (state, cause) = failure(summary);
+                let advice = format!(
+                    "when that work has ended, check its result, raise timeout, and start the next \
+                     attempt with cabloy run {id}"
+                );
+                (state, format!("{cause}; {advice}"))
+            }
+            TaskStep::RetryAt(_, summary) => {
+                let (state, cause) = failure(summary);
+                let seconds = OUTAGE_RETRY_DELAY.as_secs();
+                let effect = format!("no pod is ready, so it tries again every {seconds} s");
+                (state, format!("{cause}; {effect}"))
+            }
             TaskStep::Own(NextStep::Finished(summary))
                 if !self.has_rounds() && !self.revision.is_empty() =>
             {
                 let (state, cause) = failure(summary);
-                let id = TaskId::Startup(&self.startup.name);
                 let advice = format!("retry.limit is 0, so only cabloy run {id} tries again");
                 (state, format!("{cause}; {advice}"))
             }
             TaskStep::Own(next) => progress(run, next),
             TaskStep::WaitFor(other) => (StartupState::Pending, describe_other(other)),
+            TaskStep::TimedOutIn(workload) => (
+                StartupState::Pending,
+                format!("it has timed out in workload {workload}, and waits for cabloy run {id}"),
+            ),
             TaskStep::Superseded => (
                 StartupState::Pending,
                 "a newer release has run the task, so this older one does not: finish the \
@@ -62,6 +83,7 @@ impl Task {
             silent,
             lost_pod: if silent { awaited.lost_pod() } else { None },
             delegated: matches!(step, TaskStep::Delegated(_)),
+            timed_out,
             start: run.running().and(run.origin()).map(|(at, _)| at),
             deadline: attempt.map(|attempt| attempt.deadline),
             message,

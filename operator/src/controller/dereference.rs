@@ -31,6 +31,9 @@ use crate::{
     agent_poller::AgentPoller, former, logging, terminated_pods::terminated_pods, watches::Stores,
 };
 
+/// Maximum number of agents that are asked about a migration. Those that do not answer delay the restart by seconds.
+const MAX_POLLS_BEFORE_RESTART: usize = 100;
+
 /// Reason why the state could not be read. The variant's name is the reason of the Event.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -248,6 +251,31 @@ async fn reports(
         );
     }
     reports
+}
+
+/// Replaces the last answers with new ones, and returns whether there are any. A restart must wait for a migration,
+/// and the last answers may be older than its start. After a start of the operator, there are none yet.
+pub async fn poll_before_restart(agents: &AgentPoller, observed: &mut ObservedState) -> bool {
+    let mut pods: Vec<_> = observed
+        .pods
+        .iter()
+        .filter(|pod| pod.agent_runs && !pod.terminating && !pod.was_ready)
+        .cloned()
+        .collect();
+    // The first pod of a release is the one that migrates.
+    pods.sort_by_key(|pod| pod.created);
+    pods.truncate(MAX_POLLS_BEFORE_RESTART);
+
+    let mut answers = agents.poll_now(&pods).await;
+    answers.retain(|_, answer| answer.status().is_some());
+    tracing::debug!(
+        pods = pods.len(),
+        answers = answers.len(),
+        "has polled the unready pods: a restart is due"
+    );
+    let has_answers = !answers.is_empty();
+    observed.reports.extend(answers);
+    has_answers
 }
 
 /// Returns only the pods of a resource and the last answers of their agents. This needs no request.

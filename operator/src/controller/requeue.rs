@@ -23,7 +23,7 @@ const RESYNC: Duration = Duration::from_mins(10);
 /// correct.
 const STALLED_REQUEUE: Duration = Duration::from_mins(1);
 
-/// Interval between two reconciliations while data or the election moves to other servers.
+/// Interval between two reconciliations while data or the election moves to other servers, or a restart waits.
 const MOVE_REQUEUE: Duration = Duration::from_secs(3);
 
 /// Interval between two reconciliations until agents have tested an edit of Redis.
@@ -101,11 +101,21 @@ fn is_moving(status: &CabloyClusterStatus) -> bool {
     conditions.any(|condition| condition.reason == ProblemKind::MovingData.as_str())
 }
 
+/// Returns whether a restart waits for a migration. No event announces the deadline of that wait.
+fn awaits_migration(status: &CabloyClusterStatus) -> bool {
+    status
+        .problems
+        .iter()
+        .any(|finding| finding.kind() == ProblemKind::AwaitingMigration)
+}
+
 /// Decides when a resource with this status is reconciled again.
 pub(super) fn requeue_for(status: &CabloyClusterStatus, now: Timestamp) -> Requeue {
     let mut conditions = status.conditions.iter();
     if conditions.any(|condition| condition.reason == ProblemKind::TestingRedis.as_str()) {
         Requeue::new(TEST_REQUEUE, "agents test a Redis edit")
+    } else if awaits_migration(status) {
+        Requeue::new(MOVE_REQUEUE, "a restart waits for a migration")
     } else if status.redlock_move.is_some() {
         Requeue::new(MOVE_REQUEUE, "the election moves to other masters")
     } else if status.redis_edit == Some(EditStep::Move) && is_moving(status) {

@@ -6,6 +6,7 @@ use cabloy_crds::{
     agent_config::{
         AgentFile, App, Election, Incidents, Installation, OperatorState, Revision, Workload,
     },
+    agent_status::StartupState,
     digest::hex,
     format::Format,
     names::REDLOCK_ROLE,
@@ -18,7 +19,9 @@ use super::master_sets::{epoch_clock, with_master_sets, without_abandoned};
 use super::role_moves::RoleMoves;
 use super::secret_names::SecretNames;
 use super::startup_images;
-use super::startup_revisions::{finished_startups, succeeded_pod_startups, task_revisions};
+use super::startup_revisions::{
+    TaskInputs, finished_startups, succeeded_pod_startups, task_revisions,
+};
 use super::workload_problems::workload_problems;
 use super::workload_revisions::{first_seen, is_newest, owner, position};
 use crate::request_receipts::settle_requests;
@@ -26,6 +29,7 @@ use crate::terminations::most_recent;
 use crate::{
     observed::{ObservedState, PollResult},
     validate::{AgentSettings, ResolvedRole, ValidatedCluster},
+    workload::LiveWorkload,
 };
 
 /// Minimum increase of the token that causes a write on its own. Each write reaches every pod.
@@ -56,7 +60,8 @@ pub(super) fn agent_file(
     let election = election(validated, agent, observed, &installation, names);
 
     let port = common_port(validated, observed);
-    let revisions = revisions(validated, observed)?;
+    let task_inputs = TaskInputs::read(validated, observed);
+    let revisions = revisions(validated, observed, &task_inputs)?;
     let mut ports = revisions
         .values()
         .filter_map(|revision| revision.port)
@@ -99,6 +104,7 @@ pub(super) fn agent_file(
             former_servers: moves.former.clone(),
             startups: finished_startups(validated, &state_before, observed),
             pod_startups: succeeded_pod_startups(validated, &state_before, observed),
+            startup_inputs: BTreeMap::new(),
             startup_images: BTreeMap::new(),
             replaced_images: BTreeMap::new(),
             answered_ports: answered_ports(&state_before, observed),
@@ -112,6 +118,7 @@ pub(super) fn agent_file(
         },
         schedules: validated.schedules.clone(),
         startups: validated.startups.clone(),
+        has_no_ready_pod: has_no_ready_pod(validated, observed),
         ended: observed.ended.clone(),
         moves: shared_moves(moves, names),
         switchovers: moves.switchovers.state.clone(),
@@ -127,6 +134,7 @@ pub(super) fn agent_file(
         &validated.identity,
         observed,
     );
+    task_inputs.record(&mut file, validated, observed);
     // A rerun has just changed the revision of its task.
     startup_images::record(&mut file, validated, observed);
     incidents::record(&mut file, validated, observed)?;
@@ -138,6 +146,25 @@ pub(super) fn agent_file(
         file.operator_state.token = token;
     }
     Ok(file)
+}
+
+/// Returns whether a startup task has been tried without success, and no pod serves. A worker that may not lead does
+/// not count, because visitors get no answer from it.
+fn has_no_ready_pod(validated: &ValidatedCluster, observed: &ObservedState) -> bool {
+    let has_unfinished_task = observed
+        .reports
+        .values()
+        .filter_map(PollResult::status)
+        .flat_map(|status| &status.startups)
+        .filter(|task| validated.tasks.contains_key(&task.name))
+        .any(|task| task.attempt > 0 && task.state != StartupState::Done);
+    let is_serving = validated
+        .workloads
+        .iter()
+        .filter(|workload| workload.elect)
+        .filter_map(|workload| observed.live(&workload.reference))
+        .any(LiveWorkload::has_ready_pod);
+    has_unfinished_task && !is_serving
 }
 
 /// Returns the ports on which the app has answered, now or earlier.
@@ -256,6 +283,7 @@ fn highest_token(observed: &ObservedState) -> u64 {
 fn revisions(
     validated: &ValidatedCluster,
     observed: &ObservedState,
+    task_inputs: &TaskInputs,
 ) -> serde_json::Result<BTreeMap<String, Revision>> {
     let mut revisions = BTreeMap::new();
     for revision in &observed.revisions {
@@ -266,7 +294,7 @@ fn revisions(
         // The resource and the manifests describe the newest revision. Older revisions keep their values.
         let kept = if outdated { before } else { None };
 
-        let startups = task_revisions(validated, observed, revision, kept)?;
+        let startups = task_revisions(validated, observed, task_inputs, revision, kept)?;
 
         let port = match kept {
             Some(kept) if follows_manifests(validated, observed) => {

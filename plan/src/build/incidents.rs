@@ -13,7 +13,7 @@ use cabloy_crds::resource::StartupRun;
 use cabloy_crds::task_id::is_native;
 use jiff::{SignedDuration, Timestamp};
 
-use super::startup_revisions::task_revisions;
+use super::startup_revisions::{TaskInputs, task_revisions};
 use crate::error::some_of;
 use crate::observed::{ObservedRevision, ObservedState, UngatedRevision};
 use crate::ungated::gating_tasks;
@@ -147,7 +147,8 @@ fn pending_migration<'a>(
     let mut release = injected.unwrap_or(ungated).clone();
     let numbers = observed.revisions.iter().map(|revision| revision.number);
     release.number = numbers.max().unwrap_or_default();
-    let wanted = task_revisions(validated, observed, &release, None)?;
+    let inputs = TaskInputs::read(validated, observed);
+    let wanted = task_revisions(validated, observed, &inputs, &release, None)?;
 
     let before = observed.agent_file.as_ref();
     Ok(migrations(validated).find(|task| {

@@ -8,11 +8,13 @@ mod agent_update;
 mod commands;
 mod conflicts;
 mod hints;
+mod open_migration;
 mod pod_restarts;
 mod pod_template;
 
 use std::collections::BTreeSet;
 
+pub use self::open_migration::OpenMigration;
 use self::{
     conflicts::{check_conflicts, injectable_workload},
     hints::hints,
@@ -113,10 +115,12 @@ fn injection(
         config_map,
         is_new,
         awaits_rollout,
+        awaited_migration,
     } = pod_restarts::decide(&mut target, boot, live, current, injected, observed);
     if awaits_rollout && !notes.contains(&WorkloadNotice::RolloutPending) {
         notes.push(WorkloadNotice::RolloutPending);
     }
+    notes.extend(awaited_migration.map(WorkloadNotice::AwaitsMigration));
 
     let mut template = manifest.0["spec"]["template"].clone();
     check_conflicts(&fields, &template, container_name)?;

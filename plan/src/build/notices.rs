@@ -6,6 +6,8 @@ use cabloy_crds::{
     problem::ProblemKind,
 };
 
+use super::injection::OpenMigration;
+
 /// Reason why a workload is not changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Blocked {
@@ -34,7 +36,8 @@ pub enum Blocked {
     /// The workload's manifest sets `NODE_OPTIONS`.
     #[error(
         "its container {container} sets NODE_OPTIONS itself, so new pods start without the \
-         preload and use the Redis of the image: move its flags to workloads[].nodeOptions, \
+         operator's scripts. They wait for no migration and run no command, and those of a \
+         framework use the Redis of the image: move its flags to workloads[].nodeOptions, \
          and remove it from the manifest"
     )]
     NodeOptionsConflict {
@@ -45,7 +48,7 @@ pub enum Blocked {
     #[error(
         "its startupProbe restarts the app after {seconds} s, but the commands before the app's \
          start may need {needed} s: write failureThreshold: {failure_threshold} in that probe, or \
-         a shorter timeout in startups"
+         a shorter timeout in startups, or afterBoot: true if the app can start before them"
     )]
     StartupProbeTooShort {
         /// Time that the probe allows.
@@ -133,6 +136,12 @@ pub fn refusal_hint(message: &str) -> &'static str {
 pub enum WorkloadNotice {
     /// The pods use an older configuration or older passwords until the workload is rolled out.
     RolloutPending,
+    /// The pods restart when this migration has ended.
+    AwaitsMigration(OpenMigration),
+    /// This further container has the app's image, and does not wait for startup tasks.
+    ContainerNotGated(String),
+    /// The old pods end before a new one runs its startup tasks.
+    RecreateStrategy,
     /// The workload is being rolled out, because passwords have changed since its pods started.
     SecretsChanged,
     /// The workload is being rolled out, because a Secret names another server now. No data moves.
@@ -169,6 +178,29 @@ pub enum WorkloadNotice {
         /// Termination grace period in seconds.
         grace: i64,
     },
+}
+
+impl WorkloadNotice {
+    /// Returns the message of a notice about migrations. The status and `cabloy plan` both show it.
+    #[must_use]
+    pub fn migration_message(&self) -> Option<String> {
+        match self {
+            Self::AwaitsMigration(OpenMigration { pod, deadline }) => Some(format!(
+                "its restart waits while pod {pod} migrates, at most until {deadline:.0}"
+            )),
+            Self::ContainerNotGated(container) => Some(format!(
+                "its container {container} has the app's image, but does not wait for startup \
+                 tasks: if it takes jobs or uses the database, move it to a Deployment of its own, \
+                 and add that to workloads"
+            )),
+            Self::RecreateStrategy => Some(
+                "its strategy Recreate ends the old pods first, so a failed migration leaves no \
+                 pod: write RollingUpdate if two releases can run side by side"
+                    .to_owned(),
+            ),
+            _ => None,
+        }
+    }
 }
 
 #[cfg(test)]

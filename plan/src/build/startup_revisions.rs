@@ -1,22 +1,29 @@
 //! Decides when a startup task, such as a migration, runs again.
 //!
-//! A task with `run: OncePerRevision` runs once for each of its revisions. Unless the user names the revision, it is a
-//! hash of the app's image and the task. So a new image tag or an edit of the task runs it again, and a restart does
-//! not. The tag `latest` says nothing about the code, so with it each rollout counts. The agents' file also lists the
-//! revisions that have finished.
+//! A task with `run: OncePerRevision` runs once for each of its revisions. Unless the user names the revision, each
+//! image and target has its own. So a new image tag or another command runs it again, and a restart or an edit of
+//! `timeout` does not. The tag `latest` says nothing about the code, so with it each rollout counts. The agents' file
+//! also lists the revisions that have finished.
+//!
+//! A new revision is named by a hash of the image and the whole task. `inputs` remembers what it stands for, so that it
+//! keeps that name after an edit of the other settings.
+
+mod inputs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
-    agent_config::{CommandsFile, OperatorState, Revision, Startup, Target},
+    agent_config::{OperatorState, Revision, Startup, Target},
     agent_status::StartupState,
     digest::hex,
     former,
     resource::StartupRun,
-    task_id::{TaskId, TaskRevision},
+    task_id::TaskRevision,
 };
 
-use super::workload_revisions::{app_container, is_newest, owner};
+pub(super) use self::inputs::TaskInputs;
+use self::inputs::{commands_of, image_of};
+use super::workload_revisions::{is_newest, owner};
 use crate::{
     observed::{ObservedRevision, ObservedState, PollResult},
     validate::ValidatedCluster,
@@ -31,84 +38,93 @@ const MAX_FINISHED_REVISIONS: usize = 32;
 pub(super) fn task_revisions(
     validated: &ValidatedCluster,
     observed: &ObservedState,
+    inputs: &TaskInputs,
     revision: &ObservedRevision,
     kept: Option<&Revision>,
 ) -> serde_json::Result<BTreeMap<String, String>> {
-    let outdated = !is_newest(observed, revision);
     let mut startups = BTreeMap::new();
     for task in validated
         .startups
         .iter()
         .filter(|task| task.run == StartupRun::OncePerRevision)
     {
-        // A pod has its commands from its start, so a new or edited one is for the revision that the edit brings.
-        if kept.is_none() && lacks_command(observed, revision, task) {
-            let mut before = observed
-                .agent_file
-                .iter()
-                .filter_map(|file| file.revisions.get(&revision.hash));
-            if let Some(text) = before.find_map(|before| before.startups.get(&task.name)) {
-                startups.insert(task.name.clone(), text.clone());
-                continue;
-            }
-            // Pods that have not served yet may have new code, and must wait for the task.
-            if observed
-                .pods
-                .iter()
-                .any(|pod| pod.revision == revision.hash && pod.was_ready)
-            {
-                continue;
-            }
-        }
-        let written = validated.tasks.get(&task.name);
-        let fixed = match kept {
-            Some(kept) => match kept.startups.get(&task.name) {
-                Some(text) => Some(text),
-                // The task is newer than this revision. Its pods must not wait for it: after the newer revision has
-                // succeeded, they could not run it any more.
-                None => continue,
-            },
-            None if outdated => None,
-            None => written.and_then(|task| task.revision.as_ref()),
+        let text = match kept {
+            // If the task is newer than this revision, its pods must not wait for it: after the newer revision has
+            // succeeded, they could not run it any more.
+            Some(kept) => kept.startups.get(&task.name).cloned(),
+            None => task_revision(validated, observed, inputs, revision, task)?,
         };
-        let text = match fixed {
-            Some(text) => text.clone(),
-            None => default_task_revision(validated, observed, revision, &task.name)?,
-        };
-        startups.insert(task.name.clone(), text);
+        startups.extend(text.map(|text| (task.name.clone(), text)));
     }
     Ok(startups)
 }
 
-/// Returns whether a task is a command that the pods of a revision do not have in this form.
-fn lacks_command(observed: &ObservedState, revision: &ObservedRevision, task: &Startup) -> bool {
-    let boot = revision
-        .boot
-        .as_ref()
-        .and_then(|name| observed.config_maps.get(name));
-    let (Target::Command(command), Some(boot)) = (&task.target, boot) else {
-        return false;
-    };
-    let stored = super::boot_config_map::stored_commands(boot).unwrap_or_default();
-    stored
-        .commands
-        .get(&CommandsFile::key(TaskId::Startup(&task.name)))
-        != Some(&command.argv)
+/// Returns the revision of a task for some pods, or `None` if they need not wait for it.
+fn task_revision(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    inputs: &TaskInputs,
+    revision: &ObservedRevision,
+    task: &Startup,
+) -> serde_json::Result<Option<String>> {
+    let mut named = validated
+        .tasks
+        .get(&task.name)
+        .and_then(|written| written.revision.as_ref())
+        .filter(|_| is_newest(observed, revision));
+
+    // A pod has its commands from its start, so a new or edited one is for the revision that the edit brings.
+    if let Target::Command(command) = &task.target
+        && let Some(own) = commands_of(observed, revision)
+        && own.of_startup(&task.name) != Some(&command.argv)
+    {
+        if let Some(described) = described_revision(observed, &task.name, &revision.hash) {
+            return Ok(Some(described.to_owned()));
+        }
+        // Pods that have not served yet may have new code, and must wait for the task.
+        let has_served = observed
+            .pods
+            .iter()
+            .any(|pod| pod.revision == revision.hash && pod.was_ready);
+        if has_served {
+            return Ok(None);
+        }
+        // They would run the former arguments, and that must not count for the edited task.
+        if own.of_startup(&task.name).is_some() {
+            named = named.filter(|named| is_finished(observed, &task.name, named));
+        }
+    }
+
+    if let Some(named) = named {
+        return Ok(Some(named.clone()));
+    }
+    if ran_under_revision_hash(observed, &task.name, &revision.hash) {
+        return Ok(Some(revision.hash.clone()));
+    }
+    match inputs.find(validated, observed, revision, task) {
+        Some(known) => Ok(Some(known.to_owned())),
+        None => new_task_revision(validated, observed, revision, &task.name).map(Some),
+    }
 }
 
-/// Returns the revision of a startup task that names none: usually a hash of the app's image and the task.
-fn default_task_revision(
+/// Returns a hash of the app's image, and of the task as the pods of a revision would run it.
+fn new_task_revision(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     revision: &ObservedRevision,
     task: &str,
 ) -> serde_json::Result<String> {
-    if ran_under_revision_hash(observed, task, &revision.hash) {
-        return Ok(revision.hash.clone());
+    let mut written = validated.tasks.get(task).cloned();
+    if let Some(argv) = written
+        .as_mut()
+        .and_then(|task| task.target.command.as_mut())
+        && let Some(commands) = commands_of(observed, revision)
+        && let Some(own) = commands.of_startup(task)
+    {
+        argv.clone_from(own);
     }
-
-    let written = validated.tasks.get(task);
-    let image = app_container(validated, observed, revision).map_or("", |(_, image)| image);
+    let written = written.as_ref();
+    let image = image_of(validated, observed, revision);
     let hash = |text: &str| hex(&[image.as_bytes(), text.as_bytes()], 12);
     let text = serde_json::to_string(&written)?;
     let former_text = written.map(former::task_text).transpose()?;
@@ -140,6 +156,16 @@ fn is_latest(image: &str) -> bool {
 fn described_revision<'a>(observed: &'a ObservedState, task: &str, hash: &str) -> Option<&'a str> {
     let revision = observed.agent_file.as_ref()?.revisions.get(hash)?;
     Some(TaskRevision::parse(revision.startups.get(task)?).code)
+}
+
+/// Returns whether the current file lists this revision of a task as finished.
+fn is_finished(observed: &ObservedState, task: &str, revision: &str) -> bool {
+    observed
+        .agent_file
+        .iter()
+        .filter_map(|file| file.operator_state.startups.get(task))
+        .flatten()
+        .any(|finished| finished == revision)
 }
 
 /// Returns whether the current file names this revision of a task.

@@ -1,3 +1,4 @@
+mod edited_tasks;
 mod images;
 mod objects;
 mod startups;
@@ -314,6 +315,7 @@ fn done_startup_tasks_are_mirrored_and_stay() {
         silent: false,
         lost_pod: None,
         delegated: false,
+        timed_out: false,
         name: "migrate".into(),
         revision: "r1".into(),
         state,
@@ -361,7 +363,7 @@ fn done_startup_tasks_are_mirrored_and_stay() {
 }
 
 #[test]
-fn a_task_is_done_for_the_image_and_its_text() {
+fn a_task_is_done_for_the_image_and_its_target() {
     let of = |spec: &Value, observed: &ObservedState| {
         agent_file(&build(&sound(spec), observed, &settings()).unwrap()).revisions
     };
@@ -386,7 +388,7 @@ fn a_task_is_done_for_the_image_and_its_text() {
     let again = of(&edited, &after);
     assert_ne!(
         again["new"].startups, revisions["new"].startups,
-        "another text is another task"
+        "another target is another task"
     );
     assert_eq!(
         again["old"].startups, revisions["old"].startups,
@@ -424,6 +426,7 @@ fn a_rerun_task_stays_done_after_its_request_is_removed() {
         silent: false,
         lost_pod: None,
         delegated: false,
+        timed_out: false,
         name: "migrate".into(),
         revision: revision.clone(),
         state: StartupState::Done,
@@ -525,7 +528,13 @@ fn add_unknown_fields(key: &str, value: &mut Value) {
             }
             if !matches!(
                 key,
-                "revisions" | "startups" | "prefixes" | "target" | "health"
+                "revisions"
+                    | "startups"
+                    | "startupInputs"
+                    | "migrate"
+                    | "prefixes"
+                    | "target"
+                    | "health"
             ) {
                 fields.insert("fromTheFuture".into(), json!({ "a": 1 }));
             }

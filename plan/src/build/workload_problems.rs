@@ -73,7 +73,9 @@ fn symptom(pod: &AgentPod, observed: &ObservedState) -> Option<String> {
     let AgentPod {
         name, namespace, ..
     } = pod;
-    let symptom = observed.app_problem(pod)?;
+    let symptom = observed
+        .problem(pod, ProblemKind::NoRunner)
+        .or_else(|| observed.app_problem(pod))?;
     Some(format!(
         "pod {name}: {symptom}; more: kubectl describe pod {name} --namespace {namespace}"
     ))

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use cabloy_crds::agent_config::{CommandTarget, Startup, Target};
 use cabloy_crds::enums::{Gate, StartupRun};
+use cabloy_crds::resource::StartupTask;
 
 use super::ValidationError;
 
@@ -56,13 +57,19 @@ fn has_kubernetes_variable(word: &str) -> bool {
     })
 }
 
-/// Marks the commands for which the app waits: those that gate the pod, and those before them. A command that comes
-/// after a call to the app needs the app, so it is none of them.
-pub(super) fn order_before_boot(startups: &mut [Startup]) {
+/// Marks the commands for which the app waits: those that gate the pod, and those before them. A command that has
+/// `afterBoot`, or comes after such a command or a call to the app, needs the app. So it is none of them.
+pub(super) fn order_before_boot(startups: &mut [Startup], written: &[StartupTask]) {
+    let is_after_boot = |name: &str| {
+        written
+            .iter()
+            .any(|task| task.name == name && task.after_boot == Some(true))
+    };
     let mut independent = BTreeSet::new();
     for _ in 0..startups.len() {
         for task in startups.iter() {
             if matches!(task.target, Target::Command(_))
+                && !is_after_boot(&task.name)
                 && task.after.iter().all(|name| independent.contains(name))
             {
                 independent.insert(task.name.clone());
@@ -142,6 +149,8 @@ mod tests {
             ("index", &command, "None", &[]),
             ("seed", &http, "Ready", &["migrate"]),
             ("check", &command, "Ready", &["seed"]),
+            ("fill", &command, "Ready", &[]),
+            ("count", &command, "Ready", &["fill"]),
         ];
         let mut startups = tasks.map(|(name, target, gate, after)| {
             let retry = json!({"limit": 0, "initialDelayMs": 1, "factor": 1.0, "maxDelayMs": 1});
@@ -151,7 +160,8 @@ mod tests {
             )
             .unwrap()
         });
-        order_before_boot(&mut startups);
+        let fill = json!({"name": "fill", "afterBoot": true, "target": {"command": ["x"]}});
+        order_before_boot(&mut startups, &[serde_json::from_value(fill).unwrap()]);
         let found = startups.map(|task| (task.target.runs_before_boot(), task.after.join(" ")));
         let expected = [
             (true, "backup"),
@@ -159,6 +169,8 @@ mod tests {
             (false, "migrate backup"),
             (false, "migrate backup"),
             (false, "seed migrate backup"),
+            (false, "migrate backup"),
+            (false, "fill migrate backup"),
         ];
         assert_eq!(
             found,

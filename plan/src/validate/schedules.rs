@@ -166,6 +166,8 @@ fn startup(
         // `build` uses it.
         revision: _,
         after,
+        // `commands` uses it.
+        after_boot: _,
         gate,
         timeout,
         retry: retries,
@@ -187,6 +189,7 @@ fn startup(
         gate: gate.unwrap_or_default(),
         timeout_ms: timeout.as_millis() + target.as_ref()?.grace_ms(),
         retry,
+        has_default_retry: retries.is_none(),
         target: target?,
         unusable: None,
     })

@@ -37,6 +37,7 @@ pub(super) fn task(app: &App, schedules: &[Schedule], startups: &[Startup]) -> O
         target: Target::WarmUp(WarmUpTarget {
             tenants: tenants(app, schedules),
         }),
+        has_default_retry: false,
         unusable: None,
     })
 }

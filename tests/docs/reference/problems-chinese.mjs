@@ -14,7 +14,8 @@ export const LONGER_ADVICE = {
     '某个策略、webhook 或配额拒绝了这次修改，或者将会拒绝新的 Pod。请放行 agent 的容器，或者设置 `agent.resources`。提示信息会指出原因。Operator 每分钟重试一次。',
   RedisNotChecked: '请留意新 Pod 能否就绪。如果提示信息提到注解 `cabloy.io/skip-redis-test`，现在可以删除它。',
   RolloutPending: '`rollout.onRedisChange` 是 Manual，所以 Pod 仍在使用旧配置。可以重启 Pod 时，请把它改为 `Restart`。',
-  StartupFailed: '如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 `kubectl rollout restart`。如果写了 `retry.limit: 0`，请改为运行 `cabloy run startup/NAME`。',
+  StartupFailed: '如果命令已超时，请先等数据库执行完该语句，并检查结果。如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 `cabloy run startup/NAME`。',
+  AwaitingMigration: '对启动任务，重启最多等到这次尝试的 `timeout`；对 `fileVersion` 的步骤，最多等待工作负载的 `progressDeadlineSeconds`。如果迁移卡住了，而这次修改正是为了修复它，请删除提示中的 Pod。',
   StartupProbeTooShort: 'Operator 不会修改这个工作负载。请按提示信息中的数值设置 `failureThreshold`，或缩短该启动任务的 `timeout`。',
   StartupBypassed: `${STAYS_AN_HOUR}请在应用日志中查找失败的请求，并重试失败的作业。`,
   SuspensionLost: `${STAYS_AN_HOUR}如果任务仍不应执行，请再次运行 \`cabloy suspend NAME\`。发布时不要使用 \`kubectl replace --force\`。`,
@@ -53,7 +54,7 @@ export const LONGER_ADVICE = {
     '应用无法添加某个任务，或者无法进行比较。它每分钟重试一次。一个任务添加失败不影响其他任务。请排除提示信息中的错误，例如无效的 repeat 选项，或者缺少 Redis 权限。',
   TicksNotRepeated: '任务已恢复正常，但仍有失败或错过的调度。请用 `cabloy run NAME --failed` 补执行，或者忽略它们。',
   NodeOptionsConflict:
-    '工作负载的清单自己设置了 `NODE_OPTIONS`，所以新 Pod 没有预加载脚本，会使用镜像中的 Redis。请把其中的参数移到 `workloads[].nodeOptions`，并从清单中删除这个变量。',
+    '工作负载的清单自己设置了 `NODE_OPTIONS`，所以新 Pod 没有 Operator 的脚本：它们不等待迁移，也不执行命令，框架应用还会使用镜像中的 Redis。请把其中的参数移到 `workloads[].nodeOptions`，并从清单中删除这个变量。',
   NameConflict: '清单使用了 agent 需要的名称或端口。请给提示中的对象改名。如果是端口，请给该容器换一个端口；容器并不监听它时，删除声明即可。',
   ConfigMapConflict: 'Pod 需要一个 ConfigMap，但别人已经创建了同名的对象。请给那个 ConfigMap 或 CabloyCluster 改名。',
   OtherDatabase: '清单指定了 0 以外的数据库，而资源没有指定，所以应用现在使用数据库 0。请在 Redis 主机旁的 `db` 中写明原来的数据库；确实要用 0 时请写 `db: 0`。',

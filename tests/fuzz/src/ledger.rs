@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_engine::core::{Action, Config, Core, Event, StepContext};
 use cabloy_engine::safeguards::Rules;
-use cabloy_engine::startup::RuntimeEnvironment;
+use cabloy_engine::startup::{Capabilities, RuntimeEnvironment};
 use cabloy_redlock::Owner;
 use cabloy_redlock::message::NodeMessage;
 use cabloy_redlock::record::{Record, Records};
@@ -36,6 +36,7 @@ pub(crate) fn check(text: &str) -> bool {
 /// Takes the first steps of a leader that finds these records.
 fn lead(records: &Records) {
     let config = Config {
+        capabilities: Capabilities::ALL,
         member: cabloy_engine::any_pod::Member::default(),
         pod_created: jiff::Timestamp::UNIX_EPOCH,
         token: 1,

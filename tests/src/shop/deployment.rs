@@ -47,7 +47,8 @@ pub struct Revision {
     pub workload: String,
     /// The user's part of the pod template.
     pub release: Release,
-    pub(super) hash: String,
+    /// Hash in the labels of its pods.
+    pub hash: String,
     /// The operator's part of the pod template.
     pub(super) injected: Value,
     number: u64,

@@ -153,7 +153,8 @@ impl LocalPod {
         self.is_terminating = true;
     }
 
-    pub(super) fn signal_app(&self, signal: Signal) {
+    /// Sends the app a signal, unless it has ended.
+    pub fn signal_app(&self, signal: Signal) {
         if let Some(app) = &self.app
             && self.exit_status.is_none()
         {

@@ -1,5 +1,6 @@
 //! A generic app on a real node, as most teams have one: knex, npm scripts, and workers of `BullMQ`.
 
+mod bad_days;
 mod commands;
 mod on_call;
 

@@ -69,6 +69,16 @@ impl RunningStartup {
 }
 
 impl Processes {
+    /// Returns the start of the newest migration that a process runs. One that only waits for the lock may be stopped.
+    pub(crate) fn migrating_since(&self) -> Option<Timestamp> {
+        self.reports
+            .values()
+            .filter_map(|report| report.running.as_ref())
+            .filter(|startup| startup.phase == Phase::Running && is_migration(&startup.startup))
+            .map(|startup| startup.since)
+            .max()
+    }
+
     /// Adds the startup that the app runs to a status, in place of its symptoms.
     pub(crate) fn report_running_startup(&self, status: &mut AgentStatus, now: Timestamp) {
         if !self.are_watched {

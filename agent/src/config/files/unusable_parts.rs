@@ -217,6 +217,7 @@ fn placeholder_task(task: &Value) -> Startup {
             idempotent: false,
             headers: Vec::new(),
         }),
+        has_default_retry: false,
         unusable: None,
     }
 }

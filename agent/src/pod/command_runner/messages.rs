@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::CommandsFile;
 use cabloy_crds::task_id::TaskId;
-use cabloy_engine::runs::{Outcome, OutcomeKind, missing_route::NOT_IN_THIS_VERSION};
+use cabloy_engine::runs::{
+    COMMAND_TIMED_OUT, Outcome, OutcomeKind, missing_route::NOT_IN_THIS_VERSION,
+};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -150,7 +152,7 @@ impl Ending {
             Self::Stopped {
                 cause: StopCause::Timeout,
                 line,
-            } => failed("CommandTimedOut", "ended after its timeout", &line),
+            } => failed(COMMAND_TIMED_OUT, "ended after its timeout", &line),
             Self::Stopped {
                 cause: StopCause::Cancel,
                 line,

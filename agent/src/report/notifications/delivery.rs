@@ -41,6 +41,8 @@ const MAX_TEST_AGE: SignedDuration = SignedDuration::from_mins(15);
 pub(super) struct Dispatch<'a> {
     pub cluster: &'a str,
     pub has_commands: bool,
+    /// Whether the leader runs the schedules. A heartbeat would tell people that it does.
+    pub runs_schedules: bool,
     pub notifications: &'a Notifications,
     pub dir: &'a Path,
     pub sent: &'a SentMessages,

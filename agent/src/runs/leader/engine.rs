@@ -68,6 +68,7 @@ impl Engine {
         let (ended, mut ends) = mpsc::unbounded_channel();
         let mut gate = runs.pod.gate.subscribe();
         let mut done = runs.startups.finished.subscribe();
+        let mut capabilities = runs.startups.capabilities.subscribe();
         let lost = term.lost().clone();
         let calls = CallRunner {
             runs: Arc::clone(&runs),
@@ -84,6 +85,7 @@ impl Engine {
             token: term.token(),
             environment: runs.pod.identity.environment.clone(),
             pod_created: runs.startups.pod_age.creation(term.time()),
+            capabilities: *capabilities.borrow_and_update(),
             // A process leads at most once with the same token.
             nonces: format!("{}-{}", runs.pod.process, term.token()),
             rules: Rules::default(),
@@ -126,6 +128,7 @@ impl Engine {
                 () = stop.cancelled() => break,
                 // The claim of a task that is done must not lead to a call.
                 Ok(()) = done.changed() => Event::StartupsDone(done.borrow_and_update().clone()),
+                Ok(()) = capabilities.changed() => Event::Capabilities(*capabilities.borrow_and_update()),
                 Some(Ok(reply)) = engine.io.join_next() => match reply {
                     Reply::Put(op, results) => Event::Put { op, results },
                     Reply::Read(result) => Event::Read(result),

@@ -138,6 +138,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         operator_state: OperatorState::default(),
         schedules,
         startups,
+        has_no_ready_pod: false,
         ended: BTreeMap::new(),
         moves: Vec::new(),
         switchovers: cabloy_crds::switchover::SwitchoverState::default(),

@@ -69,9 +69,13 @@ fn early_jobs(planned: &ValidatedCluster) -> Option<[String; 3]> {
     let migration = planned.startups.iter().find(|task| {
         task.run == StartupRun::OncePerRevision
             && task.gate == Gate::Ready
-            && matches!(task.target, Target::Http(_))
+            && !task.target.runs_before_boot()
     })?;
-    let text = "new pods take jobs before this task has finished: if it is a migration, write \
-                target: {command: [...]}, which runs before the app starts";
-    Some(["Warnings", &format!("startup/{}", migration.name), text].map(str::to_owned))
+    let fix = match migration.target {
+        Target::Command(_) => "remove afterBoot, and any route in after",
+        _ => "write target: {command: [...]}, which runs before the app starts",
+    };
+    let text =
+        format!("new pods take jobs before this task has finished: if it is a migration, {fix}");
+    Some(["Warnings", &format!("startup/{}", migration.name), &text].map(str::to_owned))
 }

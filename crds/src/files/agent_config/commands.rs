@@ -45,6 +45,12 @@ impl CommandsFile {
         file
     }
 
+    /// Returns program and arguments of a startup task.
+    #[must_use]
+    pub fn of_startup(&self, name: &str) -> Option<&Vec<String>> {
+        self.commands.get(&Self::key(TaskId::Startup(name)))
+    }
+
     /// Returns the name by which a call selects the command of a task. All shards of a schedule share one.
     #[must_use]
     pub fn key(task: TaskId<'_>) -> String {

@@ -238,3 +238,30 @@ fn an_abandoned_claim_of_a_removed_task_is_never_called() {
     term.take();
     assert_eq!(term.calls, []);
 }
+
+#[test]
+fn a_leader_claims_a_task_only_when_its_pod_can_run_it() {
+    let mut term = migrating(&["migrate", "seed"]);
+    term.step(Event::Capabilities(Capabilities::default()));
+    term.answer(OutcomeKind::Done);
+    term.take();
+    assert!(term.calls.is_empty());
+    term.step(Event::Capabilities(Capabilities::ALL));
+    term.take();
+    assert_eq!(term.calls.len(), 1);
+}
+
+#[test]
+fn a_leader_goes_on_after_the_last_retry_while_the_app_has_no_ready_pod() {
+    let mut term = migrating(&["migrate"]);
+    term.edit(|file| {
+        file.has_no_ready_pod = true;
+        file.startups[0].has_default_retry = true;
+    });
+    let failed_at = term.now;
+    term.answer(OutcomeKind::Rejected);
+    term.pass(failed_at + 29_999);
+    assert!(term.calls.is_empty());
+    term.pass(term.now + 1);
+    assert_eq!(term.calls[0].attempt.number, 2);
+}

@@ -18,7 +18,7 @@ impl Pod {
 #[test]
 fn a_pod_runs_its_own_task_once_when_its_app_is_healthy_and_is_then_ready() {
     let mut pod = Pod::of("new", &[warm()]);
-    let call = pod.gate.step(&pod.file, true, at(5)).remove(0);
+    let call = pod.gate.step(&pod.file, Capabilities::ALL, at(5)).remove(0);
     assert_eq!((&*call.id, &*call.run), ("i/warm", "uid-1"));
     assert_eq!(call.attempt.deadline, at(65));
     assert_eq!(pod.step(8), NO_IDS);

@@ -9,6 +9,7 @@ const DUE: &str = "it waits for earlier tasks, or for a new pod whose app answer
 #[test]
 fn a_pod_asks_for_the_lease_only_when_the_ledger_shows_that_its_task_is_due() {
     let mut pod = Pod::of("new", &[migrate()]);
+    pod.step(0);
     assert_eq!(pod.gate.runs_to_read(at(0)), [NEW]);
     assert_eq!(pod.candidacy(), Candidacy::Candidate);
     pod.assert_shows(StartupState::Pending, DUE);
@@ -179,6 +180,7 @@ fn an_attempt_is_silent_only_after_the_lifetime_of_a_heartbeat() {
 fn the_gate_of_a_leader_waits_for_the_leaders_call_as_for_any_other() {
     let mut run = Run::new(NEW.to_owned());
     let mut pod = Pod::of("new", &[migrate()]);
+    pod.step(0);
     pod.gate.copy_runs([&run]);
     assert_eq!(pod.candidacy(), Candidacy::NeedsLease);
 

@@ -116,6 +116,7 @@ fn warm() -> agent_status::StartupStatus {
         silent: false,
         lost_pod: None,
         delegated: false,
+        timed_out: false,
         name: "warm-up".into(),
         revision: String::new(),
         state: StartupState::Done,

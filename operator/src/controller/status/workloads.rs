@@ -94,6 +94,14 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
                  rollout.onRedisChange is Manual: set it to Restart to restart the pods"
             ),
         ),
+        WorkloadNotice::AwaitsMigration(_) => (
+            ProblemKind::AwaitingMigration,
+            format!("{reference}: {}", notice.migration_message()?),
+        ),
+        WorkloadNotice::ContainerNotGated(_) => (
+            ProblemKind::ContainerNotGated,
+            format!("{reference}: {}", notice.migration_message()?),
+        ),
         WorkloadNotice::ContainerUnclear(container) => (
             ProblemKind::ContainerUnclear,
             format!(
@@ -172,6 +180,7 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
         WorkloadNotice::SecretsChanged
         | WorkloadNotice::SecretAddressChanged
         | WorkloadNotice::ImageNodeOptions
+        | WorkloadNotice::RecreateStrategy
         | WorkloadNotice::EarlierRelease(_) => return None,
     };
     Some(Finding::new(kind, message))

@@ -374,6 +374,7 @@ data:
             "factor": 2.0,
             "maxDelayMs": 60000
           },
+          "hasDefaultRetry": true,
           "target": {
             "http": {
               "path": "/api/shop/migrate",
@@ -395,6 +396,7 @@ data:
             "factor": 2.0,
             "maxDelayMs": 60000
           },
+          "hasDefaultRetry": true,
           "target": {
             "http": {
               "path": "/",
@@ -508,6 +510,12 @@ data:
       "floor": {
         "token": 0,
         "startups": {},
+        "startupInputs": {
+          "migrate": {
+            "6bcc66e1c4ec": "37f64fedb726",
+            "b30174c779ce": "51797cb8f35e"
+          }
+        },
         "configVersion": 1
       }
     }

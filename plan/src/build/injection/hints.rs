@@ -3,7 +3,7 @@
 //! Some manifests accept the injected fields, but may then work differently than their owner expects. For example, a
 //! Vona app sets `REDIS_DEFAULT_DB`, or a pod loses its `Guaranteed` class. A hint reports that, and blocks nothing.
 
-use cabloy_crds::resource::Framework;
+use cabloy_crds::enums::{Framework, Gate, StartupRun};
 use serde_json::Value;
 
 use super::pod_template::Target;
@@ -68,6 +68,7 @@ pub(super) fn hints(
             notes.push(WorkloadNotice::ImageNodeOptions);
         }
     }
+    notes.extend(of_migrations(target, live, container));
     let available = target.agent_image();
     if let Some(current) = fields.agent().and_then(|agent| agent["image"].as_str())
         && current != available
@@ -76,6 +77,34 @@ pub(super) fn hints(
             current: current.to_owned(),
             available,
         });
+    }
+    notes
+}
+
+/// Returns what weakens the promise that old pods serve, and new code waits, until a migration has succeeded.
+fn of_migrations(target: &Target<'_>, live: &LiveWorkload, app: &Value) -> Vec<WorkloadNotice> {
+    let has_migration = target
+        .validated
+        .startups
+        .iter()
+        .any(|task| task.run == StartupRun::OncePerRevision && task.gate == Gate::Ready);
+    if !has_migration {
+        return Vec::new();
+    }
+
+    let spec = &live.0["spec"];
+    let sidecars = items_of(&spec["template"]["spec"]["initContainers"])
+        .filter(|container| container["restartPolicy"] == "Always");
+    let mut notes: Vec<_> = live
+        .containers()
+        .iter()
+        .chain(sidecars)
+        .filter(|other| other["image"] == app["image"] && other["name"] != app["name"])
+        .filter_map(|other| other["name"].as_str())
+        .map(|name| WorkloadNotice::ContainerNotGated(name.to_owned()))
+        .collect();
+    if spec["strategy"]["type"] == "Recreate" {
+        notes.push(WorkloadNotice::RecreateStrategy);
     }
     notes
 }

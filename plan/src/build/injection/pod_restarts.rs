@@ -2,7 +2,8 @@
 //!
 //! Kubernetes replaces the pods whenever their injected fields change. So a workload keeps its stored fields unless the
 //! user has edited a setting that [`Target::inputs`] covers, or its agent is due for an update. An edit of Redis first
-//! waits for its test, and with `rollout.onRedisChange: Manual` it does not restart pods by itself.
+//! waits for its test, and with `rollout.onRedisChange: Manual` it does not restart pods by itself. Each restart
+//! waits for a pod that migrates.
 //!
 //! A new version of the operator therefore restarts no pods, even if it renders different fields.
 
@@ -10,7 +11,11 @@ use cabloy_crds::resource::OnRedisChange;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube_core::ResourceExt as _;
 
-use super::{agent_update::updates_agent_now, pod_template::Target};
+use super::{
+    agent_update::updates_agent_now,
+    open_migration::{self, OpenMigration},
+    pod_template::Target,
+};
 use crate::{
     build::{BootConfig, former_secrets},
     injected_fields::InjectedFields,
@@ -27,6 +32,8 @@ pub(super) struct Decision {
     pub is_new: bool,
     /// Whether an edit of Redis has not reached the pods because of `onRedisChange: Manual`.
     pub awaits_rollout: bool,
+    /// Migration that keeps new fields from reaching the pods.
+    pub awaited_migration: Option<OpenMigration>,
 }
 
 /// Origin of the fields that a workload gets.
@@ -81,7 +88,14 @@ pub(super) fn decide(
     // While agents test a Redis edit, the other parts of the same edit wait too, so that pods restart only once.
     let awaits_test = validated.redis_edit.is_pending() && current.is_some();
 
-    let source = if (defers_change || awaits_test)
+    let is_restart_due = !is_up_to_date && !defers_change && !awaits_test && injected.is_some();
+    let awaited_migration = if is_restart_due {
+        open_migration::find(live, observed)
+    } else {
+        None
+    };
+
+    let source = if (defers_change || awaits_test || awaited_migration.is_some())
         && let Some(stored) = injected
     {
         FieldSource::Stored(stored)
@@ -106,6 +120,7 @@ pub(super) fn decide(
         config_map,
         is_new,
         awaits_rollout,
+        awaited_migration,
     }
 }
 

@@ -97,6 +97,9 @@ fn a_short_startup_probe_is_refused_with_the_number_that_works_unless_the_app_do
         "{refusal}"
     );
     world(15).reconcile(&validated);
+    let mut after_boot = migration("knex");
+    after_boot["startups"][0]["afterBoot"] = json!(true);
+    world(1).reconcile(&generic(&after_boot));
 
     let report = json!({"schedules": [{"name": "report", "every": "1h", "target": {"command": ["report"]}}]});
     world(1).reconcile(&generic(&report));

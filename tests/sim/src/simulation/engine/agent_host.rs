@@ -16,7 +16,7 @@ use cabloy_engine::result_write::{ResultWrite, WriteDecision};
 use cabloy_engine::runs::missing_route::{NOT_IN_THIS_VERSION, leave_to_other_workloads};
 use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind, deciding_result};
 use cabloy_engine::safeguards::{Rule, Rules};
-use cabloy_engine::startup::RuntimeEnvironment;
+use cabloy_engine::startup::{Capabilities, RuntimeEnvironment};
 use cabloy_engine::{ledger_copy::LedgerCopy, silent_runs::HeartbeatMonitor};
 use cabloy_redlock::Candidacy;
 use cabloy_redlock::clock::Instant;
@@ -414,6 +414,7 @@ impl Simulation {
         let may_claim = self.pods[pod].may_claim(self.now);
         let host = &mut self.hosts[pod];
         let config = Config {
+            capabilities: Capabilities::ALL,
             member: host.member(pod, process),
             pod_created: host.created,
             token,
@@ -978,8 +979,12 @@ impl Simulation {
         let was_open = host.gate.is_open();
         let done = host.gate.done().len();
         let file = Arc::clone(&host.file);
-        let healthy = !host.app.down;
-        let calls = host.gate.step(&file, healthy, now);
+        let capabilities = if host.app.down {
+            Capabilities::default()
+        } else {
+            Capabilities::ALL
+        };
+        let calls = host.gate.step(&file, capabilities, now);
         let is_open = host.gate.is_open();
         let more = host.gate.done().len() > done;
         let known = host.gate.done().clone();

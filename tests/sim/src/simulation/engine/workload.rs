@@ -116,6 +116,7 @@ impl Workload {
             workloads: BTreeMap::new(),
             schedules,
             startups,
+            has_no_ready_pod: false,
             ended: BTreeMap::new(),
             moves: Vec::new(),
             switchovers: cabloy_crds::switchover::SwitchoverState::default(),
@@ -274,6 +275,7 @@ pub(crate) fn startup(name: &str, ttl_ms: u64) -> Startup {
         timeout_ms: ttl_ms,
         retry: retry(1_000, ttl_ms),
         target: target(true),
+        has_default_retry: false,
         unusable: None,
     }
 }

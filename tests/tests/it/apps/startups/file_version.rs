@@ -1,7 +1,11 @@
 //! Migrations by `fileVersion`, which the frameworks run at boot.
 
+use std::time::{Duration, Instant};
+
 use cabloy_crds::problem::ProblemKind::{AppUnhealthy, NativeStartupFailed, NativeStartupRunning};
 use cabloy_testkit::{npm, process::child_command};
+use cabloy_tests::shop::App as _;
+use rustix::process::Signal;
 
 use super::*;
 
@@ -19,6 +23,55 @@ fn the_preload_keeps_its_rules_for_flags_and_errors() -> Result<()> {
 
 stories! {
     a_migration_succeeds_once_despite_a_failure_and_a_kill: cabloy4, vona;
+    neither_an_edit_nor_the_end_of_its_pod_cuts_a_step_off: cabloy4, vona;
+}
+
+async fn neither_an_edit_nor_the_end_of_its_pod_cuts_a_step_off(
+    framework: Framework,
+) -> Result<()> {
+    let app = RealApp::new(framework, Project::default()).await?;
+    let shop = &mut Shop::apply(app, &json!({}))?;
+    // Neither framework handles the second signal.
+    for (step, signal) in [(1, shop.app.stop_signal()), (2, Signal::HUP)] {
+        let part = format!("update {step}");
+        shop.app.hold(&[&part])?;
+        shop.deploy(&release(&step.to_string(), step));
+        let pod = shop.start_pod("web").await?;
+        shop.until("the step", |shop| shop.app.count(&part, &pod) == 1)
+            .await?;
+        assert_step_runs_for(shop, &pod, Duration::from_secs(1)).await?;
+
+        let revision = shop.newest_revision("web")?.hash;
+        shop.spec["app"]["drain"] = json!({"pause": format!("{step}s")});
+        shop.reconcile().await?;
+        assert_eq!(shop.newest_revision("web")?.hash, revision);
+
+        shop.drain(&pod)?;
+        assert_step_runs_for(shop, &pod, Duration::from_secs(1)).await?;
+        assert_ne!(shop.newest_revision("web")?.hash, revision);
+        shop.pod(&pod)?.signal_app(signal);
+        // The frameworks end their processes five seconds after a signal.
+        assert_step_runs_for(shop, &pod, Duration::from_secs(7)).await?;
+        shop.app.hold(&[])?;
+        shop.until_app_ends(&pod).await?;
+        shop.kill(&pod)?;
+
+        let next = shop.add_ready_pod("web").await?;
+        assert_eq!(shop.app.work(&part).len(), 1);
+        assert_eq!(shop.app.work(&format!("init {step} of ")).len(), 1);
+        shop.terminate(&next).await?;
+    }
+    Ok(())
+}
+
+/// Waits until the pod reports its migration after this time has passed. It never does if that was cut off.
+async fn assert_step_runs_for(shop: &mut Shop, pod: &str, time: Duration) -> Result<()> {
+    let end = Instant::now() + time;
+    shop.until("the step to go on", |shop| {
+        let migrating_since = shop.status(pod).and_then(|status| status.migrating_since);
+        Instant::now() > end && migrating_since.is_some()
+    })
+    .await
 }
 
 async fn a_migration_succeeds_once_despite_a_failure_and_a_kill(

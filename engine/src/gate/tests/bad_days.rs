@@ -1,0 +1,174 @@
+//! Commands that time out or have no runner, and tasks that fail while the app has no ready pod.
+
+use super::*;
+use crate::runs::COMMAND_TIMED_OUT;
+
+fn command(has_default_retry: bool) -> Value {
+    let mut task = migrate();
+    task["target"] = json!({"command": {"argv": ["knex"], "beforeBoot": true}});
+    task["hasDefaultRetry"] = json!(has_default_retry);
+    task
+}
+
+fn timed_out(id: &str) -> Record {
+    ended(claimed(id, "web-2"), "Failed", COMMAND_TIMED_OUT)
+}
+
+/// Returns a run whose last retry has failed at second 20.
+fn exhausted() -> Record {
+    let mut record = ended(claimed(NEW, "web-2"), "Failed", "CommandFailed");
+    record.attempt = 2;
+    record
+}
+
+#[test]
+fn a_command_that_has_timed_out_waits_for_a_person_also_in_a_new_pod_and_in_an_outage() {
+    let without_result = claimed(NEW, "web-2");
+    for record in [timed_out(NEW), without_result] {
+        let mut pod = Pod::of("new", &[command(true)]);
+        pod.file.has_no_ready_pod = true;
+        pod.gate.set_pod_created(at(100));
+        pod.read(500, &[record]);
+        let status = pod.status();
+        assert_eq!(pod.candidacy(), Candidacy::Withdrawn);
+        assert_eq!(
+            (status.state, status.timed_out),
+            (StartupState::Failed, true)
+        );
+        for part in ["database may still work", "cabloy run startup/migrate"] {
+            assert!(status.message.contains(part), "{}", status.message);
+        }
+
+        let tasks = &mut pod.file.revisions.get_mut("new").unwrap().startups;
+        tasks.insert("migrate".to_owned(), "r2~again".to_owned());
+        pod.step(501);
+        pod.read(501, &[]);
+        assert_eq!(pod.candidacy(), Candidacy::NeedsLease);
+    }
+}
+
+#[test]
+fn a_timeout_is_retried_if_the_user_wrote_retry_or_the_target_is_a_route() {
+    let mut route = migrate();
+    route["hasDefaultRetry"] = json!(true);
+    for (task, record) in [
+        (command(false), timed_out(NEW)),
+        (route, claimed(NEW, "web-2")),
+    ] {
+        let mut pod = Pod::of("new", &[task]);
+        pod.read(500, &[record]);
+        assert_eq!(pod.candidacy(), Candidacy::NeedsLease);
+    }
+}
+
+#[test]
+fn a_command_that_has_timed_out_does_not_start_in_a_workload_with_another_image() {
+    let other = "u/migrate/of-worker";
+    let mut pod = Pod::of("new", &[command(true)]);
+    let position = json!({"workload": "worker", "owner": "worker", "number": 1});
+    let worker = json!({"startups": {"migrate": "of-worker"}, "position": position});
+    pod.file
+        .revisions
+        .insert("worker".to_owned(), serde_json::from_value(worker).unwrap());
+    let workloads = json!({"web": {"elect": true}, "worker": {"elect": false}});
+    pod.file.workloads = serde_json::from_value(workloads).unwrap();
+    pod.gate.copy_runs([&Run::from_record(&timed_out(other))]);
+    pod.read(500, &[]);
+    assert_eq!(pod.candidacy(), Candidacy::Withdrawn);
+    let message = "it has timed out in workload worker, and waits for cabloy run startup/migrate";
+    pod.assert_shows(StartupState::Pending, message);
+}
+
+#[test]
+fn a_task_without_retry_keeps_trying_only_while_no_pod_is_ready() {
+    for (has_default_retry, has_no_ready_pod, expected) in [
+        (true, true, Candidacy::NeedsLease),
+        (true, false, Candidacy::Withdrawn),
+        (false, true, Candidacy::Withdrawn),
+    ] {
+        let mut pod = Pod::of("new", &[command(has_default_retry)]);
+        pod.file.has_no_ready_pod = has_no_ready_pod;
+        pod.read(49, &[exhausted()]);
+        assert_eq!(pod.candidacy(), Candidacy::Withdrawn);
+        pod.step(50);
+        assert_eq!(pod.candidacy(), expected);
+        let status = pod.status();
+        assert_eq!(status.state, StartupState::Failed);
+        assert_eq!(
+            status.message.contains("tries again every 30 s"),
+            expected == Candidacy::NeedsLease
+        );
+    }
+}
+
+#[test]
+fn a_task_of_each_pod_keeps_trying_too_but_not_after_a_timeout() {
+    let mut warm = task("warm", "OncePerPod", &[]);
+    warm["hasDefaultRetry"] = json!(true);
+    let mut pod = Pod::of("new", &[warm]);
+    pod.file.has_no_ready_pod = true;
+    assert_eq!(pod.step(1), ["warm#1"]);
+    let refused = Some(outcome("Rejected", "BadRequest", 2));
+    assert!(
+        pod.gate
+            .on_call_finished("i/warm", "1", refused, at(2))
+            .is_some()
+    );
+    assert_eq!(pod.gate.wake(at(2)), Some(at(32)));
+    assert_eq!(pod.step(31), NO_IDS);
+    assert_eq!(pod.step(32), ["warm#2"]);
+    assert!(
+        pod.gate
+            .on_call_finished("i/warm", "2", None, at(92))
+            .is_some()
+    );
+    assert_eq!(pod.step(500), NO_IDS);
+}
+
+#[test]
+fn without_a_ready_pod_a_failed_pod_leads_for_a_moment_each_minute_to_send_the_alert() {
+    let mut pod = Pod::of("new", &[command(true)]);
+    pod.file.notifications = serde_json::from_value(json!({"receivers": []})).unwrap();
+    pod.read(21, &[timed_out(NEW)]);
+    assert_eq!(pod.candidacy(), Candidacy::Withdrawn, "an old pod sends it");
+
+    pod.file.has_no_ready_pod = true;
+    for (second, candidacy, next_change) in [
+        (21, Candidacy::Reserve, 35),
+        (35, Candidacy::Withdrawn, 80),
+        (80, Candidacy::Reserve, 95),
+    ] {
+        pod.step(second);
+        assert_eq!(pod.candidacy(), candidacy, "{second}");
+        assert_eq!(pod.gate.wake(at(second)), Some(at(next_change)));
+    }
+}
+
+#[test]
+fn a_pod_claims_only_a_target_that_it_can_run() {
+    let mut after_boot = command(true);
+    after_boot["target"]["command"]["beforeBoot"] = json!(false);
+    for (task, [takes_calls, has_booted, has_runner], claims) in [
+        (command(true), [true, true, false], false),
+        (command(true), [false, false, true], true),
+        (after_boot.clone(), [true, false, true], false),
+        (after_boot.clone(), [true, true, false], false),
+        (after_boot, [false, true, true], true),
+        (migrate(), [false, true, true], false),
+        (migrate(), [true, false, false], true),
+    ] {
+        let mut pod = Pod::of("new", &[task]);
+        pod.capabilities = Capabilities {
+            takes_calls,
+            has_booted,
+            has_runner,
+        };
+        pod.read(1, &[]);
+        assert_eq!(
+            pod.candidacy().is_candidate(),
+            claims,
+            "{:?}",
+            pod.capabilities
+        );
+    }
+}

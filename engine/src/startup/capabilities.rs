@@ -1,0 +1,34 @@
+//! A pod can run some startup tasks before others: a command needs only the runner, and a route needs the app. An
+//! attempt that the pod cannot start would show as running, and would keep other pods from making it.
+
+use cabloy_crds::agent_config::Target;
+
+/// What the agent has observed in its pod.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Capabilities {
+    /// Whether the app is healthy, and listens.
+    pub takes_calls: bool,
+    /// Whether the app is healthy, and has finished its own startups. A worker may have no port.
+    pub has_booted: bool,
+    /// Whether the runner of commands is connected.
+    pub has_runner: bool,
+}
+
+impl Capabilities {
+    /// Those of a pod in which everything works.
+    pub const ALL: Self = Self {
+        takes_calls: true,
+        has_booted: true,
+        has_runner: true,
+    };
+
+    /// Returns whether the pod can start an attempt with this target now.
+    #[must_use]
+    pub fn can_run(self, target: &Target) -> bool {
+        match target {
+            Target::Command(command) if command.before_boot => self.has_runner,
+            Target::Command(_) => self.has_runner && self.has_booted,
+            _ => self.takes_calls,
+        }
+    }
+}

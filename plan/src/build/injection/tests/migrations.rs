@@ -1,0 +1,119 @@
+//! A restart waits for a migration, and manifests that weaken a migration get a notice.
+
+use jiff::Timestamp;
+
+use super::*;
+
+fn at(second: i64) -> Timestamp {
+    Timestamp::from_second(second).unwrap()
+}
+
+/// Returns a workload with one pod, whose agent has these further fields in its status.
+fn with_report(fields: &Value) -> World {
+    let mut world = World::with_app(&json!({}));
+    world.reconcile(&sound(&json!({})));
+    let mut status = json!(AgentStatus {
+        pod: "web-1".to_owned(),
+        ..AgentStatus::default()
+    });
+    for (name, value) in fields.as_object().unwrap() {
+        status[name] = value.clone();
+    }
+    let status = Arc::new(serde_json::from_value(status).unwrap());
+    world.observed.reports = [(String::new(), PollResult::Answered(status))].into();
+    world.observed.revisions = vec![ObservedRevision {
+        owner: "uid-of-web".into(),
+        ..ObservedRevision::default()
+    }];
+    world.observed.pods = vec![AgentPod {
+        name: "web-1".into(),
+        agent_runs: true,
+        ..AgentPod::default()
+    }];
+    world
+}
+
+/// Edits the resource at a second. Returns the second until which the restart waits.
+fn awaited_until(mut world: World, second: i64) -> Option<i64> {
+    let before = world.template().clone();
+    world.observed.at = at(second);
+    let notes = world.reconcile(&with_pause("7s"));
+    let deadline = notes.iter().find_map(|notice| match notice {
+        WorkloadNotice::AwaitsMigration(migration) => Some(migration.deadline.as_second()),
+        _ => None,
+    });
+    assert_eq!(*world.template() == before, deadline.is_some());
+    deadline
+}
+
+#[test]
+fn a_restart_waits_for_the_pod_that_migrates_until_a_deadline() {
+    let task = |state: &str, pod: &str, revision: &str| {
+        let task = json!({
+            "name": "migrate", "revision": revision, "state": state, "attempt": 1, "pod": pod, "deadline": at(900),
+        });
+        json!({"startups": [task]})
+    };
+    let of_0_5_0 = |message: &str| json!({"version": "0.5.0", "moreProblems": [{"reason": "NativeStartupRunning", "message": message}]});
+    for (report, expected) in [
+        (json!({}), None),
+        (json!({"migratingSince": at(10)}), Some(610)),
+        (task("Running", "web-1", "r1"), Some(900)),
+        (task("Running", "worker-1", "r1"), None),
+        (task("Running", "web-1", ""), None),
+        (task("Failed", "web-1", "r1"), None),
+        (
+            of_0_5_0("the app has been running startup a-version:databaseInit"),
+            Some(600),
+        ),
+        (
+            of_0_5_0("the app waits for the lock of startup a-version:databaseInit"),
+            None,
+        ),
+    ] {
+        assert_eq!(
+            awaited_until(with_report(&report), 20),
+            expected,
+            "{report}"
+        );
+        assert_eq!(
+            awaited_until(with_report(&report), expected.unwrap_or(20)),
+            None
+        );
+    }
+}
+
+#[test]
+fn the_wait_follows_the_progress_deadline_and_ends_when_the_pod_is_deleted() {
+    let mut world = with_report(&json!({"migratingSince": at(10)}));
+    world.live.0["spec"]["progressDeadlineSeconds"] = json!(3_600);
+    assert_eq!(awaited_until(world.clone(), 20), Some(3_610));
+    assert_eq!(
+        world.reconcile(&sound(&json!({}))),
+        [],
+        "nothing was edited"
+    );
+    world.observed.pods[0].terminating = true;
+    assert_eq!(awaited_until(world, 20), None);
+}
+
+#[test]
+fn a_second_container_of_the_app_and_recreate_get_notices_only_with_a_migration() {
+    let container = |name: &str, image: &str| json!({"name": name, "image": image});
+    let mut world = World::new(&json!({
+        "containers": [container("app", "shop:1"), container("worker", "shop:1"), container("proxy", "nginx")],
+        "initContainers": [container("assets", "shop:1"), {"name": "mails", "image": "shop:1", "restartPolicy": "Always"}],
+    }));
+    world.live.0["spec"]["strategy"] = json!({"type": "Recreate"});
+    let mut spec = json!({"workloads": [{"name": "web", "container": "app"}]});
+    assert_eq!(world.reconcile(&sound(&spec)), []);
+
+    spec["startups"] = json!([{"name": "migrate", "target": {"command": ["knex"]}}]);
+    let not_gated = |name: &str| WorkloadNotice::ContainerNotGated(name.to_owned());
+    let expected = [
+        not_gated("worker"),
+        not_gated("mails"),
+        WorkloadNotice::RecreateStrategy,
+    ];
+    assert_eq!(world.reconcile(&sound(&spec)), expected);
+}
