@@ -90,7 +90,7 @@ e2e-operations: build ## Does each kind of everyday operation once on the node.
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 alpha-3 release-0-2 release-0-3 \
 	release-0-4 oldest-kubernetes ipv6 old-redis others election engine any-pod nights releases cut-nodes chaos moves operations \
-	operations-cabloy4 operations-vona operations-nodes file-version newest-cabloy4 newest-vona each-world \
+	operations-cabloy4 operations-vona operations-generic operations-nodes file-version newest-cabloy4 newest-vona each-world \
 	each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-rust test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
@@ -168,6 +168,8 @@ nightly-newest-cabloy4:
 nightly-newest-vona:
 	tests/vona/new-project.sh $(CABLOY_VONA_BUILD)
 	$(MAKE) --no-print-directory nightly-operations-vona
+nightly-operations-generic:
+	$(MAKE) --no-print-directory operations MINUTES=$(APP_MINUTES) SEED=$(NIGHT) OPERATIONS=--generic
 nightly-operations-cabloy4 nightly-operations-vona: nightly-operations-%:
 	$(MAKE) --no-print-directory operations MINUTES=$(APP_MINUTES) SEED=$(NIGHT) OPERATIONS='--app $*'
 

@@ -7,6 +7,7 @@
 //!   app's log.
 //! * [`night`] adds a long job to runs that last some minutes, and compares messages with the log.
 //! * [`second_node`] drains the leader's node, switches it off, or cuts it off from the API server.
+//! * [`one_commit`] changes several things at once.
 //! * [`wrong_edit`] makes mistakes that must do no harm, and nothing may touch the [`neighbour`].
 //! * [`real_app`] replaces the stand-in. [`probes`] then checks the app's own data while the [`placement`] of its roles
 //!   changes, and [`messages`] checks its notifications. [`redis_move`] leaves a server that fails. Its [`releases`]
@@ -20,6 +21,7 @@ mod layouts;
 mod messages;
 mod neighbour;
 mod night;
+mod one_commit;
 pub mod operation;
 mod placement;
 mod probes;
@@ -94,6 +96,8 @@ pub struct Config {
     pub settle: Duration,
     /// App in place of the stand-in.
     pub app: Option<RealApp>,
+    /// Whether the stand-in is a generic app, which has no preload.
+    pub is_generic: bool,
 }
 
 impl Config {
@@ -118,6 +122,7 @@ pub struct Step {
 /// The app and the steps so far.
 struct World {
     app: Option<RealApp>,
+    is_generic: bool,
     stage: Testbed,
     neighbour: neighbour::Neighbour,
     settle: Duration,
@@ -166,6 +171,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
         neighbour: neighbour::Neighbour::start(&stage).await?,
         written: Value::Null,
         app: config.app,
+        is_generic: config.is_generic,
         cabloy: process::program("cabloy")?,
         settle: POD.max(config.settle),
         steps: Vec::new(),
@@ -507,7 +513,9 @@ impl World {
         } else {
             checks::ticks(&calls, until, &self.steps)?;
             checks::shards(&calls, until, &self.steps)?;
-            checks::jobs(&calls, until, &self.steps)?;
+            if !self.is_generic {
+                checks::jobs(&calls, until, &self.steps)?;
+            }
             checks::startups(&calls, version.unwrap_or_default(), &self.steps)?;
             checks::migrations_in_turn(&calls)?;
         }

@@ -37,6 +37,9 @@ struct Args {
     /// master if the seed is even, and otherwise three.
     #[arg(long)]
     app: Option<RealApp>,
+    /// Runs the stand-in as a generic app, which reads the operator's files itself.
+    #[arg(long, conflicts_with = "app")]
+    generic: bool,
 }
 
 #[tokio::main]
@@ -63,9 +66,11 @@ async fn main() -> anyhow::Result<ExitCode> {
             .seed
             .unwrap_or(if args.each { 0 } else { since_1970.as_secs() }),
         kinds: if args.only.is_empty() {
-            let mut kinds = args
-                .app
-                .map_or_else(Kind::of_stand_in, |_| RealApp::KINDS.to_vec());
+            let mut kinds = match args.app {
+                Some(_) => RealApp::KINDS.to_vec(),
+                None if args.generic => Kind::OF_GENERIC_APP.to_vec(),
+                None => Kind::of_stand_in(),
+            };
             // These take minutes, so only drawn runs have them.
             kinds.retain(|kind| {
                 let is_long = kind.disturbs_migration()
@@ -83,6 +88,7 @@ async fn main() -> anyhow::Result<ExitCode> {
             180
         })),
         app: args.app,
+        is_generic: args.generic,
     };
     println!("operations: SEED={}", config.seed);
     // Each lane has its own cluster, because the checks also read the operator's totals.

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use super::one_commit::Change;
 use super::operation::{AUDIT, FollowUp, ROLLOUT_STATUS};
 use super::real_app::{Release, SECOND_TENANT};
 use super::{Kind, Step, checks::none};
@@ -57,6 +58,7 @@ pub fn ran_once(calls: &[Call], steps: &[Step]) -> Result<(), String> {
     let operations = steps.iter().flat_map(|step| &step.operations);
     let expected = operations.filter_map(|operation| match operation.kind {
         Kind::FileVersion => Some((1, vec![""])),
+        Kind::OneCommit if operation.changes.contains(&Change::FileVersion) => Some((1, vec![""])),
         Kind::TroubledFileVersion => Some((2, vec!["", SECOND_TENANT])),
         _ => None,
     });

@@ -17,6 +17,8 @@ pub enum Kind {
     DeployDuringMigration,
     /// Adds a startup task that is a command, deploys the next version, and removes the task.
     DeployWithCommand,
+    /// Deploys the next version together with other changes, as one commit does. The operator may be late.
+    OneCommit,
     /// Deploys a real app whose framework migrates it, because a module has a higher `fileVersion`.
     FileVersion,
     /// Does the same with three pods and two tenants. The migration fails, its fix takes two minutes, and loses a pod.
@@ -98,6 +100,22 @@ pub enum Kind {
 }
 
 impl Kind {
+    /// Operations of the stand-in as a generic app. The others edit fields that only a framework has.
+    pub const OF_GENERIC_APP: [Self; 12] = [
+        Self::Deploy,
+        Self::SlowMigration,
+        Self::FailingMigration,
+        Self::DeployDuringMigration,
+        Self::DeployWithCommand,
+        Self::OneCommit,
+        Self::RollBack,
+        Self::Restart,
+        Self::Scale,
+        Self::MoveRedlock,
+        Self::KillOperator,
+        Self::DeleteLeader,
+    ];
+
     /// Returns the kinds of the stand-in. It has no data whose move could be checked.
     #[must_use]
     pub fn of_stand_in() -> Vec<Self> {
@@ -124,14 +142,17 @@ impl Kind {
     pub fn disturbs_migration(self) -> bool {
         matches!(
             self,
-            Self::SlowMigration | Self::FailingMigration | Self::DeployDuringMigration
+            Self::SlowMigration
+                | Self::FailingMigration
+                | Self::DeployDuringMigration
+                | Self::OneCommit
         )
     }
 
     /// Returns whether jobs may move to another server.
     #[must_use]
     pub fn moves_jobs(self) -> bool {
-        self == Self::MoveQueue || self.old_server().is_some()
+        matches!(self, Self::MoveQueue | Self::OneCommit) || self.old_server().is_some()
     }
 
     /// Returns whether the app or its agent may be killed during a call. Then its run is retried.
@@ -214,6 +235,8 @@ impl Kind {
                 another,
                 Self::KillOperator | Self::KillAgent | Self::UpgradeChart
             ),
+            // It stops the operator itself.
+            Self::OneCommit => true,
             // It waits for its own deploys. A killed agent would leave the attempt open for ten minutes.
             one if one.disturbs_migration() => another != Self::KillOperator,
             // It counts the runs in its own release, and a killed pod would add one.

@@ -14,6 +14,7 @@ use super::{
     Kind, RealApp, file_version,
     harm::{self, Masters},
     layouts::{self, PartialRelease},
+    one_commit::{self, Change, Commit, MAX_OPERATOR_DELAY},
     placement::{Data, Placement},
     real_app::Release,
     redis_move::{AWAIT_END, OldServer},
@@ -89,6 +90,8 @@ pub struct Operation {
     pub cure: Option<String>,
     /// Data of a real app that the operation destroys.
     pub(super) destroys: Vec<Data>,
+    /// What a commit changes besides the image.
+    pub(super) changes: Vec<Change>,
 }
 
 impl Operation {
@@ -132,6 +135,7 @@ impl Operation {
             follow_ups: Vec::new(),
             cure: None,
             destroys: Vec::new(),
+            changes: Vec::new(),
         }
     }
 }
@@ -146,6 +150,10 @@ pub struct Operations {
     file_version: u32,
     placement: Placement,
     queue: &'static str,
+    /// Number of commits that have edited the startup command.
+    command_edits: u32,
+    /// Number of commits that have edited a schedule.
+    schedule_edits: u32,
     /// Number of password changes.
     passwords: u32,
     /// Whether the last operation on the chart was an upgrade.
@@ -165,6 +173,8 @@ impl Operations {
             file_version: 0,
             placement: Placement::new(app, seed),
             queue: QUEUES[0],
+            command_edits: 0,
+            schedule_edits: 0,
             passwords: 0,
             upgraded: false,
             mistakes: Vec::new(),
@@ -193,6 +203,9 @@ impl Operations {
                 "kubectl rollout restart deployment/{server}; kubectl rollout status deployment/{server}"
             );
             operation.destroys = self.placement.restart(server);
+        } else if kind == Kind::OneCommit {
+            operation.changes = self.draw_changes();
+            operation.script = self.commit(&operation.changes).script();
         } else if let Some(old_server) = kind.old_server() {
             self.move_redis(old_server, &mut operation);
         } else if let Some(app) = self.placement.app
@@ -208,6 +221,63 @@ impl Operations {
     fn next_version(&mut self) -> u32 {
         self.version = self.version % VERSIONS + 1;
         self.version
+    }
+
+    /// Draws one or two changes. The first one makes the operator restart the pods.
+    fn draw_changes(&mut self) -> Vec<Change> {
+        let mut restarts = [Change::Command, Change::Redis];
+        restarts.shuffle(&mut self.random);
+        let [first, other] = restarts;
+        let of_app = match self.placement.app {
+            Some(_) => Change::FileVersion,
+            None => Change::Schedule,
+        };
+        match self.random.random_range(0..4) {
+            0 => vec![first],
+            1 => vec![first, other],
+            _ => vec![first, of_app],
+        }
+    }
+
+    fn commit(&mut self, changes: &[Change]) -> Commit {
+        let version = self.next_version();
+        let mut preparation = Vec::new();
+        let mut image = deploy(version);
+        let mut commands = Vec::new();
+        for change in changes {
+            match change {
+                Change::Command => {
+                    self.command_edits += 1;
+                    let after_boot = self.random.random();
+                    commands.push(one_commit::edit_command(self.command_edits, after_boot));
+                }
+                Change::Schedule => {
+                    self.schedule_edits += 1;
+                    commands.push(one_commit::edit_schedule(self.schedule_edits));
+                }
+                Change::Redis => commands.push(self.right_edit("queue")),
+                Change::FileVersion => {
+                    self.file_version += 1;
+                    preparation.push(format!("{AUDIT} SET update-{version} outlasts"));
+                    image = file_version::deploy(Release {
+                        version: &version.to_string(),
+                        file_version: self.file_version,
+                    });
+                }
+            }
+        }
+        // Tools apply the objects of a commit in different orders.
+        commands.push(image);
+        commands.shuffle(&mut self.random);
+
+        let is_operator_late = self.random.random_ratio(2, 3);
+        Commit {
+            version,
+            commands: [preparation, commands].concat(),
+            arguments: self.command_edits,
+            operator_delay: is_operator_late
+                .then(|| self.random.random_range(1..=MAX_OPERATOR_DELAY)),
+        }
     }
 
     fn real_deploy(&mut self, kind: Kind, app: RealApp) -> (String, Vec<FollowUp>) {
@@ -593,7 +663,7 @@ mod tests {
     #[test]
     fn the_deploys_of_real_apps_are_valid_scripts() {
         let mut kinds = Kind::value_variants().to_vec();
-        kinds.retain(|kind| kind.needs_framework());
+        kinds.retain(|kind| kind.needs_framework() || *kind == Kind::OneCommit);
         for app in [RealApp::Cabloy4, RealApp::Vona] {
             for operation in Operations::new(0, &kinds, Some(app)).each().flatten() {
                 let script = operation.whole_script();

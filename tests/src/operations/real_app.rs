@@ -36,12 +36,13 @@ pub enum RealApp {
 
 impl RealApp {
     /// Operations that need neither schedules of the resource nor the roles of the stand-in.
-    pub const KINDS: [Kind; 31] = [
+    pub const KINDS: [Kind; 32] = [
         Kind::Deploy,
         Kind::SlowMigration,
         Kind::FailingMigration,
         Kind::DeployDuringMigration,
         Kind::DeployWithCommand,
+        Kind::OneCommit,
         Kind::RollBack,
         Kind::FileVersion,
         Kind::RecreateDeployment,

@@ -83,7 +83,14 @@ pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
     ];
     let of_app = match config.app {
         Some(app) => app.manifests(masters, &config.kinds)?,
-        None => [code().to_string(), app().to_string(), shop(has_night)],
+        None => {
+            let mut app = app();
+            if config.is_generic {
+                app["spec"]["template"]["spec"]["containers"][0]["command"][1] =
+                    json!("/code/generic.js");
+            }
+            [code().to_string(), app.to_string(), shop(config)]
+        }
     };
     let secrets = secrets(0);
     // The server that records the calls exists already, except when somebody repeats a failed run.
@@ -144,6 +151,7 @@ pub fn code() -> Value {
         "data": {
             "server.js": include_str!("../../fixtures/server.js"),
             "night.js": include_str!("../../fixtures/night.js"),
+            "generic.js": include_str!("../../fixtures/generic.js"),
             "bootstrap.js": include_str!("../../fixtures/bootstrap.js"),
         }
     })
@@ -184,7 +192,7 @@ pub fn app() -> Value {
 
 /// Returns the resource. It has a startup task and three schedules that tick each second: one calls the app, one has
 /// shards on all pods, and one adds a job to its queue. Schedule `report` is not retried, so that each harm shows in its state.
-fn shop(has_night: bool) -> String {
+fn shop(config: &Config) -> String {
     let mut part = schedule("part", &json!({"http": {"path": "/part"}}));
     (part["shards"], part["runOn"]) = (json!(SHARDS), json!("AnyPod"));
     let mut spec = json!({
@@ -202,8 +210,16 @@ fn shop(has_night: bool) -> String {
         "startups": [{"name": "migrate", "target": {"http": {"path": "/migrate"}}}],
         "redis": redis(),
     });
-    if has_night {
+    if config.has_night() {
         night::add_to(&mut spec);
+    }
+    if config.is_generic {
+        spec["app"] = json!({"name": "shop", "framework": "generic", "healthPath": "/healthz"});
+        spec["queues"] = json!({"prefix": "bull_shop:queue"});
+        // Only a framework has the target `queue`. The app still adds jobs itself.
+        if let Some(schedules) = spec["schedules"].as_array_mut() {
+            schedules.retain(|schedule| *schedule != job_schedule());
+        }
     }
     shop_manifest(&spec)
 }
