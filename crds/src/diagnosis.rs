@@ -211,7 +211,7 @@ fn has_quorum(election: &ElectionStatus) -> bool {
 }
 
 /// Returns the findings that views print. A cause stands for its symptoms. Hints about the setup are left to
-/// `cabloy doctor`, unless they may explain a problem.
+/// `cabloy doctor`, unless they may explain a problem or cost data.
 pub fn shown(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
     let mut kinds = findings.iter().map(Finding::kind);
     let needs_explanation = kinds.any(|kind| kind.has(Trait::LikelyEffect));
@@ -220,6 +220,7 @@ pub fn shown(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
         let is_relevant = !finding.is_hint()
             || kind.layer() == Layer::Schedules
             || kind.has(Trait::Progress)
+            || kind.has(Trait::Caution)
             || (needs_explanation && kind.has(Trait::LikelyCause));
         finding.caused_by.is_none() && is_relevant
     })
@@ -282,6 +283,13 @@ mod tests {
             lines(&diagnosed(&kinds, &agent(&[true], Some("b")))),
             expected.map(ProblemKind::as_str)
         );
+    }
+
+    #[test]
+    fn a_hint_that_can_cost_data_shows_without_a_problem() {
+        let kinds = [ProblemKind::ContainerNotGated, PortUnclear];
+        let findings = diagnosed(&kinds, &agent(&[true], Some("b")));
+        assert_eq!(lines(&findings), ["ContainerNotGated"]);
     }
 
     #[test]

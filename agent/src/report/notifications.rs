@@ -85,7 +85,8 @@ impl Duty for Notifier {
         let deliveries = &mut self.deliveries;
         let Overview { pod, runs, .. } = &*self.overview;
         let is_gate_open = *pod.gate.borrow();
-        if !is_gate_open && !(file.has_no_ready_pod && runs.has_failed_startup()) {
+        let is_outage = file.has_no_ready_pod && runs.has_failed_startup();
+        if !is_gate_open && !is_outage {
             trace!("notifications wait for a ready pod");
             return Next::Within(Self::INTERVAL / 10).into();
         }

@@ -100,6 +100,8 @@ pub enum Trait {
     LikelyEffect,
     /// It is a result and does not pass by itself, so receivers get a message at once.
     Urgent,
+    /// It is a hint that can cost data, so the status shows it too.
+    Caution,
 }
 
 /// Row of the table.
@@ -292,7 +294,7 @@ problems! {
         /// this one starts before a migration.
         ///
         /// If it takes jobs or uses the database, move it to a Deployment of its own, and add that to `workloads`.
-        ContainerNotGated: Hint, Operator, Operator, None, None;
+        ContainerNotGated: Hint, Operator, Operator, None, None, [Caution];
         /// `envFrom` of a workload may also set `NODE_OPTIONS`. The operator overrides that value.
         ///
         /// If it does set the variable, move its flags to `workloads[].nodeOptions`.

@@ -266,7 +266,7 @@ impl Operations {
                 }
             }
         }
-        // Tools apply the objects of a commit in different orders.
+        // Tools apply the objects of a commit in any order.
         commands.push(image);
         commands.shuffle(&mut self.random);
 

@@ -81,16 +81,15 @@ pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
             "spec": {"selector": {"app": "shop-web"}, "ports": [{"port": 7002}]}
         }),
     ];
-    let of_app = match config.app {
-        Some(app) => app.manifests(masters, &config.kinds)?,
-        None => {
-            let mut app = app();
-            if config.is_generic {
-                app["spec"]["template"]["spec"]["containers"][0]["command"][1] =
-                    json!("/code/generic.js");
-            }
-            [code().to_string(), app.to_string(), shop(config)]
+    let of_app = if let Some(app) = config.app {
+        app.manifests(masters, &config.kinds)?
+    } else {
+        let mut app = app();
+        if config.is_generic {
+            app["spec"]["template"]["spec"]["containers"][0]["command"][1] =
+                json!("/code/generic.js");
         }
+        [code().to_string(), app.to_string(), shop(config)]
     };
     let secrets = secrets(0);
     // The server that records the calls exists already, except when somebody repeats a failed run.

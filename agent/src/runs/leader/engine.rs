@@ -13,6 +13,7 @@ use cabloy_engine::any_pod::Message;
 use cabloy_engine::core::{Action, Config, Core, Event, OpId, StepContext};
 use cabloy_engine::runs::elapsed;
 use cabloy_engine::safeguards::Rules;
+use cabloy_engine::startup::Capabilities;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -58,6 +59,19 @@ pub struct Engine {
     io: JoinSet<Reply>,
 }
 
+fn settings(runs: &Runs, term: &Term, capabilities: Capabilities) -> Config {
+    Config {
+        member: runs.member(),
+        token: term.token(),
+        environment: runs.pod.identity.environment.clone(),
+        pod_created: runs.startups.pod_age.creation(term.time()),
+        capabilities,
+        // A process leads at most once with the same token.
+        nonces: format!("{}-{}", runs.pod.process, term.token()),
+        rules: Rules::default(),
+    }
+}
+
 impl Engine {
     /// Runs until the term is lost or `stop` is cancelled. When it returns, no claim is pending.
     pub async fn run(runs: Arc<Runs>, ledger: Ledger, term: Term, stop: CancellationToken) {
@@ -80,16 +94,7 @@ impl Engine {
         let known = done.borrow_and_update().clone();
         let mut messages = runs.to_engine.open();
 
-        let settings = Config {
-            member: runs.member(),
-            token: term.token(),
-            environment: runs.pod.identity.environment.clone(),
-            pod_created: runs.startups.pod_age.creation(term.time()),
-            capabilities: *capabilities.borrow_and_update(),
-            // A process leads at most once with the same token.
-            nonces: format!("{}-{}", runs.pod.process, term.token()),
-            rules: Rules::default(),
-        };
+        let settings = settings(&runs, &term, *capabilities.borrow_and_update());
         let (core, actions) = term.with_records(|records, now, may_claim| {
             let context = StepContext {
                 now,
@@ -128,7 +133,9 @@ impl Engine {
                 () = stop.cancelled() => break,
                 // The claim of a task that is done must not lead to a call.
                 Ok(()) = done.changed() => Event::StartupsDone(done.borrow_and_update().clone()),
-                Ok(()) = capabilities.changed() => Event::Capabilities(*capabilities.borrow_and_update()),
+                Ok(()) = capabilities.changed() => {
+                    Event::Capabilities(*capabilities.borrow_and_update())
+                }
                 Some(Ok(reply)) = engine.io.join_next() => match reply {
                     Reply::Put(op, results) => Event::Put { op, results },
                     Reply::Read(result) => Event::Read(result),
