@@ -14,7 +14,10 @@ const POLL_MS = 250;
 /** @type {NodeJS.Timeout | undefined} */
 let timer;
 
-const interrupt = () => process.kill(process.pid, 'SIGINT');
+/** @param {NodeJS.Signals} signal The hold removes its own listener only when the signal arrives. */
+function interruptUnlessHandled(signal) {
+  if (process.listenerCount(signal) === 0) process.kill(process.pid, 'SIGINT');
+}
 
 /** Until the pod shuts down, each signal keeps its meaning. */
 function forwardStopSignals() {
@@ -22,8 +25,7 @@ function forwardStopSignals() {
   timer = setInterval(() => {
     if (!isPodDraining() || process.listenerCount('SIGINT') === 0) return;
     clearInterval(timer);
-    const unhandled = STOP_SIGNALS.filter(signal => process.listenerCount(signal) === 0);
-    for (const signal of unhandled) process.once(signal, interrupt);
+    for (const signal of STOP_SIGNALS) process.prependOnceListener(signal, interruptUnlessHandled);
   }, POLL_MS).unref();
 }
 

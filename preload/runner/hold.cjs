@@ -1,5 +1,5 @@
 // Starts the runner of commands, and holds the app before its first line until the migrations are done. In a pod with
-// commands, NODE_OPTIONS loads this file in each Node.js process. It patches nothing.
+// commands, NODE_OPTIONS loads this file in each Node.js process.
 'use strict';
 
 const fs = require('fs');
@@ -84,18 +84,32 @@ function waitForMigrations(main, tasks) {
   for (const signal of STOP_SIGNALS) process.removeListener(signal, ignore);
 }
 
-/** Delays a stop signal while a startup task runs beside the app. The signal then has its usual effect. */
+/** Delays a stop signal while a startup task runs beside the app, which it may call. The signal then has its usual effect. */
 function delayStopSignals() {
-  /** @param {NodeJS.Signals} signal */
-  function delay(signal) {
-    if (!isGateOpen()) waitForCommands();
-    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+  const emit = /** @type {(...args: any[]) => boolean} */ (process.emit);
+  const keepAlive = () => {};
+  /** @type {(signal: NodeJS.Signals, args: unknown[]) => boolean} */
+  function deliver(signal, args) {
+    if (!isGateOpen() && isDraining() && hasRunner()) {
+      setTimeout(deliver, POLL_MS, signal, args);
+      return true;
+    }
+    process.removeListener(signal, keepAlive);
+    return emit.call(process, signal, ...args) || process.kill(process.pid, signal);
   }
-  for (const signal of STOP_SIGNALS) process.prependOnceListener(signal, delay);
+  let isDelaying = true;
+  /** @type {(this: unknown, event: any, ...args: unknown[]) => boolean} */
+  function delayingEmit(event, ...args) {
+    return isDelaying && STOP_SIGNALS.includes(event) ? deliver(event, args) : emit.call(this, event, ...args);
+  }
+  /** @type {any} */ (process).emit = delayingEmit;
+  // Node.js binds `emit` at the first listener of a signal, and the preload of a framework has yet to patch it.
+  process.nextTick(() => STOP_SIGNALS.forEach(signal => process.on(signal, keepAlive)));
   const timer = setInterval(() => {
     if (!isGateOpen()) return;
     clearInterval(timer);
-    for (const signal of STOP_SIGNALS) process.removeListener(signal, delay);
+    isDelaying = false;
+    for (const signal of STOP_SIGNALS) process.removeListener(signal, keepAlive);
   }, POLL_MS).unref();
 }
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
+import http from 'node:http';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
@@ -16,17 +17,24 @@ async function until(what, holds) {
   for (const end = Date.now() + 60000; !holds(); await sleep(20)) assert(Date.now() < end, what);
 }
 
+/** The kernel has delivered a signal when it is no longer pending. */
+const untilDelivered = app => until('the signal', () => (
+  (app.signalCode ?? app.exitCode) !== null || !/^ShdPnd:.*[1-9a-f]/m.test(fs.readFileSync(`/proc/${app.pid}/status`, 'utf8'))
+));
+
 /** Starts an app that counts as the first process of its container. */
-function start(context, beforeBoot, script = '', flags = []) {
+function start(context, beforeBoot, script = '', flags = [], preload = '') {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'hold-'));
   const file = name => path.join(dir, name);
   const commands = { [COMMAND]: ['sh', '-c', 'touch begun; until [ -e go ]; do sleep 0.1; done; touch done'] };
   fs.writeFileSync(file('commands.json'), JSON.stringify({ commands, beforeBoot, pauseSeconds: 0, graceSeconds: 600 }));
   fs.writeFileSync(file('first.cjs'), `require('${RUNNER}/container.cjs').mainAncestorOfSelf = () => process.pid;`);
+  fs.writeFileSync(file('preload.cjs'), preload);
   const [runners, errors] = ['commands.sock', 'runner-errors.sock'].map(name => net.createServer().listen(file(name)));
+  const main = `${script}; setInterval(() => {}, 1000); setImmediate(console.log, 'up')`;
   const app = spawn(
     process.execPath,
-    [...flags, '-r', file('first.cjs'), '-r', `${RUNNER}/hold.cjs`, '-e', `${script}; setInterval(() => {}, 1000); console.log('up')`],
+    [...flags, '-r', file('first.cjs'), '-r', `${RUNNER}/hold.cjs`, '-r', file('preload.cjs'), '-e', main],
     { cwd: dir, env: { ...process.env, CABLOY_STATE_DIR: dir, CABLOY_BOOT_DIR: dir }, stdio: ['ignore', 'pipe', 'pipe'] },
   );
   context.after(() => {
@@ -39,7 +47,7 @@ function start(context, beforeBoot, script = '', flags = []) {
 }
 
 /** Ends the pod during a migration. Returns how the app has ended. */
-async function stopDuringMigration({ app, file, isUp, runners }, signal) {
+async function stopDuringMigration({ app, file, isUp, runners }, signal, meanwhile = () => {}) {
   const [[runner]] = await Promise.all([once(runners, 'connection'), isUp]);
   const call = { command: COMMAND, name: COMMAND, id: 'run', deadline: 'first', leftMs: 60000 };
   runner.resume().write(`${JSON.stringify({ order: 'start', number: 1, call })}\n`);
@@ -47,8 +55,8 @@ async function stopDuringMigration({ app, file, isUp, runners }, signal) {
   const exit = once(app, 'exit').then(([code, cause]) => ({ end: code ?? cause, isDone: fs.existsSync(file('done')) }));
   fs.writeFileSync(file('draining'), '');
   app.kill(signal);
-  // The kernel has delivered the signal when it is no longer pending.
-  await until('the signal', () => app.signalCode || !/^ShdPnd:.*[1-9a-f]/m.test(fs.readFileSync(`/proc/${app.pid}/status`, 'utf8')));
+  await untilDelivered(app);
+  await meanwhile();
   fs.writeFileSync(file('go'), '');
   return exit;
 }
@@ -67,6 +75,41 @@ describe('the hold', { concurrency: 3, skip: process.platform !== 'linux' && 'po
   ]) {
     test(`delays the end of a running app that ${name}`, async context => {
       assert.deepEqual(await stopDuringMigration(start(context, [], script), 'SIGINT'), { end, isDone: true });
+    });
+  }
+
+  test('lets the app answer its startup task while a signal waits', async context => {
+    const pod = start(context, [], "require('http').createServer((_, response) => response.end('here')).listen('app.sock')");
+    async function callApp() {
+      const request = http.get({ socketPath: pod.file('app.sock'), signal: AbortSignal.timeout(20000) });
+      const [response] = await once(request, 'response');
+      assert.equal((await response.toArray()).join(''), 'here');
+    }
+    assert.deepEqual(await stopDuringMigration(pod, 'SIGTERM', callApp), { end: 'SIGTERM', isDone: true });
+  });
+
+  for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) {
+    test(`leaves ${signal} to the drain of Vona's preload, and then to the app`, async context => {
+      const preload = `require('${RUNNER}/../vona.cjs').install(() => undefined, true)`;
+      const script = `
+        require('http').createServer((_, response) => {
+          response.write('open');
+          setInterval(() => require('fs').existsSync('answer') && response.end(), 20);
+        }).listen('app.sock');
+        process.on('SIGINT', () => process.exit(require('fs').existsSync('answer') ? 0 : 9));
+        setInterval(() => process.listenerCount('SIGQUIT') > 1 && require('fs').writeFileSync('forwards', ''), 20)`;
+      const pod = start(context, [], script, [], preload);
+      const [[runner]] = await Promise.all([once(pod.runners, 'connection'), pod.isUp]);
+      const [response] = await once(http.get({ socketPath: pod.file('app.sock'), agent: false }), 'response');
+      const ends = Promise.all([once(pod.app, 'exit'), response.toArray()]);
+      fs.writeFileSync(pod.file('draining'), '');
+      await once(runner.resume(), 'close');
+      await until('the drain', () => fs.existsSync(pod.file('forwards')));
+      pod.app.kill(signal);
+      await untilDelivered(pod.app);
+      fs.writeFileSync(pod.file('answer'), '');
+      const [exit] = await ends;
+      assert.deepEqual(exit, [0, null]);
     });
   }
 
