@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::{
     agent_config::{AgentFile, CommandsFile, Startup, Target},
-    agent_status::StartupState,
+    agent_status::{StartupState, StartupStatus},
     digest::hex,
     task_id::TaskRevision,
 };
@@ -75,7 +75,7 @@ impl TaskInputs {
                     let digests = self.0.entry(task.name.clone()).or_default();
                     digests
                         .entry(TaskRevision::parse(text).code.to_owned())
-                        .or_insert_with(|| digest(validated, observed, revision, task));
+                        .or_insert_with(|| digest(validated, observed, revision, revision, task));
                 }
             }
         }
@@ -90,9 +90,17 @@ impl TaskInputs {
         task: &Startup,
     ) -> Option<&'a str> {
         let digests = self.0.get(&task.name)?;
-        let wanted = digest(validated, observed, revision, task);
         let described =
             |pods: &ObservedRevision| described_revision(observed, &task.name, &pods.hash);
+        let has_same_inputs = |code: &&str| {
+            let is_of = |rollout| {
+                digests.get(*code) == Some(&digest(validated, observed, revision, rollout, task))
+            };
+            // With `latest`, a restart would repeat a command that has timed out. So its pods inherit that revision.
+            let is_inherited = described(revision) == Some(code)
+                || failures(observed, &task.name, code).any(|status| status.timed_out);
+            is_of(revision) || (is_inherited && observed.revisions.iter().any(is_of))
+        };
         let finished = digests
             .keys()
             .map(String::as_str)
@@ -102,7 +110,7 @@ impl TaskInputs {
             .into_iter()
             .chain(finished)
             .chain(newest_first)
-            .find(|code| digests.get(*code) == Some(&wanted))?;
+            .find(has_same_inputs)?;
 
         // An edit, such as a longer timeout of a route, may be the repair of a failure.
         let starts_anew = is_edited(observed, task) && has_failed(observed, &task.name, known);
@@ -129,25 +137,35 @@ fn is_edited(observed: &ObservedState, task: &Startup) -> bool {
 
 /// Returns whether a revision has failed in a way after which another attempt is safe.
 fn has_failed(observed: &ObservedState, task: &str, code: &str) -> bool {
-    let is_reported = observed
+    failures(observed, task, code).any(|status| !status.timed_out)
+        && !is_finished(observed, task, code)
+}
+
+/// Returns the reports of the agents for which this revision of a task has failed.
+fn failures<'a>(
+    observed: &'a ObservedState,
+    task: &'a str,
+    code: &'a str,
+) -> impl Iterator<Item = &'a StartupStatus> {
+    observed
         .reports
         .values()
         .filter_map(PollResult::status)
         .flat_map(|status| &status.startups)
-        .filter(|status| status.name == task && TaskRevision::parse(&status.revision).code == code)
-        .any(|status| status.state == StartupState::Failed && !status.timed_out);
-    is_reported && !is_finished(observed, task, code)
+        .filter(move |status| status.name == task && status.state == StartupState::Failed)
+        .filter(move |status| TaskRevision::parse(&status.revision).code == code)
 }
 
-/// Returns the digest of what the pods of a revision run for a task.
+/// Returns the digest of what the pods of a revision run for a task. With `latest`, the `rollout` stands for the code.
 fn digest(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     revision: &ObservedRevision,
+    rollout: &ObservedRevision,
     task: &Startup,
 ) -> String {
     let image = image_of(validated, observed, revision);
-    let rollout = if is_latest(image) { &revision.hash } else { "" };
+    let rollout = if is_latest(image) { &rollout.hash } else { "" };
     let target = match &task.target {
         Target::Command(command) => {
             let commands = commands_of(observed, revision).unwrap_or_default();

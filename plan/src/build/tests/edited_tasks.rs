@@ -140,6 +140,22 @@ fn an_edit_of_the_settings_restarts_only_a_task_that_has_failed_in_a_known_way()
 }
 
 #[test]
+fn a_restart_with_latest_waits_for_a_person_only_after_a_timeout() {
+    for timed_out in [true, false] {
+        let mut app = App::with_command();
+        let before = app.deploy("shop:latest", "knex");
+        app.report("Failed", timed_out);
+        let restarted = app.deploy("shop:latest", "knex");
+        assert_eq!(restarted == before, timed_out);
+
+        app.observed.reports.clear();
+        assert_eq!(app.reconcile(), restarted, "the first pod is gone");
+        app.report("Done", false);
+        assert_ne!(app.deploy("shop:latest", "knex"), restarted);
+    }
+}
+
+#[test]
 fn another_route_runs_also_if_the_edit_comes_with_the_upgrade() {
     let mut app = App::new(&json!({"http": {"path": "/tables"}}));
     let before = app.deploy("shop:1", "knex");
