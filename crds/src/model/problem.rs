@@ -399,9 +399,9 @@ problems! {
         StartupRunning: Transient, App, Operator, ClusterNotReady, None, [Progress];
         /// A startup task has used up its retries, or its command has timed out. The message says if it keeps trying.
         ///
-        /// After a timeout, first wait until the database has ended the statement, and check its result. If the code was
-        /// wrong, deploy a fixed image with a new tag. Otherwise repair the cause, and run `cabloy run startup/NAME`. See
-        /// `docs/guides/migrations.md#if-the-migration-fails`.
+        /// After a timeout, first wait until the database has ended the statement. If it has committed, mark it as
+        /// applied in your migration tool. If the code was wrong, deploy a fixed image with a new tag. Otherwise repair
+        /// the cause, and run `cabloy run startup/NAME`. See `docs/guides/migrations.md#if-the-migration-fails`.
         StartupFailed: Error, App, Agent, ClusterNotReady, RunLog, [Blocks];
         /// The agent that runs a startup task has stopped sending heartbeats. Its pod hangs, or its node is lost.
         ///

@@ -206,8 +206,8 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::MovingData => "迁移结束之前，请不要删除旧服务器。",
         Kind::DataNotMoved => "请排除故障，或者用提示中的命令确认或放弃迁移。不要删除旧服务器。",
         Kind::StartupFailed => {
-            "如果命令已超时，请先等数据库执行完该语句，并检查结果。如果是代码有错，请用新标签发布修复后的镜像。\
-             否则请排除故障，再运行 cabloy run startup/NAME。"
+            "如果命令已超时，请先等数据库执行完该语句；如果它已提交，请在迁移工具中把它标记为已执行。\
+             如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 cabloy run startup/NAME。"
         }
         Kind::ContainerNotGated => {
             "如果该容器处理作业或使用数据库，请把它移到单独的 Deployment，并加入 workloads。"
