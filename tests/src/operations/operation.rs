@@ -248,7 +248,7 @@ impl Operations {
             match change {
                 Change::Command => {
                     self.command_edits += 1;
-                    let after_boot = self.random.random();
+                    let after_boot = self.command_edits % 2 == 1;
                     commands.push(one_commit::edit_command(self.command_edits, after_boot));
                 }
                 Change::Schedule => {
