@@ -98,6 +98,8 @@ impl Dev {
 #[test]
 fn a_file_runs_without_kubernetes_and_without_redis() {
     let mut dev = Dev::start(&["--agents", "2"]);
+    dev.wait_for(&["ConfigMap shop-redis-redlock", "redis:6379"], 0);
+    dev.wait_for(&["another agent take over", "type k"], 0);
     dev.wait_for(&["nothing listens on 127.0.0.1"], 0);
     let app = dev.start_app();
     let pids = [dev.process.pid(), app.pid()];

@@ -1,11 +1,14 @@
-# The schedules of the sample app in this folder. `make try` runs both. Edit a schedule while they run.
+# The resource of the sample app in this folder. `make try` runs both. Edit a schedule or a role while they run.
 apiVersion: cabloy.io/v1alpha1
 kind: CabloyCluster
 metadata: {name: shop}
 spec:
   app: {framework: generic, port: 7012}
   workloads: [{name: shop-web}]
-  redis: {host: redis}
+  redis:
+    host: redis
+    roles:
+      queue: {host: redis-queue}
   schedules:
     - name: restock
       description: Refills the shelves

@@ -1,6 +1,7 @@
 //! `cabloy dev`: runs the schedules of a file on a laptop, without Kubernetes.
 //!
-//! * [`session`] reads the file, and [`agent_files`] turns it into the files of an agent.
+//! * [`session`] reads the file, and [`agent_files`] turns it into the files of an agent. [`preview`] shows what
+//!   the operator would make of it.
 //! * [`agents`] runs the agents. [`log`] decides what to print about them, and [`app_state`] what the dashboard shows.
 //! * [`typed_commands`] carries out what the user types. [`signing_key`](mod@signing_key) and [`header_secrets`] stand
 //!   in for Secrets.
@@ -10,6 +11,7 @@ mod agents;
 mod app_state;
 mod header_secrets;
 mod log;
+mod preview;
 #[cfg(test)]
 mod proptests;
 mod runner;
@@ -150,11 +152,8 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
     let mut agents = Agents::start(shared, args.agents.into()).await?;
     let mut log = Log::since(started);
     let mut input = if is_stdin { None } else { Some(commands()) };
-    if input.is_some() && io::stdin().is_terminal() {
-        anstream::println!(
-            "To run a schedule, type r NAME and Enter. c NAME cancels it, k kills the leader, \
-             q ends."
-        );
+    if input.is_some() {
+        print_keys(args.agents);
     }
     anstream::println!("To see all schedules in a browser, open {address}");
 
@@ -183,11 +182,15 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
                 // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
                 let current = manifest::text(&file).map_err(|error| error.to_string());
                 if current != applied && current == last_read {
+                    let previous_preview = session.preview().cloned();
                     let changes = match &current {
                         Ok(text) => session.apply(text),
                         Err(error) => Err(vec![format!("it cannot be read: {error}")]),
                     };
                     print(&edit(&name, changes));
+                    if let (Some(before), Some(preview)) = (&previous_preview, session.preview()) {
+                        preview.changes_since(before).iter().for_each(print);
+                    }
                     applied.clone_from(&current);
 
                     let previous_hints = hints;
@@ -237,6 +240,19 @@ fn print_headline(name: &str, session: &Session, redis: Option<&Redis>) {
         count(session.file().startups.len(), "startup task"),
         redis.map_or("in memory", |_| "in Redis"),
     );
+    if let Some(preview) = session.preview() {
+        anstream::println!("{}", preview.text());
+    }
+}
+
+/// Says what the user can type.
+fn print_keys(agents: u8) {
+    if agents > 1 {
+        anstream::println!("To stop the leader and see another agent take over, type k and Enter.");
+    }
+    if io::stdin().is_terminal() {
+        anstream::println!("To run a schedule, type r NAME and Enter. c NAME cancels it, q ends.");
+    }
 }
 
 /// Adds what the app has answered after the last line about each schedule and startup task.

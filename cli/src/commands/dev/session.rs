@@ -8,7 +8,7 @@ use cabloy_crds::CabloyCluster;
 use cabloy_crds::agent_config::{AgentFile, CommandsFile, Queues, Target};
 use cabloy_crds::request::{Request, RequestState, unused_id};
 use cabloy_crds::{agent_status::AgentStatus, resource::RequestStatus};
-use cabloy_plan::{ObservedState, PollResult, Settings, build, settle_requests};
+use cabloy_plan::{ObservedState, PollResult, settle_requests};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use tempfile::TempDir;
@@ -16,6 +16,7 @@ use tempfile::TempDir;
 use super::agent_files::{self, Laptop};
 use super::header_secrets;
 use super::log::{Line, leads};
+use super::preview::Preview;
 use crate::exit_code::Failure;
 use crate::manifest::Manifest;
 use crate::model::app::validated;
@@ -42,10 +43,18 @@ pub struct Session {
     /// Resource with all annotations.
     cluster: CabloyCluster,
     file: AgentFile,
-    /// Warnings about the file, with their lines.
-    warnings: Vec<String>,
+    notes: FileNotes,
     /// Hints about headers whose value has no source.
     missing_secrets: Vec<String>,
+}
+
+/// What the user learns about a valid file.
+#[derive(Debug)]
+struct FileNotes {
+    /// Warnings, with their lines.
+    warnings: Vec<String>,
+    /// `None` if the file lacks fields that only a cluster needs.
+    preview: Option<Preview>,
 }
 
 impl Session {
@@ -59,13 +68,13 @@ impl Session {
         app: Option<String>,
         laptop: Laptop,
     ) -> Result<Self, Vec<String>> {
-        let (cluster, warnings) = read(path, text, app.as_deref())?;
+        let (cluster, notes) = read(path, text, app.as_deref())?;
         let mut session = Self {
             file: render(&cluster, &laptop, &ObservedState::default())?.0,
             observed: ObservedState::default(),
             laptop,
             path: path.to_owned(),
-            warnings,
+            notes,
             missing_secrets: Vec::new(),
             app,
             folder: tempfile::tempdir().map_err(|error| vec![error.to_string()])?,
@@ -83,12 +92,12 @@ impl Session {
     /// Returns the reasons why the file is refused. The agents keep the version before.
     pub fn apply(&mut self, text: &str) -> Result<Vec<String>, Vec<String>> {
         let before = self.cluster.spec.clone();
-        let (mut cluster, warnings) = read(&self.path, text, self.app.as_deref())?;
+        let (mut cluster, notes) = read(&self.path, text, self.app.as_deref())?;
         for edit in self.edits.values() {
             edit.apply(&mut cluster);
         }
         self.write(cluster)?;
-        self.warnings = warnings;
+        self.notes = notes;
         let changes = differences(&before, &self.cluster.spec).into_iter();
         Ok(changes
             .map(|difference| format!("{} {}", difference.path, difference.change))
@@ -163,9 +172,14 @@ impl Session {
         &self.file
     }
 
+    pub fn preview(&self) -> Option<&Preview> {
+        self.notes.preview.as_ref()
+    }
+
     /// Returns what the user should know about this file before the first run.
     pub fn hints(&self, signing_key_file: &anyhow::Result<PathBuf>) -> Vec<Line> {
         let mut hints: Vec<_> = self
+            .notes
             .warnings
             .iter()
             .map(|warning| Line::bad("warning", warning))
@@ -230,12 +244,12 @@ impl Session {
     }
 }
 
-/// Checks a file as a cluster would. Returns its resource and its warnings.
+/// Checks a file as a cluster would.
 fn read(
     path: &Path,
     text: &str,
     app: Option<&str>,
-) -> Result<(CabloyCluster, Vec<String>), Vec<String>> {
+) -> Result<(CabloyCluster, FileNotes), Vec<String>> {
     let manifest = Manifest::find(path, text, app, crate::manifest::Grammar::Any)
         .map_err(|error| vec![error.to_string()])?;
     let mut cluster = manifest.laptop_cluster()?;
@@ -243,16 +257,16 @@ fn read(
     namespace.get_or_insert_with(|| NAMESPACE.to_owned());
     let planned =
         validated(&cluster, Timestamp::now()).map_err(|errors| manifest.mistakes(&errors))?;
-    let built = build(&planned, &ObservedState::default(), &Settings::default());
-    built.map_err(|error| manifest.mistakes(&[error]))?;
-    Ok((
-        cluster,
-        planned
+    let preview = Preview::new(&planned).map_err(|error| manifest.mistakes(&[error]))?;
+    let notes = FileNotes {
+        warnings: planned
             .warnings
             .iter()
             .map(|warning| manifest.with_location(warning))
             .collect(),
-    ))
+        preview: manifest.cluster().is_ok().then_some(preview),
+    };
+    Ok((cluster, notes))
 }
 
 /// Returns the agents' file, and the names of the roles. Invalid annotations have no effect, as in a cluster.
@@ -328,6 +342,39 @@ mod tests {
         assert_eq!(changes, ["schedules.restock.every 2s -> 5s"]);
         let (loaded, _) = cabloy_agent::config::files::load(session.config_dir()).unwrap();
         assert_eq!(loaded.file.schedules[0].every_ms, Some(5_000));
+    }
+
+    #[test]
+    fn the_preview_follows_an_edit_of_a_role() {
+        let sample = include_str!("../../../../examples/try/shop.yaml");
+        let mut session = session();
+        session.apply(sample).unwrap();
+        let before = session.preview().unwrap().clone();
+        let text = before.text();
+        let words: Vec<_> = text.split_whitespace().collect();
+        for row in [
+            "ConfigMap shop-redis-default redis:6379/0",
+            "ConfigMap shop-redis-queue redis-queue:6379/0",
+            "Deployment shop-web gets the container cabloy-agent",
+        ] {
+            assert!(words.join(" ").contains(row), "{text}");
+        }
+
+        session
+            .apply(&sample.replace("host: redis-queue", "host: jobs"))
+            .unwrap();
+        let expected = "would write ConfigMap shop-redis-queue: jobs:6379/0";
+        let changes = session.preview().unwrap().changes_since(&before);
+        assert_eq!(changes, [Line::good("operator", expected)]);
+    }
+
+    #[test]
+    fn a_file_without_a_redis_server_has_no_preview() {
+        let mut session = session();
+        let text = "{apiVersion: cabloy.io/v1alpha1, kind: CabloyCluster, metadata: {name: shop}, \
+                    spec: {app: {framework: generic, port: 7002}}}";
+        session.apply(text).unwrap();
+        assert!(session.preview().is_none());
     }
 
     #[test]
