@@ -500,6 +500,16 @@ async fn restored_objects(cluster: &Cluster, sample: &Sample, namespace: &str) -
     serde_json::from_str(&objects.to_string().replace(&recorded_uid, &uid)).unwrap()
 }
 
+/// Returns the agent's file of a sample with the creation time of its restored resource, since which that gates pods.
+fn restored_file(mut file: Value, resource: &Value) -> Value {
+    if let Some(Value::Object(times)) = file.pointer_mut("/floor/incidents/gatedSince") {
+        for time in times.values_mut() {
+            time.clone_from(&resource["metadata"]["creationTimestamp"]);
+        }
+    }
+    file
+}
+
 /// Asserts that the agent's file has all that a release wrote, and that no revision needs another migration.
 fn assert_file_is_kept(version: &str, mut before: Value, now: &Value) {
     let [migration] = &before["floor"]["startups"]["migrate"]
@@ -575,8 +585,9 @@ async fn objects_open(cluster: &'static Cluster, version: &str, namespace: Names
             "{version}"
         );
     }
-    assert_file_is_kept(version, agent_file(&old["configMaps"]), &agent_file(&maps));
     let resource = stage.get("cabloycluster", "shop").await;
+    let released_file = restored_file(agent_file(&old["configMaps"]), &resource);
+    assert_file_is_kept(version, released_file, &agent_file(&maps));
     assert_eq!(resource["spec"], old["resource"]["spec"], "{version}");
     assert!(resource["metadata"]["finalizers"].is_null());
     let types = |resource: &Value| {
