@@ -182,15 +182,7 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
                 // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.
                 let current = manifest::text(&file).map_err(|error| error.to_string());
                 if current != applied && current == last_read {
-                    let previous_preview = session.preview().cloned();
-                    let changes = match &current {
-                        Ok(text) => session.apply(text),
-                        Err(error) => Err(vec![format!("it cannot be read: {error}")]),
-                    };
-                    print(&edit(&name, changes));
-                    if let (Some(before), Some(preview)) = (&previous_preview, session.preview()) {
-                        preview.changes_since(before).iter().for_each(print);
-                    }
+                    apply_edit(&mut session, &name, &current).iter().for_each(print);
                     applied.clone_from(&current);
 
                     let previous_hints = hints;
@@ -286,6 +278,20 @@ async fn with_answers(
         }
     }
     all
+}
+
+/// Applies the text of an edited file. Returns the lines about its effects.
+fn apply_edit(session: &mut Session, name: &str, text: &Result<String, String>) -> Vec<Line> {
+    let previous_preview = session.preview().cloned();
+    let changes = match text {
+        Ok(text) => session.apply(text),
+        Err(error) => Err(vec![format!("it cannot be read: {error}")]),
+    };
+    let mut lines = vec![edit(name, changes)];
+    if let (Some(before), Some(preview)) = (&previous_preview, session.preview()) {
+        lines.extend(preview.changes_since(before));
+    }
+    lines
 }
 
 /// Describes the result of an edit.

@@ -40,9 +40,9 @@ impl Task {
             TaskStep::Own(NextStep::Finished(summary)) if timed_out => {
                 let (state, cause) = failure(summary);
                 let advice = format!(
-                    "wait for that work to end, and if it has committed, mark it as applied in your \
-                     migration tool; then raise timeout, and start the next attempt with cabloy run \
-                     {id}"
+                    "wait for that work to end, and if it has committed, mark it as applied in \
+                     your migration tool; then raise timeout, and start the next attempt with \
+                     cabloy run {id}"
                 );
                 (state, format!("{cause}; {advice}"))
             }
