@@ -14,6 +14,9 @@ const INTERVAL_MS = 250;
 /** Timeout for the first orders. After it, the app works as without an agent. */
 const ORDERS_TIMEOUT_MS = 15000;
 
+/** The flags that `envFrom` has set, and those that the operator has put in their place. */
+const NODE_OPTIONS = { replaced: process.env.CABLOY_REPLACED_NODE_OPTIONS || '', current: process.env.NODE_OPTIONS || '' };
+
 /**
  * @typedef {object} Orders
  * @property {boolean} [watches] Whether the agent watches native work. Otherwise the app is left alone.
@@ -83,4 +86,4 @@ class AgentLink {
   }
 }
 
-module.exports = { AgentLink };
+module.exports = { AgentLink, NODE_OPTIONS };

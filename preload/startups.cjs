@@ -1,7 +1,7 @@
 // Follows the startups of one process, and starts tenants.
 'use strict';
 
-const { AgentLink } = require('./agent.cjs');
+const { AgentLink, NODE_OPTIONS } = require('./agent.cjs');
 const { attempt, log, messageOf, missing, reportMissing } = require('./hooks.cjs');
 const { describeFailure } = require('./migrations.cjs');
 const { OwnJobs } = require('./own-jobs.cjs');
@@ -201,6 +201,7 @@ class Startups {
       closed: [...this.closed],
       workers: this.adapter.workers,
       queues: this.queueNames(),
+      nodeOptions: NODE_OPTIONS,
       ...reportMissing(),
       ...this.schedules.report(),
     };

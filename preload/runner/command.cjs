@@ -3,7 +3,8 @@
 
 const { spawn } = require('child_process');
 const fs = require('fs');
-const { commandProcesses, processes, sendSignal } = require('./container.cjs');
+const { commandProcesses, processes, sendSignal, sleep } = require('./container.cjs');
+const { Output } = require('./output.cjs');
 
 /** Time between SIGTERM and SIGKILL. The deadline of an attempt is one second more after its timeout. */
 const GRACE_MS = 9000;
@@ -13,41 +14,16 @@ const POLL_MS = 50;
 /** Time for which output may arrive after the end. A process that has left the group can keep the pipes open. */
 const OUTPUT_MS = 500;
 
-/** Number of characters of the output that are kept, to find its last line. */
-const MAX_TAIL = 4096;
-
-/** Lines that follow the error of Node.js or npm, and say nothing about it. */
-const FILLER = /^\s+at |^[\s}\]]*$|^Node\.js v\d|^Emitted 'error' event|^npm (notice|(error|ERR!)\s*($|A complete log|\/.*\.log$))/;
-
-/** An error of npm that names a cause. */
-const NPM_ERROR = /^npm (error|ERR!) (?!code|Lifecycle)/;
-
-/** Properties of an error, which Node.js prints in braces after its stack. */
-const PROPERTIES = /^ +at .* \{\n[^]*?^\}/gm;
-
-// eslint-disable-next-line no-control-regex
-const COLOURS = /\x1b\[[0-9;]*[A-Za-z]/g;
-
 /** @typedef {'timeout' | 'cancel' | 'shutdown'} StopCause */
 
+/** @typedef {{command: number, app: number, limit: number}} Shortage Memory in bytes when a command was killed for it. */
+
+/** @typedef {{line: string, earlierLines?: string[]}} Quote The last lines of the output. */
+
 /**
- * @typedef {{end: 'exited', code: number, line: string} | {end: 'killed', signal: string, line: string}
- *   | {end: 'stopped', cause: StopCause, line: string} | {end: 'cannotStart', error: string}} Ending
+ * @typedef {(Quote & ({end: 'exited', code: number} | {end: 'killed', signal: string, memory?: Shortage}
+ *   | {end: 'stopped', cause: StopCause})) | {end: 'cannotStart', error: string}} Ending
  */
-
-/** @type {(ms: number) => Promise<void>} */
-const sleep = ms => new Promise(resolve => { setTimeout(resolve, ms); });
-
-/** @type {(output: string) => string} */
-function lastLine(output) {
-  const lines = output.replace(COLOURS, '').replace(PROPERTIES, '').split(/[\r\n]/);
-  const meaningful = lines.filter(line => !FILLER.test(line));
-  let last = meaningful[meaningful.length - 1] || '';
-  // The first error of npm is the cause, and the others are advice.
-  if (last.startsWith('npm ')) last = meaningful.find(line => NPM_ERROR.test(line)) || last;
-  // The conversion replaces half a surrogate pair, which the agent would refuse.
-  return Buffer.from(last.trim()).toString();
-}
 
 /** macOS has no /proc. Its init removes ended processes, so there a signal shows whether a group is alive. */
 const HAS_PROC = fs.existsSync('/proc/self');
@@ -59,52 +35,42 @@ class Command {
   /**
    * @param {string[]} argv
    * @param {NodeJS.ProcessEnv} env
+   * @param {string[]} fifos
    */
-  constructor(argv, env) {
+  constructor(argv, env, fifos) {
     /** @type {StopCause | undefined} */
     this.stopCause = undefined;
+    /** @type {Shortage | undefined} */
+    this.shortage = undefined;
     /** @type {number | undefined} */
     this.group = undefined;
     /** @type {Promise<void> | undefined} */
     this.ending = undefined;
-    this.tail = '';
     this.key = env.CABLOY_IDEMPOTENCY_KEY;
+    this.isStartup = String(env.CABLOY_NAME).startsWith('startup/');
     /** @type {Promise<Ending>} It resolves when no process of the group is left. */
-    this.ended = this.run(argv, env).catch(error => ({ end: 'cannotStart', error: error.message }));
+    this.ended = this.run(argv, env, new Output(fifos)).catch(error => ({ end: 'cannotStart', error: error.message }));
   }
 
-  /** @type {(argv: string[], env: NodeJS.ProcessEnv) => Promise<Ending>} */
-  async run([program, ...args], env) {
-    const child = spawn(program, args, { env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+  /** @type {(argv: string[], env: NodeJS.ProcessEnv, output: Output) => Promise<Ending>} */
+  async run([program, ...args], env, output) {
+    const { child, copied } = output.attach(stdio => spawn(program, args, { env, detached: true, stdio }));
     this.group = child.pid;
-    const closed = new Promise(resolve => { child.on('close', resolve); });
-    /** @type {Promise<{code: number | null, signal: string | null}>} */
-    const exited = new Promise((resolve, reject) => {
+    /** @type {{code: number | null, signal: string | null}} */
+    const { code, signal } = await new Promise((resolve, reject) => {
       child.on('error', reject).on('exit', (code, signal) => resolve({ code, signal }));
     });
-    if (child.pid) {
-      this.copy(child.stdout, process.stdout);
-      this.copy(child.stderr, process.stderr);
-    }
 
-    const { code, signal } = await exited;
-    const cause = this.stopCause;
+    const { stopCause: cause, shortage: memory } = this;
     await this.endGroup();
-    await Promise.race([closed, sleep(OUTPUT_MS)]);
-    const line = lastLine(this.tail);
+    await Promise.race([copied, sleep(OUTPUT_MS)]);
+    const lines = output.lastLines();
+    /** @type {Quote} */
+    const quote = { line: lines.pop() || '', earlierLines: lines.length > 0 ? lines : undefined };
     // A command that handles SIGTERM may exit with 0, although its work is not done.
-    if (cause) return { end: 'stopped', cause, line };
-    return code === null ? { end: 'killed', signal: String(signal), line } : { end: 'exited', code, line };
-  }
-
-  /** @type {(from: import('stream').Readable, to: NodeJS.WriteStream) => void} A slow log slows the command down. */
-  copy(from, to) {
-    from.on('data', chunk => {
-      this.tail = (this.tail + chunk.slice(-MAX_TAIL)).slice(-MAX_TAIL);
-      if (to.write(chunk)) return;
-      from.pause();
-      to.once('drain', () => from.resume());
-    });
+    if (cause) return { end: 'stopped', cause, ...quote };
+    if (code === null) return { end: 'killed', signal: String(signal), memory, ...quote };
+    return { end: 'exited', code, ...quote };
   }
 
   /** @param {StopCause} cause */
@@ -113,9 +79,22 @@ class Command {
     this.endGroup();
   }
 
+  /** @param {Shortage} shortage It leaves no time for a gentle end. */
+  kill(shortage) {
+    this.shortage = shortage;
+    this.signalAll('SIGKILL');
+  }
+
+  /** @param {NodeJS.Signals} signal */
+  signalAll(signal) {
+    if (!this.group) return;
+    sendSignal(-this.group, signal);
+    for (const pid of this.strays()) sendSignal(pid, signal);
+  }
+
   /** @returns {number[]} Processes of a stopped command that have left its group, as those of `timeout` and `setsid` do. */
   strays() {
-    const all = this.stopCause && HAS_PROC ? commandProcesses(`CABLOY_IDEMPOTENCY_KEY=${this.key}`) : [];
+    const all = (this.stopCause || this.shortage) && HAS_PROC ? commandProcesses(`CABLOY_IDEMPOTENCY_KEY=${this.key}`) : [];
     return all.filter(other => other.group !== this.group).map(other => other.pid);
   }
 
@@ -124,11 +103,10 @@ class Command {
     const { group } = this;
     const end = async () => {
       if (!group) return;
-      const signalAll = (/** @type {NodeJS.Signals} */ signal) => [-group, ...this.strays()].forEach(pid => sendSignal(pid, signal));
-      signalAll('SIGTERM');
+      this.signalAll('SIGTERM');
       const killAt = Date.now() + GRACE_MS;
       while (isAlive(group) || this.strays().length > 0) {
-        if (Date.now() >= killAt) signalAll('SIGKILL');
+        if (Date.now() >= killAt) this.signalAll('SIGKILL');
         await sleep(POLL_MS);
       }
     };
@@ -137,4 +115,4 @@ class Command {
   }
 }
 
-module.exports = { Command, GRACE_MS, lastLine, sleep };
+module.exports = { Command, GRACE_MS };

@@ -15,6 +15,12 @@ const LOCK = `cabloy-runner${STATE_DIR.slice(-80)}`;
 /** Name of the one with which it asks the waiting app to exit. The container may have no writable folder. */
 const RESTART = `cabloy-restart${STATE_DIR.slice(-80)}`;
 
+/** Name of the one that it holds while a command runs. */
+const BUSY = `cabloy-busy${STATE_DIR.slice(-80)}`;
+
+/** @type {NodeJS.Signals[]} An image chooses one as its STOPSIGNAL. Under an init, each would end the container. */
+const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR2', 'SIGALRM', 'SIGPWR', 'SIGABRT'];
+
 /** Unit of the start times in /proc. */
 const TICKS_PER_SECOND = 100;
 
@@ -48,22 +54,33 @@ function describeStartError(error) {
 }
 
 /**
- * Tells the log and the agent why there is no runner. That needs no event loop, because the hold blocks it.
- * @param {unknown} error
+ * Sends a fact about the container to the agent. That needs no event loop, because the hold blocks it.
+ * @param {object} report See `agent/src/pod/command_runner/reports.rs`.
  */
-function reportStartError(error) {
-  const text = describeStartError(error).replace(/\s+/g, ' ');
-  log(`warning: commands cannot run: ${text}`);
+function sendReport(report) {
   try {
     /** @type {any} A connection to a Unix socket is open as soon as this call returns. */
-    const socket = require('net').connect(path.join(STATE_DIR, 'runner-errors.sock')).on('error', () => {});
+    const socket = require('net').connect(path.join(STATE_DIR, 'runner-reports.sock')).on('error', () => {});
     try {
-      fs.writeSync(socket._handle.fd, `${text}\n`);
+      fs.writeSync(socket._handle.fd, `${JSON.stringify(report)}\n`);
     } finally {
       socket.destroy();
     }
-  } catch { /* The agent is older or down. It still notices that no runner is connected. */ }
+  } catch { /* The agent is older or down. Each report is repeated when that ends. */ }
 }
+
+/** @param {unknown} error Why there is no runner. */
+function reportStartError(error) {
+  const startError = describeStartError(error).replace(/\s+/g, ' ');
+  log(`warning: commands cannot run: ${startError}`);
+  sendReport({ startError });
+}
+
+/** @type {(ms: number) => Promise<void>} */
+const sleep = ms => new Promise(resolve => { setTimeout(resolve, ms); });
+
+/** @type {(ms: number) => unknown} */
+const block = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 /** @type {(name: string) => boolean} */
 const hasStateFile = name => fs.existsSync(path.join(STATE_DIR, name));
@@ -91,6 +108,8 @@ const readProc = file => orEmpty(() => fs.readFileSync(`/proc/${file}`, 'latin1'
 const hasRunner = () => readProc('net/unix').includes(`@${LOCK}`);
 
 const wantsRestart = () => readProc('net/unix').includes(`@${RESTART}`);
+
+const hasOpenCommand = () => readProc('net/unix').includes(`@${BUSY}`);
 
 /** @returns {Process[]} Those that run. Process 1 is often no init, so ended ones may stay for ever. */
 function processes() {
@@ -134,6 +153,17 @@ function headStartOf(pid) {
   return other && own ? (own.startedAt - other.startedAt) / TICKS_PER_SECOND : 0;
 }
 
+/** @typedef {Process & {starter: number, program: string}} Runner It has the ID and the script of the process that started it. */
+
+/** @returns {Runner | undefined} */
+function findRunner() {
+  for (const other of processes()) {
+    const [, , , starter, program, lock] = readProc(`${other.pid}/cmdline`).split('\0');
+    if (lock === LOCK) return { ...other, starter: Number(starter), program };
+  }
+  return undefined;
+}
+
 /**
  * Returns the processes of the commands that any runner of this container has started.
  * @param {...string} variables Each must also have these, written as `NAME=value`.
@@ -156,6 +186,7 @@ function sendSignal(pid, signal) {
 }
 
 module.exports = {
-  LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, hasRunner, headStartOf, isDraining, isGateOpen, log, mainAncestor,
-  mainAncestorOfSelf, mayBoot, processes, readCommands, reportStartError, sendSignal, wantsRestart,
+  BUSY, LOCK, MARKER, RESTART, STATE_DIR, STOP_SIGNALS, block, commandProcesses, findRunner, hasOpenCommand, hasRunner,
+  headStartOf, isDraining, isGateOpen, log, mainAncestor, mainAncestorOfSelf, mayBoot, processes, readCommands, readProc,
+  reportStartError, sendReport, sendSignal, sleep, wantsRestart,
 };

@@ -5,11 +5,11 @@
 const fs = require('fs');
 const path = require('path');
 const {
-  MARKER, hasRunner, isDraining, isGateOpen, log, mainAncestorOfSelf, mayBoot, readCommands, reportStartError, wantsRestart,
+  LOCK, MARKER, STOP_SIGNALS, block, hasRunner, isDraining, log, mainAncestorOfSelf, mayBoot, readCommands,
+  reportStartError, wantsRestart,
 } = require('./container.cjs');
-
-/** @type {NodeJS.Signals[]} An image chooses one as its STOPSIGNAL. Under an init, each would end the container. */
-const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR2', 'SIGALRM', 'SIGPWR', 'SIGABRT'];
+const { reportMismatch } = require('./environment.cjs');
+const { delayShutdown, drainsCommands } = require('./shutdown.cjs');
 
 const POLL_MS = 100;
 
@@ -22,7 +22,8 @@ const RESTART_POLL_MS = 1000;
 /** Interval between two lines about the wait. */
 const REMIND_MS = 60000;
 
-const sleep = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
+/** Commands inherit from this process, so messages name it. */
+const program = path.basename(process.argv[1] || 'node');
 
 /** The app may change both before a runner must be replaced. */
 const env = { ...process.env, NODE_OPTIONS: '', CABLOY_NODE_OPTIONS: process.env.NODE_OPTIONS };
@@ -45,10 +46,12 @@ function openLog(main, stream) {
 function ensureRunner(main) {
   if (hasRunner() || isDraining()) return;
   const streams = [openLog(main, 1), openLog(main, 2)];
+  // `findRunner` reads the last three.
+  const args = [path.join(__dirname, 'runner.cjs'), String(main), String(process.pid), program, LOCK];
   try {
     // In a session of its own, the runner outlives a short script, and gets no signal that is meant for the app.
     require('child_process')
-      .spawn(process.execPath, [path.join(__dirname, 'runner.cjs'), String(main)], { env, cwd, detached: true, stdio: ['ignore', ...streams] })
+      .spawn(process.execPath, args, { env, cwd, detached: true, stdio: ['ignore', ...streams] })
       .on('error', reportStartError)
       .unref();
   } catch (error) {
@@ -58,17 +61,12 @@ function ensureRunner(main) {
   streams.filter(stream => stream !== 2).forEach(stream => fs.closeSync(stream));
 }
 
-/** When the pod ends, the runner stays only while a command runs. The end of the container would kill that. */
-function waitForCommands() {
-  while (isDraining() && hasRunner()) sleep();
-}
-
 /** @type {(main: number, tasks: string[]) => void} */
 function waitForMigrations(main, tasks) {
   const ignore = () => {};
   for (const signal of STOP_SIGNALS) process.on(signal, ignore);
   for (let waited = 0; !mayBoot(); waited += POLL_MS) {
-    waitForCommands();
+    while (drainsCommands()) block(POLL_MS);
     if (isDraining()) {
       log('the pod ends, so the app does not start');
       process.exit(0);
@@ -77,40 +75,11 @@ function waitForMigrations(main, tasks) {
       log('the container restarts, so that its startup probe cannot end the next attempt at a startup task');
       process.exit(1);
     }
-    if (waited % REMIND_MS === 0) log(`the app waits for ${tasks.join(', ')}; cabloy status shows how far that is`);
+    if (waited % REMIND_MS === 0) log(`the app waits for ${tasks.join(', ')}, before ${program} starts; cabloy status shows how far that is`);
     if (waited > 0 && waited % SUPERVISE_MS === 0) ensureRunner(main);
-    sleep();
+    block(POLL_MS);
   }
   for (const signal of STOP_SIGNALS) process.removeListener(signal, ignore);
-}
-
-/** Delays a stop signal while a startup task runs beside the app, which it may call. The signal then has its usual effect. */
-function delayStopSignals() {
-  const emit = /** @type {(...args: any[]) => boolean} */ (process.emit);
-  const keepAlive = () => {};
-  /** @type {(signal: NodeJS.Signals, args: unknown[]) => boolean} */
-  function deliver(signal, args) {
-    if (!isGateOpen() && isDraining() && hasRunner()) {
-      setTimeout(deliver, POLL_MS, signal, args);
-      return true;
-    }
-    process.removeListener(signal, keepAlive);
-    return emit.call(process, signal, ...args) || process.kill(process.pid, signal);
-  }
-  let isDelaying = true;
-  /** @type {(this: unknown, event: any, ...args: unknown[]) => boolean} */
-  function delayingEmit(event, ...args) {
-    return isDelaying && STOP_SIGNALS.includes(event) ? deliver(event, args) : emit.call(this, event, ...args);
-  }
-  /** @type {any} */ (process).emit = delayingEmit;
-  // Node.js binds `emit` at the first listener of a signal, and the preload of a framework has yet to patch it.
-  process.nextTick(() => STOP_SIGNALS.forEach(signal => process.on(signal, keepAlive)));
-  const timer = setInterval(() => {
-    if (!isGateOpen()) return;
-    clearInterval(timer);
-    isDelaying = false;
-    for (const signal of STOP_SIGNALS) process.removeListener(signal, keepAlive);
-  }, POLL_MS).unref();
 }
 
 function start() {
@@ -120,14 +89,13 @@ function start() {
 
   cwd = process.cwd();
   ensureRunner(main);
-  const { commands, beforeBoot } = readCommands();
-  if (beforeBoot.length > 0) waitForMigrations(main, beforeBoot);
+  const file = readCommands();
+  const hasMigrations = file.beforeBoot.length > 0;
+  reportMismatch(hasMigrations);
+  if (hasMigrations) waitForMigrations(main, file.beforeBoot);
   setInterval(ensureRunner, SUPERVISE_MS, main).unref();
   // A child of the app, such as a worker process, must end when the app tells it to.
-  if (process.send) return;
-  process.on('exit', waitForCommands);
-  const hasLaterTask = Object.keys(commands).some(name => name.startsWith('startup/') && !beforeBoot.includes(name));
-  if (hasLaterTask && !isGateOpen()) delayStopSignals();
+  if (!process.send) delayShutdown(file);
 }
 
 try {

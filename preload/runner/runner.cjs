@@ -7,16 +7,23 @@
 const fs = require('fs');
 const net = require('net');
 const path = require('path');
-const { Command, GRACE_MS, sleep } = require('./command.cjs');
+const { Command, GRACE_MS } = require('./command.cjs');
 const {
-  LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, headStartOf, isDraining, isGateOpen, mayBoot, readCommands,
-  reportStartError, sendSignal,
+  BUSY, LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, hasRunner, headStartOf, isDraining, isGateOpen, log, mayBoot,
+  readCommands, reportStartError, sendReport, sendSignal, sleep,
 } = require('./container.cjs');
+const { MemoryGuard } = require('./memory.cjs');
 
 const POLL_MS = 250;
 
 /** Time before a limit at which the runner has acted. */
 const MARGIN_MS = 1000;
+
+/** Interval between two counts of the slots, while commands run and while none does. */
+const COUNT_MS = { busy: 1000, idle: 5000 };
+
+/** Time in which a process of the app notices that there is no runner, and starts one. */
+const HANDOVER_MS = 7000;
 
 /** Number of ended attempts whose results a restarted agent can still get. */
 const MAX_REMEMBERED = 100;
@@ -41,6 +48,7 @@ const VARIABLES = {
  * @property {string} id All attempts of a run share it.
  * @property {string} deadline
  * @property {number} leftMs Time until that deadline.
+ * @property {string[]} [fifos] Files in the state folder for its output.
  */
 
 /** @typedef {import('./command.cjs').Ending | {end: 'unknownRun' | 'unknownCommand'} | {end: 'deferred', why: string}} Reply */
@@ -66,18 +74,81 @@ function environmentOf(call) {
   return env;
 }
 
-/** @type {(name: string) => Promise<boolean>} Whether no other process has that name. */
+/** @type {(name: string) => Promise<net.Server | undefined>} It returns nothing if another process has that name. */
 const takeLock = name => new Promise((resolve, reject) => {
   const server = net.createServer(client => client.destroy());
   server.on('error', (/** @type {NodeJS.ErrnoException} */ error) => {
-    if (error.code === 'EADDRINUSE') resolve(false);
+    if (error.code === 'EADDRINUSE') resolve(undefined);
     else reject(new Error(`no abstract socket (${error.code}), which Node.js 20.4 to 20.7 lack: use another version`));
   });
-  server.listen(`\0${name}`, () => resolve(true));
+  server.listen(`\0${name}`, () => resolve(server));
 });
 
-/** The hold names the container's first process. */
-const headStart = Number(process.argv[2]) ? headStartOf(Number(process.argv[2])) : 0;
+/** `cabloy dev` ends the runner by closing its input. */
+const isOnLaptop = process.argv[2] === '--dev';
+
+/** The hold names the container's first process, and its own. */
+const [mainProcess, starter] = process.argv.slice(2).map(Number);
+
+const headStart = mainProcess ? headStartOf(mainProcess) : 0;
+
+const running = () => [...open].flatMap(({ command }) => command || []);
+
+const memory = new MemoryGuard(running, error => log(`warning: the memory of commands is not watched: ${error}`));
+
+/** @type {net.Server | undefined} */
+let lock;
+
+/** @type {Promise<net.Server | undefined> | undefined} */
+let busyLock;
+
+/** @type {number | undefined} Time at which the process that started this runner was first seen to have ended. */
+let orphanedAt;
+
+/** @type {number | undefined} Time at which the pod was first seen to end. */
+let drainingSince;
+
+let lastReport = { text: '', at: 0 };
+
+/** Tells the agent and the app's processes what has changed. */
+function publishState() {
+  const { CABLOY_REPLACED_NODE_OPTIONS: replaced, CABLOY_NODE_OPTIONS: current } = process.env;
+  const runner = { slots: memory.slots(), nodeOptions: replaced && current ? { replaced, current } : undefined };
+  const text = JSON.stringify(runner);
+  if (text !== lastReport.text) sendReport({ runner });
+  lastReport = { text, at: Date.now() };
+
+  if (isOnLaptop) return;
+  if (running().length > 0) {
+    busyLock = busyLock || takeLock(BUSY);
+  } else if (busyLock) {
+    busyLock.then(server => server && server.close());
+    busyLock = undefined;
+  }
+}
+
+/**
+ * A helper of the start script may have started this runner, and the app may have another user or other variables. So
+ * after the helper's end, the runner has the lock only while it runs a command.
+ * @returns {boolean} Whether another runner has taken over.
+ */
+function offerLock() {
+  if (!starter || process.ppid === starter) return false;
+  orphanedAt = orphanedAt || Date.now();
+  if (open.size > 0) return false;
+  if (lock) lock.close();
+  lock = undefined;
+  return hasRunner();
+}
+
+/** @returns {Promise<boolean>} Whether this runner may start a command. */
+async function reclaimLock() {
+  offerLock();
+  if (orphanedAt === undefined) return true;
+  if (Date.now() < orphanedAt + HANDOVER_MS) return false;
+  lock = lock || await takeLock(LOCK) || lock;
+  return lock !== undefined;
+}
 
 let isRestarting = false;
 
@@ -106,30 +177,45 @@ async function run(attempt) {
   // A cancelled run has ended for the ledger, but its processes have some seconds left.
   const ending = [...open].filter(other => other.call.name === call.name && other.command && other.command.stopCause);
   await Promise.all(ending.map(other => other.reply));
+  if (!await reclaimLock()) return { end: 'deferred', why: "the app's own runner takes over" };
 
-  const { commands, beforeBoot, startupSeconds = Infinity } = readCommands();
+  const { commands, beforeBoot, pauseSeconds, startupSeconds = Infinity } = readCommands();
   if (!Object.keys(commands).includes(call.command)) return { end: 'unknownCommand' };
   if (isDraining()) return { end: 'deferred', why: 'the pod shuts down' };
   if (attempt.isCancelled || Date.now() >= stopAt) return { end: 'deferred', why: 'an earlier run was still ending' };
   const obstacle = beforeBoot.includes(call.command) && !mayBoot() && makeRoom(startupSeconds - call.leftMs / 1000);
   if (obstacle) return obstacle;
+  const slots = memory.slots();
+  if (slots && slots.used >= slots.total) {
+    return { end: 'deferred', why: "the container's memory limit has no room for another command" };
+  }
 
-  const command = new Command(commands[call.command], environmentOf(call));
+  const command = new Command(commands[call.command], environmentOf(call), call.fifos || []);
   attempt.command = command;
+  memory.watch();
+  publishState();
   const timer = setTimeout(() => command.stop('timeout'), stopAt - Date.now());
-  return command.ended.finally(() => clearTimeout(timer));
+  const ended = await command.ended.finally(() => clearTimeout(timer));
+
+  // A command may need the app, so its failure after the app's stop signal counts as an interruption.
+  const isAppStopped = drainingSince !== undefined && Date.now() >= drainingSince + pauseSeconds * 1000 - MARGIN_MS;
+  if (ended.end === 'exited' && ended.code !== 0 && isAppStopped && isGateOpen()) {
+    return { ...ended, end: 'stopped', cause: 'shutdown' };
+  }
+  return ended;
 }
 
 /** @type {(call: Call) => Attempt} An agent that has restarted may start a task of its pod again, and then shares the open attempt. */
 function start(call) {
-  const running = [...open].find(other => other.call.id === call.id && other.command && !other.command.stopCause);
-  if (running) return running;
+  const shared = [...open].find(other => other.call.id === call.id && other.command && !other.command.stopCause);
+  if (shared) return shared;
   /** @type {Attempt} */
   const attempt = { call };
   attempt.reply = run(attempt).catch(error => /** @type {Reply} */ ({ end: 'cannotStart', error: error.message })).finally(() => {
     open.delete(attempt);
     remembered.push(attempt);
     remembered.splice(0, remembered.length - MAX_REMEMBERED);
+    publishState();
   });
   open.add(attempt);
   return attempt;
@@ -146,6 +232,10 @@ function connect() {
   socket = link;
   // Each error also closes the socket. The agent says that no runner is connected.
   link.on('error', () => {}).on('close', () => { socket = undefined; });
+  link.on('connect', () => {
+    lastReport.text = '';
+    publishState();
+  });
   /** @type {Map<number, Attempt>} */
   const awaited = new Map();
   let rest = '';
@@ -168,11 +258,10 @@ function connect() {
   });
 }
 
-/** Commands may finish until shortly before the container could end. Before the gate opens, the hold delays that end. */
+/** Commands may finish until shortly before the grace period ends. `shutdown.cjs` keeps the container alive. */
 function shutdownDelayMs() {
   const { pauseSeconds, graceSeconds } = readCommands();
-  const pauseMs = pauseSeconds * 1000;
-  return (isGateOpen() ? pauseMs : Math.max(pauseMs, graceSeconds * 1000 - GRACE_MS)) - MARGIN_MS;
+  return Math.max(pauseSeconds * 1000, graceSeconds * 1000 - GRACE_MS) - MARGIN_MS;
 }
 
 /** Ends what a runner that was killed has left. The agent takes a new connection as proof of that. */
@@ -191,26 +280,27 @@ async function endLeftovers() {
 
 async function main() {
   // Without a reader of the log, the commands must still end in order.
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => stream.emit('drain'));
-  // `cabloy dev` ends the runner by closing its input.
-  const isOnLaptop = process.argv[2] === '--dev';
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   let isEnding = false;
   const end = () => { isEnding = true; };
   process.on('SIGTERM', end).on('SIGINT', end);
-  if (isOnLaptop) process.stdin.on('end', end).resume();
-  // Several processes of the app may start a runner at once.
-  else if (!await takeLock(LOCK)) return;
+  if (isOnLaptop) {
+    process.stdin.on('end', end).resume();
+  } else {
+    // Several processes of the app may start a runner at once.
+    lock = await takeLock(LOCK);
+    if (!lock) return;
+  }
   if (fs.existsSync('/proc/self')) await endLeftovers();
 
-  /** @type {number | undefined} */
-  let stopAt;
   while (open.size > 0 || !(isEnding || isDraining())) {
+    if (offerLock()) return;
     if (!socket) connect();
-    if (isEnding) stopAt = 0;
+    if (Date.now() - lastReport.at >= (open.size > 0 ? COUNT_MS.busy : COUNT_MS.idle)) publishState();
     // Kubelet also drains an agent that it only restarts.
-    else if (!isDraining()) stopAt = undefined;
-    else if (stopAt === undefined) stopAt = Date.now() + shutdownDelayMs();
-    if (stopAt !== undefined && Date.now() >= stopAt) open.forEach(({ command }) => command && command.stop('shutdown'));
+    drainingSince = isDraining() ? drainingSince || Date.now() : undefined;
+    const isTimeUp = drainingSince !== undefined && Date.now() >= drainingSince + shutdownDelayMs();
+    if (isEnding || isTimeUp) running().forEach(command => command.stop('shutdown'));
     await sleep(POLL_MS);
   }
 }

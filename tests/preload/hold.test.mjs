@@ -23,14 +23,14 @@ const untilDelivered = app => until('the signal', () => (
 ));
 
 /** Starts an app that counts as the first process of its container. */
-function start(context, beforeBoot, script = '', flags = [], preload = '') {
+function start(context, beforeBoot, script = '', flags = [], preload = '', pauseSeconds = 0) {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'hold-'));
   const file = name => path.join(dir, name);
-  const commands = { [COMMAND]: ['sh', '-c', 'touch begun; until [ -e go ]; do sleep 0.1; done; touch done'] };
-  fs.writeFileSync(file('commands.json'), JSON.stringify({ commands, beforeBoot, pauseSeconds: 0, graceSeconds: 600 }));
+  const commands = { [COMMAND]: ['sh', '-c', 'touch begun; until [ -e go ]; do sleep 0.1; done; touch done'], late: ['printenv', 'LATE'] };
+  fs.writeFileSync(file('commands.json'), JSON.stringify({ commands, beforeBoot, pauseSeconds, graceSeconds: 600 }));
   fs.writeFileSync(file('first.cjs'), `require('${RUNNER}/container.cjs').mainAncestorOfSelf = () => process.pid;`);
   fs.writeFileSync(file('preload.cjs'), preload);
-  const [runners, errors] = ['commands.sock', 'runner-errors.sock'].map(name => net.createServer().listen(file(name)));
+  const [runners, errors] = ['commands.sock', 'runner-reports.sock'].map(name => net.createServer().listen(file(name)));
   const main = `${script}; setInterval(() => {}, 1000); setImmediate(console.log, 'up')`;
   const app = spawn(
     process.execPath,
@@ -46,13 +46,19 @@ function start(context, beforeBoot, script = '', flags = [], preload = '') {
   return { app, errors, file, runners, isUp: once(beforeBoot.length > 0 ? app.stderr : app.stdout, 'data') };
 }
 
-/** Ends the pod during a migration. Returns how the app has ended. */
-async function stopDuringMigration({ app, file, isUp, runners }, signal, meanwhile = () => {}) {
+/** Starts the command. `exit` resolves with how the app has ended. */
+async function startCommand({ app, file, isUp, runners }) {
   const [[runner]] = await Promise.all([once(runners, 'connection'), isUp]);
   const call = { command: COMMAND, name: COMMAND, id: 'run', deadline: 'first', leftMs: 60000 };
   runner.resume().write(`${JSON.stringify({ order: 'start', number: 1, call })}\n`);
-  await until('the migration', () => fs.existsSync(file('begun')));
-  const exit = once(app, 'exit').then(([code, cause]) => ({ end: code ?? cause, isDone: fs.existsSync(file('done')) }));
+  await until('the command', () => fs.existsSync(file('begun')));
+  return { exit: once(app, 'exit').then(([code, cause]) => ({ end: code ?? cause, isDone: fs.existsSync(file('done')) })) };
+}
+
+/** Ends the pod during a migration. Returns how the app has ended. */
+async function stopDuringMigration(pod, signal, meanwhile = () => {}) {
+  const { app, file } = pod;
+  const { exit } = await startCommand(pod);
   fs.writeFileSync(file('draining'), '');
   app.kill(signal);
   await untilDelivered(app);
@@ -112,6 +118,56 @@ describe('the hold', { concurrency: 3, skip: process.platform !== 'linux' && 'po
       assert.deepEqual(exit, [0, null]);
     });
   }
+
+  for (const [name, script, end] of [
+    ['has no handler', '', 'SIGTERM'],
+    ['raises the signal again', "process.once('SIGTERM', () => process.kill(process.pid, 'SIGTERM'))", 'SIGTERM'],
+    ['raises it later, as NestJS does', "process.once('SIGTERM', () => setTimeout(() => process.kill(process.pid, 'SIGTERM'), 10))", 'SIGTERM'],
+    ['exits in its handler', "process.on('SIGTERM', () => process.exit(3))", 3],
+  ]) {
+    for (const pauseSeconds of [0, 5]) {
+      test(`keeps the container of a ready app that ${name} for its command, with a pause of ${pauseSeconds} s`, async context => {
+        const notes = "setInterval(() => process.listenerCount('SIGQUIT') && fs.writeFileSync('listens', ''), 20)";
+        const pod = start(context, [], `fs.writeFileSync('ready', ''); ${script}; setTimeout(() => ${notes}, 600)`, [], '', pauseSeconds);
+        const { exit } = await startCommand(pod);
+        if (pauseSeconds > 0) fs.writeFileSync(pod.file('draining'), '');
+        await until('the listeners', () => fs.existsSync(pod.file('listens')));
+        pod.app.kill('SIGTERM');
+        await untilDelivered(pod.app);
+        for (const name of ['draining', 'go']) fs.writeFileSync(pod.file(name), '');
+        assert.deepEqual(await exit, { end, isDone: true });
+      });
+    }
+  }
+
+  test('closes the connections of an app that has exited while its command runs', async context => {
+    const script = "fs.writeFileSync('ready', ''); net.createServer(client => client.on('data', () => process.exit(3))).listen('app.sock')";
+    const pod = start(context, [], script);
+    const { exit } = await startCommand(pod);
+    fs.writeFileSync(pod.file('draining'), '');
+    const client = net.connect(pod.file('app.sock')).resume();
+    client.write('exit');
+    await once(client, 'close');
+    fs.writeFileSync(pod.file('go'), '');
+    assert.deepEqual(await exit, { end: 3, isDone: true });
+  });
+
+  test('gives commands the variables of the app, and not those of a helper that has ended', async context => {
+    const pod = start(context, [], "fs.writeFileSync('ready', ''); setInterval(() => fs.existsSync('end') && process.exit(), 20)");
+    const [[first]] = await Promise.all([once(pod.runners, 'connection'), pod.isUp]);
+    fs.writeFileSync(pod.file('end'), '');
+    await once(pod.app, 'exit');
+    const app = spawn(process.execPath, [...pod.app.spawnargs.slice(1, -1), 'setInterval(() => {}, 1000)'], {
+      cwd: pod.file(''), env: { ...process.env, CABLOY_STATE_DIR: pod.file(''), CABLOY_BOOT_DIR: pod.file(''), LATE: 'set' }, stdio: 'ignore',
+    });
+    context.after(() => app.kill('SIGKILL'));
+    const [[second]] = await Promise.all([once(pod.runners, 'connection'), once(first.resume(), 'close')]);
+    const call = { command: 'late', name: 'late', id: 'run', deadline: 'first', leftMs: 60000 };
+    second.write(`${JSON.stringify({ order: 'start', number: 1, call })}\n`);
+    assert.equal(JSON.parse(await once(second, 'data')).line, 'set');
+    fs.writeFileSync(pod.file('draining'), '');
+    await once(second, 'close');
+  });
 
   test('tells the agent why the runner cannot start', async context => {
     const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission';

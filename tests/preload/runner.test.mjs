@@ -1,6 +1,6 @@
 // The real runner of commands, with a stand-in for the agent.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { on, once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
@@ -9,11 +9,14 @@ import path from 'node:path';
 import readline from 'node:readline';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { lastLine } from '../../preload/runner/command.cjs';
 import container from '../../preload/runner/container.cjs';
+import { missingVariables } from '../../preload/runner/environment.cjs';
+import { slotsFor } from '../../preload/runner/memory.cjs';
+import { lastLines } from '../../preload/runner/output.cjs';
 
 const RUNNER = new URL('../../preload/runner/runner.cjs', import.meta.url).pathname;
 const GRACE_MS = 10000;
+const MIB = 2 ** 20;
 
 /** Starts a grandchild, writes its ID to the file `pid`, and waits. Both note a SIGTERM in the file `term`. */
 const FAMILY = ['sh', '-c', `sh -c 'trap "echo >> term; exit" TERM; echo $$ > pid.new; mv pid.new pid; while :; do sleep 0.1; done' & wait`];
@@ -29,8 +32,10 @@ async function start(context, commands, more = {}, variables = {}) {
   const server = net.createServer().listen(file('commands.sock'));
   const connections = on(server, 'connection');
   const pod = { file, output: '', number: 0 };
+  const reports = net.createServer(async socket => Object.assign(pod, { state: JSON.parse((await socket.toArray()).join('')).runner }));
+  reports.listen(file('runner-reports.sock'));
   pod.spawn = () => {
-    const env = { ...process.env, ...variables, CABLOY_STATE_DIR: dir, CABLOY_BOOT_DIR: dir, SECRET: 'of the app' };
+    const env = { ...process.env, CABLOY_CGROUP_DIR: dir, ...variables, CABLOY_STATE_DIR: dir, CABLOY_BOOT_DIR: dir, SECRET: 'of the app' };
     const runner = spawn(process.execPath, [RUNNER], { cwd: dir, env, stdio: ['ignore', 'pipe', 'inherit'] });
     runner.stdout.on('data', text => { pod.output = (pod.output + text).slice(-1000); });
     context.after(() => runner.kill());
@@ -58,12 +63,36 @@ async function start(context, commands, more = {}, variables = {}) {
   context.after(() => {
     pod.socket.destroy();
     server.close();
+    reports.close();
     fs.rmSync(dir, { recursive: true });
   });
   pod.runner = pod.spawn();
   await pod.accept();
   return pod;
 }
+
+/** Returns a folder that imitates the cgroup of a container with 256 MiB, and a function that sets its memory. */
+function cgroup(context, version) {
+  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'cgroup-'));
+  context.after(() => fs.rmSync(root, { recursive: true }));
+  const [dir, limit, usage, field] = version === 2
+    ? [root, 'memory.max', 'memory.current', 'inactive_file']
+    : [path.join(root, 'memory'), 'memory.limit_in_bytes', 'memory.usage_in_bytes', 'total_inactive_file'];
+  fs.mkdirSync(dir, { recursive: true });
+  fs.writeFileSync(path.join(dir, limit), `${256 * MIB}\n`);
+  fs.writeFileSync(path.join(dir, usage), `${255 * MIB}\n`);
+  fs.writeFileSync(path.join(dir, 'memory.stat'), '');
+  // The page cache fills the rest. A write in place is never seen in part.
+  const use = mib => fs.writeFileSync(path.join(dir, 'memory.stat'), `${field} ${(255 - mib) * MIB}`.padEnd(60), { flag: 'r+' });
+  use(60);
+  return { env: { CABLOY_CGROUP_DIR: root }, use, setLimit: text => fs.writeFileSync(path.join(dir, limit), text.padEnd(20), { flag: 'r+' }) };
+}
+
+/** Takes that much memory, writes the file with the name of its run, and ends when the file `go` exists. */
+const holding = mib => [process.execPath, '-e', `
+  const kept = Buffer.alloc(${mib * MIB}, 1);
+  fs.writeFileSync(process.env.CABLOY_IDEMPOTENCY_KEY, '');
+  setInterval(() => fs.existsSync('go') && process.exit(kept[0] - 1), 20)`];
 
 describe('the runner', { concurrency: true }, () => {
   test('gives a command the variables of the app and of its run, and its arguments without a shell', async context => {
@@ -93,7 +122,7 @@ describe('the runner', { concurrency: true }, () => {
     shutdown: pod => fs.writeFileSync(pod.file('draining'), ''),
   })) {
     test(`ends the whole group gently at a ${cause}`, async context => {
-      const pod = await start(context, { family: FAMILY });
+      const pod = await start(context, { family: FAMILY }, { graceSeconds: 12 });
       fs.writeFileSync(pod.file('ready'), '');
       pod.send('start', { command: 'family', leftMs: GRACE_MS + (cause === 'timeout' ? 5000 : 600000) });
       await pod.untilFile('pid');
@@ -175,10 +204,69 @@ describe('the runner', { concurrency: true }, () => {
   });
 
   test('stops no command after a drain that was only the restart of the agent', async context => {
-    const pod = await start(context, { report: ['sh', '-c', 'touch draining; sleep 1; rm draining; sleep 5'] }, { pauseSeconds: 5 });
+    const pod = await start(context, { report: ['sh', '-c', 'touch draining; sleep 1; rm draining; sleep 5'] }, { pauseSeconds: 5, graceSeconds: 10 });
     fs.writeFileSync(pod.file('ready'), '');
     assert.equal((await pod.run({ command: 'report' })).code, 0);
   });
+
+  test('gives a command the grace period of its pod, and counts a failure in it as an interruption', async context => {
+    const script = 'touch started$0; until [ -e draining ]; do sleep 0.1; done; sleep 2; exit $0';
+    const pod = await start(context, { works: ['sh', '-c', script, '0'], fails: ['sh', '-c', script.replace('sleep 2', 'sleep 4'), '7'] });
+    fs.writeFileSync(pod.file('ready'), '');
+    for (const command of ['works', 'fails']) pod.send('start', { command, id: command });
+    await Promise.all([pod.untilFile('started0'), pod.untilFile('started7')]);
+    fs.writeFileSync(pod.file('draining'), '');
+    assert.deepEqual([(await pod.reply()).end, (await pod.reply()).cause], ['exited', 'shutdown']);
+  });
+
+  test('gives a command pipes, and writes only its whole lines', async context => {
+    const script = 'set -e; echo first; printf half; touch half; echo starts > /dev/stderr; until [ -e go ]; do sleep 0.1; done; printf " and whole" > /dev/stdout';
+    const pod = await start(context, { backup: ['sh', '-c', script] });
+    execFileSync('mkfifo', [pod.file('out'), pod.file('err')]);
+    pod.send('start', { command: 'backup', fifos: ['out', 'err'] });
+    await pod.untilFile('half');
+    await until('the first line', () => pod.output === 'first\n');
+    fs.writeFileSync(pod.file('go'), '');
+    const { code, line } = await pod.reply();
+    assert.deepEqual([code, line], [0, 'half and whole']);
+    await until('the last line', () => pod.output === 'first\nhalf and whole\n');
+  });
+
+  for (const version of [1, 2]) {
+    test(`starts a further command only if cgroup v${version} has room, and reports that`, async context => {
+      const container = cgroup(context, version);
+      const pod = await start(context, { report: holding(1) }, {}, container.env);
+      pod.send('start', { command: 'report', id: 'first' });
+      await until('the report', () => pod.state?.slots.used === 1);
+      assert.equal(pod.state.slots.total, 1);
+      assert.match((await pod.run({ command: 'report', id: 'second' })).why, /memory limit/);
+
+      container.setLimit(version === 2 ? 'max' : '9223372036854771712');
+      pod.send('start', { command: 'report', id: 'second' });
+      await pod.untilFile('second');
+      await until('the report', () => !pod.state.slots);
+      fs.writeFileSync(pod.file('go'), '');
+      assert.deepEqual([(await pod.reply()).code, (await pod.reply()).code], [0, 0]);
+    });
+
+    test(`kills the largest command near the limit of cgroup v${version}, and a migration last`, async context => {
+      const container = cgroup(context, version);
+      container.setLimit(`${1024 * MIB}`);
+      const pod = await start(context, { 'startup/fill': holding(90), large: holding(60), small: holding(1) }, {}, container.env);
+      for (const [command, id] of [['startup/fill', 'fill'], ['large', 'large'], ['small', 'small']]) {
+        pod.send('start', { command, id });
+        await pod.untilFile(id);
+      }
+      container.use(250);
+      container.setLimit(`${256 * MIB}`);
+      const { memory } = await pod.reply();
+      container.use(170);
+      assert(memory.command > 60 * MIB && memory.command < 90 * MIB && memory.app < 100 * MIB, JSON.stringify(memory));
+      assert.equal(memory.limit, 256 * MIB);
+      fs.writeFileSync(pod.file('go'), '');
+      assert.deepEqual([(await pod.reply()).code, (await pod.reply()).code], [0, 0]);
+    });
+  }
 
   test('keeps only the end of an endless output', async context => {
     const pod = await start(context, { flood: ['sh', '-c', 'head -c 400000000 /dev/zero; echo; echo done'] });
@@ -188,11 +276,32 @@ describe('the runner', { concurrency: true }, () => {
   });
 });
 
-test('the last line of a failure is its error, not the stack or the advice of npm', () => {
-  const output = '> report\n\x1b[31mError: no ink\x1b[0m\n    at main (report.js:1:1)\n}\n\nNode.js v20.1.0\nnpm error A complete log is in /x\n';
-  assert.equal(lastLine(output), 'Error: no ink');
-  assert.equal(lastLine('npm error Missing script: x\nnpm error\nnpm error   npm run\n'), 'npm error Missing script: x');
-  assert.equal(lastLine('Error: refused\nEmitted \'error\' event on Socket instance at:\n    at connect (net.js:1:1) {\n  errno: -111,\n  port: 5432\n}\n'), 'Error: refused');
+test('a failure quotes its last three lines that are no stack', () => {
+  const thrown = '/app/report.js:3\n  throw error;\n  ^\n\n\x1b[31mError: no ink\x1b[0m\n    at main (report.js:1:1)\n\nNode.js v20.1.0\n';
+  const heap = `<--- JS stacktrace --->\n\nFATAL ERROR: out of memory\n----- Native stack trace -----\n\n${' 1: 0xb8a3ec node::Abort() [node]\n'.repeat(9)}`;
+  for (const [output, lines] of [
+    [`a\nb\nc\n${thrown}`, ['b', 'c', 'Error: no ink']],
+    [`${thrown} ELIFECYCLE  Command failed.\n`, ['Error: no ink', 'ELIFECYCLE  Command failed.']],
+    [`${thrown}error Command failed.\ninfo Visit yarnpkg.com\n`, ['Error: no ink', 'error Command failed.', 'info Visit yarnpkg.com']],
+    [heap, ['FATAL ERROR: out of memory']],
+    ['npm error Missing script: x\nnpm error\nnpm error To see a list:\nnpm error   npm run\nnpm error A log is in /x\n', ['npm error Missing script: x']],
+    ['done\nnpm notice\nnpm notice New version\n', ['done']],
+    ['Error: refused\nEmitted \'error\' event on Socket instance at:\n    at connect (net.js:1:1) {\n  errno: -111,\n  port: 5432\n}\n', ['Error: refused']],
+  ]) {
+    assert.deepEqual(lastLines(output), lines);
+  }
+});
+
+test('each command counts with 128 MiB until it has more, and one always runs', () => {
+  for (const [limit, used, sizes, total] of [[128, 120, [], 1], [256, 66, [], 1], [1024, 66, [], 7], [1024, 76, [10], 7], [1024, 866, [800], 2]]) {
+    const slots = slotsFor({ limit: limit * MIB, used: used * MIB }, sizes.map(size => size * MIB));
+    assert.deepEqual(slots, { total, used: sizes.length });
+  }
+});
+
+test('the variables of the app that commands lack are those that no tool has set', () => {
+  const own = { SAME: 'ü', NODE_ENV: 'production', DATABASE_URL: 'db', PATH: '/app', npm_lifecycle_event: 'start', INIT_CWD: '/app' };
+  assert.deepEqual(missingVariables(own, ['SAME=Ã¼', 'NODE_ENV=test']), ['DATABASE_URL', 'NODE_ENV']);
 });
 
 test('only the first process of the container and its descendants are held', () => {

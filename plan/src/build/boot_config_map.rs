@@ -9,9 +9,7 @@ use cabloy_crds::{
     agent_config::{BootFile, CommandsFile, to_text},
     digest::hex,
     format::Format,
-    names::{
-        APP_CONFIG_DIR, BOOT_FILE, COMMANDS_FILE, CONFIG_DIR, HOLD_FILE, LEADER_FILE, REDLOCK_ROLE,
-    },
+    names::{APP_CONFIG_DIR, BOOT_FILE, COMMANDS_FILE, CONFIG_DIR, LEADER_FILE, REDLOCK_ROLE},
     object_names::{INJECTED_FIELDS, boot_prefix},
     resource::{Framework, Role},
     switchover::{Borrowing, NamedClients},
@@ -22,8 +20,11 @@ use crate::named_clients::named_clients;
 use crate::validate::{ClusterRef, ResolvedRole, ValidatedCluster};
 
 macro_rules! scripts {
+    (in $folder:literal: $($name:literal),+) => {
+        [$(($name, include_str!(concat!("../../../preload/", $folder, $name)))),+]
+    };
     ($($name:literal),+) => {
-        [$(($name, include_str!(concat!("../../../preload/", $name)))),+]
+        scripts!(in "": $($name),+)
     };
 }
 
@@ -67,21 +68,17 @@ pub const PRELOAD: [(&str, &str); 35] = scripts!(
 );
 
 /// Scripts that run commands. Only pods with a command get them.
-pub const RUNNER: [(&str, &str); 4] = [
-    (HOLD_FILE, include_str!("../../../preload/runner/hold.cjs")),
-    (
-        "command.cjs",
-        include_str!("../../../preload/runner/command.cjs"),
-    ),
-    (
-        "container.cjs",
-        include_str!("../../../preload/runner/container.cjs"),
-    ),
-    (
-        "runner.cjs",
-        include_str!("../../../preload/runner/runner.cjs"),
-    ),
-];
+pub const RUNNER: [(&str, &str); 8] = scripts!(
+    in "runner/":
+    "command.cjs",
+    "container.cjs",
+    "environment.cjs",
+    "hold.cjs",
+    "memory.cjs",
+    "output.cjs",
+    "runner.cjs",
+    "shutdown.cjs"
+);
 
 /// Files that the app's processes read at startup.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,0 +1,162 @@
+// Keeps commands from using up the memory limit that they share with the app.
+//
+// With cgroup v2, the kernel kills all processes of a container that reaches its limit. So a command starts only if
+// there is room, and is killed shortly before the limit. If the numbers cannot be read, neither rule applies.
+'use strict';
+
+const fs = require('fs');
+const path = require('path');
+const { processes, readProc, sleep } = require('./container.cjs');
+
+const MIB = 2 ** 20;
+
+/** Memory that each command is expected to need. */
+const RESERVED = 128 * MIB;
+
+/** Free memory below which a command is killed. */
+const MARGIN = 16 * MIB;
+
+/** Memory can grow by about 1 MiB in a millisecond. This leaves room for four times as much. */
+const GROWTH_PER_MS = 4 * MIB;
+
+const MIN_POLL_MS = 4;
+const MAX_POLL_MS = 100;
+
+/** Maximum time for which the other commands are paused while the kernel frees the memory of a killed one. */
+const RELEASE_MS = 1000;
+
+/** cgroup v1 shows a missing limit as a larger number. */
+const MAX_LIMIT = 2 ** 60;
+
+/** The files of each version, and the fields of `memory.stat` that the kernel can take back. */
+const VERSIONS = [
+  {
+    folder: '',
+    ownPath: /^0::(.*)/m,
+    files: ['memory.max', 'memory.current', 'memory.stat'],
+    reclaimable: /^(?:active_file|inactive_file|slab_reclaimable) (\d+)/gm,
+  },
+  {
+    folder: 'memory',
+    ownPath: /^\d+:memory:(.*)/m,
+    files: ['memory.limit_in_bytes', 'memory.usage_in_bytes', 'memory.stat'],
+    reclaimable: /^total_(?:active_file|inactive_file) (\d+)/gm,
+  },
+];
+
+/** @typedef {import('./command.cjs').Command} Command */
+
+/** @typedef {{limit: number, used: number}} Usage In bytes. */
+
+/** @type {(numbers: number[]) => number} */
+const sum = numbers => numbers.reduce((total, number) => total + number, 0);
+
+/** @returns {() => Usage | undefined} Reads the container's memory. It returns nothing if that has no limit. */
+function openCgroup() {
+  const root = process.env.CABLOY_CGROUP_DIR || '/sys/fs/cgroup';
+  const buffer = Buffer.alloc(16 * 1024);
+  /** @type {(fd: number) => string} */
+  const read = fd => buffer.toString('latin1', 0, fs.readSync(fd, buffer, 0, buffer.length, 0));
+  for (const { folder, ownPath, files, reclaimable } of VERSIONS) {
+    // A privileged container sees the cgroups of the whole node.
+    const [, own = ''] = ownPath.exec(readProc('self/cgroup')) || [];
+    const dirs = [path.join(root, folder, own), path.join(root, folder)];
+    const dir = dirs.find(candidate => files.every(file => fs.existsSync(path.join(candidate, file))));
+    if (!dir) continue;
+
+    const [limitFile, usageFile, statFile] = files.map(file => fs.openSync(path.join(dir, file), 'r'));
+    return () => {
+      const limit = parseInt(read(limitFile), 10);
+      if (!(limit < MAX_LIMIT)) return undefined;
+      const cached = sum([...read(statFile).matchAll(reclaimable)].map(([, bytes]) => Number(bytes)));
+      const used = parseInt(read(usageFile), 10) - cached;
+      return Number.isNaN(used) ? undefined : { limit, used };
+    };
+  }
+  return () => undefined;
+}
+
+/** @type {(commands: Command[]) => number[]} Returns the memory of each, with that of its descendants. */
+function sizesOf(commands) {
+  const all = commands.length > 0 ? processes() : [];
+  return commands.map(({ group }) => {
+    const pids = new Set(all.filter(other => other.group === group).map(other => other.pid));
+    // The loop also visits the entries that it adds.
+    for (const pid of pids) all.filter(other => other.parent === pid).forEach(child => pids.add(child.pid));
+    const fields = [...pids].flatMap(pid => [...readProc(`${pid}/status`).matchAll(/^Rss(?:Anon|Shmem):\s+(\d+)/gm)]);
+    return sum(fields.map(([, kilobytes]) => Number(kilobytes) * 1024));
+  });
+}
+
+/** @type {(usage: Usage, sizes: number[]) => {total: number, used: number}} A container always runs one command. */
+function slotsFor({ limit, used }, sizes) {
+  const promised = sum(sizes.map(size => Math.max(0, RESERVED - size)));
+  const further = Math.max(0, Math.floor((limit - used - promised) / RESERVED));
+  return { total: Math.max(1, sizes.length + further), used: sizes.length };
+}
+
+class MemoryGuard {
+  /**
+   * @param {() => Command[]} running
+   * @param {(error: unknown) => void} onError Called once, if the numbers cannot be read.
+   */
+  constructor(running, onError) {
+    this.running = running;
+    this.onError = onError;
+    /** @type {(() => Usage | undefined) | undefined} */
+    this.read = undefined;
+    this.isWatching = false;
+  }
+
+  /** @returns {Usage | undefined} */
+  usage() {
+    try {
+      this.read = this.read || openCgroup();
+      return this.read();
+    } catch (error) {
+      this.read = () => undefined;
+      this.onError(error);
+      return undefined;
+    }
+  }
+
+  /** Returns for how many commands the container has room, and how many run. Returns nothing without a limit. */
+  slots() {
+    const usage = this.usage();
+    return usage && slotsFor(usage, sizesOf(this.running()));
+  }
+
+  /** Polls the memory until no command runs. */
+  async watch() {
+    if (this.isWatching) return;
+    this.isWatching = true;
+    for (let usage = this.usage(); usage && this.running().length > 0; usage = this.usage()) {
+      const free = usage.limit - usage.used;
+      if (free < MARGIN) await this.killOne(usage);
+      await sleep(Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, free / GROWTH_PER_MS)));
+    }
+    this.isWatching = false;
+  }
+
+  /** @param {Usage} usage Kills the largest command, and a migration only if no other one is left. */
+  async killOne({ limit, used }) {
+    const commands = this.running().filter(command => !command.shortage);
+    if (commands.length === 0) return;
+    // They would grow while they are measured.
+    for (const command of commands) command.signalAll('SIGSTOP');
+    const sizes = sizesOf(commands);
+    const [largest] = commands
+      .map((command, index) => ({ command, size: sizes[index] }))
+      .sort((one, other) => Number(one.command.isStartup) - Number(other.command.isStartup) || other.size - one.size);
+    largest.command.kill({ command: largest.size, app: Math.max(0, used - sum(sizes)), limit });
+
+    const isReleased = () => {
+      const usage = this.usage();
+      return !usage || usage.limit - usage.used >= MARGIN;
+    };
+    for (const until = Date.now() + RELEASE_MS; !isReleased() && Date.now() < until;) await sleep(MIN_POLL_MS);
+    for (const command of commands) command.signalAll('SIGCONT');
+  }
+}
+
+module.exports = { MemoryGuard, slotsFor };
