@@ -148,6 +148,7 @@ impl Agent {
             reload::watch_files(options.config_paths(), environment, config, signing),
         );
         let worker_seen = app_worker.subscribe();
+        let uptime_source = Arc::clone(&commands);
         tasks.spawn(
             "health",
             health::watch_app(
@@ -155,6 +156,7 @@ impl Agent {
                 app_health,
                 app_worker,
                 pod.processes.subscribe(),
+                move || uptime_source.app_uptime(),
             ),
         );
         tasks.spawn(

@@ -18,6 +18,7 @@ mod call_progress;
 pub mod connection_pool;
 pub mod health;
 mod listening_ports;
+pub(crate) mod node_options;
 pub mod processes;
 mod response_outcome;
 pub mod signing;

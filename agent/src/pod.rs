@@ -9,7 +9,7 @@ pub(crate) mod connection_gate;
 pub(crate) mod drain_file;
 pub mod drain_socket;
 pub(crate) mod duty;
-mod expected_calls;
+pub(crate) mod expected_calls;
 pub(crate) mod history;
 mod identity;
 mod leadership_view;

@@ -161,13 +161,6 @@ pub use crate::model::enums::{
         "nativeScheduleHistory is the guard's work: set nativeSchedules to Guard, or remove it"
     ),
     validation = Rule::new(
-        "self.app.framework != 'generic' || self.workloads.all(w, !has(w.nodeOptions))"
-    )
-    .message(
-        "workloads[].nodeOptions is for the preload, which framework generic does without: remove \
-         it"
-    ),
-    validation = Rule::new(
         "self.app.framework != 'generic' || !has(self.schedules) || \
          self.schedules.all(s, has(s.target.http) || has(s.target.command))"
     )

@@ -516,7 +516,7 @@ mod tests {
             NoConnection NotStarted Busy NobodyListens Cancelled DeadlineExceeded AppFailed \
             UnreadableResult UnreadableState UnclearAnswer Skipped NoResult Gone \
             NotInThisVersion Interrupted PodEnded StaleToken CommandFailed CommandTimedOut \
-            CommandNotFound NoRunner";
+            CommandNotFound CommandOutOfMemory NoRunner";
         for reason in of_agents.split(' ') {
             assert!(!(ZH.reason)(reason).is_ascii(), "{reason}");
         }

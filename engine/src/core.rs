@@ -10,7 +10,7 @@
 //! * `schedule_loading`: loads schedules from the agent's file and the ledger
 //! * `shard_count_edits`: an edit of the number of shards
 //! * `schedules` and `startup_claims`: run schedules and startup tasks
-//! * `concurrency_limit`: the limit of concurrent calls
+//! * `concurrency_limit` and `commands`: the limit of concurrent calls, and the room for commands
 //! * `any_pod_assignment` and `runner_selection`: attempts on other pods, and the choice of a pod
 //! * `missing_routes`: schedules whose route only some workloads have
 //! * `retry_during_rollout`: retries that wait for a pod of the newest revision
@@ -23,6 +23,7 @@
 
 mod any_pod_assignment;
 mod claims;
+mod commands;
 mod concurrency_limit;
 mod events;
 mod garbage_collection;
@@ -272,6 +273,8 @@ impl Core {
         sorted.into_iter().map(|(name, active)| {
             if self.concurrency.has_running_shards(name) {
                 active.status_beside_running_shards()
+            } else if self.waits_for_memory(name) {
+                active.status_without_memory()
             } else {
                 active.status()
             }
@@ -337,6 +340,7 @@ impl Core {
         while let Some(name) = self.concurrency.next_turn(limit, context.now) {
             self.step_schedule(&name, context.now);
         }
+        self.step_waiting_commands(context.now);
         self.step_runners(context.now);
         while let Some(key) = self.timers.take_due(context.now) {
             match key {

@@ -21,6 +21,7 @@ pub mod alerts;
 pub mod any_pod;
 mod call;
 pub mod calls_after_restart;
+pub mod command_slots;
 pub mod config_version;
 pub mod core;
 mod former;

@@ -45,6 +45,9 @@ pub const UNCLEAR_ANSWER: &str = "UnclearAnswer";
 /// Reason of an attempt whose command was stopped at its timeout.
 pub const COMMAND_TIMED_OUT: &str = "CommandTimedOut";
 
+/// Reason of an attempt whose command was killed because its container neared the memory limit.
+pub const COMMAND_OUT_OF_MEMORY: &str = "CommandOutOfMemory";
+
 /// Reason of an attempt without a result at its deadline.
 pub(crate) const DEADLINE_EXCEEDED: &str = "DeadlineExceeded";
 
@@ -393,10 +396,13 @@ impl Run {
         }
     }
 
-    /// Returns whether the latest attempt was stopped at its timeout, or has passed its deadline without a result.
-    pub(crate) fn has_timed_out(&self, now: Timestamp) -> bool {
+    /// Returns whether the latest attempt was stopped at its timeout or for its memory, or has passed its deadline
+    /// without a result.
+    pub(crate) fn was_stopped(&self, now: Timestamp) -> bool {
         match &self.last {
-            Some((_, AttemptStage::Finished(outcome))) => outcome.reason == COMMAND_TIMED_OUT,
+            Some((_, AttemptStage::Finished(outcome))) => {
+                [COMMAND_TIMED_OUT, COMMAND_OUT_OF_MEMORY].contains(&outcome.reason.as_str())
+            }
             Some((_, AttemptStage::Started { .. })) => !self.is_open(now),
             Some((_, AttemptStage::Claiming | AttemptStage::Abandoned)) | None => false,
         }

@@ -4,7 +4,7 @@
 //! and removes nothing else. If that `ConfigMap` is lost, the names of the fields identify them.
 
 use cabloy_crds::{
-    names::{AGENT_CONTAINER, AGENT_PORT, BOOT_DIR, STARTED_PATH},
+    names::{AGENT_CONTAINER, AGENT_PORT, BOOT_DIR, REPLACED_NODE_OPTIONS, STARTED_PATH},
     object_names::{
         APP_CONFIG_VOLUME, BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, CONFIG_VOLUME,
         FORMER_SECRETS_VOLUME, HEADER_SECRET_VOLUME, INJECTED_FIELDS, NOTIFY_VOLUME,
@@ -104,6 +104,14 @@ impl InjectedFields {
         self.0.pointer("/spec/initContainers/0")
     }
 
+    /// Returns whether the pods report the flags that `envFrom` sets in `NODE_OPTIONS`.
+    pub(crate) fn reports_node_options(&self) -> bool {
+        items(&self.0["spec"], "containers")
+            .iter()
+            .flat_map(|container| items(container, "env"))
+            .any(|variable| has_name(variable, REPLACED_NODE_OPTIONS))
+    }
+
     /// Removes the fields from a workload. Fields that somebody has edited stay.
     pub fn remove_from(&self, workload: &mut Value) {
         let Some(template) = workload.pointer_mut("/spec/template") else {
@@ -192,7 +200,9 @@ fn is_our_variable(variable: &Value) -> bool {
     let value = variable["value"].as_str().unwrap_or_default();
     let loads_preload =
         has_name(variable, "NODE_OPTIONS") && value.starts_with(&format!("--require {BOOT_DIR}/"));
-    has_name(variable, "CABLOY_BOOT_DIR") || loads_preload
+    has_name(variable, "CABLOY_BOOT_DIR")
+        || has_name(variable, REPLACED_NODE_OPTIONS)
+        || loads_preload
 }
 
 fn is_our_volume(item: &Value) -> bool {

@@ -1,8 +1,8 @@
 //! Checks the health of the app beside the agent.
 //!
 //! An agent should not lead or call while its app is down, but one slow response should not cost it the lease. So a
-//! closed port counts at once, and any other failure only after several checks in a row. A worker that needs no
-//! calls may have no port. Then the reports of its processes decide.
+//! closed port counts at once, and any other failure only after several checks in a row. An app that gets no
+//! requests may have no port. Then the reports of its processes decide, or the time for which it has run.
 
 use std::time::{Duration, Instant};
 
@@ -31,11 +31,24 @@ const SEARCH_AFTER: Duration = Duration::from_secs(20);
 pub(crate) enum Listener {
     /// The agent may have to call the app.
     Required,
-    /// Other pods get all calls.
+    /// It gets no requests, and also counts as started when its preload says so.
     Optional,
+    /// The same, or when it has run for this time.
+    OptionalAfter(Duration),
 }
 
-/// Returns whether the app is healthy and listens. A worker without a port must claim no run.
+impl Listener {
+    /// Returns whether an app that has never listened works anyway.
+    fn accepts(self, processes: &Processes, uptime: Option<Duration>) -> bool {
+        match self {
+            Self::Required => false,
+            Self::Optional => processes.have_started(),
+            Self::OptionalAfter(time) => processes.have_started() || uptime >= Some(time),
+        }
+    }
+}
+
+/// Returns whether the app is healthy and listens.
 pub(crate) fn takes_calls(app: &AppStatus) -> bool {
     app.healthy && app.failure != Some(AppFailure::Down)
 }
@@ -85,12 +98,14 @@ fn next_status(
     }
 }
 
-/// Checks the current app forever. Publishes changes of its status, and the worker process that answered.
+/// Checks the current app forever. Publishes changes of its status, and the worker process that answered. `uptime`
+/// returns the time for which the app has run.
 pub async fn watch_app(
     mut app: watch::Receiver<Option<AppClient>>,
     status: watch::Sender<AppStatus>,
     worker: watch::Sender<Option<Worker>>,
     mut processes: watch::Receiver<Processes>,
+    uptime: impl Fn() -> Option<Duration>,
 ) {
     let mut failures = 0;
     let started = Instant::now();
@@ -125,10 +140,8 @@ pub async fn watch_app(
                 let (mut next, failed) = next_status(&before, failures, check);
                 blocker = processes.borrow().blocker();
                 // An app that has closed its port is ending, even if its processes still report.
-                let works_without_port = app.listener == Listener::Optional
-                    && is_down
-                    && !has_listened
-                    && processes.borrow().have_started();
+                let works_without_port =
+                    is_down && !has_listened && app.listener.accepts(&processes.borrow(), uptime());
                 if blocker.is_some() {
                     next = AppStatus {
                         healthy: false,

@@ -27,6 +27,7 @@ use tracing::Instrument as _;
 
 use self::running_startups::RunningStartup;
 pub(crate) use self::startup_failures::StartupFailure;
+use super::node_options::NodeOptions;
 use crate::log::OrLog as _;
 
 const MAX_PROCESSES: usize = 256;
@@ -106,6 +107,8 @@ pub(crate) struct ProcessReport {
     pub waiting_schedules: BTreeSet<ForeignText>,
     /// Names of the queues that it has opened. Empty if it has too many, or a preload up to 0.2.0.
     queues: Vec<String>,
+    /// Preloads up to 0.5.0 do not say.
+    node_options: Option<NodeOptions>,
 }
 
 /// Schedule that Redis lacks, and that a process cannot add.
@@ -148,6 +151,12 @@ impl Processes {
             .peekable();
         reports.peek()?;
         Some(reports.all(|report| report.writes_schedules && report.unsupported.is_empty()))
+    }
+
+    pub(crate) fn node_options(&self) -> Option<NodeOptions> {
+        self.reports
+            .values()
+            .find_map(|report| report.node_options.clone())
     }
 
     /// Returns the queues that any process has opened.

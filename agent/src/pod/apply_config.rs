@@ -28,7 +28,7 @@ pub(crate) async fn apply_config(
     loop {
         let loaded = config.borrow_and_update().loaded.clone();
         if let Some(loaded) = loaded {
-            let listener = super::expected_calls::listener(&loaded.file, &pod.identity);
+            let listener = super::expected_calls::listener(&loaded, &pod.identity);
             let client = Some(AppClient::of_file(&loaded.file, listener));
             if *app_client.borrow() != client {
                 app_client.send_replace(client);

@@ -3,7 +3,9 @@
 //! The runner connects to a socket in the state folder, which nothing outside the pod reaches. `messages` has what both
 //! send. `preload/runner/` is the other side, and also holds the app until the agent allows its start.
 
+mod fifos;
 mod messages;
+mod reports;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,22 +13,30 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use cabloy_crds::agent_status::Problem;
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::names::COMMANDS_FILE;
+use cabloy_engine::command_slots::CommandSlots;
 use cabloy_engine::runs::Outcome;
 use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixStream;
 use tokio::sync::{mpsc, oneshot, watch};
 
+use self::fifos::Fifos;
 use self::messages::{Ending, Order, Reply, RunnerCall};
+use self::reports::{Mismatch, Report, RunnerState};
+use crate::app::node_options::NodeOptions;
 use crate::app::{Call, not_started};
 use crate::log::OrLog as _;
 
 const SOCKET: &str = "commands.sock";
 
-/// Socket on which the app's container says why its runner cannot start. A connection to the other one counts as a runner.
-const ERROR_SOCKET: &str = "runner-errors.sock";
+/// Socket for [`reports`]. A connection to the other one counts as a runner.
+const REPORT_SOCKET: &str = "runner-reports.sock";
+
+/// Time for which a process's report of a mismatch counts. It repeats that every ten seconds.
+const MISMATCH_LIFETIME: Duration = Duration::from_secs(35);
 
 /// File in the state folder that exists once the app may start. It lives as long as the pod, so a restarted container
 /// needs neither Redis nor the agent.
@@ -44,8 +54,10 @@ pub struct CommandRunner {
     /// State folder. `None` if the pod has no commands.
     dir: Option<PathBuf>,
     session: watch::Sender<Option<Arc<Session>>>,
-    /// Time at which the last runner has left, or the agent has started.
-    left_at: Mutex<Instant>,
+    state: watch::Sender<RunnerState>,
+    mismatch: Mutex<Option<(Instant, Mismatch)>>,
+    /// Time at which a runner has last connected or left, or the agent has started.
+    changed_at: Mutex<Instant>,
     /// Why no runner has started since then.
     error: Mutex<Option<ForeignText>>,
     boot: Mutex<Boot>,
@@ -90,7 +102,9 @@ impl CommandRunner {
         Self {
             dir: dir.map(Path::to_owned),
             session: watch::Sender::default(),
-            left_at: Mutex::new(Instant::now()),
+            state: watch::Sender::default(),
+            mismatch: Mutex::default(),
+            changed_at: Mutex::new(Instant::now()),
             error: Mutex::default(),
             boot: Mutex::new(if may_wait { Boot::Held } else { Boot::Allowed }),
         }
@@ -133,23 +147,57 @@ impl CommandRunner {
             return None;
         }
         Some(MissingRunner {
-            duration: self.left_at.lock().elapsed(),
+            duration: self.changed_at.lock().elapsed(),
             error: self.error.lock().clone(),
         })
     }
 
-    /// Returns a future that ends when a runner has connected or left.
+    /// Returns the time for which the app has run. Without commands, nothing but Kubernetes sees its end.
+    pub(crate) fn app_uptime(&self) -> Option<Duration> {
+        if self.missing().is_some() {
+            return None;
+        }
+        Some(
+            self.time_since_release()?
+                .min(self.changed_at.lock().elapsed()),
+        )
+    }
+
+    /// Returns the room for commands. `None` if the container has no memory limit.
+    pub(crate) fn slots(&self) -> Option<CommandSlots> {
+        self.state.borrow().slots
+    }
+
+    pub(crate) fn node_options(&self) -> Option<NodeOptions> {
+        self.state.borrow().node_options.clone()
+    }
+
+    /// Returns a problem if commands have another user or other variables than the app.
+    pub(crate) fn mismatch(&self) -> Option<Problem> {
+        let reported = self.mismatch.lock();
+        let (at, mismatch) = reported.as_ref()?;
+        (at.elapsed() < MISMATCH_LIFETIME).then(|| mismatch.problem())
+    }
+
+    /// Returns a future that ends when a runner has connected, left, or reported a change.
     pub(crate) fn changed(&self) -> impl Future<Output = ()> + use<> {
         let mut session = self.session.subscribe();
-        // The sender lives as long as the agent.
-        async move { _ = session.changed().await }
+        let mut state = self.state.subscribe();
+        // The senders live as long as the agent.
+        async move {
+            tokio::select! {
+                _ = session.changed() => {}
+                _ = state.changed() => {}
+            }
+        }
     }
 
     /// Runs a command, and waits until its last process has ended. Dropping the future ends it.
     pub(crate) async fn call(&self, call: &Call, deadline: Instant) -> Outcome {
-        if self.dir.is_none() {
+        let Some(dir) = &self.dir else {
             return Ending::UnknownCommand.outcome(call);
-        }
+        };
+        let fifos = Fifos::make(dir);
         let mut sessions = self.session.subscribe();
         let mut is_query = call.is_query;
         if !is_query {
@@ -164,8 +212,8 @@ impl CommandRunner {
         loop {
             let session = sessions.borrow_and_update().clone();
             if let Some(session) = session {
-                let order =
-                    RunnerCall::new(call, deadline.saturating_duration_since(Instant::now()));
+                let left = deadline.saturating_duration_since(Instant::now());
+                let order = RunnerCall::new(call, left, fifos.names());
                 if let Some(ending) = session.send(order, is_query).await {
                     return ending.outcome(call);
                 }
@@ -178,11 +226,13 @@ impl CommandRunner {
         }
     }
 
-    /// Serves one runner after another, and reads the errors of those that cannot start, for ever.
+    /// Serves one runner after another, and reads the reports of the app's container, for ever.
     pub(crate) async fn serve(self: Arc<Self>) {
+        // A runner reports as soon as it has connected, so the socket for reports comes first.
         tokio::join!(
+            biased;
+            self.accept_each(REPORT_SOCKET, |stream| self.read_report(stream)),
             self.accept_each(SOCKET, |stream| self.serve_one(stream)),
-            self.accept_each(ERROR_SOCKET, |stream| self.read_error(stream)),
         );
         std::future::pending::<()>().await;
     }
@@ -208,19 +258,28 @@ impl CommandRunner {
         }
     }
 
-    async fn read_error(&self, stream: UnixStream) {
-        let mut text = String::new();
-        let mut reader = BufReader::new(stream.take(MAX_LINE));
-        let read = tokio::time::timeout(CONNECT_TIMEOUT, reader.read_line(&mut text)).await;
-        let operation = "read why the runner of commands cannot start";
-        let length = read
-            .or_log(operation)
-            .and_then(|read| read.or_log(operation));
-        if length.is_some_and(|length| length > 0) {
-            let error = ForeignText::new(text.trim());
-            if self.error.lock().replace(error.clone()).is_none() {
-                tracing::warn!(%error, "the runner of commands cannot start");
+    async fn read_report(&self, stream: UnixStream) {
+        let read = async {
+            let mut line = String::new();
+            let mut reader = BufReader::new(stream.take(MAX_LINE));
+            tokio::time::timeout(CONNECT_TIMEOUT, reader.read_line(&mut line)).await??;
+            anyhow::Ok(serde_json::from_str(&line)?)
+        };
+        match read.await.or_log("read a report of the app's container") {
+            Some(Report::StartError(error)) => {
+                let is_first = self.error.lock().replace(error.clone()).is_none();
+                if is_first {
+                    tracing::warn!(%error, "the runner of commands cannot start");
+                }
             }
+            Some(Report::Runner(state)) => {
+                tracing::debug!(slots = ?state.slots, "the runner of commands has reported");
+                self.state.send_replace(state);
+            }
+            Some(Report::Mismatch(mismatch)) => {
+                *self.mismatch.lock() = Some((Instant::now(), mismatch));
+            }
+            None => {}
         }
     }
 
@@ -232,6 +291,7 @@ impl CommandRunner {
             open: Mutex::default(),
             next_number: AtomicU64::new(0),
         });
+        *self.changed_at.lock() = Instant::now();
         self.session.send_replace(Some(Arc::clone(&session)));
 
         let (reader, mut writer) = stream.into_split();
@@ -264,7 +324,7 @@ impl CommandRunner {
             "the runner of commands has left"
         );
         outbox.close();
-        *self.left_at.lock() = Instant::now();
+        *self.changed_at.lock() = Instant::now();
         *self.error.lock() = None;
         self.session.send_replace(None);
         session.open.lock().clear();

@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::bounded_response::bounded_response;
 use super::overview::Overview;
+use crate::app::health::takes_calls;
 use crate::circuit_breaker::{OptionalTask, Running};
 use crate::http::server::Client;
 use crate::http::server::serve;
@@ -70,7 +71,7 @@ async fn started(State(overview): State<Arc<Overview>>, RawQuery(query): RawQuer
     let delay = std::time::Duration::from_secs(delay.unwrap_or_default());
     let pod = &overview.pod;
     match pod.commands.time_since_release() {
-        Some(time) if time >= delay || pod.app.borrow().healthy => "ok\n".into_response(),
+        Some(time) if time >= delay || takes_calls(&pod.app.borrow()) => "ok\n".into_response(),
         Some(_) => (StatusCode::SERVICE_UNAVAILABLE, "the app starts\n").into_response(),
         None => (
             StatusCode::SERVICE_UNAVAILABLE,

@@ -14,7 +14,6 @@ use tracing::Instrument as _;
 
 use super::Runs;
 use super::leader::engine::Engine;
-use crate::app::health::takes_calls;
 use crate::election::{Candidacy, Elector, Role, Term};
 use crate::log::OrLog as _;
 
@@ -74,8 +73,10 @@ pub(crate) async fn run_leadership(
     let mut wanted = runs.startups.candidacy.subscribe();
     let mut outdated = runs.has_outdated_config.subscribe();
     let mut gate = runs.pod.gate.subscribe();
+    let mut config = runs.pod.config.clone();
     let mut logged = None;
     loop {
+        config.mark_unchanged();
         gate.mark_unchanged();
         app.mark_unchanged();
         wanted.mark_unchanged();
@@ -115,6 +116,7 @@ pub(crate) async fn run_leadership(
         tokio::select! {
             () = end.cancelled() => break,
             Ok(()) = app.changed() => {}
+            Ok(()) = config.changed() => {}
             () = commands_changed => {}
             Ok(()) = gate.changed() => {}
             Ok(()) = draining.changed() => {}
@@ -146,7 +148,7 @@ fn reason_for(candidacy: Candidacy, runs: &Runs) -> &'static str {
     match candidacy {
         Candidacy::Withdrawn if *pod.draining.borrow() => "the pod drains",
         Candidacy::Withdrawn if !pod.app.borrow().healthy => "the app is not healthy",
-        Candidacy::Withdrawn if !takes_calls(&pod.app.borrow()) => "the app does not listen",
+        Candidacy::Withdrawn if !runs.has_working_app() => "a schedule needs the app's port",
         Candidacy::Withdrawn if *runs.has_outdated_config.borrow() => {
             "its configuration is outdated"
         }

@@ -178,6 +178,7 @@ fn observe_capabilities(pod: &Pod) -> Capabilities {
         takes_calls: takes_calls(&app),
         has_booted: app.healthy && !is_in_startups,
         has_runner: pod.commands.is_connected(),
+        command_slots: pod.commands.slots(),
     }
 }
 

@@ -20,7 +20,6 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use self::links::Links;
-use crate::app::health::takes_calls;
 use crate::clock::{Clock as _, Instant, SystemClock};
 use crate::masters::memory::MemoryMaster;
 use crate::runs::Runs;
@@ -95,7 +94,7 @@ impl Driver {
         // The pod of a Job may end at any time.
         runs.pod.identity.environment != RuntimeEnvironment::PodWithoutRevision
             && runs.pod.is_ready()
-            && takes_calls(&runs.pod.app.borrow())
+            && runs.pod.app.borrow().healthy
             && !*runs.pod.draining.borrow()
     }
 
@@ -142,6 +141,7 @@ impl Driver {
             file: &loaded.file,
             is_ready: self.is_ready(),
             is_failing: runs.is_failing(now),
+            capabilities: *runs.startups.capabilities.borrow(),
         };
 
         let ended = self.ended.clone();

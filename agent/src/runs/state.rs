@@ -32,6 +32,7 @@ use crate::app::health::takes_calls;
 use crate::app::signing::SigningKeys;
 use crate::config::files::LoadedConfig;
 use crate::election::Candidacy;
+use crate::pod::expected_calls::leader_needs_port;
 use crate::pod::{Identity, Pod};
 use crate::telemetry::otlp;
 use crate::telemetry::traces::Traces;
@@ -223,8 +224,13 @@ impl Runs {
         is_candidate && self.has_working_app() && self.pod.identity.elect && *self.pod.gate.borrow()
     }
 
-    fn has_working_app(&self) -> bool {
-        takes_calls(&self.pod.app.borrow()) && !*self.pod.draining.borrow()
+    pub(super) fn has_working_app(&self) -> bool {
+        let app = self.pod.app.borrow().clone();
+        let needs_port =
+            |loaded: Arc<LoadedConfig>| leader_needs_port(&loaded.file, &self.pod.identity);
+        let can_lead =
+            takes_calls(&app) || (app.healthy && !self.pod.loaded().is_none_or(needs_port));
+        can_lead && !*self.pod.draining.borrow()
     }
 
     /// Records the result of a call for the run `id`. `None` means no response. Steps down if too many runs in a row

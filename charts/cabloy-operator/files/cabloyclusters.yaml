@@ -2063,8 +2063,6 @@ spec:
               rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || (has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''cabloy4'' || has(self.redis.host) || (has(self.redis.connections) && ''default'' in self.redis.connections) || (has(self.redis.roles) && [''cache'', ''queue'', ''redlock''].all(r, r in self.redis.roles))'
             - message: 'nativeScheduleHistory is the guard''s work: set nativeSchedules to Guard, or remove it'
               rule: '!has(self.nativeScheduleHistory) || !has(self.nativeSchedules) || self.nativeSchedules == ''Guard'''
-            - message: 'workloads[].nodeOptions is for the preload, which framework generic does without: remove it'
-              rule: '(has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'' || self.workloads.all(w, !has(w.nodeOptions))'
             - message: 'the targets bean, queue and broadcast are those of CabloyJS, and framework generic has none: write target.http, target.command, or another framework'
               rule: '(has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'' || !has(self.schedules) || self.schedules.all(s, has(s.target.http) || has(s.target.command))'
             - message: 'the target bean is one of CabloyJS, and framework generic has none: write target.http, target.command, or another framework'

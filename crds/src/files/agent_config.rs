@@ -112,6 +112,9 @@ pub struct AgentFile {
     /// Workloads that should have pods, by name. It is empty unless there are several.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub workloads: BTreeMap<String, Workload>,
+    /// Workloads whose manifests have no probe of the app's port, by name. Their apps may never open it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unprobed_ports: BTreeMap<String, UnprobedPort>,
     /// Names of schedules that the file contains, but the agent cannot use. Their state must stay in the ledger.
     #[serde(skip)]
     pub unusable_schedules: BTreeSet<String>,
@@ -149,6 +152,14 @@ impl AgentFile {
     pub fn has_other_workloads(&self, workload: &str) -> bool {
         // An agent outside Kubernetes belongs to no workload.
         !workload.is_empty() && self.workloads.keys().any(|other| other != workload)
+    }
+
+    /// Returns whether the manifest of a workload shows no sign of the app's port.
+    #[must_use]
+    pub fn lacks_port(&self, workload: &str) -> bool {
+        self.unprobed_ports
+            .get(workload)
+            .is_some_and(|port| !port.is_declared)
     }
 
     /// Returns whether the leader may ask another pod to run the schedule: because of `runOn: AnyPod`, or because its
@@ -481,6 +492,14 @@ pub struct RevisionPosition {
 pub struct Workload {
     /// Whether its pods may lead, and so run schedules that name no workloads.
     pub elect: bool,
+}
+
+/// What a manifest says about an app's port that Kubernetes does not probe.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnprobedPort {
+    /// Whether the container declares it. A worker may have that declaration only as a copy.
+    #[serde(rename = "declared")]
+    pub is_declared: bool,
 }
 
 /// Schedule. It has either `cron` or `every_ms`.

@@ -70,7 +70,10 @@ pub const PRELOAD_FILE: &str = "preload.cjs";
 /// File in the boot folder with the commands that the pod may run. It exists only if there are some.
 pub const COMMANDS_FILE: &str = "commands.json";
 
-/// Script in that folder that starts the runner of commands, and holds the app during a migration.
+/// Variable of the app that has the value which `envFrom` gives `NODE_OPTIONS`.
+pub const REPLACED_NODE_OPTIONS: &str = "CABLOY_REPLACED_NODE_OPTIONS";
+
+/// Script in the boot `ConfigMap` that starts the runner of commands, and holds the app during a migration.
 pub const HOLD_FILE: &str = "hold.cjs";
 
 /// Path on which the agent answers the startup probe that the operator adds for a migration.

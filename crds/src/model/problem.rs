@@ -295,7 +295,8 @@ problems! {
         ///
         /// If it takes jobs or uses the database, move it to a Deployment of its own, and add that to `workloads`.
         ContainerNotGated: Hint, Operator, Operator, None, None, [Caution];
-        /// `envFrom` of a workload may also set `NODE_OPTIONS`. The operator overrides that value.
+        /// `envFrom` of a workload may also set `NODE_OPTIONS`. The operator overrides that value, and these pods
+        /// cannot report whether there is one.
         ///
         /// If it does set the variable, move its flags to `workloads[].nodeOptions`.
         AppliedOverEnvFrom: Hint, Operator, Operator, None, None;
@@ -397,9 +398,10 @@ problems! {
         /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`. See
         /// `docs/guides/migrations.md`.
         StartupRunning: Transient, App, Operator, ClusterNotReady, None, [Progress];
-        /// A startup task has used up its retries, or its command has timed out. The message says if it keeps trying.
+        /// A startup task has used up its retries, or its command was stopped for its timeout or its memory. The
+        /// message says if it keeps trying.
         ///
-        /// After a timeout, first wait until the database has ended the statement. If it has committed, mark it as
+        /// After such a stop, first wait until the database has ended the statement. If it has committed, mark it as
         /// applied in your migration tool. If the code was wrong, deploy a fixed image with a new tag. Otherwise repair
         /// the cause, and run `cabloy run startup/NAME`. See `docs/guides/migrations.md#if-the-migration-fails`.
         StartupFailed: Error, App, Agent, ClusterNotReady, RunLog, [Blocks];
@@ -590,6 +592,17 @@ problems! {
         /// If an entrypoint sets `NODE_OPTIONS`, let it keep the present value. Otherwise fix the error in the message.
         /// See `docs/reference/calls.md#commands`.
         NoRunner: Warning, Pods, Agent, WorkAtRisk, None, [Blocks, LikelyCause];
+        /// `envFrom` of a workload sets flags in `NODE_OPTIONS`, and the app runs without them. The operator needs that
+        /// variable.
+        ///
+        /// Write the flags that the message names in `workloads[].nodeOptions`.
+        NodeOptionsOverridden: Warning, Pods, Agent, WorkAtRisk, None;
+        /// Commands run as another user than the app, or without some of its variables. They inherit both from the
+        /// container's first Node.js process, which is a helper or a wrapper.
+        ///
+        /// Write `NODE_OPTIONS=` before a helper such as `wait-on`. Set the user and the variables of a wrapper in the
+        /// manifest too. See `docs/reference/calls.md#user-and-variables`.
+        EnvironmentMismatch: Hint, Pods, Agent, None, None, [Caution];
         /// The app has not been warmed up.
         ///
         /// Wait, because this usually ends by itself. If it lasts, read the error in the message, and the app's log.

@@ -616,7 +616,7 @@ pub struct StartupStatus {
     /// `revision` has run.
     #[serde(default, skip_serializing_if = "is_default")]
     pub delegated: bool,
-    /// Whether its command was stopped at its timeout, so that only a person starts the next attempt.
+    /// Whether its command was stopped at its timeout or for its memory, so that only a person starts the next attempt.
     #[serde(default, skip_serializing_if = "is_default")]
     pub timed_out: bool,
     /// What the task waits for, or the error of the last attempt.

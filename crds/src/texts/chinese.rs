@@ -64,6 +64,8 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::UnknownRevision => "Pod 版本未知",
         ProblemKind::AppUnhealthy => "应用不健康",
         ProblemKind::NoRunner => "该 Pod 无法执行命令",
+        ProblemKind::NodeOptionsOverridden => "envFrom 中的 NODE_OPTIONS 未生效",
+        ProblemKind::EnvironmentMismatch => "命令的用户或变量与应用不同",
         ProblemKind::NotWarm => "应用未预热",
         ProblemKind::AgentTaskPaused => "Agent 崩溃后暂停了一项可选工作",
         ProblemKind::PodLost => "应已结束的 Pod 仍在工作",
@@ -147,6 +149,7 @@ fn result(reason: &str) -> &str {
         "StaleToken" => "令牌已过期",
         "CommandFailed" => "命令失败",
         "CommandTimedOut" => "命令超时",
+        "CommandOutOfMemory" => "命令内存不足",
         "CommandNotFound" => "找不到程序",
         other => other,
     }
@@ -166,7 +169,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::StartupProbeTooShort => {
             "请按消息中的数值设置 failureThreshold，或缩短该启动任务的 timeout。"
         }
-        Kind::NodeOptionsConflict | Kind::AppliedOverEnvFrom => {
+        Kind::NodeOptionsConflict | Kind::AppliedOverEnvFrom | Kind::NodeOptionsOverridden => {
             "请把 NODE_OPTIONS 的参数移到 workloads[].nodeOptions。"
         }
         Kind::NameConflict | Kind::ConfigMapConflict => {
@@ -206,7 +209,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::MovingData => "迁移结束之前，请不要删除旧服务器。",
         Kind::DataNotMoved => "请排除故障，或者用提示中的命令确认或放弃迁移。不要删除旧服务器。",
         Kind::StartupFailed => {
-            "如果命令已超时，请先等数据库执行完该语句；如果它已提交，请在迁移工具中把它标记为已执行。\
+            "如果命令因超时或内存不足被终止，请先等数据库执行完该语句；如果它已提交，请在迁移工具中把它标记为已执行。\
              如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 cabloy run startup/NAME。"
         }
         Kind::ContainerNotGated => {
@@ -214,6 +217,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         }
         Kind::AwaitingMigration => {
             "请等待。如果迁移卡住了，而这次修改正是为了修复它，请删除提示中的 Pod。"
+        }
+        Kind::EnvironmentMismatch => {
+            "请在 wait-on 等辅助程序前写上 NODE_OPTIONS=，或者在资源清单中也设置该用户和这些变量。"
         }
         Kind::NoRunner => {
             "如果启动脚本设置了 NODE_OPTIONS，请让它保留原有的值。否则请排除提示中的错误。"

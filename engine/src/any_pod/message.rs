@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Member;
+use crate::command_slots::CommandSlots;
 use crate::runs::{Attempt, Outcome};
 
 /// A message with its receiver.
@@ -92,6 +93,12 @@ pub struct Answer {
     pub ticket: u64,
     /// Whether the last runs in its app have failed.
     pub is_failing: bool,
+    /// Whether its app works without a port. Agents up to 0.5.0 then do not answer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_no_port: bool,
+    /// Room for commands, if its container has a memory limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub command_slots: Option<CommandSlots>,
 }
 
 /// Request to call the app. The runner takes the target from its own file.

@@ -15,6 +15,7 @@ use crate::call::CallRequest;
 use crate::record_id::RecordId;
 use crate::runs::{Attempt, Outcome, saturating_add};
 use crate::safeguards::{Rule, Rules};
+use crate::startup::Capabilities;
 
 /// Delay after the first refused attempt of a run. It doubles, because all pods may refuse for a while.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
@@ -35,6 +36,8 @@ pub struct RunnerContext<'a> {
     pub is_ready: bool,
     /// Whether the last runs in the app have failed.
     pub is_failing: bool,
+    /// Targets that the pod can run.
+    pub capabilities: Capabilities,
 }
 
 /// Action that the driver must execute.
@@ -207,6 +210,8 @@ impl Runner {
             discovery_at: at,
             ticket: self.last_ticket,
             is_failing: context.is_failing,
+            has_no_port: !context.capabilities.takes_calls,
+            command_slots: context.capabilities.command_slots,
         }))
     }
 

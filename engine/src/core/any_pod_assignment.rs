@@ -103,6 +103,7 @@ impl Core {
 
             let pods = (
                 &schedule.workloads,
+                schedule.target.is_command(),
                 self.missing_routes.of(name),
                 self.concurrency.has_running_shards(name),
             );
@@ -121,8 +122,14 @@ impl Core {
         let limit = self
             .concurrency
             .limit_of(&schedule.name, self.file.app.max_concurrent_calls);
-        let has_capacity = self.concurrency.has_capacity(CallKind::App, limit, now);
+        let is_command = schedule.target.is_command();
+        let has_capacity = self.concurrency.has_capacity(CallKind::App, limit, now)
+            && (!is_command || self.has_command_slot());
+        let commands =
+            is_command.then(|| self.runner_pool.count_open(|name| self.is_command(name)));
         let requirements = Requirements {
+            needs_port: schedule.target.needs_port(),
+            commands: commands.as_ref(),
             workloads: &schedule.workloads,
             lacking_route: self.missing_routes.of(&schedule.name),
             avoid: run.and_then(Run::origin).map(|(_, pod)| pod),
@@ -183,7 +190,7 @@ impl Core {
         let is_local = offer.is_none();
         let nonce = self.claim(key, id, number, timeout, offer, now);
         if is_local && let Some(nonce) = nonce {
-            self.concurrency.lane(CallKind::App).occupy(nonce, now);
+            self.occupy(name, CallKind::App, nonce, now);
         }
         false
     }
@@ -193,6 +200,15 @@ impl Core {
         if self.missing_routes.of(&schedule.name).is_some() {
             let others = self.workloads_to_ask(schedule).join(", ");
             format!("the ready pods lack the route, and no pod of {others} is ready: {advice}")
+        } else if schedule
+            .workloads
+            .iter()
+            .any(|name| self.runner_pool.has_no_port(name))
+        {
+            format!(
+                "no pod of {} listens: let the app open its port, or name another workload",
+                schedule.workloads.join(", ")
+            )
         } else {
             format!(
                 "no pod of {} is ready: {advice}",

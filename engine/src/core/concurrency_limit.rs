@@ -40,6 +40,8 @@ impl CallKind {
 #[derive(Debug, Default)]
 pub(super) struct ConcurrencyLimit {
     lanes: [Lane; 2],
+    /// Commands also need a slot in the memory of the container.
+    pub(super) commands: Lane,
     /// Shards with a running attempt, by their schedule.
     running_shards: FxHashMap<String, FxHashSet<u32>>,
     /// Whether the file has several schedules, so that the shards of one must not take all capacity.
@@ -110,7 +112,7 @@ impl ConcurrencyLimit {
 
     /// Frees the capacity of an attempt that has ended or is never called.
     pub(super) fn release(&mut self, nonce: &str) {
-        for lane in &mut self.lanes {
+        for lane in self.lanes.iter_mut().chain([&mut self.commands]) {
             lane.attempts.remove(nonce);
         }
     }
@@ -154,6 +156,15 @@ impl ConcurrencyLimit {
 impl Lane {
     pub(super) fn occupy(&mut self, nonce: String, now: Timestamp) {
         self.attempts.insert(nonce, now);
+    }
+
+    /// Returns the number of attempts that are claimed or running.
+    pub(super) fn occupied(&self) -> usize {
+        self.attempts.len()
+    }
+
+    pub(super) fn is_waiting(&self, schedule: &str) -> bool {
+        self.queued.contains(schedule)
     }
 
     /// Returns the schedules that wait, in order.

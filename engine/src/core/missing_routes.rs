@@ -86,7 +86,9 @@ impl Core {
         let workloads = self.file.workloads.iter().filter(|(name, workload)| {
             let serves = schedule.workloads.contains(name)
                 || (schedule.workloads.is_empty() && workload.elect);
-            serves && asked.iter().all(|callee| callee.workload != **name)
+            serves
+                && !self.runner_pool.has_no_port(name)
+                && asked.iter().all(|callee| callee.workload != **name)
         });
         workloads.map(|(name, _)| name.as_str()).collect()
     }

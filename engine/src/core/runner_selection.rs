@@ -9,6 +9,7 @@ use cabloy_crds::agent_config::Revision;
 use jiff::Timestamp;
 
 use crate::any_pod::{ANSWER_LIFETIME, Answer, DISCOVERY_INTERVAL, Member};
+use crate::command_slots::has_free;
 use crate::runs::missing_route::Callee;
 use crate::runs::saturating_add;
 
@@ -50,6 +51,10 @@ pub(super) struct Requirements<'a> {
     pub(super) revisions: Option<&'a BTreeMap<String, Revision>>,
     /// Whether the run needs the key of an earlier one. Runners before 0.2.0 would send a new key.
     pub(super) is_repair: bool,
+    /// Whether the run is a request to the app.
+    pub(super) needs_port: bool,
+    /// Number of open commands by process, if the run is one too.
+    pub(super) commands: Option<&'a HashMap<&'a str, usize>>,
     /// Maximum number of calls in each pod.
     pub(super) limit: usize,
     pub(super) leader: &'a Member,
@@ -61,6 +66,13 @@ impl Requirements<'_> {
     fn allow(&self, member: &Member) -> bool {
         let mut lacking = self.lacking_route.into_iter().flatten();
         member.serves(self.workloads) && !lacking.any(|callee| callee.is(member))
+    }
+
+    fn have_slot_in(&self, answer: &Answer) -> bool {
+        self.commands.is_none_or(|commands| {
+            let open = commands.get(&*answer.member.process);
+            has_free(answer.command_slots, open.copied().unwrap_or_default())
+        })
     }
 }
 
@@ -192,12 +204,15 @@ impl RunnerPool {
         let offers = || {
             self.offers(now)
                 .filter(|offer| requirements.allow(&offer.answer.member))
+                .filter(|offer| !(requirements.needs_port && offer.answer.has_no_port))
         };
         let runners = offers().filter_map(|offer| {
             let member = &offer.answer.member;
             let calls = self.calls.get(&member.process).copied().unwrap_or_default();
             let rank = rank(offer.answer.is_failing, member, calls, &member.process);
-            (calls < requirements.limit).then_some((rank, Placement::Runner(offer)))
+            let has_capacity =
+                calls < requirements.limit && requirements.have_slot_in(&offer.answer);
+            has_capacity.then_some((rank, Placement::Runner(offer)))
         });
         let leader_serves = requirements.allow(requirements.leader);
         let leader = match requirements.leader_calls {
@@ -247,6 +262,35 @@ impl RunnerPool {
         }
     }
 
+    /// Returns the number of open attempts of some schedules, by process.
+    pub(super) fn count_open(&self, is_counted: impl Fn(&str) -> bool) -> HashMap<&str, usize> {
+        let mut counts = HashMap::new();
+        for (_, processes) in self.open.iter().filter(|(name, _)| is_counted(name)) {
+            for process in processes {
+                *counts.entry(process.as_str()).or_default() += 1;
+            }
+        }
+        counts
+    }
+
+    /// Returns whether a runner that may run a schedule with these `workloads` has no room for another command.
+    pub(super) fn has_full_container(&self, workloads: &[String]) -> bool {
+        self.offers.values().any(|Offer { answer, .. }| {
+            answer.member.serves(workloads) && !has_free(answer.command_slots, 0)
+        })
+    }
+
+    /// Returns whether the pods of a workload have answered, and none of them has a port.
+    pub(super) fn has_no_port(&self, workload: &str) -> bool {
+        let mut answers = self
+            .offers
+            .values()
+            .map(|offer| &offer.answer)
+            .filter(|answer| answer.member.workload == workload)
+            .peekable();
+        answers.peek().is_some() && answers.all(|answer| answer.has_no_port)
+    }
+
     /// Returns whether an attempt is open on a runner.
     pub(super) fn has_open(&self) -> bool {
         !self.open.is_empty()
@@ -284,6 +328,8 @@ mod tests {
                 discovery_at: now,
                 ticket: 1,
                 is_failing: false,
+                has_no_port: false,
+                command_slots: None,
             },
             now,
         );
@@ -291,6 +337,8 @@ mod tests {
         let requirements = Requirements {
             revisions: None,
             is_repair: false,
+            needs_port: true,
+            commands: None,
             workloads: &[],
             lacking_route: None,
             avoid: None,

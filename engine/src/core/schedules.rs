@@ -137,10 +137,13 @@ impl Core {
         if !self.concurrency.has_capacity(kind, limit, now) {
             return self.concurrency.lane(kind).wait(name);
         }
+        if self.is_command(name) && !self.has_command_slot() {
+            return self.concurrency.commands.wait(name);
+        }
         let key = WakeKey::Schedule(Arc::clone(name));
         let id = run_key.record_id(name);
         if let Some(nonce) = self.claim(key, id, attempt, timeout, None, now) {
-            self.concurrency.lane(kind).occupy(nonce, now);
+            self.occupy(name, kind, nonce, now);
             self.concurrency.add_running_shard(name);
         }
     }

@@ -1,5 +1,6 @@
 //! Tests of the core over several terms. The test decides when the ledger acknowledges writes.
 
+mod commands;
 mod edits;
 mod fixtures;
 mod long_jobs;

@@ -70,7 +70,7 @@ impl Run {
             return NextStep::Claim(attempt.number + 1);
         }
 
-        if policy.is_timeout_final && self.has_timed_out(now) {
+        if policy.is_timeout_final && self.was_stopped(now) {
             return self.after_final_timeout(attempt, now);
         }
 

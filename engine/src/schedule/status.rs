@@ -12,7 +12,21 @@ use crate::runs::NextStep;
 const THROTTLED_CAUSE: &str =
     "it waits for other calls; a higher agent.maxConcurrentCalls lets more run at the same time";
 
+/// Explains the delay of a command that has no slot.
+const NO_MEMORY_CAUSE: &str = "it waits for another command, because the container's memory limit \
+    has no room for it; 128 MiB more let one more run at the same time";
+
 impl ActiveSchedule {
+    /// Returns the status of a command that waits for a slot. That also concerns manual runs and retries.
+    pub(crate) fn status_without_memory(&self) -> ScheduleStatus {
+        let mut status = self.status();
+        if let Some(delayed) = &mut status.delayed {
+            NO_MEMORY_CAUSE.clone_into(&mut delayed.cause);
+        }
+        status.retry = Some(NO_MEMORY_CAUSE.to_owned());
+        status
+    }
+
     /// Returns the status of a shard while other shards of its schedule run. Waiting for those is no delay.
     pub(crate) fn status_beside_running_shards(&self) -> ScheduleStatus {
         let mut status = self.status();

@@ -3,6 +3,8 @@
 
 use cabloy_crds::agent_config::Target;
 
+use crate::command_slots::{CommandSlots, has_free};
+
 /// What the agent has observed in its pod.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Capabilities {
@@ -12,6 +14,8 @@ pub struct Capabilities {
     pub has_booted: bool,
     /// Whether the runner of commands is connected.
     pub has_runner: bool,
+    /// `None` if the container has no memory limit.
+    pub command_slots: Option<CommandSlots>,
 }
 
 impl Capabilities {
@@ -20,15 +24,18 @@ impl Capabilities {
         takes_calls: true,
         has_booted: true,
         has_runner: true,
+        command_slots: None,
     };
 
     /// Returns whether the pod can start an attempt with this target now.
     #[must_use]
     pub fn can_run(self, target: &Target) -> bool {
+        let can_start_command = self.has_runner && has_free(self.command_slots, 0);
         match target {
-            Target::Command(command) if command.before_boot => self.has_runner,
-            Target::Command(_) => self.has_runner && self.has_booted,
-            _ => self.takes_calls,
+            Target::Command(command) if command.before_boot => can_start_command,
+            Target::Command(_) => can_start_command && self.has_booted,
+            Target::Queue(_) | Target::Broadcast(_) => self.takes_calls || self.has_booted,
+            Target::Http(_) | Target::Bean(_) | Target::WarmUp(_) => self.takes_calls,
         }
     }
 }

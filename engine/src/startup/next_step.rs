@@ -92,7 +92,7 @@ impl StartupPlan {
         let own = runs.get(&task.id())?;
         let next = own.next(&task.policy(), now);
         let is_under_way = own.is_open(now) && !matches!(next, NextStep::Claim(_));
-        if own.is_done() || is_under_way || task.has_timed_out(own, now) {
+        if own.is_done() || is_under_way || task.was_stopped(own, now) {
             return Some(TaskStep::Own(next));
         }
 
@@ -161,7 +161,7 @@ impl Task {
     /// database is up. That does not hold after a timeout, or another end at which the work may continue.
     pub(crate) fn own_step(&self, own: &Run, now: Timestamp) -> TaskStep<'static> {
         let keeps_trying = self.has_no_ready_pod && self.startup.has_default_retry;
-        let may_retry = keeps_trying && !own.has_timed_out(now) && !own.is_sealed();
+        let may_retry = keeps_trying && !own.was_stopped(now) && !own.is_sealed();
         match (own.next(&self.policy(), now), own.outcome()) {
             (NextStep::Finished(failure), Some(outcome))
                 if may_retry && failure.verdict == Verdict::Failed =>
@@ -173,8 +173,8 @@ impl Task {
     }
 
     /// Returns whether a run has timed out, and only a person may start its next attempt.
-    pub(crate) fn has_timed_out(&self, run: &Run, now: Timestamp) -> bool {
-        self.policy().is_timeout_final && run.has_timed_out(now)
+    pub(crate) fn was_stopped(&self, run: &Run, now: Timestamp) -> bool {
+        self.policy().is_timeout_final && run.was_stopped(now)
     }
 
     /// Returns a workload whose newest revision has such a run. A rerun gives all workloads new runs.
@@ -184,7 +184,7 @@ impl Task {
             .iter()
             .find(|(_, workload)| {
                 runs.get(&workload.current)
-                    .is_some_and(|run| self.has_timed_out(run, now))
+                    .is_some_and(|run| self.was_stopped(run, now))
             })
             .map(|(name, _)| name.as_str())
     }

@@ -34,14 +34,19 @@ impl Task {
     /// Returns the status of a task with this next step. `run` is that of the pod's own revision.
     pub(crate) fn status(&self, run: &Run, step: &TaskStep<'_>, now: Timestamp) -> StartupStatus {
         let id = TaskId::Startup(&self.startup.name);
-        let timed_out = self.has_timed_out(run, now);
+        let timed_out = self.was_stopped(run, now);
         let (state, message) = match step {
             TaskStep::Own(NextStep::Claim(_)) | TaskStep::StartRound => self.due(),
             TaskStep::Own(NextStep::Finished(summary)) if timed_out => {
                 let (state, cause) = failure(summary);
+                let limit = if summary.reason == crate::runs::COMMAND_OUT_OF_MEMORY {
+                    "the memory limit"
+                } else {
+                    "timeout"
+                };
                 let advice = format!(
                     "wait for that work to end, and if it has committed, mark it as applied in \
-                     your migration tool; then raise timeout, and start the next attempt with \
+                     your migration tool; then raise {limit}, and start the next attempt with \
                      cabloy run {id}"
                 );
                 (state, format!("{cause}; {advice}"))
@@ -63,7 +68,7 @@ impl Task {
             TaskStep::WaitFor(other) => (StartupState::Pending, describe_other(other)),
             TaskStep::TimedOutIn(workload) => (
                 StartupState::Pending,
-                format!("it has timed out in workload {workload}, and waits for cabloy run {id}"),
+                format!("it was stopped in workload {workload}, and waits for cabloy run {id}"),
             ),
             TaskStep::Superseded => (
                 StartupState::Pending,

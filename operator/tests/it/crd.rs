@@ -429,11 +429,6 @@ async fn invalid_resources_are_rejected_with_the_field_and_the_fix() {
             "one line",
         ),
         (
-            json!({"spec": {"app": {"framework": "generic"}, "workloads": [{"name": "a", "nodeOptions": "--x"}]}}),
-            "workloads[].nodeOptions",
-            "remove it",
-        ),
-        (
             connections(&json!({})),
             "spec.redis.connections",
             "at least 1",

@@ -126,6 +126,7 @@ pub(super) fn agent_file(
         takeover: validated.takeover.clone(),
         revisions,
         workloads: workloads(validated, observed),
+        unprobed_ports: super::app_port::unprobed_ports(validated, observed),
         unusable_schedules: BTreeSet::new(),
     };
     settle_requests(

@@ -3,6 +3,9 @@
 //! If the resource has no `app.port`, each revision gets the port that [`port_detection`] finds in its manifest. The
 //! agents of a running app must not lose it, so an unclear manifest keeps the port of the last revision.
 
+use std::collections::BTreeMap;
+
+use cabloy_crds::agent_config::UnprobedPort;
 use cabloy_crds::names::DEFAULT_APP_PORT;
 
 use super::{containers, port_detection};
@@ -79,6 +82,22 @@ pub(super) fn common_port(validated: &ValidatedCluster, observed: &ObservedState
         )
     });
     first.unwrap_or(validated.app.port)
+}
+
+/// Returns the workloads in which no probe needs the app's port.
+pub(super) fn unprobed_ports(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+) -> BTreeMap<String, UnprobedPort> {
+    let common = common_port(validated, observed);
+    let unprobed = |workload: &Workload| {
+        let live = observed.live(&workload.reference)?;
+        let app = containers::of_app(live, workload.container.as_deref(), &validated.spec.app)?;
+        let port = port(validated, workload, live, observed).unwrap_or(common);
+        let unprobed = port_detection::unprobed(app.manifest, port)?;
+        Some((workload.reference.name.clone(), unprobed))
+    };
+    validated.workloads.iter().filter_map(unprobed).collect()
 }
 
 /// Returns whether a container beside the app declares this port. It would get the calls while the app starts.

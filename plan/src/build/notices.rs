@@ -167,7 +167,7 @@ pub enum WorkloadNotice {
     PodsNotChecked(String),
     /// The operator has just added a revision. The release before the current one has this number.
     EarlierRelease(u64),
-    /// `envFrom` may set `NODE_OPTIONS`. The operator cannot read its sources.
+    /// `envFrom` may set `NODE_OPTIONS`. The operator cannot read its sources, and the pods do not report them.
     EnvFrom,
     /// Pods get the preload for the first time. It replaces `NODE_OPTIONS` of the image.
     ImageNodeOptions,

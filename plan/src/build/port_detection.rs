@@ -2,6 +2,7 @@
 
 use crate::json::items_of;
 use cabloy_crds::{
+    agent_config::UnprobedPort,
     names::{AGENT_PORT, DEFAULT_APP_PORT},
     resource::App,
 };
@@ -44,12 +45,7 @@ pub(super) fn of_container(app: &App, container: &Value) -> Option<u16> {
     ports.retain(|(port, name)| !name.is_empty() || !TOOL_PORTS.contains(port));
     let named = |name: &str| Some(ports.iter().find(|port| port.1 == name)?.0);
 
-    let kinds = ["readinessProbe", "startupProbe", "livenessProbe"].into_iter();
-    let probed = kinds.flat_map(|probe| {
-        ["httpGet", "tcpSocket"].map(|handler| &container[probe][handler]["port"])
-    });
-    let mut probed = probed.filter_map(|port| port.as_str().map_or_else(|| number(port), named));
-    let probed = probed.find(|port| others.iter().all(|other| other.0 != *port));
+    let probed = probed(container).find(|port| others.iter().all(|other| other.0 != *port));
 
     // The probe comes first: a declaration may be a leftover, but a probe of a wrong port would fail.
     if let Some(port) = usual(app).find(|port| probed == Some(*port)) {
@@ -69,6 +65,24 @@ pub(super) fn of_container(app: &App, container: &Value) -> Option<u16> {
     }
 }
 
+/// Returns the ports to which the probes of a container connect.
+fn probed(container: &Value) -> impl Iterator<Item = u16> {
+    let named = |wanted: &str| Some(declared(container).find(|(_, name)| *name == wanted)?.0);
+    ["readinessProbe", "startupProbe", "livenessProbe"]
+        .into_iter()
+        .flat_map(|probe| ["httpGet", "tcpSocket"].map(|kind| &container[probe][kind]["port"]))
+        .filter_map(move |port| port.as_str().map_or_else(|| number(port), named))
+}
+
+/// Returns `None` if a probe of the container needs this port to be open.
+pub(super) fn unprobed(container: &Value, port: u16) -> Option<UnprobedPort> {
+    if probed(container).any(|probed| probed == port) {
+        return None;
+    }
+    let is_declared = declared(container).any(|(declared, _)| declared == port);
+    Some(UnprobedPort { is_declared })
+}
+
 fn from_environment(container: &Value) -> Option<u16> {
     let variable = items_of(&container["env"])
         .find(|variable| variable["name"] == "SERVER_LISTEN_PORT" || variable["name"] == "PORT")?;
@@ -84,6 +98,25 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn only_a_probe_of_the_very_port_shows_that_the_app_must_open_it() {
+        let ports = json!([{ "containerPort": 3000, "name": "http" }]);
+        let probe = |port: Value| json!({ "httpGet": { "port": port } });
+        for (container, is_declared) in [
+            (json!({}), Some(false)),
+            (json!({ "livenessProbe": probe(json!(9000)) }), Some(false)),
+            (json!({ "ports": ports }), Some(true)),
+            (json!({ "livenessProbe": probe(json!(3000)) }), None),
+            (
+                json!({ "ports": ports, "startupProbe": probe(json!("http")) }),
+                None,
+            ),
+        ] {
+            let expected = is_declared.map(|is_declared| UnprobedPort { is_declared });
+            assert_eq!(unprobed(&container, 3000), expected, "{container}");
+        }
+    }
 
     #[test]
     fn the_port_follows_from_the_manifest() {

@@ -826,11 +826,6 @@ fn errors_name_the_field_and_the_fix() {
             "workloads[web].name",
         ),
         (
-            json!({ "app": { "name": "shop", "framework": "generic" }, "workloads": [{ "name": "web", "nodeOptions": "-x" }] }),
-            "Invalid",
-            "workloads[web].nodeOptions",
-        ),
-        (
             json!({ "app": { "name": "shop", "framework": "vona", "configMerge": false, "configFrom": [{ "secretRef": { "name": "x" } }] } }),
             "Invalid",
             "app.configFrom",

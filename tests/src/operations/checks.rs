@@ -347,7 +347,10 @@ pub fn owner_part(deployment: &Deployment) -> Value {
     retain(&mut pod["volumes"], |name| !name.starts_with("cabloy-"));
     let app = &mut pod["containers"][0];
     retain(&mut app["env"], |name| {
-        !matches!(name, "CABLOY_BOOT_DIR" | "NODE_OPTIONS")
+        !matches!(
+            name,
+            "CABLOY_BOOT_DIR" | "CABLOY_REPLACED_NODE_OPTIONS" | "NODE_OPTIONS"
+        )
     });
     retain(&mut app["volumeMounts"], |name| {
         !name.starts_with("cabloy-")

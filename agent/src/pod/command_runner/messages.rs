@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use cabloy_crds::agent_config::CommandsFile;
+use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::runs::{
-    COMMAND_TIMED_OUT, Outcome, OutcomeKind, missing_route::NOT_IN_THIS_VERSION,
+    COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, Outcome, OutcomeKind,
+    missing_route::NOT_IN_THIS_VERSION,
 };
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -20,6 +22,9 @@ pub(super) const HOW_TO_GET_A_RUNNER: &str = "the pod has no runner of commands:
 
 /// Delay before the next attempt if the runner has deferred one. It may wait for a restart of the container.
 const DEFERRED_MS: u64 = 5_000;
+
+/// Number of characters for the lines that a failure quotes. Its message must stay below 500.
+const QUOTE_LENGTH: usize = 420;
 
 /// What the agent sends. The reply has the same number.
 #[derive(Debug, Serialize)]
@@ -58,10 +63,12 @@ pub(super) struct RunnerCall {
     shard: Option<u32>,
     shards: Option<u32>,
     traceparent: String,
+    /// Files in the state folder for the standard output and error.
+    fifos: Vec<String>,
 }
 
 impl RunnerCall {
-    pub(super) fn new(call: &Call, left: Duration) -> Self {
+    pub(super) fn new(call: &Call, left: Duration, fifos: Vec<String>) -> Self {
         let task = call.task();
         Self {
             command: CommandsFile::key(task),
@@ -75,6 +82,7 @@ impl RunnerCall {
             shard: task.shard().map(|shard| shard.index),
             shards: task.shard().map(|shard| shard.total),
             traceparent: call.context.traceparent(),
+            fifos,
         }
     }
 }
@@ -86,22 +94,27 @@ pub(super) struct Reply {
     pub ending: Ending,
 }
 
-/// How an attempt has ended. `line` is the last line of the command's output.
+/// How an attempt has ended.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "end", rename_all = "camelCase")]
 pub(super) enum Ending {
     Exited {
         code: i32,
-        line: String,
+        #[serde(flatten)]
+        output: LastLines,
     },
     Killed {
         signal: String,
-        line: String,
+        /// Present if the runner has sent the signal.
+        memory: Option<Shortage>,
+        #[serde(flatten)]
+        output: LastLines,
     },
     /// The runner has ended it.
     Stopped {
         cause: StopCause,
-        line: String,
+        #[serde(flatten)]
+        output: LastLines,
     },
     CannotStart {
         error: String,
@@ -124,54 +137,101 @@ pub(super) enum StopCause {
     Shutdown,
 }
 
+/// Memory in bytes, when a command was killed because its container neared the limit.
+#[derive(Debug, Deserialize)]
+pub(super) struct Shortage {
+    command: u64,
+    /// All other memory of the container, apart from other commands.
+    app: u64,
+    limit: u64,
+}
+
+impl Shortage {
+    fn describe(&self) -> String {
+        let [command, app, limit] = [self.command, self.app, self.limit].map(|bytes| bytes >> 20);
+        format!(
+            "killed to keep the app alive: the command used {command} MiB and the app {app} MiB \
+             of the container's limit of {limit} MiB; raise that limit, or let them use less"
+        )
+    }
+}
+
+/// The end of a command's output, without stacks.
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct LastLines {
+    #[serde(default)]
+    earlier_lines: Vec<String>,
+    line: String,
+}
+
+impl LastLines {
+    /// Returns `how` and the lines. Any of them may have the cause, so a long one leaves room for the later ones.
+    fn after(&self, how: &str) -> String {
+        if self.line.is_empty() {
+            return how.to_owned();
+        }
+        let lines: Vec<_> = self.earlier_lines.iter().chain([&self.line]).collect();
+        let share = QUOTE_LENGTH / lines.len();
+        let is_long = |line: &&&String| line.chars().count() > share;
+        let of_short: usize = lines
+            .iter()
+            .filter(|line| !is_long(line))
+            .map(|line| line.chars().count())
+            .sum();
+        let limit = (QUOTE_LENGTH - of_short) / lines.iter().filter(is_long).count().max(1);
+        let quoted: Vec<_> = lines
+            .iter()
+            .map(|line| ForeignText::<QUOTE_LENGTH>::with_limit(line, limit.max(share)).to_string())
+            .collect();
+        format!("{how}: {}", quoted.join(" | "))
+    }
+}
+
 impl Ending {
     pub(super) fn outcome(self, call: &Call) -> Outcome {
-        let failed = |reason, how: &str, line: &str| {
-            let message = if line.is_empty() {
-                how.to_owned()
-            } else {
-                format!("{how}: {line}")
-            };
-            outcome_now(OutcomeKind::Failed, reason, &message)
-        };
+        let failed = |reason, message: &str| outcome_now(OutcomeKind::Failed, reason, message);
         let deferred = |reason, why: &str| Outcome {
             retry_after_ms: Some(DEFERRED_MS),
             ..not_started(reason, why)
         };
         match self {
-            Self::Exited { code: 0, line } => Outcome {
+            Self::Exited {
+                code: 0,
+                output: LastLines { line, .. },
+            } => Outcome {
                 output: (call.keeps_output && !line.is_empty()).then(|| line.into()),
                 ..outcome_now(OutcomeKind::Done, "", "")
             },
-            Self::Exited { code, line } => {
-                failed("CommandFailed", &format!("exit code {code}"), &line)
+            Self::Exited { code, output } => {
+                failed("CommandFailed", &output.after(&format!("exit code {code}")))
             }
-            Self::Killed { signal, line } => {
-                failed("CommandFailed", &format!("killed by {signal}"), &line)
+            Self::Killed {
+                memory: Some(shortage),
+                ..
+            } => failed(COMMAND_OUT_OF_MEMORY, &shortage.describe()),
+            Self::Killed { signal, output, .. } => failed(
+                "CommandFailed",
+                &output.after(&format!("killed by {signal}")),
+            ),
+            Self::Stopped { cause, output } => {
+                let (reason, how) = match cause {
+                    StopCause::Timeout => (COMMAND_TIMED_OUT, "ended after its timeout"),
+                    StopCause::Cancel => (CONNECTION_BROKE, "ended with its agent"),
+                    StopCause::Shutdown => (CONNECTION_BROKE, "ended with its pod"),
+                };
+                failed(reason, &output.after(how))
             }
-            Self::Stopped {
-                cause: StopCause::Timeout,
-                line,
-            } => failed(COMMAND_TIMED_OUT, "ended after its timeout", &line),
-            Self::Stopped {
-                cause: StopCause::Cancel,
-                line,
-            } => failed(CONNECTION_BROKE, "ended with its agent", &line),
-            Self::Stopped {
-                cause: StopCause::Shutdown,
-                line,
-            } => failed(CONNECTION_BROKE, "ended with its pod", &line),
             Self::UnknownRun => failed(
                 CONNECTION_BROKE,
                 "ended with the app's container or with its runner",
-                "",
             ),
             Self::CannotStart { error } if error.ends_with("ENOENT") => {
                 let message =
                     format!("{error}: the image has no such program, or its PATH lacks it");
                 outcome_now(OutcomeKind::Rejected, "CommandNotFound", &message)
             }
-            Self::CannotStart { error } => failed("CommandFailed", &error, ""),
+            Self::CannotStart { error } => failed("CommandFailed", &error),
             Self::Deferred { why } => deferred("Busy", &why),
             Self::UnknownCommand => {
                 let message = "this pod has started without the command, and only new pods get it";
@@ -182,5 +242,28 @@ impl Ending {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_line_leaves_room_for_the_others_and_shows_no_password() {
+        let url = format!("postgres://shop:{}@db/shop", "secret".repeat(100));
+        let output = LastLines {
+            earlier_lines: vec![url, "x".repeat(2_000)],
+            line: "no ink".to_owned(),
+        };
+        let message = output.after("exit code 1");
+        assert!(
+            message.starts_with("exit code 1: postgres://***@db/shop | xxx"),
+            "{message}"
+        );
+        assert!(
+            message.ends_with("x… | no ink") && message.chars().count() < 500,
+            "{message}"
+        );
     }
 }

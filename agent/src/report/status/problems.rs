@@ -20,6 +20,7 @@ use crate::clock::{Clock, SystemClock};
 use crate::config::files::ignored_database;
 use crate::config::reload::ConfigState;
 use crate::election::{NodeStatus, Obstacle, StateLoss};
+use crate::pod::expected_calls::first_request;
 use crate::redis::error::problem_kind;
 use crate::report::overview::Overview;
 use crate::roles::connection_check::failed_tests;
@@ -60,6 +61,8 @@ impl Overview {
         let tests = self.roles.connection_tests.borrow();
         problems.extend(self.pod.breakers.problems());
         problems.extend(self.pod.processes.borrow().problem());
+        problems.extend(self.overridden_node_options());
+        problems.extend(self.pod.commands.mismatch());
         problems.extend(ignored_databases(config));
         problems.extend(config.rejected_secrets.iter().cloned());
         problems.extend(
@@ -78,10 +81,37 @@ impl Overview {
     }
 
     pub(super) fn app_problem(&self, app: &AppStatus) -> Option<Problem> {
-        is_unhealthy(app, self.pod.app_age()?).then(|| {
-            let message = app.message.as_deref().unwrap_or("it has not answered yet");
-            problem(ProblemKind::AppUnhealthy, message.to_owned(), None)
-        })
+        if !is_unhealthy(app, self.pod.app_age()?) {
+            return None;
+        }
+        let message = app.message.as_deref().unwrap_or("it has not answered yet");
+        let message = match self.request_for_worker(app) {
+            Some(task) => format!(
+                "{message}; if this is a worker, keep the requests of {task} away from it: give \
+                 the other workload a containerPort, and do not name this one in that schedule"
+            ),
+            None => message.to_owned(),
+        };
+        Some(problem(ProblemKind::AppUnhealthy, message, None))
+    }
+
+    /// Returns the task for which the pod needs a port, if it looks like one of several workloads that has none.
+    fn request_for_worker(&self, app: &AppStatus) -> Option<String> {
+        let file = &self.pod.loaded()?.file;
+        let pod = &self.pod.identity;
+        let looks_like_worker = app.failure == Some(AppFailure::Down)
+            && !app.was_healthy
+            && file.lacks_port(&pod.workload)
+            && file.has_other_workloads(&pod.workload);
+        first_request(file, pod).filter(|_| looks_like_worker)
+    }
+
+    /// Returns the problem of flags that the operator has replaced, as the preload or the runner has seen them.
+    fn overridden_node_options(&self) -> Option<Problem> {
+        let of_preload = self.pod.processes.borrow().node_options();
+        of_preload
+            .or_else(|| self.pod.commands.node_options())?
+            .problem()
     }
 }
 

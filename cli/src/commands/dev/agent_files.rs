@@ -9,7 +9,7 @@ use std::str::FromStr;
 use cabloy_crds::{
     agent_config::{
         AgentFile, CommandsFile, Election, HostPort, OperatorState, Queues, RedisClient, Revision,
-        RunHistory, Target, Workload, to_text,
+        RunHistory, Target, UnprobedPort, Workload, to_text,
     },
     enums::{Framework, StartupRun},
     names::{AGENT_FILE, COMMANDS_FILE, role_file},
@@ -113,6 +113,11 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
             .map(|task| (task.name.clone(), laptop.started.clone()))
             .collect(),
     };
+    // The agents belong to no workload. Without commands, only the port shows that an app runs.
+    let mut unprobed_ports = BTreeMap::new();
+    if laptop.runs_commands {
+        unprobed_ports.insert(String::new(), UnprobedPort { is_declared: false });
+    }
     AgentFile {
         format: cabloy_crds::format::Format,
         cluster: format!(
@@ -148,6 +153,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         takeover: None,
         revisions: BTreeMap::from([(REVISION.to_owned(), revision)]),
         workloads: workloads(validated),
+        unprobed_ports,
         unusable_schedules: BTreeSet::new(),
     }
 }

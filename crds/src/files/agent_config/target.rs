@@ -55,6 +55,21 @@ impl Target {
         }
     }
 
+    /// Returns whether the agent sends a request to the app beside it.
+    #[must_use]
+    pub fn needs_port(&self) -> bool {
+        match self {
+            Self::Http(_) | Self::Bean(_) | Self::WarmUp(_) => true,
+            Self::Queue(_) | Self::Broadcast(_) | Self::Command(_) => false,
+        }
+    }
+
+    /// Returns whether this is a program in the app's container.
+    #[must_use]
+    pub fn is_command(&self) -> bool {
+        matches!(self, Self::Command(_))
+    }
+
     /// Returns whether this is a command for which the app waits before its first line.
     #[must_use]
     pub fn runs_before_boot(&self) -> bool {

@@ -32,6 +32,7 @@ fn answers(starts: &[Start]) -> Vec<&'static str> {
         file: &file,
         is_ready: true,
         is_failing: false,
+        capabilities: Capabilities::ALL,
     };
     let member = Member {
         process: "runner".to_owned(),

@@ -125,6 +125,10 @@ impl Term {
     }
 
     pub(super) fn offer(&mut self, pod: &str, revision: &str) {
+        self.offer_with(pod, revision, Capabilities::ALL);
+    }
+
+    pub(super) fn offer_with(&mut self, pod: &str, revision: &str, capabilities: Capabilities) {
         let [process, pod, uid, revision] = [pod, pod, pod, revision].map(str::to_owned);
         let member = Member {
             process,
@@ -139,6 +143,8 @@ impl Term {
             discovery_at: at(self.now),
             ticket: 1,
             is_failing: false,
+            has_no_port: !capabilities.takes_calls,
+            command_slots: capabilities.command_slots,
         }))));
     }
 

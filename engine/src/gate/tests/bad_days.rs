@@ -1,7 +1,8 @@
 //! Commands that time out or have no runner, and tasks that fail while the app has no ready pod.
 
 use super::*;
-use crate::runs::COMMAND_TIMED_OUT;
+use crate::command_slots::CommandSlots;
+use crate::runs::{COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT};
 
 fn command(has_default_retry: bool) -> Value {
     let mut task = migrate();
@@ -162,6 +163,7 @@ fn a_pod_claims_only_a_target_that_it_can_run() {
             takes_calls,
             has_booted,
             has_runner,
+            command_slots: None,
         };
         pod.read(1, &[]);
         assert_eq!(
@@ -171,4 +173,34 @@ fn a_pod_claims_only_a_target_that_it_can_run() {
             pod.capabilities
         );
     }
+}
+
+#[test]
+fn a_pod_claims_a_command_only_if_its_container_has_room() {
+    for (used, claims) in [(0, true), (1, false)] {
+        let mut pod = Pod::of("new", &[command(true)]);
+        pod.capabilities.command_slots = Some(CommandSlots { total: 1, used });
+        pod.read(1, &[]);
+        assert_eq!(pod.candidacy().is_candidate(), claims);
+    }
+}
+
+#[test]
+fn a_command_that_was_killed_for_its_memory_waits_for_a_person() {
+    let mut pod = Pod::of("new", &[command(true)]);
+    pod.read(
+        100,
+        &[ended(
+            claimed(NEW, "web-2"),
+            "Failed",
+            COMMAND_OUT_OF_MEMORY,
+        )],
+    );
+    let status = &pod.gate.tasks(pod.now)[0];
+    assert!(status.timed_out && !pod.candidacy().is_candidate());
+    assert!(
+        status.message.contains("raise the memory limit, and start"),
+        "{}",
+        status.message
+    );
 }

@@ -59,8 +59,8 @@ pub(super) fn hints(
         // A generic app gets the variable with its first command.
         let gains_variable =
             !has_preload(validated.app.framework) && !has_node_options(live, target.container);
-        let sources = container["envFrom"].as_array();
-        if sources.is_some_and(|sources| !sources.is_empty()) {
+        let has_sources = items_of(&container["envFrom"]).next().is_some();
+        if has_sources && !fields.reports_node_options() {
             notes.push(WorkloadNotice::EnvFrom);
         } else if workload.node_options.is_empty()
             && (gains_variable || is_first_injection(workload, live, observed))

@@ -14,7 +14,7 @@ use cabloy_crds::{
     names::{
         AGENT_FILE, APP_CONFIG_DIR, BOOT_DIR, CLIENT_FILE, CONFIG_DIR, FORMER_SECRETS_DIR,
         HEADER_SECRETS_DIR, HOLD_FILE, LEADER_FILE, NOTIFY_DIR, PRELOAD_FILE, REDLOCK_ROLE,
-        SECRETS_DIR, SIGNING_DIR, SIGNING_KEY, STATE_DIR, role_file,
+        REPLACED_NODE_OPTIONS, SECRETS_DIR, SIGNING_DIR, SIGNING_KEY, STATE_DIR, role_file,
     },
     object_names::{
         BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, REDIS_INPUTS, SECRETS_CHANGED_AT,
@@ -156,19 +156,36 @@ impl Target<'_> {
         headers.chain(notify).collect()
     }
 
-    /// Returns the value of `NODE_OPTIONS`, if the app's processes must load a script.
+    /// Returns the scripts that the app's processes must load.
+    fn scripts(&self) -> Vec<&'static str> {
+        let hold = self.commands.as_ref().map(|_| HOLD_FILE);
+        let preload = has_preload(self.validated.app.framework).then_some(PRELOAD_FILE);
+        hold.into_iter().chain(preload).collect()
+    }
+
+    /// Returns the value of `NODE_OPTIONS`, if the app gets a script or a flag.
     pub(super) fn node_options(&self) -> Option<String> {
-        let scripts = [
-            self.commands.as_ref().map(|_| HOLD_FILE),
-            has_preload(self.validated.app.framework).then_some(PRELOAD_FILE),
-        ];
-        let flags: Vec<_> = scripts
+        let flags: Vec<_> = self
+            .scripts()
             .iter()
-            .flatten()
             .map(|script| format!("--require {BOOT_DIR}/{script}"))
             .collect();
         let all = format!("{} {}", flags.join(" "), self.workload.node_options);
-        (!flags.is_empty()).then(|| all.trim_end().to_owned())
+        Some(all.trim().to_owned()).filter(|all| !all.is_empty())
+    }
+
+    /// Returns the variables of the app's container.
+    fn variables(&self) -> Vec<Value> {
+        let mut env = vec![json!({ "name": "CABLOY_BOOT_DIR", "value": BOOT_DIR })];
+        // Kubelet expands this with what `envFrom` has set, because it stands before our own value. A script then
+        // reports it to the agent.
+        if self.validated.agent.is_some() && !self.scripts().is_empty() {
+            env.push(json!({ "name": REPLACED_NODE_OPTIONS, "value": "$(NODE_OPTIONS)" }));
+        }
+        if let Some(flags) = self.node_options() {
+            env.push(json!({ "name": "NODE_OPTIONS", "value": flags }));
+        }
+        env
     }
 
     /// Renders the fields of the pod template.
@@ -177,10 +194,6 @@ impl Target<'_> {
         let mut annotations = json!({ BOOT_CONFIG_MAP: boot_config_map });
         if let Some(since) = &self.secrets_changed_at {
             annotations[SECRETS_CHANGED_AT] = json!(since);
-        }
-        let mut env = vec![json!({ "name": "CABLOY_BOOT_DIR", "value": BOOT_DIR })];
-        if let Some(flags) = self.node_options() {
-            env.push(json!({ "name": "NODE_OPTIONS", "value": flags }));
         }
         let mut volumes =
             vec![json!({ "name": BOOT_VOLUME, "configMap": { "name": boot_config_map } })];
@@ -231,7 +244,8 @@ impl Target<'_> {
                 mounts.push(mount(FORMER_SECRETS_VOLUME, FORMER_SECRETS_DIR));
             }
         }
-        let mut app = json!({ "name": self.container, "env": env, "volumeMounts": mounts });
+        let mut app =
+            json!({ "name": self.container, "env": self.variables(), "volumeMounts": mounts });
         if let Some(seconds) = self.pre_stop {
             app["lifecycle"] = json!({ "preStop": { "sleep": { "seconds": seconds } } });
         }

@@ -44,7 +44,7 @@ impl OpenCall {
             at: self.runner.now(),
             ..result.outcome
         };
-        let is_request = self.calls_local_app() && !self.runs_command();
+        let is_request = self.calls_local_app() && !self.call.target.is_command();
         if outcome.reason == CONNECTION_BROKE && is_request && *pod.draining.borrow() {
             let took = elapsed(started, outcome.at);
             outcome.message = explain_shutdown(&pod.identity.pod, took).into();
@@ -98,19 +98,12 @@ impl OpenCall {
             UNCLEAR_ANSWER => app_restarted,
             UNAVAILABLE => is_draining,
             // The runner reports that only when no process of the command is left.
-            CONNECTION_BROKE if self.runs_command() => true,
+            CONNECTION_BROKE if self.call.target.is_command() => true,
             CONNECTION_BROKE | NO_CONNECTION => {
                 is_draining || AppClient::new(&self.loaded.file.app).has_ended().await
             }
             _ => false,
         }
-    }
-
-    fn runs_command(&self) -> bool {
-        matches!(
-            self.call.target,
-            cabloy_crds::agent_config::Target::Command(_)
-        )
     }
 
     fn retries_on_interrupt(&self) -> bool {

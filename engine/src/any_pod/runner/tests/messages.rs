@@ -40,6 +40,7 @@ impl Pod {
             now: at(0),
             file: &self.file,
             is_ready: self.is_ready,
+            capabilities: Capabilities::ALL,
             is_failing: false,
         };
         self.runner.handle(context, message)

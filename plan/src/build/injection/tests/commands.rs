@@ -39,13 +39,31 @@ fn a_generic_app_loads_a_script_only_while_it_has_a_command() {
             [program]
         );
         assert_eq!(
-            world.app()["env"][1]["value"],
+            world.app()["env"][2]["value"],
             "--require /etc/cabloy/boot/hold.cjs"
         );
     }
 
     world.reconcile(&generic(&json!({})));
     assert_eq!(*world.template(), plain);
+}
+
+#[test]
+fn a_generic_app_has_its_flags_with_and_without_a_command() {
+    let mut world = World::with_app(&json!({}));
+    let workloads = json!([{"name": "web", "nodeOptions": "--max-old-space-size=512"}]);
+    let mut spec = migration("knex");
+    spec["workloads"] = workloads.clone();
+    world.reconcile(&generic(&spec));
+    assert_eq!(world.app()["env"][1]["value"], "$(NODE_OPTIONS)");
+    assert_eq!(
+        world.app()["env"][2]["value"],
+        "--require /etc/cabloy/boot/hold.cjs --max-old-space-size=512"
+    );
+
+    world.reconcile(&generic(&json!({"workloads": workloads})));
+    let flags = json!({"name": "NODE_OPTIONS", "value": "--max-old-space-size=512"});
+    assert_eq!(world.app()["env"][1], flags);
 }
 
 #[test]

@@ -36,16 +36,21 @@ fn a_database_in_the_manifest_matters_only_to_vona_and_only_if_it_is_not_0() {
 }
 
 #[test]
-fn variables_from_sources_that_the_operator_cannot_read_are_reported() {
-    for (sources, notice) in [
+fn the_flags_of_env_from_are_guessed_at_only_if_no_script_can_report_them() {
+    let world = World::with_app(&json!({ "envFrom": [{ "secretRef": { "name": "env" } }] }));
+    let only_flags = json!({
+        "app": { "framework": "generic" },
+        "workloads": [{ "name": "web", "nodeOptions": "--no-warnings" }],
+    });
+    for (spec, notice) in [
+        (json!({}), WorkloadNotice::ImageNodeOptions),
         (
-            json!([{ "secretRef": { "name": "env" } }]),
+            json!({ "agent": { "enabled": false } }),
             WorkloadNotice::EnvFrom,
         ),
-        (json!([]), WorkloadNotice::ImageNodeOptions),
+        (only_flags, WorkloadNotice::EnvFrom),
     ] {
-        let world = World::with_app(&json!({ "envFrom": sources }));
-        assert_eq!(world.notices(&json!({})), [notice]);
+        assert_eq!(world.notices(&spec), [notice], "{spec}");
     }
 }
 

@@ -137,6 +137,7 @@ impl Simulation {
             file: &file,
             is_ready: self.takes_runs(pod),
             is_failing: false,
+            capabilities: cabloy_engine::startup::Capabilities::ALL,
         };
         match self.hosts[pod].runner.handle(context, *message) {
             Some(RunnerAction::Send(envelope)) => {

@@ -127,6 +127,7 @@ impl Workload {
             notifications: None,
             queues: None,
             redis_load: None,
+            unprobed_ports: BTreeMap::new(),
             unusable_schedules: BTreeSet::new(),
         };
         Self {
