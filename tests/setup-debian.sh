@@ -7,7 +7,7 @@ set -eu
 
 # Real Redis servers, and clocks that can be moved; MariaDB, without its service; the container runtime and network of a
 # node; building images without a registry; building and the demo; a browser that can show Chinese; Prometheus with
-# promtool; the web server of the example for CabloyJS 4.
+# promtool; the web server of the example for CabloyJS 4; the database and the start programs of the NestJS app.
 packages="
 redis-server python3-pip faketime
 mariadb-server-core mariadb-client-core
@@ -16,6 +16,7 @@ buildah debootstrap
 gcc git make curl openssl
 chromium fonts-noto-cjk
 prometheus nginx-light
+postgresql tini gosu
 shellcheck lua-check
 "
 
@@ -49,6 +50,6 @@ export DEBIAN_FRONTEND=noninteractive
 apt-get install --yes --quiet --no-install-recommends $missing ||
     { apt-get update --quiet && apt-get install --yes --quiet --no-install-recommends $missing; }
 
-for package in redis-server containerd prometheus nginx; do
+for package in redis-server containerd prometheus nginx postgresql; do
     case "$missing" in *" $package"*) systemctl disable --quiet "$package" 2>/dev/null || true ;; esac
 done

@@ -9,6 +9,7 @@
 
 pub mod cabloy_v4;
 pub mod dockerfile;
+pub mod nest;
 pub mod vona;
 
 use std::{

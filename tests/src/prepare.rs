@@ -7,7 +7,7 @@ use anyhow::{Result, bail};
 use cabloy_testkit::redis::{self, Version};
 use cabloy_testkit::{cabloy, cache, go, mariadb, npm};
 
-use crate::images::{self, cabloy_v4};
+use crate::images::{self, cabloy_v4, nest};
 use crate::supervisor::check_node;
 use crate::tools::{NodeTools, Tools};
 
@@ -63,11 +63,13 @@ const E2E_TASKS: &[Task] = &[
         drop(mariadb::MariaDb::start());
         cabloy::initialized()?;
         if check_node().is_ok() {
-            let made: [fn() -> Result<PathBuf>; 4] = [
+            let made: [fn() -> Result<PathBuf>; 6] = [
                 images::redis,
                 images::node,
                 cabloy_v4::app,
                 cabloy_v4::database,
+                nest::app,
+                nest::database,
             ];
             for make in made {
                 make()?;

@@ -33,7 +33,7 @@ spec:
 ";
 
 /// Returns the code blocks before a heading of a guide without their comments, each with its language.
-fn blocks(guide: &str, end_heading: &str) -> Vec<(String, String)> {
+pub(crate) fn blocks(guide: &str, end_heading: &str) -> Vec<(String, String)> {
     let page = fs::read_to_string(checkout().join("docs").join(guide)).unwrap();
     let (text, _) = page.split_once(end_heading).expect(end_heading);
     let blocks = text

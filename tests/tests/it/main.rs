@@ -22,6 +22,7 @@ mod leadership;
 mod logs;
 mod migrations;
 mod moves;
+mod nest_app;
 mod on_call;
 mod overlays;
 mod packaging;
