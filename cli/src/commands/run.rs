@@ -259,12 +259,20 @@ async fn follow(
         }
         if seen == Progress::Waiting && !has_explained && requested_at.elapsed() > EXPLAIN_AFTER {
             has_explained = true;
-            let why = match &app.leader {
-                Some(leader) => format!("the agent in pod {} has not read the request", leader.pod),
-                None => "no pod leads".to_owned(),
-            };
+            let why = waiting_cause(&app, &args.name);
             print(&format!("waits: {why}; `{doctor}` shows problems"));
         }
+    }
+}
+
+/// Explains why the run of a request has not started.
+fn waiting_cause(app: &App, name: &str) -> String {
+    let shards = app.shards(name).unwrap_or_default();
+    let reported = shards.iter().find_map(|shard| shard.retry.clone());
+    match (reported, &app.leader) {
+        (Some(cause), _) => cause,
+        (None, Some(leader)) => format!("the agent in pod {} has not read the request", leader.pod),
+        (None, None) => "no pod leads".to_owned(),
     }
 }
 

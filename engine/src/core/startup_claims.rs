@@ -195,7 +195,7 @@ impl Core {
             TaskStep::Own(_)
             | TaskStep::StartRound
             | TaskStep::RetryAt(..)
-            | TaskStep::TimedOutIn(_)
+            | TaskStep::StoppedIn(_)
             | TaskStep::Superseded
             | TaskStep::Delegated(_) => None,
         }

@@ -68,7 +68,7 @@ impl StartupGate {
                     TaskStep::Own(_)
                     | TaskStep::RetryAt(..)
                     | TaskStep::WaitFor(_)
-                    | TaskStep::TimedOutIn(_)
+                    | TaskStep::StoppedIn(_)
                     | TaskStep::Superseded
                     | TaskStep::Delegated(_),
                 ) => continue,

@@ -42,8 +42,8 @@ pub(crate) enum TaskStep<'a> {
     RetryAt(Timestamp, FinishedRun),
     /// An attempt is due, but this run of another revision is open.
     WaitFor(&'a Run),
-    /// An attempt is due, but the same command has timed out in this workload, which has another image.
-    TimedOutIn(&'a str),
+    /// An attempt is due, but the same command was stopped in this workload, which has another image.
+    StoppedIn(&'a str),
     /// An attempt is due, but a newer revision has succeeded.
     Superseded,
     /// The pod's app lacks the route.
@@ -128,7 +128,7 @@ impl StartupPlan {
             return Some(TaskStep::Superseded);
         }
         if let Some(workload) = task.workload_with_timeout(runs, now) {
-            return Some(TaskStep::TimedOutIn(workload));
+            return Some(TaskStep::StoppedIn(workload));
         }
         match task.open_runs_of_others(runs, now).next() {
             Some(open) if self.rules.hold(Rule::OneRevisionAtATime) => {

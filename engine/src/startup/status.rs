@@ -66,7 +66,7 @@ impl Task {
             }
             TaskStep::Own(next) => progress(run, next),
             TaskStep::WaitFor(other) => (StartupState::Pending, describe_other(other)),
-            TaskStep::TimedOutIn(workload) => (
+            TaskStep::StoppedIn(workload) => (
                 StartupState::Pending,
                 format!("it was stopped in workload {workload}, and waits for cabloy run {id}"),
             ),

@@ -533,6 +533,7 @@ fn add_unknown_fields(key: &str, value: &mut Value) {
                     | "startupInputs"
                     | "migrate"
                     | "prefixes"
+                    | "unprobedPorts"
                     | "target"
                     | "health"
             ) {

@@ -1,5 +1,5 @@
 import { InjectQueue } from '@nestjs/bullmq';
-import { Controller, Get, Module } from '@nestjs/common';
+import { Controller, HttpCode, Module, Post } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { InjectRepository } from '@nestjs/typeorm';
 import { Queue } from 'bullmq';
@@ -14,7 +14,8 @@ class OrderController {
     @InjectQueue('mails') private readonly mails: Queue,
   ) {}
 
-  @Get('order')
+  @Post('order')
+  @HttpCode(200)
   async order() {
     const order = await this.orders.save({ cents: 5 });
     await this.mails.add('receipt', order);

@@ -1,15 +1,11 @@
 import { Processor, WorkerHost } from '@nestjs/bullmq';
-import { Module, OnApplicationShutdown } from '@nestjs/common';
+import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ShopModule } from './shop.module';
 
 @Processor('mails')
-class MailProcessor extends WorkerHost implements OnApplicationShutdown {
+class MailProcessor extends WorkerHost {
   async process() {}
-
-  onApplicationShutdown() {
-    console.log('the worker has shut down');
-  }
 }
 
 @Module({ imports: [ShopModule], providers: [MailProcessor] })

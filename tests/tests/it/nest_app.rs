@@ -142,7 +142,15 @@ async fn add_schedules(stage: &Testbed) {
 }
 
 async fn until_ready(stage: &Testbed) {
-    stage.condition("Ready", "True", "", POD).await;
+    // It also waits until the operator has seen the last edit.
+    stage
+        .kubectl(&[
+            "wait",
+            "cabloycluster/shop",
+            "--for=condition=Ready",
+            "--timeout=3m",
+        ])
+        .await;
     until("the end of the old pods", POD, async || {
         let pods = stage.kubectl(&["get", "pods"]).await;
         (!pods.contains("Terminating")).then_some(()).ok_or(pods)
@@ -243,6 +251,11 @@ async fn the_app_survives_its_commands(stage: &Testbed, mei: &User<'_>) {
     }
     stage.edit(&json!({"schedules": schedules})).await;
     until_status_has(mei, "memory limit has no room").await;
+    let (_, said) = mei.cabloy(&["run", "backup", "--timeout=20s"]).await;
+    assert!(
+        said.contains("waits: it waits for another command"),
+        "{said}"
+    );
     for name in &names {
         let _: () = stage.ask("redis", &["DEL", &format!("hold:{name}")]).await;
     }
@@ -283,7 +296,8 @@ async fn a_command_outlasts_the_shutdown_of_a_worker(stage: &Testbed, mei: &User
     .await;
 
     stage.kubectl(&["delete", pod, "--wait=false"]).await;
-    until_logged(stage, pod, "the worker has shut down").await;
+    // pnpm prints this at its stop signal, just before it would end the container.
+    until_logged(stage, pod, "ELIFECYCLE").await;
     let _: () = stage.ask("redis", &["DEL", "hold:long"]).await;
     until_all_are_done(stage, "long").await;
     until_ready(stage).await;

@@ -76,7 +76,7 @@ fn a_command_that_has_timed_out_does_not_start_in_a_workload_with_another_image(
     pod.gate.copy_runs([&Run::from_record(&timed_out(other))]);
     pod.read(500, &[]);
     assert_eq!(pod.candidacy(), Candidacy::Withdrawn);
-    let message = "it has timed out in workload worker, and waits for cabloy run startup/migrate";
+    let message = "it was stopped in workload worker, and waits for cabloy run startup/migrate";
     pod.assert_shows(StartupState::Pending, message);
 }
 

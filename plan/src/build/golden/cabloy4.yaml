@@ -502,6 +502,11 @@ data:
             "number": 1
           }
         }
+      },
+      "unprobedPorts": {
+        "web": {
+          "declared": false
+        }
       }
     }
   leader.json: |
@@ -893,6 +898,8 @@ spec:
       - env:
         - name: CABLOY_BOOT_DIR
           value: /etc/cabloy/boot
+        - name: CABLOY_REPLACED_NODE_OPTIONS
+          value: $(NODE_OPTIONS)
         - name: NODE_OPTIONS
           value: --require /etc/cabloy/boot/preload.cjs --max-old-space-size=512
         lifecycle:

@@ -138,6 +138,11 @@ data:
           "port": 7102,
           "startups": {}
         }
+      },
+      "unprobedPorts": {
+        "web": {
+          "declared": false
+        }
       }
     }
   leader.json: |
@@ -415,6 +420,8 @@ spec:
       - env:
         - name: CABLOY_BOOT_DIR
           value: /etc/cabloy/boot
+        - name: CABLOY_REPLACED_NODE_OPTIONS
+          value: $(NODE_OPTIONS)
         - name: NODE_OPTIONS
           value: --require /etc/cabloy/boot/preload.cjs
         lifecycle:
