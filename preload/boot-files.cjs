@@ -122,10 +122,11 @@ function readBoot() {
     if (boot[field] !== undefined && typeof boot[field] !== 'boolean') refuse(field, 'is neither true nor false');
   }
   if (boot.takesOver !== undefined && !strings(boot.takesOver)) refuse('takesOver', 'is not a list of schedules');
+  if (boot.fixedPrefixes !== undefined && !strings(boot.fixedPrefixes)) refuse('fixedPrefixes', 'is not a list of names');
   const { app, framework, roles, configFrom = [], configMerge = false, guardsStartups = false, takesOver = [] } = boot;
   const assumesDatabase = boot.assumesDatabase === true;
-  const { defaultRole, borrowing } = boot;
-  return { dir, app, framework, roles, configFrom, configMerge, guardsStartups, takesOver, assumesDatabase, defaultRole, borrowing };
+  const { defaultRole, borrowing, fixedPrefixes = [] } = boot;
+  return { dir, app, framework, roles, configFrom, configMerge, guardsStartups, takesOver, assumesDatabase, defaultRole, borrowing, fixedPrefixes };
 }
 
 /** Returns the user's configuration: the variable in the pod template, and over it the files of `configFrom`. */

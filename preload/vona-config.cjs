@@ -22,6 +22,12 @@ const NOT_MERGED = 'cabloy-app-config-is-not-merged.invalid';
 /** Database that the pod names. The resource replaces it. */
 const OWN_DATABASE = ENV.REDIS_DEFAULT_DB;
 
+/** Roles whose fixed prefix consists of the role and the app. That of the others is empty. */
+const VONA_PREFIXED = ['default', 'cache', 'io', 'summer', 'model', 'worker'];
+
+/** Returns the prefix with which releases up to 0.4.0 have stored the keys of a role with sentinels. */
+const fixedPrefix = (boot, name) => (VONA_PREFIXED.includes(name) ? `${name}_${boot.app}:` : undefined);
+
 /** Returns {env, server}: values for the variables that the app declares, and the Redis server in REDIS_DEFAULT_*. */
 function vonaEnv(boot) {
   const name = ENV.APP_NAME;
@@ -92,9 +98,11 @@ function vonaConfig(boot) {
     // several masters, one of them dead, processes that want the same lock would block each other.
     // The app's config.ts turns `reconnectOn` into a function.
     clients[name] = toRedisOptions(client || masters[0], { reconnectOn: DEMOTED });
+    const isFixed = boot.fixedPrefixes.includes(name);
+    if (isFixed) clients[name] = Object.assign({ keyPrefix: fixedPrefix(boot, name) }, clients[name]);
     if (clients[name].sentinels) {
       // With sentinels, a-redis ignores `base`, and passes `keyPrefix: true` on. clients.cjs then uses this prefix.
-      const cabloyPrefix = `${name}_${boot.app}:`;
+      const cabloyPrefix = isFixed ? undefined : `${name}_${boot.app}:`;
       clients[name] = Object.assign({ maxRetriesPerRequest: null, enableReadyCheck: false, cabloyPrefix }, clients[name]);
     }
     if (masters) {
@@ -110,6 +118,15 @@ function vonaConfig(boot) {
   if (boot.borrowing) merge(config, require('./switchover.cjs').vonaMarks(boot));
   for (const native of boot.takesOver) {
     merge(config, { onions: { schedule: { [native.replace('.', ':')]: { enable: false } } } });
+  }
+  return config;
+}
+
+/** Returns what the variables of an app with one connection cannot say: the names and the fixed prefixes of its clients. */
+function clientSettings(boot) {
+  const config = boot.borrowing ? require('./switchover.cjs').vonaMarks(boot) : {};
+  for (const name of boot.fixedPrefixes) {
+    merge(config, { redis: { clients: { [name]: { keyPrefix: fixedPrefix(boot, name) } } } });
   }
   return config;
 }
@@ -181,7 +198,7 @@ function install(boot, app) {
       if (key in built && valueOf(key) !== undefined) env[key] = valueOf(key);
     }
     merged = boot.configMerge && (hasOwnConfig || !(VONA_CONFIG in built));
-    if (!boot.configMerge && boot.borrowing) return () => require('./switchover.cjs').vonaMarks(boot);
+    if (!boot.configMerge && (boot.borrowing || boot.fixedPrefixes.length > 0)) return () => clientSettings(boot);
     return merged ? () => orExit(() => vonaConfig(boot)) : undefined;
   };
   require('./vona.cjs').install(configure, app);

@@ -25,7 +25,7 @@ pub(crate) struct BootClients {
 
 impl BootClients {
     pub(crate) fn read(boot: &ConfigMap, was_ready: bool) -> Option<Self> {
-        let mut settings: BootFile = file(boot, BOOT_FILE)?;
+        let mut settings = boot_file(boot)?;
         let borrowing = settings.borrowing.take();
         Some(Self {
             can_borrow: borrowing.is_some(),
@@ -40,8 +40,11 @@ impl BootClients {
 
 /// Returns the clients as the preload reads them, or `None` if the pods cannot borrow a server.
 pub(crate) fn borrowing_clients(boot: &ConfigMap) -> Option<NamedClients> {
-    let settings: BootFile = file(boot, BOOT_FILE)?;
-    Some(settings.borrowing?.clients)
+    Some(boot_file(boot)?.borrowing?.clients)
+}
+
+pub(crate) fn boot_file(boot: &ConfigMap) -> Option<BootFile> {
+    file(boot, BOOT_FILE)
 }
 
 fn file<T: DeserializeOwned>(boot: &ConfigMap, name: &str) -> Option<T> {
@@ -53,10 +56,7 @@ pub(crate) fn connections(boot: &ConfigMap) -> Vec<RoleConnection> {
         .map(|fields| named_paths(&fields.0))
         .unwrap_or_default();
     let mut connections = Vec::new();
-    for role in file::<BootFile>(boot, BOOT_FILE)
-        .into_iter()
-        .flat_map(|listed| listed.roles)
-    {
+    for role in boot_file(boot).into_iter().flat_map(|listed| listed.roles) {
         let servers: Option<RoleFile> = file(boot, &format!("{role}.json"));
         connections.extend(servers.iter().flat_map(RoleFile::clients).map(|client| {
             RoleConnection {

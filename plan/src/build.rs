@@ -6,6 +6,7 @@ mod agent_resources;
 mod app_port;
 mod boot_config_map;
 mod containers;
+mod fixed_prefixes;
 mod former_secrets;
 mod incidents;
 mod injection;
@@ -189,7 +190,8 @@ pub fn build(
             data,
         ));
     }
-    let boot = boot_config_map::boot(validated)?;
+    let fixed_prefixes = fixed_prefixes::inherit(validated, observed);
+    let boot = boot_config_map::boot(validated, fixed_prefixes.as_ref())?;
     let switchovers = switchovers::plan(validated, &boot.clients, observed, settings);
     let moves = role_moves::plan(validated, observed, switchovers);
     let names = SecretNames::of(validated, observed);
@@ -227,7 +229,8 @@ pub fn build(
         ));
     }
 
-    let used = used_config_maps(identity, observed);
+    let mut used = used_config_maps(identity, observed);
+    used.extend(fixed_prefixes.and_then(|fixed| fixed.source));
     let mut workloads = Vec::new();
     for workload in &validated.workloads {
         let (plan, config_map) = injection::plan(

@@ -1,8 +1,10 @@
 //! Supports the stored formats and the agents of earlier releases. No other file of this crate knows them.
 
-use crate::json::items_of;
+use std::collections::BTreeSet;
+
+use crate::{boot_connections::connections, json::items_of};
 use cabloy_crds::{
-    agent_config::Schedule,
+    agent_config::{ClientEndpoint, Endpoint, Schedule},
     agent_status::{AgentStatus, Problem, ScheduleStatus},
     former::{is_before_alpha_3, is_format_1},
     names::BOOT_FILE,
@@ -24,6 +26,27 @@ const LONG_TTL_MS: u64 = 10_000;
 const PAUSE: &str = "cabloy.io/pause";
 
 const NO_TOKEN_VOLUME: &str = "cabloy-no-token";
+
+/// Script by which a boot `ConfigMap` of 0.5.0 differs from earlier ones. The tag of the agent can be any text.
+pub const SCRIPT_SINCE_0_5: &str = "schedule-rules.cjs";
+
+/// Returns the roles whose prefix the preload of a Vona app replaces. Up to 0.4.0, it does so for each with sentinels.
+pub(crate) fn fixed_prefixes(boot: &ConfigMap) -> BTreeSet<String> {
+    let files = boot.data.as_ref();
+    if files.is_some_and(|files| files.contains_key(SCRIPT_SINCE_0_5)) {
+        return BTreeSet::new();
+    }
+    connections(boot)
+        .into_iter()
+        .filter(|connection| {
+            matches!(
+                connection.client.endpoint,
+                ClientEndpoint::Known(Endpoint::Sentinel { .. })
+            )
+        })
+        .map(|connection| connection.role)
+        .collect()
+}
 
 /// Returns whether agents with this image tag are of a release up to 0.2.0.
 pub(crate) fn knows_no_switchover(agent_version: &str) -> bool {

@@ -37,6 +37,7 @@ pub use build::{
     refusal_hint,
 };
 pub use error::{ValidationError, instead};
+pub use former::SCRIPT_SINCE_0_5;
 pub use injected_fields::InjectedFields;
 pub use json::items_of;
 pub use limits::is_parsable;

@@ -700,6 +700,10 @@ pub struct BootFile {
     /// them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub takes_over: BTreeSet<String>,
+    /// Roles of Vona whose prefix does not follow the app's configuration, because a release up to 0.4.0 has stored
+    /// their keys. Absent for other frameworks, and in the files of releases up to 0.5.0.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub fixed_prefixes: Option<BTreeSet<String>>,
     /// Absent if the pod's processes cannot take part in a switchover.
     #[serde(default, skip_serializing_if = "is_default")]
     pub borrowing: Option<Borrowing>,

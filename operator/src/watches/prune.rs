@@ -133,7 +133,12 @@ impl Watched for ConfigMap {
             && let Some(data) = &mut self.data
         {
             for (script, _) in cabloy_plan::PRELOAD.into_iter().chain(cabloy_plan::RUNNER) {
-                data.remove(script);
+                if script != cabloy_plan::SCRIPT_SINCE_0_5 {
+                    data.remove(script);
+                } else if let Some(text) = data.get_mut(script) {
+                    // Its name shows the release.
+                    *text = String::new();
+                }
             }
         }
         self.annotations_mut().retain(|name, _| {

@@ -70,9 +70,20 @@ impl Operator {
         version: &str,
         options: &[&str],
     ) -> Self {
+        let program = Path::new(env!("CARGO_BIN_EXE_cabloy-operator"));
+        Self::start_program(program, kubeconfig, namespace, version, options).await
+    }
+
+    async fn start_program(
+        program: &Path,
+        kubeconfig: &Path,
+        namespace: &str,
+        version: &str,
+        options: &[&str],
+    ) -> Self {
         let dir = TempDir::with_prefix("cabloy-operator-").expect("a folder for the log");
         let log = dir.path().join("log");
-        let mut command = child_command(env!("CARGO_BIN_EXE_cabloy-operator"));
+        let mut command = child_command(program);
         command
             .args([
                 "run",
@@ -152,6 +163,15 @@ impl Stage {
             namespace,
             operator,
         }
+    }
+
+    /// Stops the operator, and starts this program in its place.
+    pub async fn with_operator(self, program: &Path, version: &str) -> Self {
+        self.operator.stop().await;
+        let kubeconfig = self.cluster.kubeconfig();
+        let operator =
+            Operator::start_program(program, kubeconfig, &self.namespace, version, &[]).await;
+        Self { operator, ..self }
     }
 
     pub async fn kubectl(&self, args: &[&str]) -> String {

@@ -16,6 +16,7 @@ use cabloy_crds::{
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 
+use super::fixed_prefixes::FixedPrefixes;
 use crate::named_clients::named_clients;
 use crate::validate::{ClusterRef, ResolvedRole, ValidatedCluster};
 
@@ -132,7 +133,7 @@ impl BootConfig {
     }
 }
 
-/// Returns `boot.json` without the part for switchovers.
+/// Returns `boot.json` without the parts for switchovers and fixed prefixes.
 fn boot_file(validated: &ValidatedCluster) -> BootFile {
     BootFile {
         format: Format,
@@ -155,6 +156,7 @@ fn boot_file(validated: &ValidatedCluster) -> BootFile {
             .iter()
             .filter_map(|schedule| schedule.takes_over.clone())
             .collect(),
+        fixed_prefixes: None,
         borrowing: None,
     }
 }
@@ -165,8 +167,12 @@ pub(crate) fn wanted_clients(validated: &ValidatedCluster) -> NamedClients {
 }
 
 /// Renders the files that the app's processes read.
-pub(super) fn boot(validated: &ValidatedCluster) -> serde_json::Result<BootConfig> {
+pub(super) fn boot(
+    validated: &ValidatedCluster,
+    fixed: Option<&FixedPrefixes>,
+) -> serde_json::Result<BootConfig> {
     let mut file = boot_file(validated);
+    file.fixed_prefixes = fixed.map(|fixed| fixed.roles.clone());
     let clients = wanted_clients(validated);
     if can_borrow(validated) {
         let paths = validated.roles.iter().flat_map(ResolvedRole::named_paths);

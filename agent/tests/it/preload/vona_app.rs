@@ -302,16 +302,19 @@ fn clients_connect_again_if_their_server_becomes_a_replica() {
     app.wait("another connection", || newest() > before);
 }
 
-#[test]
-#[ignore = "e2e"]
-fn clients_with_sentinels_have_the_prefixes_of_the_configuration() {
+/// Runs an app with its own prefixes and sentinels for all roles, and checks that it writes these keys.
+fn assert_keys_with_sentinels(fixed_prefixes: &[&str], expected: [&str; 4]) {
     let [master, replica] = [Redis::start(), Redis::start()];
     replica.replicate(&master);
     let sentinels = Sentinels::start(&master);
     let pod = plain();
     pod.boot(|boot| boot["configMerge"] = true.into());
+    pod.boot(|boot| boot["fixedPrefixes"] = json!(fixed_prefixes));
     for role in CLIENTS {
         pod.role(role, &sentinels.client());
+    }
+    if fixed_prefixes.contains(&"order") {
+        pod.role("order", &sentinels.client());
     }
     let clients = json!({"limiter": {"keyPrefix": true}, "io": {"keyPrefix": "sockets:"}, "order": {"keyPrefix": true}});
     let config = json!({"redis": {"clients": clients}});
@@ -322,14 +325,50 @@ fn clients_with_sentinels_have_the_prefixes_of_the_configuration() {
     start(&pod).seen(1);
 
     let all = keys(&master, 0);
-    for key in [
+    for key in expected {
+        assert!(all.iter().any(|found| found == key), "{key} in {all:?}");
+    }
+}
+
+#[test]
+#[ignore = "e2e"]
+fn clients_with_sentinels_have_the_prefixes_of_the_configuration() {
+    let keys = [
         "cache_shop:used-as-cache",
         "limiter_shop:used-as-limiter",
         "order_shop:used-as-order",
         "sockets:used-as-io",
-    ] {
-        assert!(all.iter().any(|found| found == key), "{key} in {all:?}");
-    }
+    ];
+    assert_keys_with_sentinels(&[], keys);
+}
+
+#[test]
+#[ignore = "e2e"]
+fn roles_with_fixed_prefixes_have_those_of_release_0_4_0() {
+    let keys = [
+        "cache_shop:used-as-cache",
+        "used-as-limiter",
+        "used-as-order",
+        "io_shop:used-as-io",
+    ];
+    assert_keys_with_sentinels(&["cache", "io", "limiter", "order"], keys);
+}
+
+#[test]
+#[ignore = "e2e"]
+fn a_fixed_prefix_stays_on_one_plain_server() {
+    let redis = Redis::start();
+    let pod = plain();
+    pod.boot(|boot| boot["fixedPrefixes"] = json!(["io"]));
+    pod.role("default", &client(&redis));
+    pod.text(
+        "app/config/config.prod.ts",
+        "export default async () => ({redis: {clients: {io: {keyPrefix: 'sockets:'}}}});",
+    );
+    start(&pod).seen(1);
+
+    let all = keys(&redis, 0);
+    assert!(all.iter().any(|key| key == "io_shop:used-as-io"), "{all:?}");
 }
 
 /// Tests an app without the lines from the documentation.

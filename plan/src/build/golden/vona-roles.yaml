@@ -127,6 +127,7 @@ data:
         "/etc/cabloy/app-config/0"
       ],
       "configMerge": true,
+      "fixedPrefixes": [],
       "borrowing": {
         "leaderFile": "/etc/cabloy/config/leader.json",
         "secrets": {},

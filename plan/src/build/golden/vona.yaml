@@ -183,6 +183,7 @@ data:
       ],
       "configFrom": [],
       "assumesDatabase": true,
+      "fixedPrefixes": [],
       "borrowing": {
         "leaderFile": "/etc/cabloy/config/leader.json",
         "secrets": {},

@@ -2,6 +2,7 @@ mod commands;
 mod migrations;
 mod notices;
 mod patches;
+mod prefixes;
 
 use std::{collections::BTreeMap, sync::Arc};
 
