@@ -10,6 +10,8 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use super::version::BullMqVersion;
+
 /// Stands for the tenant in shared texts.
 const PLACEHOLDER: &str = "\0";
 
@@ -86,6 +88,22 @@ impl JobTemplate {
     /// Returns the options that all jobs of the schedule share.
     pub(crate) fn options(&self) -> Map<String, Value> {
         serde_json::from_str(&self.with_tenant(&self.texts.options)).unwrap_or_default()
+    }
+
+    /// Returns the time from each tick to its job, in milliseconds. With `immediately`, `BullMQ` 2 shifts a timetable to
+    /// the moment at which it was added.
+    pub(crate) fn offset(&self, version: BullMqVersion) -> i64 {
+        // Each poll asks for each tenant and schedule, and few have an offset.
+        if version != BullMqVersion::V2
+            || !self.with_tenant(&self.texts.options).contains("\"offset\"")
+        {
+            return 0;
+        }
+        let options = self.options();
+        let offset = options
+            .get("repeat")
+            .and_then(|repeat| repeat.get("offset"));
+        offset.and_then(Value::as_i64).unwrap_or_default()
     }
 
     /// Returns the size of its texts, as if no other template shared them.

@@ -21,7 +21,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::bullmq::schedule::split_id;
-use crate::bullmq::version::name_of;
+use crate::bullmq::version::{BullMqVersion, name_of};
 use crate::native::schedules::state::{
     Added, GuardState, Missing, POD_TIMEOUT_MS, QueueSnapshot, QueueState, RevisionPhase,
     Revisions, SeenTicks, Snapshot,
@@ -86,6 +86,15 @@ impl GuardState {
     #[must_use]
     pub fn rolling_since(&self, revisions: &Revisions) -> Option<i64> {
         self.rolling(revisions).map(|(since, _)| since).min()
+    }
+
+    /// Returns whether the jobs of a schedule have an offset. It changes whenever the app adds the schedule again.
+    #[must_use]
+    pub fn is_shifted(&self, queue: &str, key: &str, version: BullMqVersion) -> bool {
+        self.queues
+            .get(queue)
+            .and_then(|queue| queue.templates.get(key))
+            .is_some_and(|template| template.offset(version) != 0)
     }
 
     /// Returns whether the guard knows the common part of a schedule's jobs.
@@ -170,7 +179,12 @@ impl GuardState {
             .added
             .iter()
             .filter_map(|added| added.found.as_ref());
-        for job in observed.found.iter().chain(added_jobs) {
+        for job in &observed.found {
+            queue
+                .templates
+                .insert(job.key.clone(), job.template.clone());
+        }
+        for job in added_jobs {
             queue
                 .templates
                 .entry(job.key.clone())

@@ -72,6 +72,14 @@ impl<'a> TenantQueue<'a> {
         self.state.templates.get(key)
     }
 
+    /// Returns the time at which the job of a schedule's next tick is due.
+    pub(super) fn due(&self, key: &str) -> i64 {
+        let offset = self
+            .template(key)
+            .map_or(0, |template| template.offset(self.version));
+        self.ticks[key].saturating_add(offset)
+    }
+
     /// Adds this tenant to the observation of a schedule. `active` has the jobs that workers have taken, oldest first.
     pub(super) fn add_to(
         &self,
@@ -102,8 +110,9 @@ impl<'a> TenantQueue<'a> {
         observed.tenants.insert(self.tenant.to_owned(), Some(ticks));
 
         // The schedule's next tick is the earliest of all tenants.
-        if observed.next.is_none_or(|earliest| next < earliest) {
-            observed.next = Some(next);
+        let due = time(self.due(key));
+        if observed.next.is_none_or(|earliest| due < earliest) {
+            observed.next = Some(due);
         }
         self.record_delay(observed, (name, key), next_job, active, now);
     }

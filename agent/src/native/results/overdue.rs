@@ -25,7 +25,7 @@ impl TenantQueue<'_> {
         active: &[NativeJob],
         now: i64,
     ) {
-        let next = self.ticks[key];
+        let next = self.due(key);
         // A server to which the app returns still lists the ticks of its last day there. Their jobs have moved away.
         if next_job == NextJob::Missing && self.move_start.is_some_and(|start| time(next) < start) {
             return;
@@ -93,7 +93,7 @@ impl TenantQueue<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bullmq::version::BullMqVersion;
+    use crate::bullmq::{schedule::JobTemplate, version::BullMqVersion};
     use crate::native::schedules::state::QueueState;
 
     #[test]
@@ -132,6 +132,37 @@ mod tests {
             "for tenant eu.acme, it waits behind app/shop.bill, which runs since \
              1970-01-01T00:00:01Z"
         );
+    }
+
+    #[test]
+    fn a_timetable_that_bullmq_2_has_shifted_is_due_with_its_job() {
+        const HOUR: i64 = 3_600_000;
+        let key = "shop.rates::::86400000";
+        for (offset, now) in [(-10 * HOUR, 2 * HOUR), (10 * HOUR, 25 * HOUR)] {
+            let repeat = serde_json::json!({"every": 24 * HOUR, "offset": offset});
+            let options = [("repeat".to_owned(), repeat)].into_iter().collect();
+            let mut state = QueueState::default();
+            let template = JobTemplate::new("repeat:x:", "shop.rates", "{}", options);
+            state.templates.insert(key.to_owned(), template);
+            let queue = TenantQueue {
+                name: "",
+                tenant: "",
+                version: BullMqVersion::V2,
+                ticks: &[(key.to_owned(), 24 * HOUR)].into(),
+                state: &state,
+                move_start: None,
+            };
+            let mut observed = Observed::default();
+            queue.add_to(
+                &mut observed,
+                ("app/shop.rates", key),
+                NextJob::Exists,
+                &[],
+                now,
+            );
+            assert_eq!(observed.next, Some(time(24 * HOUR + offset)));
+            assert_eq!(observed.delayed, None);
+        }
     }
 
     #[test]

@@ -329,7 +329,9 @@ impl Store {
             let ticks: BTreeSet<_> = queue
                 .schedules
                 .iter()
-                .filter(|(key, _)| !state.has_template(name, key))
+                .filter(|(key, _)| {
+                    !state.has_template(name, key) || state.is_shifted(name, key, self.keys.version)
+                })
                 .map(|(_, tick)| *tick)
                 .collect();
             if !ticks.is_empty() {
