@@ -16,6 +16,9 @@ const ROLLOUT_TIMEOUT_MS = { listed: 45000, unlisted: 600000 };
 /** Time for which a tick that nobody declares stays in its queue. After an outage, pods need a moment to list themselves. */
 const UNCLAIMED_MS = { allKnown: 5000, someUnknown: 30000 };
 
+/** Time for which the run of a rollout waits for the pods of that rollout. They may not serve that tenant. */
+const ROLLOUT_RUN_TIMEOUT_MS = 60000;
+
 /**
  * @typedef {object} Release Pods with the same code, as `agent/src/native/releases.rs` lists them.
  * @property {string} revision
@@ -36,6 +39,7 @@ const UNCLAIMED_MS = { allKnown: 5000, someUnknown: 30000 };
  * @typedef {object} Facts What a process knows of one schedule of one tenant.
  * @property {string} name
  * @property {'missing' | 'different' | 'jobless' | 'same'} state `jobless`: Redis has the schedule, but not its next job.
+ *   `different`: with other options, or in another queue.
  * @property {number} ageMs Time since this process first saw that state.
  * @property {boolean} wasStored Whether this process has ever seen the schedule in Redis.
  * @property {boolean} isSettled Whether it has dealt with the schedule since its release was rolled out.
@@ -100,19 +104,34 @@ function nextStep(facts, own, peers) {
   return wasStored && isSettled ? 'restore' : 'add';
 }
 
+/** @type {(hash: string, peers: Peers) => boolean} Whether a ready pod of this revision has listed its schedules. */
+const isKnown = (hash, { releases }) => releases.some(({ revision, schedules }) => revision === hash && schedules);
+
 /**
- * Decides about a tick of a schedule that this process lacks, or that `isDeclared` but meant for newer code. With
- * `retire`, the framework deletes the schedule.
- * @type {(tick: {name: string, isDeclared?: boolean, unclaimedMs: number}, own: Release, peers: Peers) => 'requeue' | 'offer' | 'run' | 'skip' | 'retire'}
+ * Decides about a tick of a schedule that this process lacks. With `retire`, the framework deletes the schedule.
+ * @type {(tick: {name: string, unclaimedMs: number}, own: Release, peers: Peers) => 'requeue' | 'offer' | 'skip' | 'retire'}
  */
-function tickStep({ name, isDeclared, unclaimedMs }, own, peers) {
-  const isNewer = (/** @type {Release} */ { outdated, revision }) => !outdated && revision !== own.revision;
-  if (peers.releases.some(release => digestOf(release, name) && (!isDeclared || isNewer(release)))) return 'requeue';
-  if (isDeclared) return 'run';
-  const isKnown = (/** @type {string} */ hash) => peers.releases.some(({ revision, schedules }) => revision === hash && schedules);
-  const areAllKnown = [own.revision, ...peers.revisions].every(isKnown);
+function tickStep({ name, unclaimedMs }, own, peers) {
+  if (peers.releases.some(release => digestOf(release, name))) return 'requeue';
+  const areAllKnown = [own.revision, ...peers.revisions].every(hash => isKnown(hash, peers));
   if (unclaimedMs < (areAllKnown ? UNCLAIMED_MS.allKnown : UNCLAIMED_MS.someUnknown)) return 'offer';
-  return own.outdated && (hasUnlisted(peers) || !isKnown(own.revision)) ? 'skip' : 'retire';
+  return own.outdated && (hasUnlisted(peers) || !isKnown(own.revision, peers)) ? 'skip' : 'retire';
+}
+
+/**
+ * Decides about the run that a rollout adds for a schedule with `immediately`. It belongs to the revision `addedBy`. A
+ * paused worker is not outdated, and an old pod learns that late, so neither may conclude that the run is its own.
+ * @type {(run: {name: string, addedBy?: string, ageMs: number, unclaimedMs: number}, own: Release, peers: Peers) => 'requeue' | 'offer' | 'run'}
+ */
+function rolloutRunStep({ name, addedBy, ageMs, unclaimedMs }, own, peers) {
+  if (addedBy === own.revision) return 'run';
+  const ready = peers.releases.filter(release => digestOf(release, name) && !release.outdated && release.revision !== own.revision);
+  // Pods of 0.5.0 do not record who has added a run.
+  if (own.outdated && ready.length > 0) return 'requeue';
+  if (!addedBy || !peers.revisions.includes(addedBy) || ageMs >= ROLLOUT_RUN_TIMEOUT_MS) return 'run';
+  if (ready.some(({ revision }) => revision === addedBy)) return 'requeue';
+  // The heartbeat that lists a pod as ready comes after its first writes.
+  return !isKnown(addedBy, peers) && unclaimedMs < UNCLAIMED_MS.someUnknown ? 'offer' : 'run';
 }
 
 /**
@@ -130,4 +149,4 @@ function startsRollout({ revision, workload, since }, rolledOut) {
   });
 }
 
-module.exports = { CONFIRM_MS, nextStep, startsRollout, tickStep };
+module.exports = { CONFIRM_MS, nextStep, rolloutRunStep, startsRollout, tickStep };

@@ -39,12 +39,21 @@ const UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', 
  * @property {(exists: boolean) => Promise<unknown>} add Adds the schedule, or the next job of one that exists.
  * @property {() => Promise<unknown>} runNow Adds one tick beside the timetable.
  * @property {() => Promise<unknown>} removeOthers Removes other versions of the schedule. A tick that is due stays.
+ * @property {(queue: string) => Promise<unknown>} [removeFrom] Does that in another queue. Absent if the framework has only one.
  */
 
-/** @typedef {{state: import('./schedule-rules.cjs').Facts['state'], tick?: string}} Observed `tick` lacks its job. */
+/**
+ * @typedef {object} Observed
+ * @property {import('./schedule-rules.cjs').Facts['state']} state
+ * @property {string} [tick] The tick that lacks its job.
+ * @property {string[]} [leftIn] Other queues that have the schedule.
+ */
 
 /** @type {(error: unknown) => boolean} */
 const isRefused = error => /NOPERM|ACL|can't run this command/.test(String(error));
+
+/** @type {(queue: string) => string} */
+const tenantOf = queue => queue.split('||')[0];
 
 /** @type {(job: any) => Promise<boolean>} Whether the job waits or runs. */
 async function isPending(job) {
@@ -65,6 +74,7 @@ class ScheduleStore {
    */
   constructor(redis, prefix) {
     this.redis = redis;
+    this.root = `${prefix}:`;
     this.prefix = `${prefix}:cabloy-agent:`;
     this.id = require('crypto').randomBytes(16).toString('hex');
   }
@@ -94,6 +104,39 @@ class ScheduleStore {
     };
   }
 
+  /**
+   * The agents' registry also has the queues that only other releases open.
+   * @param {string[]} opened Queues that this process has opened.
+   * @returns {Promise<Map<string, string[]>>} Names of all queues, by the part that names their tenant.
+   */
+  async queuesByTenant(opened) {
+    const names = new Set(opened);
+    let cursor = '0';
+    do {
+      const [next, found] = await this.redis.hscan(`${this.prefix}registry`, cursor, 'COUNT', 1000);
+      // Each name is followed by its value, and only names have this separator.
+      found.filter((/** @type {string} */ item) => item.includes('||')).forEach((/** @type {string} */ name) => names.add(name));
+      cursor = next;
+    } while (cursor !== '0');
+
+    const queues = new Map();
+    for (const name of names) queues.set(tenantOf(name), [...queues.get(tenantOf(name)) || [], name]);
+    return queues;
+  }
+
+  /**
+   * @param {Stored} stored
+   * @param {Map<string, string[]>} queues Result of `queuesByTenant`.
+   * @param {Map<string, string[]>} lists Cache of the schedules of each queue.
+   * @returns {Promise<string[]>} The other queues that have this schedule.
+   */
+  async findLeftovers({ queue, key }, queues, lists) {
+    const others = (queues.get(tenantOf(queue.name)) || []).filter(name => name !== queue.name);
+    const unread = others.filter(name => !lists.has(name));
+    await Promise.all(unread.map(async name => lists.set(name, await this.redis.zrange(`${this.root}${name}:repeat`, 0, -1))));
+    return others.filter(name => (lists.get(name) || []).includes(key));
+  }
+
   /** @type {(schedule: Declared, tenant: string, sets: Map<unknown, string[][]>) => Promise<Observed>} `sets` is a cache. */
   async observe({ repeat, of }, tenant, sets) {
     const { queue, key, jobId, compare } = of(tenant);
@@ -114,12 +157,18 @@ class ScheduleStore {
     return count !== null && Number(count) < repeat.limit ? { state: 'jobless', tick } : { state };
   }
 
+  /** @type {(stored: Stored, before: Observed) => Promise<void>} Removes the other versions of a schedule from all queues. */
+  async remove({ removeFrom, removeOthers }, { leftIn = [] }) {
+    if (removeFrom) await Promise.all(leftIn.map(removeFrom));
+    await removeOthers();
+  }
+
   /** @type {(schedule: Declared, tenant: string, before: Observed) => Promise<boolean>} Whether it has a next job now. */
   async write(schedule, tenant, before) {
     const stored = schedule.of(tenant);
     const invalid = await stored.validate();
     if (invalid) throw invalid;
-    if (before.state === 'different') await stored.removeOthers();
+    if (before.state === 'different') await this.remove(stored, before);
     await stored.add(before.state === 'jobless');
 
     const after = await this.observe(schedule, tenant, new Map());
@@ -127,6 +176,16 @@ class ScheduleStore {
     // The timetable has no tick left before its end.
     if (schedule.repeat.endDate) return false;
     throw new Error('BullMQ adds no job for its repeat options');
+  }
+
+  /** @type {(name: string) => Promise<string | undefined>} Returns the revision that has last added the run of a rollout. */
+  async lastRollout(name) {
+    return await this.redis.hget(`${this.prefix}rollouts`, name) || undefined;
+  }
+
+  /** @type {(name: string, own: Release) => Promise<void>} Must precede the run, because any worker may take that at once. */
+  async recordRollout(name, { revision }) {
+    await this.redis.hset(`${this.prefix}rollouts`, name, revision);
   }
 
   /** @type {(field: string, own: Release, run: () => Promise<unknown>) => Promise<void>} The caller has the lock. */

@@ -68,6 +68,8 @@ class Schedules {
     this.digests = undefined;
     /** @type {ScheduleStore | undefined} */
     this.store = undefined;
+    /** @type {Map<string, string[]> | undefined} Queues by tenant, as they were after the last change of the releases. */
+    this.queues = undefined;
     /** @type {import('./agent.cjs').Orders} Those of the last round. */
     this.orders = {};
     /** @type {{dueAt: number, lostKey?: string, lostAt?: number}} */
@@ -195,6 +197,7 @@ class Schedules {
       const [first] = this.tenants.keys();
       this.digests = attempt('lost schedules', () => Object.fromEntries(wanted.map(({ name, of }) => [name, digest(of(first).options)])));
       if (!this.digests) return;
+      this.queues = undefined;
       for (const tenant of this.tenants.values()) {
         tenant.dueAt = Date.now();
         // An undo rolls this release out again.
@@ -259,14 +262,20 @@ class Schedules {
   /** @type {(tenant: Tenant, wanted: Declared[], errors: Tenant['errors']) => Promise<[Declared, Entry][]>} Returns the writes. */
   async plan({ name: tenant, entries, settled }, wanted, errors) {
     const sets = new Map();
+    const lists = new Map();
     /** @type {[Declared, Entry][]} */
     const found = [];
     for (const schedule of wanted) {
       try {
-        const { state, tick } = await this.openStore().observe(schedule, tenant, sets);
         const last = entries.get(schedule.name);
+        let observed = await this.openStore().observe(schedule, tenant, sets);
+        // Whoever moves a schedule removes it from this queue, so one that stays in place needs no further search.
+        const isInPlace = observed.state === 'same' && last && last.state === 'same' && settled.has(schedule.name);
+        const leftIn = isInPlace ? [] : await this.findLeftovers(schedule.of(tenant), lists);
+        if (leftIn.length > 0) observed = { state: 'different', leftIn };
+        const { state, tick } = observed;
         const since = last && last.step !== 'keep' && last.state === state && last.tick === tick ? last.since : Date.now();
-        found.push([schedule, { state, tick, since, wasStored: state !== 'missing' || Boolean(last && last.wasStored), step: 'keep' }]);
+        found.push([schedule, { ...observed, since, wasStored: state !== 'missing' || Boolean(last && last.wasStored), step: 'keep' }]);
       } catch (error) {
         errors.set(schedule.name, error);
       }
@@ -285,19 +294,36 @@ class Schedules {
     return found.filter(([, { step }]) => !['keep', 'confirm', 'wait'].includes(step));
   }
 
+  /** @type {(stored: import('./schedule-store.cjs').Stored, lists: Map<string, string[]>) => Promise<string[]>} */
+  async findLeftovers(stored, lists) {
+    if (!stored.removeFrom) return [];
+    const queues = this.queues || await this.openStore().queuesByTenant(this.startups.queueNames());
+    this.queues = queues;
+    return this.openStore().findLeftovers(stored, queues, lists);
+  }
+
   /** @type {(tenant: Tenant, schedule: Declared, entry: Entry) => Promise<void>} */
   async apply({ name: tenant, settled }, schedule, entry) {
     const { name, repeat, of } = schedule;
     const { step } = entry;
+    const store = this.openStore();
     if (step === 'remove') {
-      await of(tenant).removeOthers();
-    } else if (step !== 'run' && await this.openStore().write(schedule, tenant, entry) && step === 'restore') {
-      log(`schedule ${name}${tenant && ` of tenant ${tenant}`} was missing in Redis, and is added again`);
-      this.restored.set(name, Date.now());
+      await store.remove(of(tenant), entry);
+    } else if (step !== 'run') {
+      if (repeat.immediately) await store.recordRollout(name, this.ownRelease());
+      const hasNextJob = await store.write(schedule, tenant, entry);
+      if (hasNextJob && step === 'restore') {
+        log(`schedule ${name}${tenant && ` of tenant ${tenant}`} was missing in Redis, and is added again`);
+        this.restored.set(name, Date.now());
+      }
     }
-    // BullMQ itself runs such a schedule when it is written.
-    const run = async () => step === 'run' && of(tenant).runNow();
-    if (repeat.immediately) await this.openStore().oncePerRollout(`${name} ${tenant}`, this.ownRelease(), run);
+    const run = async () => {
+      // BullMQ itself runs such a schedule when it is written.
+      if (step !== 'run') return;
+      await store.recordRollout(name, this.ownRelease());
+      await of(tenant).runNow();
+    };
+    if (repeat.immediately) await store.oncePerRollout(`${name} ${tenant}`, this.ownRelease(), run);
     Object.assign(entry, { step: 'keep', wasStored: true });
     settled.add(name);
   }

@@ -55,6 +55,9 @@ async function adoptNextJob(queue, key) {
   }
 }
 
+/** @type {(queue: any, key: string) => Promise<unknown>} A tick that is due stays. */
+const removeSchedule = (queue, key) => keepDueTick(queue, key).then(() => queue.removeJobScheduler(key));
+
 /**
  * @param {any} app
  * @returns {import('./startups.cjs').Adapter}
@@ -84,7 +87,7 @@ function adapterOf(app) {
     return {
       queue,
       key,
-      options: [repeat, dbInfo, opts],
+      options: [repeat, dbInfo, opts, queueName],
       jobId: tick => `repeat:${key}:${tick}`,
       async compare(listed) {
         if (!listed.includes(key)) return 'missing';
@@ -106,7 +109,12 @@ function adapterOf(app) {
         if (!exists) await adoptNextJob(queue, key);
         return write();
       },
-      removeOthers: () => keepDueTick(queue, key).then(() => queue.removeJobScheduler(key)),
+      removeOthers: () => removeSchedule(queue, key),
+      async removeFrom(otherName) {
+        // Vona opens only the queues that this code declares.
+        const other = new queue.constructor(otherName, { ...queue.opts, skipMetasUpdate: true });
+        await removeSchedule(other, key).finally(() => other.close());
+      },
     };
   }
   return {
@@ -207,4 +215,4 @@ function watch(app) {
   return startups;
 }
 
-module.exports = { watch };
+module.exports = { adapterOf, watch };

@@ -4,7 +4,7 @@
 const os = require('os');
 const { redisOf, requeue } = require('./bullmq.cjs');
 const { attempt, log, missing, onNew, patch } = require('./hooks.cjs');
-const { tickStep } = require('./schedule-rules.cjs');
+const { rolloutRunStep, tickStep } = require('./schedule-rules.cjs');
 const { isDuplicate } = require('./tick-claims.cjs');
 
 /** Maximum number of queues in a report. If a process has more, the agents scan Redis for them. */
@@ -25,18 +25,31 @@ const isTick = job => job.id.startsWith('repeat:');
 /** @type {(orders: import('./agent.cjs').Orders, job: any, schedule: string) => boolean} */
 const isSuspended = ({ suspended = [] }, job, schedule) => isTick(job) && suspended.some(name => name === 'app/*' || name === `app/${schedule}`);
 
+/** @type {(job: any) => boolean} Whether it is the run that a rollout adds for a schedule with `immediately`. */
+function isRolloutRun(job) {
+  if (!isTick(job)) return false;
+  if (!job.opts.repeat) return true;
+  // BullMQ makes it the first job of a new timetable. Only the framework's copy of the options keeps `immediately`.
+  const { jobOptions = {} } = job.data.options || job.data;
+  return job.opts.repeat.count === 1 && Boolean(jobOptions.repeat && jobOptions.repeat.immediately);
+}
+
 /** @type {(startups: import('./startups.cjs').Startups, job: any) => Promise<boolean>} Whether another pod should run it. */
 async function isForOtherPod({ adapter, link, schedules }, job) {
   const name = schedules.isInCharge() && attempt('ticks', () => adapter.scheduleOf(job));
   if (!name || !schedules.declared) return false;
   const isDeclared = schedules.declared.some(own => own.name === name);
-  // The run of a schedule with `immediately` has no timetable, and is meant for the new code.
-  if (isDeclared && !(link.orders.outdated && isTick(job) && !job.opts.repeat)) return false;
+  if (isDeclared && !isRolloutRun(job)) return false;
   if (isSuspended(link.orders, job, name) || (link.orders.takenOver || []).includes(name)) return false;
   const last = foreignTicks.get(job.id);
   if (!last) setTimeout(id => foreignTicks.delete(id), REMEMBER_MS, job.id).unref();
   const since = last && last.step !== 'requeue' ? last.since : Date.now();
-  const step = tickStep({ name, isDeclared, unclaimedMs: Date.now() - since }, schedules.ownRelease(), await schedules.openStore().peers());
+  const store = schedules.openStore();
+  const peers = await store.peers();
+  const tick = { name, unclaimedMs: Date.now() - since };
+  const step = isDeclared
+    ? rolloutRunStep({ ...tick, addedBy: await store.lastRollout(name), ageMs: Date.now() - job.timestamp }, schedules.ownRelease(), peers)
+    : tickStep(tick, schedules.ownRelease(), peers);
   foreignTicks.set(job.id, { since, step, count: last ? last.count + 1 : 1 });
   return step === 'requeue' || step === 'offer';
 }

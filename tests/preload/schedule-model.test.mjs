@@ -1,10 +1,27 @@
-// Up to three workloads deploy, pause, scale to zero and undo, and any pod takes any tick. SEEDS and FROM select worlds.
+// Up to three workloads deploy, pause, scale to zero and undo, and any pod takes any tick. A release may change any
+// option of a schedule. SEEDS and FROM select worlds.
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { World } from './schedule-world.mjs';
+import { isDeepStrictEqual } from 'node:util';
+import { VonaWorld } from './vona-world.mjs';
 
 const NAMES = ['bill', 'mail', 'stock'];
 const { SEEDS = 100, FROM = 0 } = process.env;
+
+/** Each option of a schedule, with its values. The first one is the start. */
+const OPTIONS = {
+  timetable: [{ every: 1000 }, { every: 2000 }, { pattern: '0 3 * * *' }, { pattern: '0 4 * * *' }],
+  tz: [undefined, 'Asia/Shanghai'],
+  start: [{}, { startDate: 1 }, { immediately: true }],
+  endDate: [undefined, 2e12],
+  limit: [undefined, 1000],
+  queue: [undefined, 'shop:slow', 'shop:fast'],
+  dbInfo: [undefined, { clientName: 'reports' }],
+  templateOptions: [undefined, { attempts: 3 }],
+};
+
+/** Returns the options as an app declares them. */
+const optionsOf = ({ timetable, tz, start, endDate, limit, ...others }) => ({ repeat: { ...timetable, tz, ...start, endDate, limit }, ...others });
 
 function randomOf(seed) {
   let state = seed;
@@ -21,10 +38,10 @@ function useFormerRules(world, pod) {
   pod.round = async () => {
     const old = world.pods.filter(({ orders }) => orders.outdated);
     const event = String(old.map(({ release }) => release.revision));
-    for (const [name, every] of Object.entries(pod.orders.outdated || !pod.orders.ready ? {} : pod.code)) {
-      const stored = world.stored.get(`/${name}`);
+    for (const [name, options] of Object.entries(pod.orders.outdated || !pod.orders.ready ? {} : pod.code)) {
+      const [stored] = world.versionsOf(name);
       const isDue = stored ? event !== written : old.every(({ code }) => name in code) && (event !== written || world.now % 60000 === 0);
-      if (isDue && stored !== every) world.write(`/${name}`, every);
+      if (isDue && !isDeepStrictEqual(stored, options)) world.addSchedule(name, options);
     }
     written = event;
   };
@@ -35,7 +52,7 @@ function useFormerRules(world, pod) {
 async function violations(seed, adapt = () => {}) {
   const random = randomOf(seed);
   const pick = list => list[random(list.length)];
-  const world = new World();
+  const world = new VonaWorld();
   const broken = new Set();
   const ready = () => world.pods.filter(({ orders }) => orders.ready);
   const podsOf = workload => world.pods.filter(({ release }) => release.workload === workload.name);
@@ -43,7 +60,7 @@ async function violations(seed, adapt = () => {}) {
   /** For each waiting tick, the time at which each pod first found it unclaimed. */
   const waiting = new Map();
   async function takeTicks() {
-    for (const name of NAMES.filter(one => world.stored.has(`/${one}`) && ready().length > 0)) {
+    for (const name of NAMES.filter(one => world.versionsOf(one).length > 0 && ready().length > 0)) {
       const pod = pick(ready());
       const seen = waiting.get(name) ?? new Map();
       waiting.delete(name);
@@ -53,13 +70,20 @@ async function violations(seed, adapt = () => {}) {
       else if (!seen.has(pod)) seen.set(pod, world.now);
       if (step === 'requeue' || step === 'offer') waiting.set(name, seen);
       else if (ready().some(({ code }) => name in code)) broken.add('a declared tick is lost');
-      if (step === 'retire') world.stored.delete(`/${name}`);
+      if (step === 'retire') world.retire(name);
     }
   }
 
   const images = [];
+  const choices = new Map(NAMES.map(name => [name, Object.fromEntries(Object.entries(OPTIONS).map(([option, [first]]) => [option, first]))]));
   function build() {
-    const code = Object.fromEntries(NAMES.filter(() => random(4) > 0).map(name => [name, 1 + random(3)]));
+    for (const chosen of choices.values()) {
+      for (let count = 1 + random(2); count > 0; count -= 1) {
+        const option = pick(Object.keys(OPTIONS));
+        chosen[option] = pick(OPTIONS[option]);
+      }
+    }
+    const code = Object.fromEntries(NAMES.filter(() => random(4) > 0).map(name => [name, optionsOf(choices.get(name))]));
     images.push({ code, number: images.length, isBroken: images.length > 0 && random(6) === 0 });
     return images.at(-1);
   }
@@ -111,8 +135,9 @@ async function violations(seed, adapt = () => {}) {
     for (let count = 1 + random(3); count > 0; count -= 1) await pick(operations)(pick(workloads));
     await world.pass(60, takeTicks);
     for (const name of ready().length > 0 ? NAMES : []) {
-      const stored = world.stored.get(`/${name}`);
-      if (stored !== expected(name)) broken.add(stored ? 'a wrong timetable stays' : 'a declared schedule is missing');
+      const [stored, ...others] = world.versionsOf(name);
+      if (others.length > 0) broken.add('a schedule is in two queues');
+      else if (!isDeepStrictEqual(stored, expected(name))) broken.add(stored ? 'a wrong timetable stays' : 'a declared schedule is missing');
     }
     const writes = world.writes.length;
     await world.pass(random(130), takeTicks);
@@ -131,5 +156,5 @@ test('within a minute, Redis has the newest timetables of the ready pods, and no
 test('the rules of 0.4.0 break these promises', async () => {
   const broken = new Set();
   for (let seed = 0; seed < 20; seed += 1) (await violations(seed, useFormerRules)).forEach(promise => broken.add(promise));
-  assert.deepEqual([...broken].sort(), ['a declared schedule is missing', 'a declared tick is lost', 'a wrong timetable stays', 'pods keep writing']);
+  assert.deepEqual([...broken].sort(), ['a declared schedule is missing', 'a declared tick is lost', 'a schedule is in two queues', 'a wrong timetable stays', 'pods keep writing']);
 });

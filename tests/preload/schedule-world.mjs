@@ -21,6 +21,8 @@ export class World {
   /** Last heartbeat by pod. */
   heartbeats = new Map();
   releases = [];
+  /** Queues that pods have opened. */
+  registry = [];
   changedAt = 0;
 
   constructor(tenants = ['']) {
@@ -30,6 +32,10 @@ export class World {
 
   alive() {
     return [...this.heartbeats.values()].filter(({ until }) => until > this.now).map(({ release }) => release);
+  }
+
+  zrange(key) {
+    return key === 'repeat' ? [...this.stored.keys()].flatMap(name => [name, '1']) : ['job'];
   }
 
   connect() {
@@ -43,7 +49,8 @@ export class World {
         this.keys.set(key, { id, until: this.now + (ms ?? 0) });
         return id;
       },
-      zrange: key => (key === 'repeat' ? [...this.stored.keys()].flatMap(name => [name, '1']) : ['job']),
+      hscan: () => ['0', this.registry.flatMap(name => [name, ''])],
+      zrange: (...args) => this.zrange(...args),
       zrangebyscore: key => ({
         releases: this.releases,
         pods: this.alive().map(({ revision }) => `${revision} uid`),
@@ -66,9 +73,9 @@ export class World {
   }
 
   /** `code` has the timetables by name. The schedule `rates` has `immediately`. */
-  start(release, code) {
+  declare(code) {
     const queue = { toKey: name => name };
-    const declared = Object.entries(code).map(([name, every]) => ({
+    return Object.entries(code).map(([name, every]) => ({
       name,
       repeat: { every, immediately: name === 'rates' },
       of: tenant => {
@@ -86,12 +93,17 @@ export class World {
         };
       },
     }));
+  }
+
+  start(release, code) {
+    const declared = this.declare(code);
     const orders = { watches: true, ready: true, outdated: false, leads: false, takenOver: [], release };
     const loop = new Schedules({
       adapter: { name: 'shop', declared: () => declared, redis: () => this.connect() },
       link: { get orders() { return { ...orders }; }, firstOrders: async () => {} },
       started: new Set(this.tenants),
       hasBeenReady: () => true,
+      queueNames: () => [],
     });
     const pod = {
       release, code, orders, loop,

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import rules from '../../preload/schedule-rules.cjs';
 import { World } from './schedule-world.mjs';
+import { bullName, VonaWorld } from './vona-world.mjs';
 
 const release = (workload, image, revision = image) => ({ workload, revision: `${workload}${revision}`, since: { image, revision } });
 
@@ -94,10 +95,35 @@ test('a canary that has ended does not stand for a later rollout of its image', 
   assert.deepEqual(world.writes, ['/rates now']);
 });
 
-test('old code leaves the run of a rollout to the new code, as long as that is ready', () => {
-  const [old, next] = [1, 2].map(image => ({ ...release('web', image), outdated: image === 1, schedules: { rates: 'a' } }));
-  const step = releases => rules.tickStep({ name: 'rates', isDeclared: true, unclaimedMs: 0 }, old, { releases, revisions: [], outdated: [] });
-  assert.deepEqual([step([old, next]), step([old, { ...next, schedules: undefined }])], ['requeue', 'run']);
+test('other code leaves the run of a rollout to the release that has added it, as long as that can take it', () => {
+  const [old, next] = [1, 2].map(image => ({ ...release('web', image), schedules: { rates: 'a' } }));
+  const outdated = { ...old, outdated: true };
+  const unready = { ...next, schedules: undefined };
+  for (const [what, own, others, run, expected] of [
+    ['its own run', next, [old], {}, 'run'],
+    ['an old pod', outdated, [next], {}, 'requeue'],
+    ['a paused worker, or an old pod with old files', old, [next], {}, 'requeue'],
+    ['the heartbeat is still to come', outdated, [unready], {}, 'offer'],
+    ['the new pod is no longer ready', outdated, [unready], { unclaimedMs: 30000 }, 'run'],
+    ['the new pod is gone', outdated, [], {}, 'run'],
+    ['the release is undone', old, [{ ...next, outdated: true }], {}, 'run'],
+    ['a canary does not serve the tenant', old, [next], { ageMs: 60000 }, 'run'],
+    ['a pod of 0.5.0 has added it', outdated, [next], { addedBy: undefined }, 'requeue'],
+  ]) {
+    const releases = [own, ...others];
+    const peers = { releases, revisions: releases.map(({ revision }) => revision), outdated: [] };
+    assert.equal(rules.rolloutRunStep({ name: 'rates', addedBy: next.revision, ageMs: 0, unclaimedMs: 0, ...run }, own, peers), expected, what);
+  }
+});
+
+test('a schedule that an earlier release has left in two queues stays only in the declared one', async () => {
+  const world = new VonaWorld();
+  const [left, declared] = [undefined, 'shop:slow'].map(queue => ({ repeat: { every: 1000 }, queue }));
+  [left, declared].forEach(options => world.addSchedule('bill', options));
+  world.registry = [bullName(left.queue)];
+  world.start(release('web', 1), { bill: declared });
+  await world.pass(1);
+  assert.deepEqual(world.versionsOf('bill'), [declared]);
 });
 
 test('an idle process without the lease asks for it every five minutes, unless its agent leads or does not say', async () => {

@@ -1,5 +1,6 @@
 //! Workloads with different code share their schedules for long: a paused worker, and a canary.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::apps::deploys::{EVEN, ODD, assert_nothing_has_failed, runs_on};
@@ -7,6 +8,8 @@ use crate::apps::*;
 
 stories! {
     the_ready_pods_of_all_workloads_decide_the_schedules: cabloy4, vona;
+    each_rollout_runs_a_schedule_with_immediately_in_its_own_code: cabloy4, vona;
+    a_schedule_that_changes_its_queue_leaves_the_old_one: vona;
 }
 
 fn release(tag: &str, patterns: &[(&str, &str)]) -> Release {
@@ -31,12 +34,12 @@ async fn the_ready_pods_of_all_workloads_decide_the_schedules(framework: Framewo
     shop.deploy(&release("1", &[("stock", EVEN), ("prices", EVEN)]));
     shop.roll_out().await?;
     runs_on(shop, "stock", "1", EVEN).await?;
-    assert_rollouts(shop, 1);
+    assert_rollouts(shop, &["1"]);
 
     a_paused_worker_loses_no_tick(shop).await?;
-    assert_rollouts(shop, 2);
+    assert_rollouts(shop, &["1", "2"]);
     a_withdrawn_canary_leaves_nothing_behind(shop).await?;
-    assert_rollouts(shop, 3);
+    assert_rollouts(shop, &["1", "2", "3"]);
     assert_nothing_has_failed(shop, &shop.leader().unwrap().pod);
     shop.app.check_no_job_ran_twice()?;
 
@@ -52,11 +55,86 @@ async fn the_ready_pods_of_all_workloads_decide_the_schedules(framework: Framewo
     until_problem(shop, ProblemKind::SchedulesRestored, "Redis had lost").await
 }
 
-/// The schedule with `immediately` counts them.
-fn assert_rollouts(shop: &Shop, count: usize) {
+/// Checks which releases have run the schedule with `immediately`.
+fn assert_rollouts(shop: &Shop, tags: &[&str]) {
+    let runs = shop.app.runs("rates");
     for tenant in shop.app.tenants() {
-        assert_eq!(shop.app.ticks("rates", tenant).len(), count, "{tenant:?}");
+        let releases: Vec<_> = runs
+            .iter()
+            .filter(|run| run.more["tenant"] == tenant)
+            .map(|run| run.more["release"].as_str().unwrap())
+            .collect();
+        assert_eq!(releases, tags, "{tenant:?}");
     }
+}
+
+async fn each_rollout_runs_a_schedule_with_immediately_in_its_own_code(
+    framework: Framework,
+) -> Result<()> {
+    let project = Project {
+        tenants: &["north"],
+        ..Project::default()
+    };
+    let app = RealApp::new(framework, project).await?.with_known_tenants();
+    let shop = &mut Shop::apply(app, &json!({}))?;
+    shop.scale("web", 1)?;
+    let mut tags = Vec::new();
+    // With another pattern, BullMQ itself adds the run.
+    for (tag, pattern) in [
+        ("1", "0 3 29 2 *"),
+        ("2", "0 3 29 2 *"),
+        ("3", "0 4 29 2 *"),
+    ] {
+        let schedules = json!({"rates": {"pattern": pattern, "immediately": true}});
+        shop.deploy(&Release::new(tag).schedules(&schedules));
+        shop.add_ready_pod("web").await?;
+        tags.push(tag);
+        shop.until("the run of each tenant", |shop| {
+            shop.app.runs("rates").len() >= tags.len() * shop.app.tenants().count()
+        })
+        .await?;
+        shop.roll_out().await?;
+        assert_rollouts(shop, &tags);
+    }
+    Ok(())
+}
+
+async fn a_schedule_that_changes_its_queue_leaves_the_old_one(framework: Framework) -> Result<()> {
+    let project = Project {
+        tenants: &["north"],
+        ..Project::default()
+    };
+    let app = RealApp::new(framework, project).await?.with_known_tenants();
+    let shop = &mut Shop::apply(app, &json!({}))?;
+    shop.scale("web", 1)?;
+    shop.quick_duties = &["queues"];
+    for (tag, pattern, rare, queue) in [
+        ("1", EVEN, "0 3 29 2 *", None),
+        ("2", ODD, "0 4 29 2 *", Some("shop-release:own")),
+        ("3", EVEN, "0 5 29 2 *", None),
+    ] {
+        let mut schedules = json!({"stock": {"pattern": pattern}, "rates": {"pattern": rare}});
+        if let Some(queue) = queue {
+            schedules["stock"]["queue"] = json!(queue);
+            schedules["rates"]["queue"] = json!(queue);
+        }
+        shop.deploy(&Release::new(tag).schedules(&schedules));
+        shop.roll_out().await?;
+        shop.until("only the new timetables", |shop| {
+            let stored = shop.app.stored_schedules().into_iter();
+            let timetables: BTreeSet<_> = stored.map(|schedule| schedule.timetable).collect();
+            let is_clean = timetables == [pattern, rare].map(str::to_owned).into();
+            is_clean.then_some(()).ok_or(json!(timetables))
+        })
+        .await?;
+        runs_on(shop, "stock", tag, pattern).await?;
+        until_report(shop, "stock", Health::Ok, |report| {
+            json!(report.timetable).to_string().contains(pattern)
+        })
+        .await?;
+    }
+    assert_nothing_has_failed(shop, &shop.leader().unwrap().pod);
+    shop.app.check_no_job_ran_twice()
 }
 
 async fn a_paused_worker_loses_no_tick(shop: &mut Shop) -> Result<()> {
