@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::{boot_connections::connections, json::items_of};
+use crate::json::items_of;
 use cabloy_crds::{
     agent_config::{ClientEndpoint, Endpoint, Schedule},
     agent_status::{AgentStatus, Problem, ScheduleStatus},
     former::{is_before_alpha_3, is_format_1},
     names::BOOT_FILE,
     object_names::CLAIMED_BY,
+    redis_edit::RoleConnection,
     request::{Receipt, Request},
 };
 use cabloy_engine::schedule::Timetable;
@@ -31,12 +32,15 @@ const NO_TOKEN_VOLUME: &str = "cabloy-no-token";
 pub const SCRIPT_SINCE_0_5: &str = "schedule-rules.cjs";
 
 /// Returns the roles whose prefix the preload of a Vona app replaces. Up to 0.4.0, it does so for each with sentinels.
-pub(crate) fn fixed_prefixes(boot: &ConfigMap) -> BTreeSet<String> {
+pub(crate) fn fixed_prefixes(
+    boot: &ConfigMap,
+    connections: Vec<RoleConnection>,
+) -> BTreeSet<String> {
     let files = boot.data.as_ref();
     if files.is_some_and(|files| files.contains_key(SCRIPT_SINCE_0_5)) {
         return BTreeSet::new();
     }
-    connections(boot)
+    connections
         .into_iter()
         .filter(|connection| {
             matches!(

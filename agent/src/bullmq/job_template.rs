@@ -90,8 +90,8 @@ impl JobTemplate {
         serde_json::from_str(&self.with_tenant(&self.texts.options)).unwrap_or_default()
     }
 
-    /// Returns the time from each tick to its job, in milliseconds. With `immediately`, `BullMQ` 2 shifts a timetable to
-    /// the moment at which it was added.
+    /// Returns the time from each tick to its job, in milliseconds. With `immediately`, `BullMQ` 2 shifts a timetable
+    /// to the moment at which it was added.
     pub(crate) fn offset(&self, version: BullMqVersion) -> i64 {
         // Each poll asks for each tenant and schedule, and few have an offset.
         if version != BullMqVersion::V2

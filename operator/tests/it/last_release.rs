@@ -57,7 +57,7 @@ async fn roll_out(stage: &Stage, before: &str) -> String {
     name
 }
 
-/// Runs the preload of a boot `ConfigMap`, and returns the prefix that it gives each client of Vona in place of its own.
+/// Runs the preload of a boot `ConfigMap`, and returns the prefix that it sets for each client of Vona.
 async fn given_prefixes(stage: &Stage, boot: &str) -> Value {
     let folder = TempDir::with_prefix("cabloy-boot-").unwrap();
     let config_map = stage.get("configmap", boot).await;

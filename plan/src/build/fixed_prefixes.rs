@@ -49,7 +49,10 @@ fn roles_of(boot: &ConfigMap) -> Option<BTreeSet<String>> {
     let file = boot_connections::boot_file(boot)?;
     match file.fixed_prefixes {
         Some(roles) => Some(roles),
-        None if file.framework == Framework::Vona => Some(former::fixed_prefixes(boot)),
+        None if file.framework == Framework::Vona => {
+            let connections = boot_connections::connections(boot);
+            Some(former::fixed_prefixes(boot, connections))
+        }
         None => Some(BTreeSet::new()),
     }
 }
