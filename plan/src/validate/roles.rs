@@ -89,12 +89,17 @@ pub(super) fn resolve(
 
     let mut roles = Vec::new();
     for (name, role) in wanted {
+        // A custom client has its own keys, so it may be called `order` beside `worker`.
         if !former.allows_similar_roles()
+            && role.key_prefix.is_none()
             && let Some(meant) = misspelled(name, known)
         {
             errors.push(ValidationError::invalid(
                 format!("redis.roles.{name}"),
-                format!("there is no such role: did you mean {meant}?"),
+                format!(
+                    "there is no such role: did you mean {meant}? If it is a custom client of \
+                     the app, write its keyPrefix"
+                ),
             ));
             continue;
         }

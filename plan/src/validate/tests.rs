@@ -150,11 +150,25 @@ fn a_misspelled_role_is_refused_and_an_own_one_is_not() {
         let all = refusals(&role(name));
         assert_eq!(all.len(), 1, "{all:?}");
         let message = format!("redis.roles.{name}: there is no such role: did you mean {meant}?");
-        assert_eq!(all[0].to_string(), message);
+        let advice = "If it is a custom client of the app, write its keyPrefix";
+        assert_eq!(all[0].to_string(), format!("{message} {advice}"));
     }
     for name in ["auth", "sessions", "report", "mine", "redis"] {
         assert!(sound(&role(name)).role(name).is_some(), "{name}");
     }
+}
+
+#[test]
+fn a_role_with_its_own_key_prefix_may_resemble_a_known_one() {
+    let order = |role: Value| {
+        json!({
+            "app": { "framework": "vona", "configMerge": true },
+            "redis": { "host": "redis", "roles": { "order": role } },
+        })
+    };
+    assert_eq!(refusals(&order(json!({}))).len(), 1);
+    let with_prefix = order(json!({ "keyPrefix": "order_shop:" }));
+    assert!(sound(&with_prefix).role("order").is_some());
 }
 
 #[test]
