@@ -12,14 +12,12 @@ spec:
       matchLabels:
         kubernetes.io/metadata.name: kube-system
     resourceRules:
-      - apiGroups: [apps]
+      # Without the scope, the selector would also match all objects that have no namespace.
+      - apiGroups: ["*"]
         apiVersions: ["*"]
-        operations: [CREATE, UPDATE, DELETE]
-        resources: [deployments, statefulsets, daemonsets]
-      - apiGroups: [""]
-        apiVersions: ["*"]
-        operations: [CREATE, UPDATE, DELETE]
-        resources: [configmaps, pods, secrets]
+        operations: ["*"]
+        resources: ["*/*"]
+        scope: Namespaced
   matchConditions:
     - name: operator
       expression: request.userInfo.username == "system:serviceaccount:{{ .Release.Namespace }}:{{ include "cabloy-operator.serviceAccountName" . }}"

@@ -676,6 +676,7 @@ async fn install_upgrade_uninstall() {
     )
     .await;
     let _ = cluster.kubectl(&create).await.success();
+    subresources_in_kube_system_are_closed(&cluster, &robot).await;
     let run = ["run", "a", "--image=a", "--as", &robot];
     let _ = cluster
         .kubectl(&[&run[..], &["--dry-run=server"]].concat())
@@ -774,4 +775,40 @@ fn the_chart_has_the_operators_default_resources_for_agents() {
     let values: Value = serde_yaml::from_str(&values).unwrap();
     let default: Value = serde_json::from_str(cabloy_crds::names::DEFAULT_AGENT_RESOURCES).unwrap();
     assert_eq!(values["agent"]["resources"], default);
+}
+
+/// A rule for `pods` would match neither an eviction nor the scale of a `ReplicaSet`.
+async fn subresources_in_kube_system_are_closed(cluster: &Cluster, robot: &str) {
+    let name = "guarded-by-the-policy";
+    let labels = json!({"app": name});
+    let pod = json!({"containers": [{"name": "a", "image": "a"}]});
+    let replica_set = json!({
+        "apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": {"name": name},
+        "spec": {
+            "replicas": 0,
+            "selector": {"matchLabels": labels},
+            "template": {"metadata": {"labels": labels}, "spec": pod},
+        },
+    });
+    let apply = ["apply", "--namespace=kube-system", "--filename=-"];
+    let _ = cluster
+        .kubectl_with(&apply, &replica_set.to_string())
+        .await
+        .success();
+
+    let eviction =
+        json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}});
+    let path = format!("--raw=/api/v1/namespaces/kube-system/pods/{name}/eviction");
+    let evict = ["create", &path, "--filename=-", "--as", robot];
+    let target = format!("replicaset/{name}");
+    let scale = ["scale", &target, "--replicas=0", "--namespace=kube-system"];
+    for denied in [
+        cluster.kubectl_with(&evict, &eviction.to_string()).await,
+        cluster
+            .kubectl(&[&scale[..], &["--as", robot]].concat())
+            .await,
+    ] {
+        let error = denied.stderr;
+        assert!(error.contains("changes nothing in kube-system"), "{error}");
+    }
 }
