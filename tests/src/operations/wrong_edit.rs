@@ -44,6 +44,11 @@ impl Mistake {
         Self::Neighbour,
     ];
 
+    /// Returns whether only new pods can try it, so that a rollout starts without a test.
+    fn names_new_secret(self) -> bool {
+        matches!(self, Self::Password | Self::Secret)
+    }
+
     fn connection(self) -> Value {
         // Running pods have this Secret, so they can test the connection.
         let mut wrong = connection("redis-main");
@@ -80,6 +85,7 @@ pub struct WrongEdit {
 
 impl WrongEdit {
     /// Returns the commands. They fail if the status does not name the role, or if the edit replaces a pod.
+    /// A rollout without a test may replace as many pods as `maxUnavailable` allows, as on a plain Deployment.
     pub fn script(self) -> String {
         let Self {
             role,
@@ -104,17 +110,35 @@ impl WrongEdit {
                  grep -E '^False .*(role {role} cannot use|roles.{role}: )'; do sleep 1; done"
             ));
             // Only new pods can try a new Secret, so those of the deploy wait too.
-            let is_held = ![Mistake::Password, Mistake::Secret].contains(&mistake);
+            let is_held = !mistake.names_new_secret();
             lines.extend(is_held.then(|| ROLLED_OUT.to_owned()));
         }
-        let same_pods = deploy.is_none().then(|| SAME_PODS.to_owned());
-        lines.extend(same_pods.clone());
-        match correction {
-            Some(correction) => lines.push(correction),
-            None => lines.extend([REVERT.to_owned()].into_iter().chain(same_pods)),
+        let keeps_pods = deploy.is_none();
+        if keeps_pods {
+            lines.push(replaced_at_most("0"));
+        }
+        if let Some(correction) = correction {
+            lines.push(correction);
+        } else {
+            lines.push(REVERT.to_owned());
+            if keeps_pods && mistake.names_new_secret() {
+                lines.push(MAX_UNAVAILABLE.to_owned());
+                lines.push(replaced_at_most("$unavailable"));
+            } else if keeps_pods {
+                lines.push(replaced_at_most("0"));
+            }
         }
         lines.join("\n")
     }
+}
+
+/// Returns the command that fails if more than `count` ready pods are new.
+fn replaced_at_most(count: &str) -> String {
+    format!(
+        r#"if [ "$(living | grep -cvxF "$pods")" -gt "{count}" ]; then
+  living | grep -vxF "$pods" >&2; echo 'the edit has replaced pods' >&2; exit 1
+fi"#
+    )
 }
 
 const REMEMBER: &str = r#"before=$(kubectl get cabloycluster shop --output=jsonpath={.spec.redis})
@@ -122,7 +146,55 @@ living() { kubectl get pods --selector=app=shop-web --no-headers | awk '$3 != "T
 pods=$(living)"#;
 const READY: &str = r#"{range .status.conditions[?(@.type=="Ready")]}{.status} {.message}{end}"#;
 const ROLLED_OUT: &str = "kubectl rollout status deployment/shop-web --timeout=5m";
-const SAME_PODS: &str =
-    r#"if living | grep -vxF "$pods" >&2; then echo 'the edit has replaced pods' >&2; exit 1; fi"#;
+/// Kubernetes rounds a percentage down.
+const MAX_UNAVAILABLE: &str = r#"unavailable=$(kubectl get deployment/shop-web \
+  --output=jsonpath='{.spec.replicas} {.spec.strategy.rollingUpdate.maxUnavailable}' |
+  awk '{print $2 ~ /%/ ? int($1 * $2 / 100) : $2}')"#;
 const REVERT: &str = r#"kubectl patch cabloycluster shop --type=json --patch="[{\"op\":\"replace\",\"path\":\"/spec/redis\",\"value\":$before}]"
 kubectl wait cabloycluster/shop --for=condition=Ready --timeout=3m"#;
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    /// Returns whether the script passes if a revert leaves `new` new pods of `replicas`.
+    fn passes(mistake: Mistake, replicas: u32, max_unavailable: &str, new: u32) -> bool {
+        let edit = WrongEdit {
+            role: "cache",
+            mistake,
+            deploy: None,
+            ends_at_once: true,
+            correction: None,
+        };
+        let kubectl = format!(
+            r#"first=1
+kubectl() {{
+  case "$1 $2" in
+    "get pods") seq -f 'web-%g 2/2 Running' $first $((first + {replicas} - 1)) ;;
+    "get deployment/shop-web") echo {replicas} {max_unavailable} ;;
+    wait*) first=$((1 + {new})) ;;
+  esac
+}}"#
+        );
+        let script = format!("{kubectl}\n{}", edit.script());
+        let output = Command::new("sh").args(["-ec", &script]).output();
+        output.unwrap().status.success()
+    }
+
+    #[test]
+    fn only_an_edit_without_a_test_may_replace_pods_and_no_more_than_max_unavailable() {
+        for (mistake, replicas, max_unavailable, allowed) in [
+            (Mistake::Secret, 4, "25%", 1),
+            (Mistake::Password, 4, "25%", 1),
+            (Mistake::Secret, 3, "25%", 0),
+            (Mistake::Secret, 4, "0", 0),
+            (Mistake::Host, 4, "25%", 0),
+        ] {
+            let passes = |new| passes(mistake, replicas, max_unavailable, new);
+            let case = format!("{mistake:?}, {replicas} pods, {max_unavailable}");
+            assert!(passes(allowed) && !passes(allowed + 1), "{case}");
+        }
+    }
+}
