@@ -29,7 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::RedisClient;
-use cabloy_crds::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
+use cabloy_crds::role_move::{Doubt, MoveDetails, MovedData, RoleMove, RoleMoveProgress};
 use cabloy_redlock::ErrorKind;
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
@@ -233,7 +233,7 @@ impl Mover {
                     self.publish();
                 }
                 // Keep the lease, or an agent of an earlier release could take it and move the jobs without a check.
-                Err(error @ (Error::CheckFailed(_) | Error::OwnershipUnclear(_))) => {
+                Err(error @ (Error::CheckFailed(_) | Error::OwnershipUnclear(..))) => {
                     self.log_wait(WaitReason::CheckFailed);
                     self.report_error(&error);
                 }
@@ -372,7 +372,13 @@ impl Mover {
     }
 
     fn report_error(&mut self, error: &Error) {
-        self.details.needs_confirmation = matches!(error, Error::OwnershipUnclear(_));
+        self.details.doubt = match error {
+            Error::OwnershipUnclear(doubt, _) => Some(doubt.clone()),
+            _ => None,
+        };
+        // The workers may be the app's own. Then none would take the moved jobs.
+        self.details.needs_confirmation =
+            !matches!(self.details.doubt, None | Some(Doubt::ActiveWorkers { .. }));
         let error = error.to_string();
         if self.progress.error.as_ref() != Some(&error) {
             let RoleMove { role, id, .. } = &self.spec;

@@ -3,6 +3,9 @@
 //! The operator adds a move to `leader.json` when somebody edits the server of a role. Agents carry it out and report
 //! the progress in `/status`.
 
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
 use serde::{Deserialize, Serialize};
 
 use crate::model::redis_client::RedisClient;
@@ -149,9 +152,33 @@ pub struct MoveDetails {
     pub awaited: Option<String>,
     /// Check that the new server does not allow.
     pub warning: Option<String>,
-    /// Whether the move waits because the data may belong to another app.
+    /// Whether a person's confirmation is a safe way to continue. Earlier releases report and read only this.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_confirmation: bool,
+    /// Why the agent does not take the data without a person.
+    pub doubt: Option<Doubt>,
+}
+
+/// Reason why it may be wrong to take the data from the old server. Each has its own advice.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind")]
+pub enum Doubt {
+    /// Workers still take jobs on the old server, although the rollout has ended.
+    ActiveWorkers {
+        /// Addresses from which they are connected. Empty if the server does not list its clients.
+        addresses: BTreeSet<IpAddr>,
+    },
+    /// No pod of this installation has worked with the old server.
+    UnusedServer,
+    /// The resource does not name the prefix of the jobs.
+    UndeclaredPrefix,
+    /// Another installation uses the same keys on the old server.
+    SharedOldServer,
+    /// Another installation uses the same keys on the new server.
+    SharedNewServer,
+    /// A later release has reported it.
+    #[serde(other)]
+    Unknown,
 }
 
 #[cfg(test)]

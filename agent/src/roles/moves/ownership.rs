@@ -2,10 +2,13 @@
 //!
 //! Two environments of an app have the same keys. If they share a server, a move by one of them would take the jobs of
 //! the other. So a move waits for a person's confirmation while anything suggests a second owner.
+//! It also waits while workers take jobs on the old server: they may be those of an app that ignores the edit.
 
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use cabloy_crds::role_move::Ownership;
+use cabloy_crds::role_move::{Doubt, Ownership};
 use redis::{FromRedisValue, RedisResult};
 use tokio::time::sleep;
 
@@ -24,6 +27,15 @@ const QUIET_MS: u64 = 30_000;
 
 /// Maximum number of events that are read of a queue.
 const MAX_EVENTS: usize = 200;
+
+/// Maximum number of addresses of workers in a report.
+const MAX_ADDRESSES: usize = 100;
+
+/// Evidence of workers on the old server.
+struct Workers {
+    evidence: String,
+    addresses: BTreeSet<IpAddr>,
+}
 
 /// Outcome of a check that needs no confirmation by a person.
 pub(super) enum OwnershipCheck {
@@ -83,37 +95,54 @@ impl Mover {
         }
 
         let address = from.address();
-        let reason = if is_unused {
-            format!("{address} has jobs, but no pod of this installation has worked with it")
+        let doubt = if is_unused {
+            let reason =
+                format!("{address} has jobs, but no pod of this installation has worked with it");
+            Some((Doubt::UnusedServer, reason))
         } else if is_guessed {
-            format!(
+            let reason = format!(
                 "{address} has jobs under {prefix}*, and the resource does not name them in \
                  queues.prefix"
-            )
+            );
+            Some((Doubt::UndeclaredPrefix, reason))
         } else if let Some(other) = old_owners.other_owner() {
-            format!("{other} uses the same keys on {address}")
+            let reason = format!("{other} uses the same keys on {address}");
+            Some((Doubt::SharedOldServer, reason))
         } else if let Some(other) = new_owners.active().next() {
-            format!("{other} uses the same keys on {}", to.address())
-        } else if !self.spec.rolling
-            && let Some(queues) = queues
-            && let Some(evidence) = self.find_other_workers(from, queues).await?
-        {
-            format!(
-                "workers that are not this installation's still take jobs on {address}: \
-                 {evidence}"
-            )
+            let reason = format!("{other} uses the same keys on {}", to.address());
+            Some((Doubt::SharedNewServer, reason))
         } else {
-            return Ok(OwnershipCheck::Passed);
+            None
         };
-        Err(Error::OwnershipUnclear(reason))
+
+        // Workers outrank each other doubt, because a confirmation would skip this search too.
+        if !self.spec.rolling
+            && let Some(queues) = queues
+            && let Some(Workers {
+                evidence,
+                addresses,
+            }) = self.find_workers(from, queues).await?
+        {
+            let workers = format!("workers still take jobs on {address}: {evidence}");
+            let reason = match doubt {
+                Some((_, other)) => format!("{other}, and {workers}"),
+                None => workers,
+            };
+            let doubt = Doubt::ActiveWorkers { addresses };
+            return Err(Error::OwnershipUnclear(doubt, reason));
+        }
+        match doubt {
+            Some((doubt, reason)) => Err(Error::OwnershipUnclear(doubt, reason)),
+            None => Ok(OwnershipCheck::Passed),
+        }
     }
 
-    /// Returns evidence of workers on the old server. Call it only after the rollout, when they cannot be ours.
-    async fn find_other_workers(
+    /// Searches for workers on the old server. Call it only after the rollout, when ours should have left.
+    async fn find_workers(
         &mut self,
         from: &OpenServer,
         queues: &Queues,
-    ) -> Result<Option<String>, Error> {
+    ) -> Result<Option<Workers>, Error> {
         let (seconds, micros): (u64, u64) = from.query(&redis::cmd("TIME")).await?;
         let now = seconds * 1_000 + micros / 1_000;
         if self.watched_since.is_none() {
@@ -124,15 +153,31 @@ impl Mover {
             .max(*self.watched_since.get_or_insert(now));
         let root = &queues.root;
         let clients: String = if_allowed(from, &command("CLIENT", "LIST")).await?;
-        if let Some(address) = clients
+        let connected: BTreeSet<_> = clients
             .lines()
-            .find_map(|line| worker_address(line, root, from.master.db))
-        {
-            return Ok(Some(format!("one is connected from {address}")));
+            .filter_map(|line| worker_address(line, root, from.master.db))
+            .collect();
+        if let Some(first) = connected.first() {
+            let addresses: BTreeSet<_> = connected
+                .iter()
+                // The client of a Unix socket has no IP address.
+                .flat_map(|address| address.parse::<SocketAddr>())
+                .map(|address| address.ip().to_canonical())
+                .collect();
+            return Ok(Some(Workers {
+                evidence: format!("one is connected from {first}"),
+                addresses: addresses.into_iter().take(MAX_ADDRESSES).collect(),
+            }));
         }
+        let without_address = |evidence| Workers {
+            evidence,
+            addresses: BTreeSet::new(),
+        };
         let mut heartbeats = command("ZCOUNT", format!("{root}{AGENT_INFIX}pods"));
         if if_allowed::<u64>(from, heartbeats.arg(since).arg("+inf")).await? > 0 {
-            return Ok(Some("their agents send heartbeats".to_owned()));
+            return Ok(Some(without_address(
+                "their agents send heartbeats".to_owned(),
+            )));
         }
         for name in queues.finder.names() {
             self.renew_lease().await?;
@@ -140,7 +185,8 @@ impl Mover {
             let read = events::command(&stream, &since.to_string(), MAX_EVENTS);
             let page: events::Page = if_allowed(from, &read).await?;
             if page.events.iter().any(|event| event.kind == "active") {
-                return Ok(Some(format!("one has started a job of queue {name}")));
+                let evidence = format!("one has started a job of queue {name}");
+                return Ok(Some(without_address(evidence)));
             }
         }
         Ok(None)

@@ -6,6 +6,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use cabloy_crds::role_move::Doubt;
 use cabloy_crds::switchover::{Delay, Stage, Switchover};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -163,7 +164,7 @@ async fn give_up(register: &Register, error: &Error, failures: u32) {
     let message = error.to_string();
     let delay = match error {
         Error::LeaseTaken | Error::Unable(_) => return,
-        Error::OwnershipUnclear(_) => Delay::OwnershipUnclear(message),
+        Error::OwnershipUnclear(..) => Delay::OwnershipUnclear(message),
         // The watcher reports a server that stays away.
         Error::NoConnection(..) | Error::Unconfirmed(..) if failures <= MAX_QUIET_FAILURES => {
             Delay::Retrying(message)
@@ -245,11 +246,14 @@ async fn check_owners(
         };
         let old_owners = read_owners(from, prefix, &loaded.file).await?;
         let new_owners = read_owners(to, prefix, &loaded.file).await?;
-        for (server, owners) in [(from, old_owners), (to, new_owners)] {
+        for (server, owners, doubt) in [
+            (from, old_owners, Doubt::SharedOldServer),
+            (to, new_owners, Doubt::SharedNewServer),
+        ] {
             if let Some(other) = owners.active().next() {
                 let address = server.address();
                 let reason = format!("{other} uses the same keys on {address}");
-                return Err(Error::OwnershipUnclear(reason));
+                return Err(Error::OwnershipUnclear(doubt, reason));
             }
         }
     }

@@ -3,6 +3,7 @@
 //! A person who reads why a move is stuck must know which server to fix. So each error gets the server's address.
 
 use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::role_move::Doubt;
 use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, Pipeline, RedisError, RedisResult, ToRedisArgs};
 
@@ -34,9 +35,9 @@ pub(crate) enum Error {
     /// A check has failed. The text says what to change.
     #[error("{0}")]
     CheckFailed(String),
-    /// The data may belong to another app. A person can confirm the move.
-    #[error("{0}")]
-    OwnershipUnclear(String),
+    /// The data may belong to another app. A person must decide.
+    #[error("{1}")]
+    OwnershipUnclear(Doubt, String),
 }
 
 impl Error {
@@ -44,7 +45,7 @@ impl Error {
         match self {
             Self::Unable(reason) => reason.clone(),
             Self::LeaseTaken => WaitReason::LeaseTaken,
-            Self::CheckFailed(_) | Self::OwnershipUnclear(_) => WaitReason::CheckFailed,
+            Self::CheckFailed(_) | Self::OwnershipUnclear(..) => WaitReason::CheckFailed,
             Self::NoConnection(..)
             | Self::Refused(..)
             | Self::Unconfirmed(..)

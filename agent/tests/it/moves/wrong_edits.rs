@@ -1,6 +1,9 @@
 //! Agents test new connections, and take nothing from another installation.
 
+use std::net::Ipv4Addr;
+
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::role_move::Doubt;
 
 use super::*;
 
@@ -129,6 +132,39 @@ async fn a_move_waits_until_workers_without_an_agent_have_left() {
         drop(foreign);
         assert_eq!(world.done(&agent).await.moved, 1);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn jobs_wait_without_an_offer_to_confirm_until_the_apps_workers_follow_the_edit() {
+    let world = World::new("generic", jobs());
+    let mut app = App::start("vona", &world.old).await;
+    app.tell(json!({"add": ["later", {"delay": 3_600_000}]}))
+        .await;
+    install(&world.stage, "own", &world.new);
+    let set_ownership = |ownership: &str| {
+        let files = &world.stage.files;
+        files.edit(|file| file["moves"][0]["ownership"] = json!(ownership));
+    };
+    world.edit(false);
+    set_ownership("Guessed");
+    let agent = world.stage.agent("a").start();
+
+    let details = refused(&agent, "still take jobs").await.details.unwrap();
+    let addresses = [Ipv4Addr::LOCALHOST.into()].into();
+    assert_eq!(details.doubt, Some(Doubt::ActiveWorkers { addresses }));
+    assert!(!details.needs_confirmation);
+
+    // The user follows the advice: the app reads the operator's files, and the resource names the prefix.
+    drop(app);
+    let mut app = App::start("vona", &world.new).await;
+    reported(&agent, |progress| {
+        let details = progress.details.as_ref();
+        details.is_some_and(|details| details.doubt == Some(Doubt::UndeclaredPrefix))
+    })
+    .await;
+    set_ownership("Declared");
+    assert_eq!(world.done(&agent).await.moved, 1);
+    assert_eq!(app.tell(json!({"counts": null})).await["delayed"], 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -197,8 +197,8 @@ pub(super) fn generic_app_warning(planned: &ValidatedCluster, moves: &RoleMoves)
     let changes_server = !moves.switchovers.inexact.is_empty() || !moves.open.is_empty();
     (planned.app.framework == Framework::Generic && changes_server).then(|| {
         format!(
-            "a generic app follows this edit only if it reads its Redis settings from the files in \
-             {BOOT_DIR}. Otherwise it keeps the old server, while its data moves to the new one"
+            "a generic app must read its Redis settings from the files in {BOOT_DIR}: deploy that \
+             before this edit. Otherwise it keeps the old server, and a move of its jobs waits"
         )
     })
 }
@@ -221,7 +221,30 @@ pub(super) fn test_hint(before: &ValidatedCluster, planned: &ValidatedCluster) -
 mod tests {
     use serde_json::json;
 
+    use super::super::validated;
     use super::*;
+    use crate::fixtures::{now, shop};
+
+    #[test]
+    fn a_generic_app_is_told_to_read_the_files_before_its_server_changes() {
+        let client = |host: &str| json!({ "host": host, "port": 6379, "db": 0 });
+        let open = json!({
+            "id": 7, "role": "queue", "data": { "jobs": { "prefix": "bull" } },
+            "from": client("old"), "to": client("new"),
+        });
+        let moves = RoleMoves {
+            open: vec![serde_json::from_value(open).unwrap()],
+            ..RoleMoves::default()
+        };
+        let mut planned = validated(&shop(&json!({})), now()).unwrap();
+        assert_eq!(generic_app_warning(&planned, &moves), None);
+
+        planned.app.framework = Framework::Generic;
+        assert_eq!(generic_app_warning(&planned, &RoleMoves::default()), None);
+        let warning = generic_app_warning(&planned, &moves).unwrap();
+        assert!(warning.contains(BOOT_DIR), "{warning}");
+        assert!(warning.contains("before this edit"), "{warning}");
+    }
 
     #[test]
     fn a_switchover_says_for_each_role_what_is_copied_and_what_may_be_deleted() {

@@ -1,12 +1,15 @@
 //! Reports moves of data to other Redis servers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use cabloy_crds::{
+    enums::Framework,
+    names::BOOT_DIR,
     object_names::{ABANDON_MOVE, ANNOTATE_OPTIONS, CONFIRM_MOVE},
     problem::{ConditionStatus, ConditionType, ProblemKind},
     resource::{RedlockMoveStatus, RoleMoveStatus},
-    role_move::{MoveEnd, MovedData, RoleMove},
+    role_move::{Doubt, MoveDetails, MoveEnd, MovedData, RoleMove},
     switchover::FinishedSwitchover,
 };
 use cabloy_plan::{
@@ -92,18 +95,7 @@ fn report(
                        agent.enabled to true before you edit the server";
         (ProblemKind::DataNotMoved, message.to_owned())
     } else if let Some(error) = error {
-        let annotate = annotate_command(validated);
-        let confirm = if details.needs_confirmation {
-            format!(
-                "; if they are this app's, confirm the move: {annotate} {CONFIRM_MOVE}={role}/{id}"
-            )
-        } else {
-            String::new()
-        };
-        let message = format!(
-            "{error}{confirm}; or, to leave them on {from}, abandon the move: {annotate} \
-             {ABANDON_MOVE}={role}/{id}"
-        );
+        let message = explain(error, &details, validated, role_move, observed);
         (ProblemKind::DataNotMoved, message)
     } else if let Some(message) = stuck_pod(&pods, *id, observed) {
         (ProblemKind::DataNotMoved, message)
@@ -140,6 +132,78 @@ fn report(
     (status, finding)
 }
 
+/// Returns the cause of a waiting move, with the ways out that are safe for this cause.
+fn explain(
+    error: &str,
+    details: &MoveDetails,
+    validated: &ValidatedCluster,
+    role_move: &RoleMove,
+    observed: &ObservedState,
+) -> String {
+    let annotate = annotate_command(validated);
+    let request = format!("{}/{}", role_move.role, role_move.id);
+    let from = role_move.from.server();
+    let confirm = format!("confirm the move: {annotate} {CONFIRM_MOVE}={request}");
+    let abandon =
+        format!("to leave them on {from}, abandon the move: {annotate} {ABANDON_MOVE}={request}");
+    let follow_or_revert = format!(
+        "let the app read its Redis settings from the files in {BOOT_DIR}, or revert the edit"
+    );
+    // Agents search for workers only after the rollout, and a generic app may keep its old server.
+    let may_keep_workers = role_move.rolling
+        && validated.app.framework == Framework::Generic
+        && matches!(role_move.data, MovedData::Jobs { .. });
+
+    let advice = match &details.doubt {
+        None if !details.needs_confirmation => return format!("{error}; or, {abandon}"),
+        Some(Doubt::ActiveWorkers { addresses }) => {
+            let pods = pods_at(addresses, observed);
+            if !pods.is_empty() {
+                return format!(
+                    "the app still takes jobs on {from} in pod {}, and would not see moved ones: \
+                     {follow_or_revert}",
+                    some_names(&pods)
+                );
+            }
+            // Behind a proxy or NAT, the server sees other addresses than those of the pods.
+            format!("if the workers are this app's, {follow_or_revert}; otherwise stop them")
+        }
+        Some(Doubt::UndeclaredPrefix) => "if they are this app's, write that field".to_owned(),
+        _ if may_keep_workers => "wait for the end of the rollout".to_owned(),
+        Some(Doubt::UnusedServer) => format!("if they are this app's, {confirm}"),
+        Some(Doubt::SharedOldServer) => {
+            format!("a move would take its data too: only if all of it is this app's, {confirm}")
+        }
+        Some(Doubt::SharedNewServer) => {
+            format!("name another server or database; only if both shall share it, {confirm}")
+        }
+        // The agent is of another release.
+        None | Some(Doubt::Unknown) => {
+            format!("if they are this app's, and none of its workers still uses {from}, {confirm}")
+        }
+    };
+    format!("{error}; {advice}; or, {abandon}")
+}
+
+fn pods_at<'a>(addresses: &BTreeSet<IpAddr>, observed: &'a ObservedState) -> Vec<&'a AgentPod> {
+    observed
+        .pods
+        .iter()
+        .filter(|pod| pod.ip.is_some_and(|ip| addresses.contains(&ip)))
+        .collect()
+}
+
+/// Returns the names of the first three pods.
+fn some_names(pods: &[&AgentPod]) -> String {
+    let names: Vec<_> = pods.iter().take(3).map(|pod| pod.name.as_str()).collect();
+    let others = if pods.len() > names.len() {
+        " and others"
+    } else {
+        ""
+    };
+    names.join(", ") + others
+}
+
 /// Returns the start of the command with which a person abandons or confirms a move.
 pub(super) fn annotate_command(validated: &ValidatedCluster) -> String {
     let name = &validated.identity.name;
@@ -160,13 +224,7 @@ pub(super) fn waiting_for(mut pods: Vec<&AgentPod>, observed: &ObservedState) ->
     pods.sort_by_key(|pod| !seems_lost(pod));
     let mut parts = vec!["pods still use the old server".to_owned()];
     if let Some(first) = pods.first() {
-        let names: Vec<_> = pods.iter().take(3).map(|pod| pod.name.as_str()).collect();
-        let others = if pods.len() > names.len() {
-            " and others"
-        } else {
-            ""
-        };
-        parts.push(names.join(", ") + others);
+        parts.push(some_names(&pods));
         if seems_lost(first) {
             parts.push(lost_pod_advice(first));
         }

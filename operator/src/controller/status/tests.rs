@@ -1,5 +1,6 @@
 mod lost_pods;
 mod pod_faults;
+mod role_moves;
 mod switchovers;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

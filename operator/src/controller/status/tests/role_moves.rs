@@ -1,0 +1,56 @@
+//! Tests of the advice for a move that waits.
+
+use super::*;
+
+/// Returns the message while the jobs of a generic app wait, and its pod at 10.0.0.7 reports `details`.
+fn advice(rolling: bool, details: &Value) -> String {
+    let client = |host: &str| json!({ "host": host, "port": 6379, "db": 0 });
+    let open = json!({
+        "id": 7, "role": "queue", "data": { "jobs": { "prefix": "bull" } },
+        "from": client("old"), "to": client("new"), "rolling": rolling,
+    });
+    let mut applied = rolled_out();
+    applied.moves.open = vec![serde_json::from_value(open).unwrap()];
+    let progress = json!({
+        "id": 7, "role": "queue", "done": false, "moved": 0, "left": 4,
+        "error": "the cause", "details": details,
+    });
+    let agent = AgentStatus {
+        moves: vec![serde_json::from_value(progress).unwrap()],
+        ..leader("web-0")
+    };
+    let mut observed = observed(vec![agent]);
+    observed.pods[0].ip = Some([10, 0, 0, 7].into());
+    let spec = json!({ "app": { "framework": "generic" } });
+    let status = status_of(&spec, &observed, &applied);
+    assert_eq!(condition(&status, "DataMoved"), "False:DataNotMoved");
+    message(&status, "DataMoved").to_string()
+}
+
+#[test]
+fn each_cause_of_a_waiting_move_has_its_own_advice() {
+    let doubt = |kind: &str| json!({ "needsConfirmation": true, "doubt": { "kind": kind } });
+    let workers =
+        |address: &str| json!({ "doubt": { "kind": "ActiveWorkers", "addresses": [address] } });
+    let earlier_release = json!({ "needsConfirmation": true });
+    for (details, text, offers_confirmation) in [
+        (workers("10.0.0.7"), "in pod web-0, and would not", false),
+        (workers("10.0.0.7"), "/etc/cabloy/boot, or revert", false),
+        (workers("10.9.9.9"), "the edit; otherwise stop them", false),
+        (doubt("UndeclaredPrefix"), "write that field", false),
+        (doubt("UnusedServer"), "this app's, confirm", true),
+        (doubt("SharedOldServer"), "would take its data too", true),
+        (doubt("SharedNewServer"), "name another server", true),
+        (doubt("OfALaterRelease"), "none of its workers", true),
+        (earlier_release, "none of its workers", true),
+        (json!({}), "the cause; or, to leave them", false),
+    ] {
+        let message = advice(false, &details);
+        assert!(message.contains(text), "{message}");
+        let offers = message.contains("confirm-move=queue/7");
+        assert_eq!(offers, offers_confirmation, "{message}");
+
+        let during_rollout = advice(true, &details);
+        assert!(!during_rollout.contains("confirm"), "{during_rollout}");
+    }
+}
