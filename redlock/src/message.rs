@@ -158,6 +158,7 @@ impl Request {
 
 /// Reply of a node to any [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub struct Reply {
     /// Incarnation that replied.
     pub incarnation: Incarnation,
@@ -171,6 +172,8 @@ pub struct Reply {
     pub led: bool,
     /// Owner of the lock, and the time until it expires. Another client's lock may have no expiry.
     pub owner: Option<(Owner, Option<Duration>)>,
+    /// Whether the node refuses the writes of other clients for lack of memory. It still executes each [`Request`].
+    pub is_full: bool,
     /// The node's wall clock, in microseconds since 1970.
     pub time: u64,
     /// Whether the node executed the request.

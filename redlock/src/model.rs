@@ -343,6 +343,7 @@ impl ModelNode {
                     self.state.lock.as_ref().map(|lock| remaining(lock.until)),
                 )
             }),
+            is_full: false,
             time: now.as_nanos() / 1000,
             accepted: body.as_ref().is_some_and(|body| *body != Body::Closed),
             body: body.unwrap_or(Body::Empty),

@@ -17,7 +17,9 @@ simulate() {
 # The engine gets most of the time, because nearly all faults that new seeds have found were there.
 while [ "$(date +%s)" -lt "$end" ]; do
     simulate 2000
+    simulate 500 --full
     simulate 300 --engine
+    simulate 100 --engine --full
     simulate 200 --engine --spread
     simulate 100 --engine --nights
     simulate 100 --engine --releases

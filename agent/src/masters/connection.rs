@@ -27,6 +27,8 @@ pub(super) struct ServerInfo {
     pub durable: bool,
     /// Eviction policy (`maxmemory-policy`), if the user may read it.
     pub eviction_policy: Option<String>,
+    /// Whether the server has no memory left.
+    pub is_full: bool,
 }
 
 /// Connects, loads the scripts, and checks that the user may run them.
@@ -38,27 +40,42 @@ pub(super) async fn connect(
 ) -> Result<(Connection, ServerInfo), NodeError> {
     let connected = async {
         let connection = dial::connect(master, None).await?;
-        let (info, (denied_command, run_id), ()) = tokio::try_join!(
+        let (info, WriteCheck { run_id, is_full }, ()) = tokio::try_join!(
             inspect_server(&connection),
-            script::check_permissions(&connection, keys)
-                .map_err(|error| explain_permission_error(&error)),
+            check_writes(&connection, keys),
             script::load(&connection).err_into(),
         )?;
-        match denied_command {
-            None => Ok((
-                connection,
-                ServerInfo {
-                    run_id: run_id.map(Into::into),
-                    ..info
-                },
-            )),
-            Some(command) => Err(NodeError {
-                kind: ErrorKind::NoPermission,
-                message: format!("+{command} {}", acl_patterns()),
-            }),
-        }
+        let info = ServerInfo {
+            run_id: run_id.map(Into::into),
+            is_full,
+            ..info
+        };
+        Ok((connection, info))
     };
     dial::with_connect_timeout(master, Box::pin(connected)).await
+}
+
+/// What a script has found out about a server on which the user may run all commands of the election.
+pub(super) struct WriteCheck {
+    run_id: Option<String>,
+    pub is_full: bool,
+}
+
+/// Tries each command of the scripts on a key of its own. Fails with the permission that is missing.
+pub(super) async fn check_writes(
+    connection: &Connection,
+    keys: &Keys,
+) -> Result<WriteCheck, NodeError> {
+    let (denied_command, run_id, is_full) = script::check_permissions(connection, keys)
+        .await
+        .map_err(|error| explain_permission_error(&error))?;
+    match denied_command {
+        None => Ok(WriteCheck { run_id, is_full }),
+        Some(command) => Err(NodeError {
+            kind: ErrorKind::NoPermission,
+            message: format!("+{command} {}", acl_patterns()),
+        }),
+    }
 }
 
 /// Returns the keys and channels that the user must be able to access.
@@ -76,7 +93,7 @@ fn explain_permission_error(error: &RedisError) -> NodeError {
     error
 }
 
-/// Reads everything but the run ID. The user may be allowed to read only the time.
+/// Reads what needs no script. The user may be allowed to read only the time.
 async fn inspect_server(connection: &Connection) -> Result<ServerInfo, NodeError> {
     let time = async || {
         redis::cmd("TIME")
@@ -100,6 +117,7 @@ async fn inspect_server(connection: &Connection) -> Result<ServerInfo, NodeError
         // If the server hides its configuration, assume that it can lose acknowledged writes.
         durable: on_disk.unwrap_or(false) && keeps_keys,
         eviction_policy: info.policy,
+        is_full: false,
     })
 }
 

@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{Instrument as _, debug, info, info_span, trace, warn};
 
-use super::connection::{ServerInfo, connect};
+use super::connection::{ServerInfo, WriteCheck, check_writes, connect};
 use super::round_trip;
 use super::script::{self, Keys, SharedRequest};
 use crate::clock::{Clock as _, SystemClock};
@@ -38,6 +38,9 @@ const MAX_RECONNECT_DELAY: Duration = Duration::from_secs(1);
 /// Delay before a ping to a server that was late.
 const PING_DELAY: Duration = Duration::from_millis(500);
 
+/// Delay between two checks of a server that refuses writes.
+const WRITE_CHECK_DELAY: Duration = Duration::from_secs(1);
+
 /// Warning about a server that hides its run ID from scripts.
 const HIDES_RESTARTS: &str = "does not tell scripts its run ID, so a failover is not noticed: \
                               what ran shortly before it may run again; if the user has an \
@@ -53,6 +56,8 @@ pub struct Health {
     reopening: [bool; 2],
     /// Last error of a command connection.
     error: Option<NodeError>,
+    /// Why the server refuses writes. It may still answer reads, so only a write that succeeds ends this.
+    write_refusal: Option<NodeError>,
     /// Measured round trip, while it exceeds the timeout of the lock's commands.
     slow_round_trip: Option<Duration>,
     /// Reason why wake messages do not arrive.
@@ -87,7 +92,12 @@ impl Health {
         {
             return Some(too_slow);
         }
-        self.error.clone().or_else(|| self.wake_error.clone())
+        match (&self.error, &self.write_refusal) {
+            // Only the check of writes names the permission that a script lacks.
+            (Some(error), Some(refusal)) if error.kind == refusal.kind => Some(refusal.clone()),
+            (Some(error), _) | (None, Some(error)) => Some(error.clone()),
+            (None, None) => self.wake_error.clone(),
+        }
     }
 
     fn has_timed_out(&self) -> bool {
@@ -374,7 +384,17 @@ impl CommandConnection {
         let keys = self.keys.clone();
         let mut calls = FuturesUnordered::new();
         let mut pings = FuturesUnordered::new();
+        let mut write_checks = FuturesUnordered::new();
         let broken = loop {
+            // A follower writes nothing, so it would never see the end of a refusal.
+            if write_checks.is_empty() && self.health.lock().write_refusal.is_some() {
+                let connection = connection.clone();
+                let keys = &keys;
+                write_checks.push(async move {
+                    sleep(WRITE_CHECK_DELAY).await;
+                    check_writes(&connection, keys).await
+                });
+            }
             if self.missed_timeout.is_some() && pings.is_empty() {
                 let connection = connection.clone();
                 pings.push(async move {
@@ -384,6 +404,7 @@ impl CommandConnection {
             }
             tokio::select! {
                 Some(measured) = pings.next() => self.record_round_trip(measured),
+                Some(checked) = write_checks.next() => self.record_write_check(checked),
                 command = self.commands.recv() => {
                     let Some(command) = command else { break None };
                     let connection = connection.clone();
@@ -435,7 +456,7 @@ impl CommandConnection {
         };
 
         // It is unknown whether these commands were executed. The protocol treats this like a missing response.
-        drop((pings, connection));
+        drop((pings, write_checks, connection));
         while let Some((call, result)) = calls.next().await {
             match result {
                 Ok(Ok(reply)) => self.answer(call, Ok(reply)),
@@ -456,9 +477,24 @@ impl CommandConnection {
     }
 
     fn record_command_error(&self, error: &NodeError) {
-        let previous = self.health.lock().error.replace(error.clone());
+        let mut health = self.health.lock();
+        if matches!(error.kind, ErrorKind::NoPermission | ErrorKind::OutOfMemory) {
+            health.write_refusal.get_or_insert_with(|| error.clone());
+        }
+        let previous = health.error.replace(error.clone());
         if previous.as_ref() != Some(error) {
             debug!(%error, "a command has failed");
+        }
+    }
+
+    fn record_write_check(&self, checked: Result<WriteCheck, NodeError>) {
+        let mut health = self.health.lock();
+        match checked {
+            Ok(check) => health.write_refusal = check.is_full.then(full_error),
+            Err(error) if error.kind == ErrorKind::NoPermission => {
+                health.write_refusal = Some(error);
+            }
+            Err(error) => debug!(%error, "cannot check whether the server takes writes again"),
         }
     }
 
@@ -484,6 +520,9 @@ impl CommandConnection {
             health.slow_round_trip = None;
         }
         health.error = None;
+        if reply.is_full {
+            health.write_refusal.get_or_insert_with(full_error);
+        }
         health.time_offset_ms = Some(offset_ms(reply.time));
         let known = health.run_id.as_deref();
         if known.is_some_and(|known| *known != *reply.incarnation.run) {
@@ -497,6 +536,7 @@ impl CommandConnection {
             time,
             durable,
             eviction_policy,
+            is_full,
         } = info;
         let hides_restarts = run_id.is_none();
         debug!(durable, hides_restarts, "the connection is open");
@@ -508,6 +548,7 @@ impl CommandConnection {
             known.reopening[self.lane as usize] = false;
             known.up[self.lane as usize] = true;
             known.error = None;
+            known.write_refusal = is_full.then(full_error);
             known.run_id = run_id;
             known.time_offset_ms = Some(offset_ms(time));
             known.warning.clone_from(&warning);
@@ -563,6 +604,13 @@ fn configuration_warning(eviction_policy: Option<&str>, hides_restarts: bool) ->
         warnings.push(HIDES_RESTARTS.to_owned());
     }
     (!warnings.is_empty()).then(|| warnings.join("; "))
+}
+
+fn full_error() -> NodeError {
+    NodeError {
+        kind: ErrorKind::OutOfMemory,
+        message: "OOM".to_owned(),
+    }
 }
 
 fn closed_error() -> NodeError {

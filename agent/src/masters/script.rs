@@ -150,15 +150,15 @@ impl SharedRequest {
     }
 }
 
-/// Returns a command that the scripts need and that the user may not run, if any, and the run ID of the server if
-/// scripts can read it.
+/// Returns a command that the scripts need and that the user may not run, if any, the run ID of the server if
+/// scripts can read it, and whether the server is full.
 ///
 /// # Errors
 /// Returns the error of Redis.
 pub async fn check_permissions(
     connection: &Connection,
     keys: &Keys,
-) -> RedisResult<(Option<String>, Option<String>)> {
+) -> RedisResult<(Option<String>, Option<String>, bool)> {
     let test_key = format!("{}:permissions", keys.wake);
     let mut eval = redis::cmd("EVAL");
     eval.arg(include_str!("lua/permissions.lua")).arg(1);
@@ -417,6 +417,7 @@ fn parse(answer: Value) -> RedisResult<(Reply, Value)> {
         },
         intact: flags & 1 != 0,
         led: flags & 2 != 0,
+        is_full: flags & 4 != 0,
         promised,
         owner,
         time: seconds * 1_000_000 + micros,

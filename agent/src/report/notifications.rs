@@ -18,7 +18,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{Problem, ReceiverStatus};
+use cabloy_crds::agent_status::{AgentStatus, Problem, ReceiverStatus};
 use cabloy_crds::enums::ReceiverType;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::alerts;
@@ -131,11 +131,13 @@ impl Duty for Notifier {
         subjects.extend(alerts::of_startups(file, &startups.runs, now));
         subjects.extend(alerts::of_schedules(file, &status, now));
 
+        let overview = &self.overview;
         let dispatch = Dispatch {
             cluster: &file.cluster,
             // `cabloy` reaches only apps on Kubernetes.
             has_commands: matches!(pod.identity.environment, RuntimeEnvironment::Pod(_)),
             runs_schedules: is_gate_open,
+            is_redis_full: &|| is_redis_full(&overview.status()),
             notifications,
             dir: &self.dir,
             sent: &pod.metrics.notifications,
@@ -152,6 +154,19 @@ impl Duty for Notifier {
             ..Report::default()
         }
     }
+}
+
+/// Returns whether no majority of the masters has free memory.
+fn is_redis_full(status: &AgentStatus) -> bool {
+    status.election.as_ref().is_some_and(|election| {
+        let full = election
+            .masters
+            .iter()
+            .filter_map(|master| master.problem.as_ref())
+            .filter(|problem| problem.reason == ProblemKind::OutOfMemory)
+            .count();
+        full > 0 && 2 * full >= election.masters.len()
+    })
 }
 
 fn undelivered(receiver: &ReceiverStatus) -> Option<Problem> {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::election_harness::{
     Agent, LOCK, LONG, SOON, TTL, Terms, at, leader, masters, servers, start, start_with,
 };
-use crate::harness::Stage;
+use crate::harness::{Stage, schedule};
 use crate::proxy::Proxy;
 use cabloy_agent::bullmq::version::BullMqVersion;
 use cabloy_agent::native::takeover::NativeSchedules;
@@ -17,6 +17,8 @@ use cabloy_agent::{
     redis::Server,
 };
 use cabloy_crds::agent_config::{Endpoint, HostPort};
+use cabloy_crds::agent_status::AgentStatus;
+use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::redis::{Builder, Redis, Version};
 use cabloy_testkit::{require, wait};
@@ -24,6 +26,9 @@ use serde_json::json;
 
 const NODE: &str = "cabloy:{prod/shop}:node";
 const RECORDS: &str = "cabloy:{prod/shop}:records";
+
+/// Upper bound for the records of one schedule with ten ticks a second.
+const MAX_RECORDS: u64 = 50;
 
 /// Ways in which a replica replaces its master.
 #[derive(Clone, Copy, Debug)]
@@ -184,6 +189,95 @@ async fn a_leader_stays_while_redis_has_no_memory_left() {
     leads_on(&term).await;
 }
 
+/// Waits until each agent reports this kind of error for the only master, or none.
+async fn until_errors_are(agents: &[Agent], kind: Option<ErrorKind>) {
+    wait::until(&format!("the error {kind:?}"), SOON, async || {
+        agents.iter().all(|agent| {
+            let error = agent.status().nodes[0].error.clone();
+            error.map(|error| error.kind) == kind
+        })
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn agents_elect_on_a_full_server_of_each_version_and_report_it_until_it_has_room() {
+    for version in Version::ALL.into_iter().chain([Version::V5_0]) {
+        let builder = Redis::builder().binary(require!(version.program()));
+        let server = builder.setting("maxmemory", "1").start();
+        let agents = start::<3>(&masters([&server]), &Terms::default());
+        let (first, term) = leader(&agents).await;
+        agents[first].elector.resign().await;
+        let (_, next) = leader(&agents).await;
+        assert!(next.token() > term.token(), "{version}");
+        until_errors_are(&agents, Some(ErrorKind::OutOfMemory)).await;
+
+        let () = server.run(&["CONFIG", "SET", "maxmemory", "0"]);
+        until_errors_are(&agents, None).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_successful_read_hides_no_permission_that_a_write_lacks() {
+    let server = Redis::start();
+    let agents = start::<1>(&masters([&server]), &Terms::default());
+    leader(&agents).await;
+    let () = server.run(&["ACL", "SETUSER", "default", "-hset"]);
+    // The next renewal must write this field again.
+    let _: i64 = server.run(&["HDEL", NODE, "led"]);
+    wait::until("the permission to be named", SOON, async || {
+        let error = agents[0].status().nodes[0].error.clone();
+        error.is_some_and(|error| error.message.contains("+hset"))
+    })
+    .await;
+
+    // Without a leader, the agent reads the lock again and again.
+    let reads = || {
+        let stats: String = server.run(&["INFO", "commandstats"]);
+        let (_, rest) = stats.split_once("cmdstat_hmget:calls=").unwrap();
+        rest.split(',').next().unwrap().parse::<u64>().unwrap()
+    };
+    let enough = reads() + 20;
+    wait::until("more reads", SOON, async || {
+        assert!(agents[0].status().nodes[0].error.is_some());
+        reads() >= enough
+    })
+    .await;
+
+    let () = server.run(&["ACL", "SETUSER", "default", "+hset"]);
+    until_errors_are(&agents, None).await;
+    leader(&agents).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_leader_runs_schedules_on_a_full_server_names_it_and_keeps_few_records() {
+    let stage = Stage::new(1);
+    let server = &stage.redis[0];
+    stage
+        .files
+        .edit(|file| file["schedules"] = json!([schedule("report", 100)]));
+    let first = stage.agent("a").start();
+    first.until("a run", |status| runs(status) > 0).await;
+    let () = server.run(&["CONFIG", "SET", "maxmemory", "1"]);
+    first.kill();
+
+    let next = stage.agent("b").start();
+    let status = next
+        .until("many runs", |status| {
+            let records: u64 = server.run(&["HLEN", RECORDS]);
+            assert!(records <= MAX_RECORDS, "{records} records");
+            runs(status) >= 2 * MAX_RECORDS
+        })
+        .await;
+    let problem = status.election.unwrap().masters.remove(0).problem;
+    assert_eq!(problem.unwrap().reason, ProblemKind::OutOfMemory);
+}
+
+fn runs(status: &AgentStatus) -> u64 {
+    status.schedules.iter().map(|report| report.done).sum()
+}
+
 #[tokio::test]
 async fn an_evicted_ledger_counts_as_lost() {
     let server = Redis::start();
@@ -223,16 +317,69 @@ async fn masters_in_another_region_elect() {
     leads_on(&term).await;
 }
 
+const ACL_PAGE: &str = include_str!("../../../docs/reference/redis-acl.md");
+
 /// Returns the documented permissions of the agent's Redis user, except those in `missing`.
 fn permissions_without(missing: &[&str]) -> String {
-    let page = include_str!("../../../docs/reference/redis-acl.md");
-    let (_, command) = page.split_once("redis-cli ACL SETUSER shop").unwrap();
-    let (rules, _) = command.split_once("```").unwrap();
-    let rules: Vec<_> = rules
-        .split([' ', '\n', '\\', '\''])
+    let rules: Vec<_> = printed_commands()[0]
+        .iter()
+        .copied()
+        .skip("ACL SETUSER shop".split(' ').count())
         .filter(|rule| !missing.contains(rule))
         .collect();
     rules.join(" ")
+}
+
+/// Returns the arguments of each `redis-cli` on the page of the ACL.
+fn printed_commands() -> Vec<Vec<&'static str>> {
+    let arguments = |rest: &'static str| {
+        let (command, _) = rest.split_once("```").unwrap();
+        command
+            .split([' ', '\n', '\\', '\''])
+            .filter(|word| !word.is_empty())
+            .collect()
+    };
+    ACL_PAGE.split("redis-cli").skip(1).map(arguments).collect()
+}
+
+/// Does what the page says for this version, and nothing else.
+async fn the_printed_acl_lets_an_agent_lead(version: Version) {
+    let server = Redis::builder().binary(require!(version.program())).start();
+    let [mut rules, field_expiry] = printed_commands().try_into().unwrap();
+    let (before, _) = ACL_PAGE.split_once("leave out the two rules").unwrap();
+    let exception = before.lines().last().unwrap();
+    let name = version.to_string();
+    if exception.contains(name.split(' ').next_back().unwrap()) {
+        rules.retain(|rule| !rule.starts_with('&'));
+    }
+    let () = server.run(&rules);
+    if matches!(version, Version::V8 | Version::Valkey9_1) {
+        let () = server.run(&field_expiry);
+    }
+    let () = server.run(&["ACL", "SETUSER", "shop", "on", ">any"]);
+
+    let mut masters = masters([&server]);
+    masters[0].username = Some("shop".into());
+    masters[0].password = Some("any".into());
+    let agents = start::<2>(&masters, &Terms::default());
+    leader(&agents).await;
+    until_errors_are(&agents, None).await;
+    let denied: Vec<redis::Value> = server.run(&["ACL", "LOG"]);
+    assert_eq!(denied, [], "{version}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn the_printed_acl_works_on_each_version() {
+    for version in Version::ALL {
+        the_printed_acl_lets_an_agent_lead(version).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "nightly"]
+async fn nightly_the_printed_acl_works_on_redis_6_0() {
+    the_printed_acl_lets_an_agent_lead(Version::V6_0).await;
 }
 
 #[tokio::test]

@@ -9,7 +9,8 @@ use cabloy_redlock::model::ModelNode;
 use cabloy_redlock::record::{Record, RunResult};
 use cabloy_redlock::rule::Rules;
 use cabloy_redlock::{AgentId, Owner};
-use cabloy_testkit::redis::Redis;
+use cabloy_testkit::redis::{Redis, Version};
+use cabloy_testkit::require;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::json;
@@ -210,6 +211,18 @@ fn the_model_does_what_the_scripts_do() {
 fn the_model_does_so_without_a_run_id() {
     let server = Redis::builder().without(&["INFO"]).start();
     compare(&server, "-", true);
+}
+
+/// So what the simulator shows with the model also holds on a full server.
+#[test]
+#[ignore = "e2e"]
+fn the_model_does_so_on_a_full_server_of_each_version() {
+    for version in Version::ALL.into_iter().chain([Version::V5_0]) {
+        let builder = Redis::builder().binary(require!(version.program()));
+        let server = builder.setting("maxmemory", "1").start();
+        assert!(server.try_run::<String>(&["SET", "key", "value"]).is_err());
+        compare(&server, &run_id(&server), false);
+    }
 }
 
 fn compare(server: &Redis, run: &str, hides_run_id: bool) {

@@ -383,8 +383,8 @@ problems! {
         MovingData: Warning, Redis, Operator, None, None, [Progress, LikelyCause];
         /// Data cannot leave the old server of a role.
         ///
-        /// Keep the old server, and fix the cause in the message. The move then continues by itself. You can also
-        /// confirm or abandon it with the command in the message. See `docs/guides/redis-moves.md#when-a-move-waits`.
+        /// Keep the old server, and fix the cause in the message. The move then continues by itself. Confirm or
+        /// abandon it only if the message offers that command. See `docs/guides/redis-moves.md#when-a-move-waits`.
         DataNotMoved: Warning, Redis, Operator, WorkAtRisk, None, [LikelyCause];
     }
     StartupsDone {
@@ -473,9 +473,9 @@ problems! {
         ///
         /// Name a server that accepts writes.
         ReadOnlyMaster: Error, Redis, Agent, RedisDown, None, [Blocks];
-        /// A master is out of memory.
+        /// A master is out of memory. It refuses the app's writes, but agents still elect a leader and start runs.
         ///
-        /// Free some of its memory, or raise `maxmemory`.
+        /// Raise `maxmemory`, or free some memory, such as that of failed jobs with `cabloy remove`.
         OutOfMemory: Error, Redis, Agent, RedisDown, None, [Blocks];
         /// A master sends an unexpected answer. It may be too old, or belong to a Redis Cluster.
         ///

@@ -207,7 +207,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         }
         Kind::RolloutPending => "把 rollout.onRedisChange 设为 Restart 即可重启 Pod。",
         Kind::MovingData => "迁移结束之前，请不要删除旧服务器。",
-        Kind::DataNotMoved => "请排除故障，或者用提示中的命令确认或放弃迁移。不要删除旧服务器。",
+        Kind::DataNotMoved => {
+            "请排除故障。只有提示给出命令时，才确认或放弃迁移。不要删除旧服务器。"
+        }
         Kind::StartupFailed => {
             "如果命令因超时或内存不足被终止，请先等数据库执行完该语句；如果它已提交，请在迁移工具中把它标记为已执行。\
              如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 cabloy run startup/NAME。"
@@ -250,7 +252,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         | Kind::QueuesNotCounted
         | Kind::HistoryNotSaved => "请查看 Redis 的错误，并检查该用户的权限。",
         Kind::ReadOnlyMaster => "请使用可以写入的主节点。",
-        Kind::OutOfMemory => "请释放内存，或者调大 maxmemory。",
+        Kind::OutOfMemory => {
+            "请调大 maxmemory，或者释放内存，例如用 cabloy remove 删除失败的作业。"
+        }
         Kind::UnexpectedAnswer => "请查看服务器给出的原因。",
         Kind::RedisConfiguration => "请按提示修改 Redis 的配置。",
         Kind::LostMemory => "请等待 leader 恢复它的数据。开启 appendonly 可以在重启后保留数据。",

@@ -25,7 +25,7 @@ pub mod switchover;
 mod trace;
 
 pub use invariants::{Invariant, Violation};
-pub use profile::{Clocks, DataLoss, FAULTS, Fault, MOVES, PROFILES};
+pub use profile::{Clocks, DataLoss, FAULTS, Fault, FullNodes, MOVES, PROFILES};
 pub use simulation::engine::{EVENTS, Event};
 pub use simulation::liveness::{HANDS_OVER_WITHIN, SETTLES_WITHIN};
 pub use simulation::{Check, Outcome, RuleSets, Scenario, Stats, run};

@@ -6,7 +6,7 @@ use std::time::Instant;
 use cabloy_engine::safeguards as engine;
 use cabloy_redlock::rule::{Rule, Rules};
 use cabloy_sim::batch::{BatchResult, run_all};
-use cabloy_sim::{Check, EVENTS, FAULTS, RuleSets, Scenario, Stats, run};
+use cabloy_sim::{Check, EVENTS, FAULTS, FullNodes, RuleSets, Scenario, Stats, run};
 use clap::Parser;
 
 #[derive(Parser)]
@@ -47,6 +47,9 @@ struct Args {
     /// Let nodes lose the API server, so that their pods keep old files.
     #[arg(long, requires = "engine", conflicts_with_all = ["nights", "releases"])]
     cut_nodes: bool,
+    /// Let nodes run out of memory, while some pods have an earlier release.
+    #[arg(long)]
+    full: bool,
     /// Continue after a violation, and count all violations.
     #[arg(long)]
     count: bool,
@@ -84,6 +87,7 @@ impl Args {
         Ok(RuleSets {
             election: Rules::without(&election),
             engine,
+            full_nodes: self.full.then_some(FullNodes::RefuseEarlierReleases),
             spreads: self.spread,
             scenario: self.scenario(),
             ..RuleSets::default()

@@ -107,10 +107,21 @@ pub enum Fault {
     OtherClient,
     /// Most messages are lost for a short time.
     Storm,
+    /// A node reaches its `maxmemory`, or gets room again. Only worlds with [`FullNodes`] have it.
+    Fill,
+}
+
+/// Whom a node without free memory refuses. The scripts of this release work there, and those of earlier ones do not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FullNodes {
+    /// Each second pod has an earlier release, until the faults end. Nodes stay full after that.
+    RefuseEarlierReleases,
+    /// All pods have an earlier release for good. This is the negative control.
+    RefuseAll,
 }
 
 /// All kinds.
-pub const FAULTS: [Fault; 22] = [
+pub const FAULTS: [Fault; 23] = [
     Fault::Cut,
     Fault::CutOneWay,
     Fault::Isolate,
@@ -133,6 +144,7 @@ pub const FAULTS: [Fault; 22] = [
     Fault::Reconnect,
     Fault::OtherClient,
     Fault::Storm,
+    Fault::Fill,
 ];
 
 /// Number of profiles. `seed % PROFILES` selects one:
@@ -467,6 +479,7 @@ fn possible(fault: Fault, clocks: Clocks, data_loss: DataLoss) -> bool {
         // Other Redlock clients do not wait for the quarantine of a restarted node. So they are safe only without
         // restarts.
         Fault::OtherClient => data_loss == DataLoss::None,
+        Fault::Fill => false,
         _ => true,
     }
 }

@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::{AgentFile, Schedule};
 use cabloy_redlock::core::{CallId, Event, NodeId, Timer};
-use cabloy_redlock::message::{NodeMessage, Reply, Request};
+use cabloy_redlock::message::{Body, NodeMessage, Reply, Request};
 use cabloy_redlock::model::{ModelNode, NodeState};
 use cabloy_redlock::node_sets::{Epoch, NodeList};
 use cabloy_redlock::rule::{Rule, Rules};
@@ -39,7 +39,7 @@ use self::script::Script;
 use self::stream::Stream;
 use crate::clock::{Clock, MS, Time};
 use crate::invariants::{Invariant, Locks, Oracle, Violation, broken};
-use crate::profile::{Clocks, DataLoss, FAULTS, Plan};
+use crate::profile::{Clocks, DataLoss, FAULTS, Fault, FullNodes, Plan};
 use crate::rng::Rng;
 use crate::trace::{ShownReply, ShownRequest};
 
@@ -146,6 +146,8 @@ pub(crate) struct Server {
     pub(crate) intact: bool,
     /// It answers nothing before this time, and then everything.
     pub(crate) stalled: Time,
+    /// It has no memory left.
+    pub(crate) full: bool,
     pub(crate) down: bool,
     /// It is down for good, or never existed.
     pub(crate) gone: bool,
@@ -163,6 +165,7 @@ impl Server {
             clock,
             intact,
             stalled: 0,
+            full: false,
             down: false,
             gone: false,
             jumped: 0,
@@ -200,6 +203,10 @@ pub struct Stats {
     pub losses: u64,
     /// Injected faults, in the order of [`FAULTS`].
     pub faults: [u64; FAULTS.len()],
+    /// Writes that a full node has executed.
+    pub writes_while_full: u64,
+    /// Highest number of records on a full node.
+    pub most_records: usize,
     /// Steps of engines.
     pub engine_steps: u64,
     /// Calls to apps.
@@ -234,6 +241,8 @@ impl Stats {
         self.losses += other.losses;
         self.engine_steps += other.engine_steps;
         self.calls += other.calls;
+        self.writes_while_full += other.writes_while_full;
+        self.most_records = self.most_records.max(other.most_records);
         for (all, one) in self.events.iter_mut().zip(other.events) {
             *all += one;
         }
@@ -280,6 +289,7 @@ pub(crate) struct Simulation {
     pub(crate) calm: bool,
     /// Most messages are lost until this time.
     pub(crate) storm: Time,
+    pub(crate) full_nodes: Option<FullNodes>,
     /// The operator's copy of the highest token, which is out of date. New processes start above it.
     pub(crate) mirror: u64,
     pub(crate) longest_ttl: Duration,
@@ -331,6 +341,8 @@ pub struct RuleSets {
     pub engine: Option<cabloy_engine::safeguards::Rules>,
     /// Number of nodes in a simulation whose first node hides its run id. By default, none does.
     pub hides_one_of: Option<usize>,
+    /// Lets nodes run out of memory. By default, none does.
+    pub full_nodes: Option<FullNodes>,
     /// Whether schedules have `runOn: AnyPod`.
     pub spreads: bool,
     /// What happens in a simulation with engines.
@@ -400,6 +412,7 @@ impl Simulation {
             election: rules,
             engine,
             hides_one_of,
+            full_nodes,
             spreads,
             scenario,
         } = rules;
@@ -466,6 +479,7 @@ impl Simulation {
             stored: BTreeMap::new(),
             calm: false,
             storm: 0,
+            full_nodes,
             mirror: 0,
             longest_ttl: plan.ttl,
             last_op: 0,
@@ -492,6 +506,9 @@ impl Simulation {
             plan,
             rng,
         };
+        if full_nodes.is_some() {
+            world.plan.weights[Fault::Fill as usize] = 8;
+        }
         world.books.are_kept = nights;
         world.cut_nodes.are_drawn = cut_nodes;
         world.add_members(engine, hides_one_of.is_some());
@@ -782,9 +799,33 @@ impl Simulation {
         if server.down || self.links[pod][node].requests_lost_until > self.now {
             return Ok(());
         }
+        if self.refuses_for_lack_of_memory(pod, node, request) {
+            self.log_event(|| format!("a{pod} .. n{node}  {call}: OOM"));
+            let failure = Due::Failure {
+                pod,
+                process,
+                call,
+                error: ErrorKind::OutOfMemory,
+            };
+            self.plan_in(1000, failure);
+            return Ok(());
+        }
+        let server = &mut self.nodes[node];
         let local = server.clock.read(self.now);
         let was_intact = server.intact;
-        let (reply, messages) = server.model.apply(local, request);
+        let (mut reply, messages) = server.model.apply(local, request);
+        reply.is_full = server.full;
+        if server.full && reply.accepted && faults::needs_memory(request) {
+            let stats = &mut self.outcome.stats;
+            stats.writes_while_full += 1;
+            let (peeked, _) = server
+                .model
+                .clone()
+                .apply(local, &Request::Peek { ids: None });
+            if let Body::Records(records) = peeked.body {
+                stats.most_records = stats.most_records.max(records.len());
+            }
+        }
         self.log_event(|| format!("a{pod} .. n{node}  {call}: {}", ShownReply(&reply)));
         self.record_reply(node, request, &reply, was_intact)?;
         let stream = Stream::of(pod, node, request).back();

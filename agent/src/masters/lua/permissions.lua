@@ -1,5 +1,5 @@
--- Returns the first command of the other scripts that the user may not run, and the run ID of the server. Each is false
--- if there is none: the scripts work without the run ID.
+-- Returns the first command of the other scripts that the user may not run, the run ID of the server, and 1 if it is
+-- full. The first two are false if there is none: the scripts work without the run ID.
 -- KEYS: 1 a key for this check only. ARGV: 1 a channel without subscribers.
 local key = KEYS[1]
 local commands = {
@@ -20,12 +20,14 @@ end
 
 local info = redis.pcall('INFO', 'server')
 local run = type(info) == 'string' and string.match(info, 'run_id:(%x+)') or false
+local full = 0
 for _, command in ipairs(commands) do
     local answer = redis.pcall(unpack(command))
     local text = type(answer) == 'table' and answer.err
-    -- A leader keeps its lease while the server has no memory left.
-    if text and not string.find(text, 'OOM') then
-        return find_refusal(text) or {command[1], run}
+    if text and string.find(text, 'OOM') then
+        full = 1
+    elseif text then
+        return find_refusal(text) or {command[1], run, full}
     end
 end
-return {false, run}
+return {false, run, full}

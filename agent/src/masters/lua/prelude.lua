@@ -10,6 +10,15 @@ if memory[8] and (tonumber(memory[8]) or math.huge) > tonumber(FORMAT) then
     return redis.error_reply('NEWERFORMAT ' .. memory[8])
 end
 
+-- Without a leader, nobody could remove the jobs that fill a server. So the election works past `maxmemory`: Redis lets
+-- a script continue after a write that needs no memory. The key is absent, so neither command changes anything.
+local absent = KEYS[1] .. ':absent'
+local probe = redis.pcall('SET', absent, '', 'XX')
+local full = type(probe) == 'table' and string.find(probe.err or '', 'OOM') ~= nil
+if full then
+    redis.pcall('HDEL', absent, '')
+end
+
 -- If the server does not tell scripts its run ID, its state counts as its own. Then a restart with old data is unnoticed.
 local info = redis.pcall('INFO', 'server')
 local run = type(info) == 'string' and string.match(info, 'run_id:(%x+)') or memory[1] or '-'
@@ -37,13 +46,8 @@ if taken_for and taken == string.format('%d %s', taken_for, owner) and redis.cal
 end
 
 local function take(value, ttl)
-    local same = taken == ttl .. ' ' .. value
-    -- A renewal needs no additional memory. So a leader keeps its lease while Redis is out of memory.
-    if same and redis.call('PEXPIRE', KEYS[1], ttl) == 1 then
-        return
-    end
     redis.call('SET', KEYS[1], value, 'PX', ttl)
-    if not same then
+    if taken ~= ttl .. ' ' .. value then
         redis.call('HSET', KEYS[2], 'lease', ttl .. ' ' .. value)
     end
 end
@@ -95,7 +99,7 @@ end
 local function answer(accepted, body)
     owner = redis.call('GET', KEYS[1])
     return {
-        accepted and 1 or 0, run, mark, (intact and 1 or 0) + (led and 2 or 0), promised,
+        accepted and 1 or 0, run, mark, (intact and 1 or 0) + (led and 2 or 0) + (full and 4 or 0), promised,
         owner, owner and redis.call('PTTL', KEYS[1]) or 0,
         time[1], time[2], body or {},
     }

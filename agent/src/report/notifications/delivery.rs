@@ -43,6 +43,8 @@ pub(super) struct Dispatch<'a> {
     pub has_commands: bool,
     /// Whether the leader runs the schedules. A heartbeat would tell people that it does.
     pub runs_schedules: bool,
+    /// Returns whether the masters refuse the writes of all but the election, according to their last replies.
+    pub is_redis_full: &'a (dyn Fn() -> bool + Sync),
     pub notifications: &'a Notifications,
     pub dir: &'a Path,
     pub sent: &'a SentMessages,

@@ -2,16 +2,43 @@
 
 use cabloy_redlock::clock::Instant;
 use cabloy_redlock::core::{Event, NodeId};
+use cabloy_redlock::message::Request;
 use cabloy_redlock::model::NodeState;
 use cabloy_redlock::{Candidacy, Timing};
 use std::time::Duration;
 
 use crate::clock::Time;
 use crate::invariants::Violation;
-use crate::profile::{DataLoss, FAULTS, Fault};
+use crate::profile::{DataLoss, FAULTS, Fault, FullNodes};
 use crate::simulation::{Due, PodId, Simulation, nanos};
 
+/// Returns whether the first write of the request's script needs memory. A seed deletes first.
+pub(super) fn needs_memory(request: &Request) -> bool {
+    matches!(
+        request,
+        Request::Grant { .. }
+            | Request::Put { .. }
+            | Request::Finish { .. }
+            | Request::PrepareSeed { .. }
+            | Request::Offer { .. }
+    )
+}
+
 impl Simulation {
+    pub(super) fn refuses_for_lack_of_memory(
+        &self,
+        pod: PodId,
+        node: NodeId,
+        request: &Request,
+    ) -> bool {
+        let has_earlier_release = match self.full_nodes {
+            None => false,
+            Some(FullNodes::RefuseEarlierReleases) => !self.calm && pod % 2 == 1,
+            Some(FullNodes::RefuseAll) => true,
+        };
+        has_earlier_release && self.nodes[node].full && needs_memory(request)
+    }
+
     /// Injects the next random fault.
     pub(crate) fn inject_random_fault(&mut self) -> Result<(), Violation> {
         if self.calm {
@@ -87,6 +114,11 @@ impl Simulation {
                 }
                 let after = self.random_delay(20);
                 self.reconnect(pod, node, after);
+            }
+            Fault::Fill => {
+                let full = self.rng.chance(800);
+                self.log_event(|| format!("n{node} is full: {full}"));
+                self.nodes[node].full = full;
             }
             Fault::OtherClient => self.start_other_client(),
             Fault::Storm => {

@@ -3,5 +3,6 @@
 mod controls;
 mod engine;
 mod exhaustive;
+mod full_nodes;
 mod hidden_run_ids;
 mod seeds;

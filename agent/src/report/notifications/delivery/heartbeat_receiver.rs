@@ -54,8 +54,8 @@ impl Delivery {
         {
             self.last_heartbeat_token = Some(term.token());
             self.state.tried_at = Some(dispatch.now);
-            // This save also tests whether Redis takes writes.
-            if self.save(ledger, term).await {
+            // This save also tests whether Redis takes writes. A full server takes it, and says so in its reply.
+            if self.save(ledger, term).await && !(dispatch.is_redis_full)() {
                 self.send(dispatch, &destination, Vec::new()).await;
             } else {
                 self.state.tried_at = None;
