@@ -11,6 +11,8 @@ const POLL_MS = 250;
 /** Without a pause, the stop signal can come this long before the agent's notice that the pod ends. */
 const NOTICE_DELAY_MS = 2000;
 
+/** @typedef {'idle' | 'listening' | 'ended'} State A listener changes how a signal ends the app, so it is mostly absent. */
+
 /** When the pod ends, the runner stays only while a command runs. */
 const drainsCommands = () => isDraining() && hasRunner();
 
@@ -34,7 +36,7 @@ function delayShutdown({ commands, beforeBoot, pauseSeconds }) {
   const hasLaterTask = Object.keys(commands).some(name => name.startsWith('startup/') && !beforeBoot.includes(name));
   const emit = /** @type {(...args: any[]) => boolean} */ (process.emit);
   const keepAlive = () => {};
-  /** @type {'idle' | 'listening' | 'ended'} Each listener changes how a signal ends the app, so `keepAlive` is rare. */
+  /** @type {State} */
   let state = 'idle';
   let signalledAt = 0;
 
@@ -43,7 +45,7 @@ function delayShutdown({ commands, beforeBoot, pauseSeconds }) {
     return (drainsCommands() || (mayEnd && hasOpenCommand())) && keepsContainer();
   }
 
-  /** @param {typeof state} next */
+  /** @param {State} next */
   function enter(next) {
     if (state === next || state === 'ended') return;
     state = next;

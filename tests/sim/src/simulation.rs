@@ -139,6 +139,7 @@ impl Ord for QueuedEvent {
 }
 
 /// The Redis server of a node.
+#[expect(clippy::struct_excessive_bools, reason = "its faults are independent")]
 pub(crate) struct Server {
     pub(crate) model: ModelNode,
     pub(crate) clock: Clock,
@@ -407,6 +408,27 @@ pub fn run(seed: u64, rules: impl Into<RuleSets>, check: Check, tracing: bool) -
 }
 
 impl Simulation {
+    fn draw_plan(
+        seed: u64,
+        scenario: Scenario,
+        has_engine: bool,
+        hides_one_of: Option<usize>,
+        rng: &mut Rng,
+    ) -> Plan {
+        match (scenario, hides_one_of) {
+            (Scenario::Nights, _) => Plan::draw_for_nights(rng),
+            (Scenario::CutNodes, _) => Plan {
+                agents: rng.one_of(&[2, 3, 4]),
+                ..Plan::draw_for_nights(rng)
+            },
+            // Scripts need the pods and tasks of the other worlds.
+            (Scenario::Releases, _) => Plan::draw_for_engines(0, rng),
+            _ if has_engine => Plan::draw_for_engines(seed, rng),
+            (_, Some(nodes)) => Plan::draw_for_hidden_run_ids(nodes, rng),
+            (_, None) => Plan::draw(seed, rng),
+        }
+    }
+
     fn new(seed: u64, rules: RuleSets, check: Check, tracing: bool) -> Self {
         let RuleSets {
             election: rules,
@@ -420,23 +442,7 @@ impl Simulation {
         let releases = scenario == Scenario::Releases;
         let cut_nodes = scenario == Scenario::CutNodes;
         let mut rng = Rng::new(seed);
-        let plan = if nights {
-            Plan::draw_for_nights(&mut rng)
-        } else if cut_nodes {
-            Plan {
-                agents: rng.one_of(&[2, 3, 4]),
-                ..Plan::draw_for_nights(&mut rng)
-            }
-        } else if releases {
-            // Scripts need the pods and tasks of the other worlds.
-            Plan::draw_for_engines(0, &mut rng)
-        } else if engine.is_some() {
-            Plan::draw_for_engines(seed, &mut rng)
-        } else if let Some(nodes) = hides_one_of {
-            Plan::draw_for_hidden_run_ids(nodes, &mut rng)
-        } else {
-            Plan::draw(seed, &mut rng)
-        };
+        let plan = Self::draw_plan(seed, scenario, engine.is_some(), hides_one_of, &mut rng);
         let workload = Workload::draw(plan.ttl, &mut rng).adapted(plan.script.is_some(), spreads);
         let mut workload = if nights {
             workload.for_nights(&mut rng)

@@ -147,9 +147,9 @@ pods=$(living)"#;
 const READY: &str = r#"{range .status.conditions[?(@.type=="Ready")]}{.status} {.message}{end}"#;
 const ROLLED_OUT: &str = "kubectl rollout status deployment/shop-web --timeout=5m";
 /// Kubernetes rounds a percentage down.
-const MAX_UNAVAILABLE: &str = r#"unavailable=$(kubectl get deployment/shop-web \
+const MAX_UNAVAILABLE: &str = r"unavailable=$(kubectl get deployment/shop-web \
   --output=jsonpath='{.spec.replicas} {.spec.strategy.rollingUpdate.maxUnavailable}' |
-  awk '{print $2 ~ /%/ ? int($1 * $2 / 100) : $2}')"#;
+  awk '{print $2 ~ /%/ ? int($1 * $2 / 100) : $2}')";
 const REVERT: &str = r#"kubectl patch cabloycluster shop --type=json --patch="[{\"op\":\"replace\",\"path\":\"/spec/redis\",\"value\":$before}]"
 kubectl wait cabloycluster/shop --for=condition=Ready --timeout=3m"#;
 
