@@ -11,14 +11,14 @@ const SOCKET = path.join(process.env.CABLOY_STATE_DIR || '/etc/cabloy/state', 'a
 /** Interval between two checks of the connection and of the report. */
 const INTERVAL_MS = 250;
 
-/** Timeout for the first orders. After it, the app works as without an agent. */
-const ORDERS_TIMEOUT_MS = 15000;
+/** Timeout for the first desired state. After it, the app works as without an agent. */
+const STATE_TIMEOUT_MS = 15000;
 
 /** The flags that `envFrom` has set, and those that the operator has put in their place. */
 const NODE_OPTIONS = { replaced: process.env.CABLOY_REPLACED_NODE_OPTIONS || '', current: process.env.NODE_OPTIONS || '' };
 
 /**
- * @typedef {object} Orders
+ * @typedef {object} DesiredState
  * @property {boolean} [watches] Whether the agent watches native work. Otherwise the app is left alone.
  * @property {boolean} [ready] Whether the pod is ready.
  * @property {boolean} [outdated] Whether the workload has a newer revision.
@@ -36,29 +36,29 @@ class AgentLink {
   /** @param {() => object} report Returns the state of this process. */
   constructor(report) {
     this.report = report;
-    /** @type {Orders} They stay in force while the agent restarts. */
-    this.orders = {};
+    /** @type {DesiredState} It stays in force while the agent restarts. */
+    this.desired = {};
     /** @type {net.Socket | undefined} */
     this.socket = undefined;
     this.sent = '';
-    this.ordersDue = fs.existsSync(SOCKET) ? Date.now() + ORDERS_TIMEOUT_MS : 0;
+    this.stateDue = fs.existsSync(SOCKET) ? Date.now() + STATE_TIMEOUT_MS : 0;
     // A command may boot the framework. Like a pod that is not ready, it takes no jobs of others and writes no schedules.
     if (process.env.CABLOY_RUNNER) {
-      this.orders = { watches: true, ready: false };
+      this.desired = { watches: true, ready: false };
       return;
     }
     this.connect();
     setInterval(() => this.send(), INTERVAL_MS).unref();
   }
 
-  /** @returns {boolean} Whether the first orders may still arrive. */
-  awaitsOrders() {
-    return this.orders.watches === undefined && Date.now() < this.ordersDue;
+  /** @returns {boolean} Whether the first desired state may still arrive. */
+  awaitsState() {
+    return this.desired.watches === undefined && Date.now() < this.stateDue;
   }
 
-  /** Resolves when the first orders have arrived, or will not. */
-  async firstOrders() {
-    while (this.awaitsOrders()) await new Promise(resolve => setTimeout(resolve, INTERVAL_MS));
+  /** Resolves when the first desired state has arrived, or will not. */
+  async firstState() {
+    while (this.awaitsState()) await new Promise(resolve => setTimeout(resolve, INTERVAL_MS));
   }
 
   /** Sends the report if it has changed. */
@@ -81,7 +81,7 @@ class AgentLink {
       const lines = (rest + text).split('\n');
       rest = lines.pop() || '';
       if (lines.length === 0) return;
-      this.orders = JSON.parse(lines[lines.length - 1]);
+      this.desired = JSON.parse(lines[lines.length - 1]);
     });
   }
 }

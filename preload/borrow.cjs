@@ -1,7 +1,7 @@
 // Hooks a client of ioredis, so that a twin has its commands until the switchover ends.
 'use strict';
 
-const { kindOf } = require('./commands.cjs');
+const { kindOf } = require('./redis-commands.cjs');
 const { timeOutAfterReading } = require('./master-timeout.cjs');
 const { Twin, ownCommands, sendDirectly } = require('./twin.cjs');
 

@@ -83,8 +83,8 @@ function waitsForRollout({ name, ageMs, wasStored, immediately }, own, peers) {
   if (wasStored) return false;
   const oldPodsLackIt = peers.outdated.some(names => !names.includes(name));
   if (oldPodsLackIt && hasUnlisted(peers)) return ageMs < ROLLOUT_TIMEOUT_MS.unlisted;
-  const isBeingUndone = Boolean(own.outdated) && peers.releases.some(release => release.schedules && !digestOf(release, name));
-  return (oldPodsLackIt || isBeingUndone) && !immediately && ageMs < ROLLOUT_TIMEOUT_MS.listed;
+  const isBeingRolledBack = Boolean(own.outdated) && peers.releases.some(release => release.schedules && !digestOf(release, name));
+  return (oldPodsLackIt || isBeingRolledBack) && !immediately && ageMs < ROLLOUT_TIMEOUT_MS.listed;
 }
 
 /** @type {(facts: Facts, own: Release, peers: Peers) => Step} */

@@ -70,8 +70,8 @@ class Schedules {
     this.store = undefined;
     /** @type {Map<string, string[]> | undefined} Queues by tenant, as they were after the last change of the releases. */
     this.queues = undefined;
-    /** @type {import('./agent.cjs').Orders} Those of the last round. */
-    this.orders = {};
+    /** @type {import('./agent.cjs').DesiredState} The state for which the last round has planned. */
+    this.desired = {};
     /** @type {{dueAt: number, lostKey?: string, lostAt?: number}} */
     this.lease = { dueAt: Date.now() + INTERVAL_MS };
     /** @type {Map<string, number>} Time at which each lost schedule was added again. */
@@ -82,17 +82,17 @@ class Schedules {
 
   /** @returns {boolean} Whether this class writes the schedules, and not the framework. */
   isInCharge() {
-    return Boolean(this.startups.link.orders.watches) && !missing.has('lost schedules') && !missing.has('startups');
+    return Boolean(this.startups.link.desired.watches) && !missing.has('lost schedules') && !missing.has('startups');
   }
 
   /** @returns {boolean} A terminating pod gets no new files, so it may never learn that it is outdated. */
   mayWrite() {
-    return Boolean(this.startups.link.orders.ready) && this.startups.hasBeenReady() && !isPodDraining();
+    return Boolean(this.startups.link.desired.ready) && this.startups.hasBeenReady() && !isPodDraining();
   }
 
   /** @returns {import('./schedule-rules.cjs').Release} Agents up to 0.4.0 name no release, so the pod's name stands in. */
   ownRelease() {
-    const { release = { revision: os.hostname().replace(/-[^-]*$/, '') }, outdated } = this.startups.link.orders;
+    const { release = { revision: os.hostname().replace(/-[^-]*$/, '') }, outdated } = this.startups.link.desired;
     return { ...release, outdated, schedules: this.digests };
   }
 
@@ -108,7 +108,7 @@ class Schedules {
   /** @type {(tenant: string | undefined, load: () => Promise<unknown>) => Promise<unknown>} Replaces the startup `load`. */
   async defer(tenant, load) {
     const { adapter, link } = this.startups;
-    await link.firstOrders();
+    await link.firstState();
     if (!this.isInCharge()) return load();
     const invalid = adapter.checkSchedules && await adapter.checkSchedules(String(tenant))
       .catch(error => log(`warning: schedules cannot be checked before the pod is ready: ${error}`));
@@ -161,7 +161,7 @@ class Schedules {
   }
 
   async round() {
-    const { adapter, link: { orders }, started } = this.startups;
+    const { adapter, link: { desired }, started } = this.startups;
     if (!this.isInCharge()) {
       for (const tenant of this.deferred.keys()) await this.runDeferred(tenant);
       if (this.deferred.size > 0) throw new Error('the framework has not written them');
@@ -169,7 +169,7 @@ class Schedules {
     }
     if (!this.mayWrite()) {
       this.tenants.forEach(tenant => { tenant.dueAt = undefined; });
-      this.orders = { ...this.orders, ready: false };
+      this.desired = { ...this.desired, ready: false };
       return;
     }
     started.forEach(name => this.addTenant(name));
@@ -177,7 +177,7 @@ class Schedules {
       if (adapter.listTenants && !this.hasListedTenants) (await adapter.listTenants()).forEach(name => this.addTenant(name));
       this.hasListedTenants = true;
     } finally {
-      if (this.tenants.size > 0) await this.reconcileTenants(orders);
+      if (this.tenants.size > 0) await this.reconcileTenants(desired);
     }
   }
 
@@ -186,14 +186,14 @@ class Schedules {
     if (!this.tenants.has(name)) this.tenants.set(name, { name, dueAt: Date.now(), entries: new Map(), settled: new Set(), errors: new Map() });
   }
 
-  /** @param {import('./agent.cjs').Orders} orders */
-  async reconcileTenants(orders) {
+  /** @param {import('./agent.cjs').DesiredState} desired */
+  async reconcileTenants(desired) {
     const { adapter, started } = this.startups;
     this.declared = this.declared || attempt('lost schedules', adapter.declared) || [];
-    const wanted = this.declared.filter(({ name }) => !(orders.takenOver || []).includes(name));
-    /** @type {(orders: import('./agent.cjs').Orders) => string} */
+    const wanted = this.declared.filter(({ name }) => !(desired.takenOver || []).includes(name));
+    /** @type {(desired: import('./agent.cjs').DesiredState) => string} */
     const inputsOf = given => JSON.stringify([given.ready, given.outdated, given.releasesChangedAt, given.takenOver, given.incarnation]);
-    if (inputsOf(orders) !== inputsOf(this.orders)) {
+    if (inputsOf(desired) !== inputsOf(this.desired)) {
       const [first] = this.tenants.keys();
       this.digests = attempt('lost schedules', () => Object.fromEntries(wanted.map(({ name, of }) => [name, digest(of(first).options)])));
       if (!this.digests) return;
@@ -201,14 +201,14 @@ class Schedules {
       for (const tenant of this.tenants.values()) {
         tenant.dueAt = Date.now();
         // An undo rolls this release out again.
-        if (this.orders.outdated && !orders.outdated) tenant.settled.clear();
-        (orders.takenOver || []).forEach(name => tenant.entries.delete(name));
+        if (this.desired.outdated && !desired.outdated) tenant.settled.clear();
+        (desired.takenOver || []).forEach(name => tenant.entries.delete(name));
       }
-      this.orders = orders;
+      this.desired = desired;
     }
 
     // Agents of 0.2.0 do not say which schedules they remove on purpose, but only when Redis was emptied.
-    const hasLease = Boolean(orders.takenOver) && wanted.length > 0 && await this.takeLeaseIfDue(wanted);
+    const hasLease = Boolean(desired.takenOver) && wanted.length > 0 && await this.takeLeaseIfDue(wanted);
     for (const tenant of this.tenants.values()) {
       const isDue = (hasLease && started.has(tenant.name)) || (tenant.dueAt !== undefined && Date.now() >= tenant.dueAt);
       if (isDue && !tenant.isBusy) await Promise.race([this.reconcile(tenant, wanted), sleep(LOCK_MS)]);
@@ -220,8 +220,8 @@ class Schedules {
     const { lease, startups: { link, started } } = this;
     if (Date.now() < lease.dueAt) return false;
     // An outdated pod restores nothing that a newer one declares, so it must not keep that one from comparing.
-    const key = `reconciler:${digest([wanted, [...started].sort()])}${link.orders.outdated ? ':outdated' : ''}`;
-    const standsBy = link.orders.leads === false && lease.lostKey === key && Date.now() < Number(lease.lostAt) + STANDBY_MS;
+    const key = `reconciler:${digest([wanted, [...started].sort()])}${link.desired.outdated ? ':outdated' : ''}`;
+    const standsBy = link.desired.leads === false && lease.lostKey === key && Date.now() < Number(lease.lostAt) + STANDBY_MS;
     lease.dueAt = Date.now() + INTERVAL_MS;
     if (standsBy) return false;
     const holds = await this.openStore().lock(key, INTERVAL_MS + CONFIRM_MS);

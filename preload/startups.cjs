@@ -59,7 +59,7 @@ class Startups {
     this.retries = new Map();
     this.wasReady = false;
     this.queueNames = collectQueueNames();
-    this.ownJobs = new OwnJobs(() => !this.hasBeenReady() && (this.link.awaitsOrders() || Boolean(this.link.orders.watches)));
+    this.ownJobs = new OwnJobs(() => !this.hasBeenReady() && (this.link.awaitsState() || Boolean(this.link.desired.watches)));
     this.schedules = new Schedules(this);
     this.link = new AgentLink(() => this.report());
     this.schedules.run();
@@ -79,8 +79,8 @@ class Startups {
       this.skipped.delete(id);
       return result;
     } catch (error) {
-      await this.link.firstOrders();
-      if ((this.link.orders.optionalStartups || []).includes(startup)) {
+      await this.link.firstState();
+      if ((this.link.desired.optionalStartups || []).includes(startup)) {
         log(`optional startup ${startup} failed: ${stackOf(error)}`);
         this.skipped.set(id, { startup, message: messageOf(error) });
         return undefined;
@@ -142,8 +142,8 @@ class Startups {
 
   /** @returns {boolean} Whether the pod has been ready since this process has started. */
   hasBeenReady() {
-    // The first orders may be older than the agent's knowledge of this process.
-    if (!this.wasReady && this.link.orders.ready && this.hasStarted()) {
+    // The first desired state may be older than the agent's knowledge of this process.
+    if (!this.wasReady && this.link.desired.ready && this.hasStarted()) {
       this.wasReady = true;
       this.ownJobs.ids.clear();
     }
@@ -155,9 +155,9 @@ class Startups {
    * @returns {boolean} Whether its workers must take no job now, except the allowed ones.
    */
   holds(queue) {
-    const { watches, ready } = this.link.orders;
+    const { watches, ready } = this.link.desired;
     const hasTicks = queue.endsWith(this.adapter.scheduleQueue);
-    if (!watches) return this.link.awaitsOrders();
+    if (!watches) return this.link.awaitsState();
     // The database may lack what the jobs of this release need.
     if (!this.hasBeenReady() && !missing.has('held jobs')) return true;
     // A startup may wait for a job that it has added.
@@ -216,7 +216,7 @@ class Startups {
   }
 
   async round() {
-    const { watches, tenants = [] } = this.link.orders;
+    const { watches, tenants = [] } = this.link.desired;
     if (!watches || missing.has('startups') || !this.adapter.isUp()) return;
     // The app itself makes the first attempt for these.
     this.awaited().filter(tenant => !this.retries.has(tenant)).forEach(tenant => this.postpone(tenant));

@@ -7,7 +7,7 @@
 'use strict';
 
 const { borrow } = require('./borrow.cjs');
-const { Cursors } = require('./commands.cjs');
+const { Cursors } = require('./redis-commands.cjs');
 const { ConnectGate } = require('./connect-gate.cjs');
 const { giveUp, log } = require('./hooks.cjs');
 const { namesServer } = require('./leader-file.cjs');

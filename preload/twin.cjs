@@ -8,7 +8,7 @@
 
 const { AsyncResource } = require('async_hooks');
 const { BlockingRead } = require('./blocking-read.cjs');
-const { isDeletion, isLasting, keysOf, kindOf } = require('./commands.cjs');
+const { isDeletion, isLasting, keysOf, kindOf } = require('./redis-commands.cjs');
 const { log } = require('./hooks.cjs');
 const { quietly } = require('./leader-file.cjs');
 const { OldConnection } = require('./old-connection.cjs');

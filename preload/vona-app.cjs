@@ -209,7 +209,7 @@ function watch(app) {
   patch('startups with debounce', methodsOf('startup'), '_runStartupLock', (run, [{ name }, instanceName], runner) => {
     const tenant = instanceName === null ? undefined : instanceName;
     recordLock(name, tenant);
-    const isGuarded = startups.link.orders.watches || startups.link.awaitsOrders();
+    const isGuarded = startups.link.desired.watches || startups.link.awaitsState();
     return isGuarded ? runUnlessSucceeded(app, name, flagOf(runner, name, tenant), run) : run();
   });
   return startups;

@@ -22,7 +22,7 @@ const foreignTicks = new Map();
 /** @type {(job: any) => boolean} Whether it is no manual run. */
 const isTick = job => job.id.startsWith('repeat:');
 
-/** @type {(orders: import('./agent.cjs').Orders, job: any, schedule: string) => boolean} */
+/** @type {(desired: import('./agent.cjs').DesiredState, job: any, schedule: string) => boolean} */
 const isSuspended = ({ suspended = [] }, job, schedule) => isTick(job) && suspended.some(name => name === 'app/*' || name === `app/${schedule}`);
 
 /** @type {(job: any) => boolean} Whether it is the run that a rollout adds for a schedule with `immediately`. */
@@ -40,7 +40,7 @@ async function isForOtherPod({ adapter, link, schedules }, job) {
   if (!name || !schedules.declared) return false;
   const isDeclared = schedules.declared.some(own => own.name === name);
   if (isDeclared && !isRolloutRun(job)) return false;
-  if (isSuspended(link.orders, job, name) || (link.orders.takenOver || []).includes(name)) return false;
+  if (isSuspended(link.desired, job, name) || (link.desired.takenOver || []).includes(name)) return false;
   const last = foreignTicks.get(job.id);
   if (!last) setTimeout(id => foreignTicks.delete(id), REMEMBER_MS, job.id).unref();
   const since = last && last.step !== 'requeue' ? last.since : Date.now();
@@ -70,10 +70,10 @@ async function announce(job) {
  * @param {() => Promise<unknown>} run
  */
 async function runJob({ adapter, link }, job, run) {
-  const { watches, outdated } = link.orders;
+  const { watches, outdated } = link.desired;
   const schedule = watches && attempt('ticks', () => adapter.scheduleOf(job));
   if (!schedule) return run();
-  if (isSuspended(link.orders, job, schedule)) return 'cabloy:suspended';
+  if (isSuspended(link.desired, job, schedule)) return 'cabloy:suspended';
   if (job.opts.repeat && await isDuplicate(job, schedule)) return 'cabloy:duplicate';
   const isAccepted = missing.has('skipped ticks') || await adapter.accept(job).catch(error => {
     log(`warning: the app may skip a tick of ${schedule} unnoticed: ${error}`);

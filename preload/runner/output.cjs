@@ -30,7 +30,7 @@ const STACK = [
   /^Node\.js v\d.*|^Emitted 'error' event.*/gm,
 ];
 
-/** Lines without content, and a tool's news about itself. */
+/** Lines without content, and a tool's notices about itself. */
 const FILLER = /^[\s}\]]*$|^\S+ notice\b/;
 
 /** A tool may start each line of one long error with its name. The first line then has the cause. */

@@ -36,16 +36,16 @@ function randomOf(seed) {
 function useFormerRules(world, pod) {
   let written;
   pod.round = async () => {
-    const old = world.pods.filter(({ orders }) => orders.outdated);
+    const old = world.pods.filter(({ desired }) => desired.outdated);
     const event = String(old.map(({ release }) => release.revision));
-    for (const [name, options] of Object.entries(pod.orders.outdated || !pod.orders.ready ? {} : pod.code)) {
+    for (const [name, options] of Object.entries(pod.desired.outdated || !pod.desired.ready ? {} : pod.code)) {
       const [stored] = world.versionsOf(name);
       const isDue = stored ? event !== written : old.every(({ code }) => name in code) && (event !== written || world.now % 60000 === 0);
       if (isDue && !isDeepStrictEqual(stored, options)) world.addSchedule(name, options);
     }
     written = event;
   };
-  pod.foreignTick = async () => (pod.orders.outdated ? 'skip' : 'retire');
+  pod.foreignTick = async () => (pod.desired.outdated ? 'skip' : 'retire');
 }
 
 /** Returns the promises that a world breaks. */
@@ -54,7 +54,7 @@ async function violations(seed, adapt = () => {}) {
   const pick = list => list[random(list.length)];
   const world = new VonaWorld();
   const broken = new Set();
-  const ready = () => world.pods.filter(({ orders }) => orders.ready);
+  const ready = () => world.pods.filter(({ desired }) => desired.ready);
   const podsOf = workload => world.pods.filter(({ release }) => release.workload === workload.name);
 
   /** For each waiting tick, the time at which each pod first found it unclaimed. */
@@ -96,13 +96,13 @@ async function violations(seed, adapt = () => {}) {
   async function roll(workload, { isPaused = random(4) === 0 } = {}) {
     const { image, release } = workload.history.at(-1);
     const old = podsOf(workload);
-    for (const pod of old) pod.orders.outdated = pod.release !== release;
+    for (const pod of old) pod.desired.outdated = pod.release !== release;
     for (let count = 1 + random(2); count > 0; count -= 1) {
       const pod = world.start(release, image.code);
       adapt(world, pod);
-      pod.orders.ready = false;
+      pod.desired.ready = false;
       await world.pass(1 + random(10), takeTicks);
-      pod.orders.ready = !image.isBroken;
+      pod.desired.ready = !image.isBroken;
       await world.pass(1 + random(10), takeTicks);
     }
     if (!isPaused && !image.isBroken) old.forEach(pod => world.stop(pod));
@@ -120,7 +120,7 @@ async function violations(seed, adapt = () => {}) {
 
   function expected(name) {
     const declaring = ready().filter(({ code }) => name in code);
-    const isReplaced = pod => pod.orders.outdated && declaring.some(other => !other.orders.outdated && other.release.workload === pod.release.workload);
+    const isReplaced = pod => pod.desired.outdated && declaring.some(other => !other.desired.outdated && other.release.workload === pod.release.workload);
     const newest = Math.max(...declaring.filter(pod => !isReplaced(pod)).map(({ release }) => release.since.image));
     return images[newest]?.code[name];
   }

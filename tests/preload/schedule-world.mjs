@@ -97,16 +97,16 @@ export class World {
 
   start(release, code) {
     const declared = this.declare(code);
-    const orders = { watches: true, ready: true, outdated: false, leads: false, takenOver: [], release };
+    const desired = { watches: true, ready: true, outdated: false, leads: false, takenOver: [], release };
     const loop = new Schedules({
       adapter: { name: 'shop', declared: () => declared, redis: () => this.connect() },
-      link: { get orders() { return { ...orders }; }, firstOrders: async () => {} },
+      link: { get desired() { return { ...desired }; }, firstState: async () => {} },
       started: new Set(this.tenants),
       hasBeenReady: () => true,
       queueNames: () => [],
     });
     const pod = {
-      release, code, orders, loop,
+      release, code, desired, loop,
       round: () => loop.round(),
       foreignTick: async tick => tickStep(tick, loop.ownRelease(), await loop.openStore().peers()),
     };
@@ -115,14 +115,14 @@ export class World {
   }
 
   stop(pod) {
-    pod.orders.ready = false;
+    pod.desired.ready = false;
     this.beat(pod);
     this.pods = this.pods.filter(other => other !== pod);
   }
 
   /** As `announcer.rs` and `announce.lua`. */
   beat(pod) {
-    const { outdated, ready } = pod.orders;
+    const { outdated, ready } = pod.desired;
     const release = { ...pod.release, outdated, schedules: ready ? pod.loop.digests : undefined };
     const last = this.heartbeats.get(pod);
     const isSteady = ready && !outdated && JSON.stringify(last?.release) === JSON.stringify(release);
@@ -136,7 +136,7 @@ export class World {
     const releases = [...new Set([...this.releases.filter(member => members.includes(member)), ...members])];
     if (String(releases) !== String(this.releases)) this.changedAt += 1;
     this.releases = releases;
-    pod.orders.releasesChangedAt = this.changedAt;
+    pod.desired.releasesChangedAt = this.changedAt;
   }
 
   async pass(seconds, eachSecond = async () => {}) {

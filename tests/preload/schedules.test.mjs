@@ -23,11 +23,11 @@ for (const error of [new Error('no database'), new TypeError('odd data')]) {
 }
 
 test('without the guard, the framework writes each tenant once, also after an error', async () => {
-  const { loop, orders } = new World().start(release('web', 1), { bill: 1 });
+  const { loop, desired } = new World().start(release('web', 1), { bill: 1 });
   const calls = [];
   await loop.defer('a', async () => assert.notEqual(calls.push('a'), 1));
   await loop.defer('b', async () => calls.push('b'));
-  orders.watches = false;
+  desired.watches = false;
   await assert.rejects(loop.round());
   await loop.round();
   await loop.round();
@@ -74,7 +74,7 @@ test('an outdated pod with the same schedules does not keep a lost one from retu
   const world = new World();
   const old = world.start(release('web', 1), { bill: 1, mail: 1 });
   await world.pass(70);
-  old.orders.outdated = true;
+  old.desired.outdated = true;
   world.start(release('web', 2), { bill: 1, mail: 1 });
   await world.pass(70);
   world.stored.delete('/bill');
@@ -130,7 +130,7 @@ test('an idle process without the lease asks for it every five minutes, unless i
   for (const [leads, requests] of [[false, 2], [true, 10], [undefined, 10]]) {
     const world = new World();
     world.start(release('web', 1), { bill: 1, mail: 1 });
-    world.start(release('web', 1), { bill: 1, mail: 1 }).orders.leads = leads;
+    world.start(release('web', 1), { bill: 1, mail: 1 }).desired.leads = leads;
     await world.pass(30);
     world.commands = 0;
     await world.pass(600);
