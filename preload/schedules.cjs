@@ -37,6 +37,9 @@ const ALL = '*';
 /** @typedef {import('./schedule-store.cjs').Declared} Declared */
 /** @typedef {import('./schedule-store.cjs').Observed & {since: number, wasStored: boolean, step: import('./schedule-rules.cjs').Step}} Entry */
 
+/** @typedef {import('./agent.cjs').DesiredState} DesiredState */
+/** @typedef {Map<string, unknown>} Errors By the name of the schedule. */
+
 /**
  * @typedef {object} Tenant
  * @property {string} name
@@ -44,7 +47,7 @@ const ALL = '*';
  * @property {boolean} [isBusy]
  * @property {Map<string, Entry>} entries Last comparison of each schedule.
  * @property {Set<string>} settled Schedules that this process has dealt with since its release was rolled out.
- * @property {Map<string, unknown>} errors By schedule.
+ * @property {Errors} errors
  */
 
 /** @type {(ms: number) => Promise<void>} */
@@ -52,6 +55,28 @@ const sleep = ms => new Promise(resolve => { setTimeout(resolve, ms).unref(); })
 
 /** @type {(value: unknown) => string} */
 const digest = value => crypto.createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
+
+/** @type {(schedule: string, tenant: string) => string} */
+const describe = (schedule, tenant) => `schedule ${schedule}${tenant && ` of tenant ${tenant}`}`;
+
+/** @type {(desired: DesiredState) => string} Returns the fields whose change calls for a comparison. */
+const inputsOf = ({ ready, outdated, releasesChangedAt, takenOver, incarnation }) =>
+  JSON.stringify([ready, outdated, releasesChangedAt, takenOver, incarnation]);
+
+/** @type {(tenant: Tenant, errors: Errors) => boolean} Whether no retry helps. The framework's own way may work. */
+function isStuck(tenant, errors) {
+  return [...errors]
+    .filter(([name]) => !tenant.settled.has(name))
+    .some(([, error]) => error instanceof TypeError || isRefused(error));
+}
+
+/** @type {(tenant: Tenant, errors: Errors, newErrors: number) => number | undefined} Returns its time, if one is needed. */
+function nextComparison(tenant, errors, newErrors) {
+  const hasOpenStep = [...tenant.entries].some(([name, { step }]) => step !== 'keep' && !errors.has(name));
+  if (hasOpenStep && !errors.has(ALL)) return Date.now() + CONFIRM_MS;
+  if (errors.size === 0) return undefined;
+  return Date.now() + (newErrors > 0 ? RETRY_MS : INTERVAL_MS);
+}
 
 class Schedules {
   /** @param {import('./startups.cjs').Startups} startups */
@@ -70,7 +95,7 @@ class Schedules {
     this.store = undefined;
     /** @type {Map<string, string[]> | undefined} Queues by tenant, as they were after the last change of the releases. */
     this.queues = undefined;
-    /** @type {import('./agent.cjs').DesiredState} The state for which the last round has planned. */
+    /** @type {DesiredState} The state for which the last round has planned. */
     this.desired = {};
     /** @type {{dueAt: number, lostKey?: string, lostAt?: number}} */
     this.lease = { dueAt: Date.now() + INTERVAL_MS };
@@ -186,96 +211,112 @@ class Schedules {
     if (!this.tenants.has(name)) this.tenants.set(name, { name, dueAt: Date.now(), entries: new Map(), settled: new Set(), errors: new Map() });
   }
 
-  /** @param {import('./agent.cjs').DesiredState} desired */
+  /** @param {DesiredState} desired */
   async reconcileTenants(desired) {
     const { adapter, started } = this.startups;
     this.declared = this.declared || attempt('lost schedules', adapter.declared) || [];
     const wanted = this.declared.filter(({ name }) => !(desired.takenOver || []).includes(name));
-    /** @type {(desired: import('./agent.cjs').DesiredState) => string} */
-    const inputsOf = given => JSON.stringify([given.ready, given.outdated, given.releasesChangedAt, given.takenOver, given.incarnation]);
     if (inputsOf(desired) !== inputsOf(this.desired)) {
-      const [first] = this.tenants.keys();
-      this.digests = attempt('lost schedules', () => Object.fromEntries(wanted.map(({ name, of }) => [name, digest(of(first).options)])));
+      this.digests = this.digestsOf(wanted);
       if (!this.digests) return;
-      this.queues = undefined;
-      for (const tenant of this.tenants.values()) {
-        tenant.dueAt = Date.now();
-        // An undo rolls this release out again.
-        if (this.desired.outdated && !desired.outdated) tenant.settled.clear();
-        (desired.takenOver || []).forEach(name => tenant.entries.delete(name));
-      }
-      this.desired = desired;
+      this.follow(desired);
     }
 
     // Agents of 0.2.0 do not say which schedules they remove on purpose, but only when Redis was emptied.
-    const hasLease = Boolean(desired.takenOver) && wanted.length > 0 && await this.takeLeaseIfDue(wanted);
+    const comparesRegularly = Boolean(desired.takenOver) && wanted.length > 0;
+    const hasLease = comparesRegularly ? await this.takeLeaseIfDue(wanted) : false;
     for (const tenant of this.tenants.values()) {
-      const isDue = (hasLease && started.has(tenant.name)) || (tenant.dueAt !== undefined && Date.now() >= tenant.dueAt);
-      if (isDue && !tenant.isBusy) await Promise.race([this.reconcile(tenant, wanted), sleep(LOCK_MS)]);
+      const isRegularTurn = hasLease && started.has(tenant.name);
+      const isDue = tenant.dueAt !== undefined && Date.now() >= tenant.dueAt;
+      if (tenant.isBusy || !(isRegularTurn || isDue)) continue;
+      await Promise.race([this.reconcile(tenant, wanted), sleep(LOCK_MS)]);
     }
+  }
+
+  /** @type {(wanted: Declared[]) => Record<string, string> | undefined} The options are the same for all tenants. */
+  digestsOf(wanted) {
+    const [first] = this.tenants.keys();
+    return attempt('lost schedules', () => Object.fromEntries(wanted.map(({ name, of }) => [name, digest(of(first).options)])));
+  }
+
+  /** @param {DesiredState} desired It has changed, so each tenant is compared now. */
+  follow(desired) {
+    // An undo rolls this release out again.
+    const isRolledOutAgain = this.desired.outdated && !desired.outdated;
+    for (const tenant of this.tenants.values()) {
+      tenant.dueAt = Date.now();
+      if (isRolledOutAgain) tenant.settled.clear();
+      for (const name of desired.takenOver || []) tenant.entries.delete(name);
+    }
+    this.queues = undefined;
+    this.desired = desired;
   }
 
   /** @type {(wanted: Declared[]) => Promise<boolean>} One process makes the regular comparison for all with its code. */
   async takeLeaseIfDue(wanted) {
-    const { lease, startups: { link, started } } = this;
+    const { lease } = this;
+    const { link, started } = this.startups;
     if (Date.now() < lease.dueAt) return false;
+    lease.dueAt = Date.now() + INTERVAL_MS;
+
     // An outdated pod restores nothing that a newer one declares, so it must not keep that one from comparing.
     const key = `reconciler:${digest([wanted, [...started].sort()])}${link.desired.outdated ? ':outdated' : ''}`;
-    const standsBy = link.desired.leads === false && lease.lostKey === key && Date.now() < Number(lease.lostAt) + STANDBY_MS;
-    lease.dueAt = Date.now() + INTERVAL_MS;
-    if (standsBy) return false;
-    const holds = await this.openStore().lock(key, INTERVAL_MS + CONFIRM_MS);
-    Object.assign(lease, { lostKey: holds ? undefined : key, lostAt: Date.now() });
-    return holds;
+    const hasJustLost = lease.lostKey === key && Date.now() < Number(lease.lostAt) + STANDBY_MS;
+    if (link.desired.leads === false && hasJustLost) return false;
+
+    const hasLease = await this.openStore().lock(key, INTERVAL_MS + CONFIRM_MS);
+    lease.lostKey = hasLease ? undefined : key;
+    lease.lostAt = Date.now();
+    return hasLease;
   }
 
   /** @type {(tenant: Tenant, wanted: Declared[]) => Promise<void>} Its errors stay with the tenant. */
   async reconcile(tenant, wanted) {
-    Object.assign(tenant, { isBusy: true, dueAt: undefined });
-    /** @type {Tenant['errors']} */
+    tenant.isBusy = true;
+    tenant.dueAt = undefined;
+    /** @type {Errors} */
     const errors = new Map();
-    try {
-      const lock = `writer:${tenant.name}`;
-      // Vona runs a schedule with `every` whenever it is written, so only one process may write it.
-      if ((await this.plan(tenant, wanted, errors)).length > 0 && await this.openStore().lock(lock, LOCK_MS)) {
-        for (const [schedule, entry] of await this.plan(tenant, wanted, errors)) {
-          if (this.mayWrite()) await this.apply(tenant, schedule, entry).catch(error => errors.set(schedule.name, error));
-        }
-        await this.openStore().unlock(lock);
-      }
-    } catch (error) {
-      errors.set(ALL, error);
+    await this.writeDifferences(tenant, wanted, errors).catch(error => errors.set(ALL, error));
+
+    const newErrors = [...errors].filter(([name, error]) => String(error) !== String(tenant.errors.get(name)));
+    for (const [name, error] of newErrors) log(`warning: ${describe(name, tenant.name)} cannot be written: ${error}`);
+    if (isStuck(tenant, errors) && this.mayWrite()) {
+      await this.runDeferred(this.deferred.has(undefined) ? undefined : tenant.name);
     }
 
-    const fresh = [...errors].filter(([name, error]) => String(error) !== String(tenant.errors.get(name)));
-    fresh.forEach(([name, error]) => log(`warning: schedule ${name}${tenant.name && ` of tenant ${tenant.name}`} cannot be written: ${error}`));
-    // No retry helps against these, but the framework's own way may work.
-    const isStuck = [...errors].some(([name, error]) => !tenant.settled.has(name) && (error instanceof TypeError || isRefused(error)));
-    if (isStuck && this.mayWrite()) await this.runDeferred(this.deferred.has(undefined) ? undefined : tenant.name);
-
-    const isOpen = !errors.has(ALL) && [...tenant.entries].some(([name, { step }]) => step !== 'keep' && !errors.has(name));
-    if (isOpen) tenant.dueAt = tenant.dueAt || Date.now() + CONFIRM_MS;
-    else if (errors.size > 0) tenant.dueAt = tenant.dueAt || Date.now() + (fresh.length > 0 ? RETRY_MS : INTERVAL_MS);
-    Object.assign(tenant, { isBusy: false, errors });
+    // A change of the desired state may have set a time meanwhile.
+    tenant.dueAt = tenant.dueAt || nextComparison(tenant, errors, newErrors.length);
+    tenant.errors = errors;
+    tenant.isBusy = false;
   }
 
-  /** @type {(tenant: Tenant, wanted: Declared[], errors: Tenant['errors']) => Promise<[Declared, Entry][]>} Returns the writes. */
-  async plan({ name: tenant, entries, settled }, wanted, errors) {
-    const sets = new Map();
-    const lists = new Map();
+  /** @type {(tenant: Tenant, wanted: Declared[], errors: Errors) => Promise<void>} */
+  async writeDifferences(tenant, wanted, errors) {
+    const expectedWrites = await this.plan(tenant, wanted, errors);
+    if (expectedWrites.length === 0) return;
+
+    // Vona runs a schedule with `every` whenever it is written, so only one process may write it.
+    const lock = `writer:${tenant.name}`;
+    const hasLock = await this.openStore().lock(lock, LOCK_MS);
+    if (!hasLock) return;
+
+    // The last holder of the lock may have written some of them.
+    const writes = await this.plan(tenant, wanted, errors);
+    for (const [schedule, entry] of writes) {
+      if (!this.mayWrite()) continue;
+      await this.apply(tenant, schedule, entry).catch(error => errors.set(schedule.name, error));
+    }
+    await this.openStore().unlock(lock);
+  }
+
+  /** @type {(tenant: Tenant, wanted: Declared[], errors: Errors) => Promise<[Declared, Entry][]>} Returns the writes. */
+  async plan(tenant, wanted, errors) {
+    const cache = { sets: new Map(), lists: new Map() };
     /** @type {[Declared, Entry][]} */
     const found = [];
     for (const schedule of wanted) {
       try {
-        const last = entries.get(schedule.name);
-        let observed = await this.openStore().observe(schedule, tenant, sets);
-        // Whoever moves a schedule removes it from this queue, so one that stays in place needs no further search.
-        const isInPlace = observed.state === 'same' && last && last.state === 'same' && settled.has(schedule.name);
-        const leftIn = isInPlace ? [] : await this.findLeftovers(schedule.of(tenant), lists);
-        if (leftIn.length > 0) observed = { state: 'different', leftIn };
-        const { state, tick } = observed;
-        const since = last && last.step !== 'keep' && last.state === state && last.tick === tick ? last.since : Date.now();
-        found.push([schedule, { ...observed, since, wasStored: state !== 'missing' || Boolean(last && last.wasStored), step: 'keep' }]);
+        found.push([schedule, await this.observe(tenant, schedule, cache)]);
       } catch (error) {
         errors.set(schedule.name, error);
       }
@@ -284,14 +325,46 @@ class Schedules {
     const needsPeers = found.some(([, { state }]) => state !== 'same');
     const peers = needsPeers ? await this.openStore().peers() : { releases: [], revisions: [], outdated: [] };
     const isTenantEmpty = found.every(([, { state }]) => state === 'missing');
-    for (const [{ name, repeat: { endDate, immediately = false } }, entry] of found) {
-      const hasEnded = Boolean(endDate && new Date(endDate).getTime() <= Date.now());
-      const facts = { ...entry, name, isTenantEmpty, hasEnded, immediately, ageMs: Date.now() - entry.since, isSettled: settled.has(name) };
+    for (const [{ name, repeat }, entry] of found) {
+      const { endDate, immediately = false } = repeat;
+      const facts = {
+        ...entry,
+        name,
+        isTenantEmpty,
+        hasEnded: Boolean(endDate && new Date(endDate).getTime() <= Date.now()),
+        immediately,
+        ageMs: Date.now() - entry.since,
+        isSettled: tenant.settled.has(name),
+      };
       entry.step = nextStep(facts, this.ownRelease(), peers);
-      entries.set(name, entry);
-      if (entry.step === 'keep') settled.add(name);
+      tenant.entries.set(name, entry);
+      if (entry.step === 'keep') tenant.settled.add(name);
     }
     return found.filter(([, { step }]) => !['keep', 'confirm', 'wait'].includes(step));
+  }
+
+  /**
+   * Compares one schedule with Redis.
+   * @param {Tenant} tenant
+   * @param {Declared} schedule
+   * @param {{sets: Map<string, any>, lists: Map<string, string[]>}} cache What this comparison has read already.
+   * @returns {Promise<Entry>}
+   */
+  async observe(tenant, schedule, cache) {
+    const last = tenant.entries.get(schedule.name);
+    let observed = await this.openStore().observe(schedule, tenant.name, cache.sets);
+    // Whoever moves a schedule removes it from this queue, so one that stays in place needs no further search.
+    const isInPlace = observed.state === 'same' && last && last.state === 'same' && tenant.settled.has(schedule.name);
+    const leftIn = isInPlace ? [] : await this.findLeftovers(schedule.of(tenant.name), cache.lists);
+    if (leftIn.length > 0) observed = { state: 'different', leftIn };
+
+    const isSameDifference = last && last.step !== 'keep' && last.state === observed.state && last.tick === observed.tick;
+    return {
+      ...observed,
+      since: isSameDifference ? last.since : Date.now(),
+      wasStored: observed.state !== 'missing' || Boolean(last && last.wasStored),
+      step: 'keep',
+    };
   }
 
   /** @type {(stored: import('./schedule-store.cjs').Stored, lists: Map<string, string[]>) => Promise<string[]>} */
@@ -313,7 +386,7 @@ class Schedules {
       if (repeat.immediately) await store.recordRollout(name, this.ownRelease());
       const hasNextJob = await store.write(schedule, tenant, entry);
       if (hasNextJob && step === 'restore') {
-        log(`schedule ${name}${tenant && ` of tenant ${tenant}`} was missing in Redis, and is added again`);
+        log(`${describe(name, tenant)} was missing in Redis, and is added again`);
         this.restored.set(name, Date.now());
       }
     }
@@ -324,7 +397,8 @@ class Schedules {
       await of(tenant).runNow();
     };
     if (repeat.immediately) await store.oncePerRollout(`${name} ${tenant}`, this.ownRelease(), run);
-    Object.assign(entry, { step: 'keep', wasStored: true });
+    entry.step = 'keep';
+    entry.wasStored = true;
     settled.add(name);
   }
 }
