@@ -29,7 +29,9 @@ function withVersion(path, text, prefix, version) {
 
 const version = readFileSync('Cargo.toml', 'utf8').match(new RegExp(`^version = "(${NUMBER.source})"$`, 'm'))?.[1];
 if (!version) throw new Error('the version in Cargo.toml is invalid: write one such as 1.2.3 or 1.2.3-rc.1');
-const paths = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], { encoding: 'utf8' });
+const paths = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
+  encoding: 'utf8',
+});
 for (const path of paths.split('\0')) {
   const prefix = COPIES.find(([pattern]) => pattern.test(path))?.[1];
   if (!prefix || HISTORY.test(path) || !existsSync(path)) continue;

@@ -31,14 +31,20 @@ for (const file of readdirSync(folder)) {
   const artifact = spdxPackage(file, release, 'MIT');
   packages.set(artifact.SPDXID, artifact);
   relationships.push({ spdxElementId: SPDXID, relationshipType: 'DESCRIBES', relatedSpdxElement: artifact.SPDXID });
-  for (const line of readFileSync(join(folder, file, 'licenses/components.tsv'), 'utf8').trim().split('\n')) {
+  for (const line of readFileSync(join(folder, file, 'licenses/components.tsv'), 'utf8')
+    .trim()
+    .split('\n')) {
     const [name, version, licence, url] = line.split('\t');
     const component = spdxPackage(name, version, licence);
     const externalRefs = [
       { referenceCategory: 'PACKAGE-MANAGER', referenceType: 'purl', referenceLocator: url.replaceAll('+', '%2B') },
     ];
     packages.set(component.SPDXID, { ...component, externalRefs });
-    relationships.push({ spdxElementId: artifact.SPDXID, relationshipType: 'DEPENDS_ON', relatedSpdxElement: component.SPDXID });
+    relationships.push({
+      spdxElementId: artifact.SPDXID,
+      relationshipType: 'DEPENDS_ON',
+      relatedSpdxElement: component.SPDXID,
+    });
   }
 }
 

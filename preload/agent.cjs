@@ -15,7 +15,10 @@ const INTERVAL_MS = 250;
 const STATE_TIMEOUT_MS = 15000;
 
 /** The flags that `envFrom` has set, and those that the operator has put in their place. */
-const NODE_OPTIONS = { replaced: process.env.CABLOY_REPLACED_NODE_OPTIONS || '', current: process.env.NODE_OPTIONS || '' };
+const NODE_OPTIONS = {
+  replaced: process.env.CABLOY_REPLACED_NODE_OPTIONS || '',
+  current: process.env.NODE_OPTIONS || '',
+};
 
 /**
  * @typedef {object} DesiredState
@@ -42,7 +45,8 @@ class AgentLink {
     this.socket = undefined;
     this.sent = '';
     this.stateDue = fs.existsSync(SOCKET) ? Date.now() + STATE_TIMEOUT_MS : 0;
-    // A command may boot the framework. Like a pod that is not ready, it takes no jobs of others and writes no schedules.
+    // A command may boot the framework. Like a pod that is not ready, it takes no jobs of others and writes no
+    // schedules.
     if (process.env.CABLOY_RUNNER) {
       this.desired = { watches: true, ready: false };
       return;
@@ -76,7 +80,11 @@ class AgentLink {
     this.sent = '';
     this.socket = net.connect(SOCKET).setEncoding('utf8').unref();
     // Each error also closes the socket.
-    this.socket.on('error', () => {}).on('close', () => { this.socket = undefined; });
+    this.socket
+      .on('error', () => {})
+      .on('close', () => {
+        this.socket = undefined;
+      });
     this.socket.on('data', text => {
       const lines = (rest + text).split('\n');
       rest = lines.pop() || '';

@@ -1,7 +1,8 @@
 // Splits a blocking command, such as BLPOP, into short ones while its client borrows another server.
 //
 // A switchover must pause all processes at once, and a process can pause only when Redis has answered it. A client that
-// waits for 5 s in a loop would prevent that for good. So the twin waits in slices, and a hold comes between two of them.
+// waits for 5 s in a loop would prevent that for good. So the twin waits in slices, and a hold comes between two of
+// them.
 'use strict';
 
 const { performance } = require('perf_hooks');
@@ -77,8 +78,9 @@ class BlockingRead {
       // `$` means the newest entry at the time of the call. Each slice would miss the entries since the last one.
       const firstKey = positionOf(this.name, args, 'STREAMS') + 1;
       const count = (args.length - firstKey) / 2;
-      this.asked = args.findIndex((/** @type {unknown} */ id, /** @type {number} */ index) =>
-        index >= firstKey + count && String(id) === '$');
+      this.asked = args.findIndex(
+        (/** @type {unknown} */ id, /** @type {number} */ index) => index >= firstKey + count && String(id) === '$',
+      );
       if (this.asked >= 0) return ['xrevrange', args[this.asked - count], '+', '-', 'COUNT', 1];
     }
     const slice = [...args];

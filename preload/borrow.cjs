@@ -56,7 +56,9 @@ function borrow(client, borrower, gate, onBypass) {
     if (switchover.hasEnded) return;
     twin = twin || new Twin(client, borrower);
     endListeners.add(useOwnServer);
-    const ended = new Promise(resolve => { stopWaiting = () => resolve(undefined); });
+    const ended = new Promise(resolve => {
+      stopWaiting = () => resolve(undefined);
+    });
     await Promise.race([Promise.all([twin.open(), twin.member.joined]), ended]);
   };
   // A client that waits for its next attempt to connect emits no `end`. Its twin would keep the process alive.

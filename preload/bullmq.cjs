@@ -43,7 +43,11 @@ local id, push, counter, now = unpack(ARGV)
 if redis.call('LREM', active, 1, id) == 0 then return end
 redis.call('DEL', job .. ':lock')
 redis.call('HINCRBY', job, counter, -1)
-if redis.call('HEXISTS', meta, 'paused') == 1 then redis.call('ZADD', delayed, now, id) else redis.call(push, wait, id) end
+if redis.call('HEXISTS', meta, 'paused') == 1 then
+  redis.call('ZADD', delayed, now, id)
+else
+  redis.call(push, wait, id)
+end
 local max = redis.call('HGET', meta, 'opts.maxLenEvents') or 10000
 redis.call('XADD', events, 'MAXLEN', '~', max, '*', 'event', 'cabloy:requeued', 'jobId', id)`;
 
@@ -57,10 +61,15 @@ end`;
 /** Maximum number of jobs for which one script searches the queue. */
 const MAX_SEARCHED = 100;
 
-/** Time for which a queue must stand still before a job overtakes. A job in another pod may itself wait for this one. */
+/**
+ * Time for which a queue must stand still before a job overtakes. A job in another pod may itself wait for this one.
+ */
 const STANDSTILL_MS = { idle: 5000, busy: 60000 };
 
-/** @type {WeakMap<object, {first: string, state: 'idle' | 'busy', since: number, isStill?: boolean}>} Front of the queue of each worker. */
+/**
+ * Front of the queue of each worker.
+ * @type {WeakMap<object, {first: string, state: 'idle' | 'busy', since: number, isStill?: boolean}>}
+ */
 const fronts = new WeakMap();
 
 /** @type {(queue: any) => Promise<any>} Returns the client of a queue or a worker. BullMQ 6 has it in a backend. */
@@ -97,12 +106,16 @@ async function takeOneOf(worker, ids, running, take) {
   const redis = await redisOf(worker);
   const keys = ['wait', 'prioritized', 'delayed', 'meta', 'active', 'limiter'].map(name => worker.toKey(name));
   /** @type {(first: string, wanted: string[]) => Promise<[number, string[], string?, string[]?]>} */
-  const putFirst = (first, wanted) => redis.eval(PUT_FIRST, keys.length, ...keys, worker.toKey(''), Date.now(), first, ...wanted);
+  const putFirst = (first, wanted) =>
+    redis.eval(PUT_FIRST, keys.length, ...keys, worker.toKey(''), Date.now(), first, ...wanted);
   let searched = ids.slice(0, MAX_SEARCHED);
   let reply = await putFirst('', searched);
   const [, , first, active = []] = reply;
   if (first) {
-    const own = [...running].filter(job => job.queueName === worker.name).map(job => job.id).concat(ids);
+    const own = [...running]
+      .filter(job => job.queueName === worker.name)
+      .map(job => job.id)
+      .concat(ids);
     const state = active.every(id => own.includes(id)) ? 'idle' : 'busy';
     if (ids.includes(first)) searched = [first];
     else if (!standsStill(worker, first, state)) return { searched: [], finished: [] };
@@ -117,10 +130,18 @@ async function takeOneOf(worker, ids, running, take) {
   return { searched, finished };
 }
 
-/** @type {(worker: any, id: string, end: 'front' | 'back') => Promise<void>} Returns a job that the worker has just taken. */
+/**
+ * Returns a job that the worker has just taken.
+ * @type {(worker: any, id: string, end: 'front' | 'back') => Promise<void>}
+ */
 async function requeue(worker, id, end) {
   const keys = ['active', 'wait', 'delayed', 'meta', 'events', id].map(name => worker.toKey(name));
-  const values = [id, end === 'front' ? 'RPUSH' : 'LPUSH', hasMarkers(worker) ? 'ats' : 'attemptsMade', Date.now() * 4096];
+  const values = [
+    id,
+    end === 'front' ? 'RPUSH' : 'LPUSH',
+    hasMarkers(worker) ? 'ats' : 'attemptsMade',
+    Date.now() * 4096,
+  ];
   await (await redisOf(worker)).eval(REQUEUE, keys.length, ...keys, ...values);
   if (hasMarkers(worker)) await passMarkerOn(worker).catch(error => log(`warning: job ${id} may start late: ${error}`));
 }
@@ -131,7 +152,9 @@ async function requeue(worker, id, end) {
  * @param {string} key Member of the queue's set `repeat`.
  */
 async function keepDueTick(queue, key) {
-  await (await redisOf(queue)).eval(UNLIST_IF_DUE, 2, queue.toKey('repeat'), queue.toKey(`repeat:${key}`), key, Date.now());
+  await (
+    await redisOf(queue)
+  ).eval(UNLIST_IF_DUE, 2, queue.toKey('repeat'), queue.toKey(`repeat:${key}`), key, Date.now());
 }
 
 /**

@@ -13,17 +13,25 @@ const { hookTicks } = require('./workers.cjs');
 const md5 = text => crypto.createHash('md5').update(text).digest('hex');
 
 /** @type {(meta: any, subdomain: string | undefined, use: (ctx: any) => any) => Promise<any>} */
-const withContext = (meta, subdomain, use) => meta.util.executeBean({
-  subdomain, beanModule: 'a-base', fn: (/** @type {any} */ { ctx }) => use(ctx),
-});
+const withContext = (meta, subdomain, use) =>
+  meta.util.executeBean({
+    subdomain,
+    beanModule: 'a-base',
+    fn: (/** @type {any} */ { ctx }) => use(ctx),
+  });
 
 const SCHEDULE_STARTUP = 'a-base:loadSchedules';
 
 /** @type {(meta: any) => boolean} Whether the app adds its schedules at all. */
-const loadsSchedules = ({ startups }) => Boolean(startups[SCHEDULE_STARTUP]) && !startups[SCHEDULE_STARTUP].config.disable;
+const loadsSchedules = ({ startups }) =>
+  Boolean(startups[SCHEDULE_STARTUP]) && !startups[SCHEDULE_STARTUP].config.disable;
 
-/** @type {(queues: any, jobName: string, repeat: any) => string} The key of BullMQ 2. That of CabloyJS overlooks `pattern`. */
-const repeatKey = (queues, jobName, repeat) => queues._getRepeatKey(jobName, { ...repeat, cron: repeat.pattern || repeat.cron });
+/**
+ * The key of BullMQ 2. That of CabloyJS overlooks `pattern`.
+ * @type {(queues: any, jobName: string, repeat: any) => string}
+ */
+const repeatKey = (queues, jobName, repeat) =>
+  queues._getRepeatKey(jobName, { ...repeat, cron: repeat.pattern || repeat.cron });
 
 /**
  * CabloyJS can only add all schedules at once, which would start those again that have reached their `limit`.
@@ -35,7 +43,14 @@ const repeatKey = (queues, jobName, repeat) => queues._getRepeatKey(jobName, { .
 function storedSchedule(queues, { module, name, config: { repeat } }, subdomain) {
   const jobName = `${subdomain}.${module}.${name}`;
   const info = { subdomain, module: 'a-base', queueName: 'schedule' };
-  const job = { ...info, queueNameSub: `${module}.${name}`, jobName, jobOptions: { repeat }, data: { subdomain, module, name }, dbLevel: 1 };
+  const job = {
+    ...info,
+    queueNameSub: `${module}.${name}`,
+    jobName,
+    jobOptions: { repeat },
+    data: { subdomain, module, name },
+    dbLevel: 1,
+  };
   const queue = queues._getQueue(info);
   const key = repeatKey(queues, jobName, repeat);
   /** @type {(listed: string[]) => string[]} Each timetable has its own key. */
@@ -57,9 +72,12 @@ function storedSchedule(queues, { module, name, config: { repeat } }, subdomain)
     async add() {
       const added = await queues._queuePush(job, false);
       // With `immediately`, the job gets the ID of a tick that may have run already. Then BullMQ 2 adds nothing.
-      const found = added && repeat.immediately && await queue.getJob(added.id);
+      const found = added && repeat.immediately && (await queue.getJob(added.id));
       if (!found || found.timestamp === added.timestamp || !found.processedOn) return;
-      await queues._queuePush({ ...job, jobOptions: { repeat: { ...repeat, immediately: false }, prevMillis: added.opts.prevMillis } }, false);
+      await queues._queuePush(
+        { ...job, jobOptions: { repeat: { ...repeat, immediately: false }, prevMillis: added.opts.prevMillis } },
+        false,
+      );
       await runNow();
     },
     async removeOthers() {
@@ -96,9 +114,10 @@ function adapterOf(app) {
   expectMethods('skipped ticks', () => meta.queue, ['_getRepeatKey']);
   expectMethods('tenants', () => meta.util, ['executeBean']);
   /** @type {(job: any) => string | undefined} */
-  const scheduleOf = ({ data: info }) => (
-    info && info.module === 'a-base' && info.queueName === 'schedule' ? `${info.data.module}.${info.data.name}` : undefined
-  );
+  const scheduleOf = ({ data: info }) =>
+    info && info.module === 'a-base' && info.queueName === 'schedule'
+      ? `${info.data.module}.${info.data.name}`
+      : undefined;
   return {
     name,
     scheduleQueue: '||a-base||schedule',
@@ -116,20 +135,25 @@ function adapterOf(app) {
     },
     scheduleStartup: SCHEDULE_STARTUP,
     // CabloyJS writes the schedules of each row, also of a disabled tenant.
-    listTenants: () => withContext(meta, undefined, async ctx => {
-      /** @type {{name: string}[]} */
-      const rows = await ctx.bean.instance.list({ where: {} });
-      return rows.map(row => row.name);
-    }),
-    declared: () => Object.entries(loadsSchedules(meta) ? meta.schedules : {})
-      .filter(([, { config }]) => config.repeat && !config.disable)
-      .map(([fullName, schedule]) => ({
-        name: fullName, repeat: schedule.config.repeat, of: tenant => storedSchedule(meta.queue, schedule, tenant),
-      })),
+    listTenants: () =>
+      withContext(meta, undefined, async ctx => {
+        /** @type {{name: string}[]} */
+        const rows = await ctx.bean.instance.list({ where: {} });
+        return rows.map(row => row.name);
+      }),
+    declared: () =>
+      Object.entries(loadsSchedules(meta) ? meta.schedules : {})
+        .filter(([, { config }]) => config.repeat && !config.disable)
+        .map(([fullName, schedule]) => ({
+          name: fullName,
+          repeat: schedule.config.repeat,
+          of: tenant => storedSchedule(meta.queue, schedule, tenant),
+        })),
     queues: () => meta.queue,
     redis: () => app.redis.get('queue'),
     scheduleOf,
-    retire: ({ name: jobName, data: info }) => meta.queue._getQueue(info).removeRepeatableByKey(repeatKey(meta.queue, jobName, info.jobOptions.repeat)),
+    retire: ({ name: jobName, data: info }) =>
+      meta.queue._getQueue(info).removeRepeatableByKey(repeatKey(meta.queue, jobName, info.jobOptions.repeat)),
     async accept(job) {
       const { config } = meta.schedules[String(scheduleOf(job))] || { config: { disable: true } };
       if (config.disable || !config.repeat) return false;
@@ -151,14 +175,24 @@ function watch(app, drain) {
   const startups = new Startups(adapterOf(app));
   drain.startups = startups;
   onWorkerClass('ticks', methods => hookTicks(methods, startups));
-  const hasTenants = patch('startups', () => app.meta, '_runStartupInstance', (run, [{ subdomain }]) => startups.ofTenant(subdomain, run));
+  const hasTenants = patch(
+    'startups',
+    () => app.meta,
+    '_runStartupInstance',
+    (run, [{ subdomain }]) => startups.ofTenant(subdomain, run),
+  );
   if (!hasTenants) return;
-  patch('startups', () => app.meta, '_runStartup', (run, [{ module, name, instanceStartup }]) => {
-    const startup = `${module}:${name}`;
-    const tenant = instanceStartup ? instanceStartup.subdomain : undefined;
-    const debounce = attempt('startups with debounce', () => app.meta.startups[startup].config.debounce);
-    return startups.ofStartup(startup, tenant, () => track({ startup, tenant, debounce }, run));
-  });
+  patch(
+    'startups',
+    () => app.meta,
+    '_runStartup',
+    (run, [{ module, name, instanceStartup }]) => {
+      const startup = `${module}:${name}`;
+      const tenant = instanceStartup ? instanceStartup.subdomain : undefined;
+      const debounce = attempt('startups with debounce', () => app.meta.startups[startup].config.debounce);
+      return startups.ofStartup(startup, tenant, () => track({ startup, tenant, debounce }, run));
+    },
+  );
 }
 
 /**
@@ -194,33 +228,44 @@ function applyDefault(redis, roles, defaultRole) {
  */
 function hookStartups(app, { guardsStartups }) {
   if (!guardsStartups) return;
-  patch('startups with debounce', () => app.meta.util, 'lock', (lock, args, util) => {
-    const [options] = args;
-    const [, kind, key] = /^(startup|instanceStartup)\.(.+)$/.exec(options.resource) || [];
-    const startup = key && app.meta.startups && app.meta.startups[key];
-    if (!startup) return lock();
-    /** @type {(use: (flags: any, name: string) => Promise<unknown>) => Promise<unknown>} */
-    const withFlags = use => util.executeBean({
-      subdomain: options.subdomain,
-      beanModule: 'a-base',
-      fn: (/** @type {any} */ { ctx }) => {
-        const instance = kind === 'instanceStartup' ? `:${ctx.instance.id}` : '';
-        return use(ctx.cache.db.module('a-base'), `startupDebounce:${key}${instance}`);
-      },
-    });
-    const { debounce } = startup.config;
-    const fn = () => {
-      recordLock(key, options.subdomain);
-      return runUnlessSucceeded(app, key, {
-        ttl: () => (typeof debounce === 'number' ? debounce : app.config.queue.startup.debounce),
-        get: () => withFlags((flags, name) => flags.get(name)),
-        set: (value, ttl) => withFlags((flags, name) => flags.set(name, value, ttl)),
-        remove: () => withFlags((flags, name) => flags.remove(name)),
-      }, () => options.fn());
-    };
-    args[0] = Object.assign({}, options, { fn });
-    return lock();
-  });
+  patch(
+    'startups with debounce',
+    () => app.meta.util,
+    'lock',
+    (lock, args, util) => {
+      const [options] = args;
+      const [, kind, key] = /^(startup|instanceStartup)\.(.+)$/.exec(options.resource) || [];
+      const startup = key && app.meta.startups && app.meta.startups[key];
+      if (!startup) return lock();
+      /** @type {(use: (flags: any, name: string) => Promise<unknown>) => Promise<unknown>} */
+      const withFlags = use =>
+        util.executeBean({
+          subdomain: options.subdomain,
+          beanModule: 'a-base',
+          fn: (/** @type {any} */ { ctx }) => {
+            const instance = kind === 'instanceStartup' ? `:${ctx.instance.id}` : '';
+            return use(ctx.cache.db.module('a-base'), `startupDebounce:${key}${instance}`);
+          },
+        });
+      const { debounce } = startup.config;
+      const fn = () => {
+        recordLock(key, options.subdomain);
+        return runUnlessSucceeded(
+          app,
+          key,
+          {
+            ttl: () => (typeof debounce === 'number' ? debounce : app.config.queue.startup.debounce),
+            get: () => withFlags((flags, name) => flags.get(name)),
+            set: (value, ttl) => withFlags((flags, name) => flags.set(name, value, ttl)),
+            remove: () => withFlags((flags, name) => flags.remove(name)),
+          },
+          () => options.fn(),
+        );
+      };
+      args[0] = Object.assign({}, options, { fn });
+      return lock();
+    },
+  );
 }
 
 module.exports = { applyDefault, hookStartups, watch };

@@ -68,7 +68,8 @@ function clientHook(boot, isApp, configuredClients = () => []) {
   if (boot.borrowing) {
     const where = boot.borrowing.leaderFile;
     /** @type {(client: object) => any} */
-    const toOptions = client => toRedisOptions(completeAddress(resolveFileRefs(client, where, new Set()), where, new Set()));
+    const toOptions = client =>
+      toRedisOptions(completeAddress(resolveFileRefs(client, where, new Set()), where, new Set()));
     const file = new LeaderFile(boot.borrowing, toOptions);
     borrow = borrowingHook(boot, file, isApp, () => {
       const configured = attempt('Redis settings', configuredClients) || [];

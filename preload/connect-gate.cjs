@@ -1,7 +1,7 @@
 // Lets a client of ioredis connect only after another step has succeeded.
 //
-// To ioredis, that step is a part of connecting. So `status`, the events, `retryStrategy`, `maxRetriesPerRequest` and the
-// offline queue apply to it as they do to the client's own connection.
+// To ioredis, that step is a part of connecting. So `status`, the events, `retryStrategy`, `maxRetriesPerRequest` and
+// the offline queue apply to it as they do to the client's own connection.
 'use strict';
 
 const net = require('net');
@@ -38,23 +38,36 @@ class ConnectGate {
    * @returns {boolean}
    */
   hook(connector) {
-    const canDisconnect = patch('Redis settings', () => connector, 'disconnect', disconnect => {
-      this.interrupt();
-      this.onDisconnect();
-      return disconnect();
-    });
-    return canDisconnect && patch('Redis settings', () => connector, 'connect', async connect => {
-      let isInterrupted = false;
-      const interrupted = new Promise(resolve => {
-        this.interrupt = () => resolve(isInterrupted = true);
-      });
-      try {
-        await Promise.race([this.prepare(), interrupted]);
-      } catch (error) {
-        return failingSocket(error);
-      }
-      return isInterrupted ? failingSocket(undefined) : connect();
-    });
+    const canDisconnect = patch(
+      'Redis settings',
+      () => connector,
+      'disconnect',
+      disconnect => {
+        this.interrupt();
+        this.onDisconnect();
+        return disconnect();
+      },
+    );
+    return (
+      canDisconnect &&
+      patch(
+        'Redis settings',
+        () => connector,
+        'connect',
+        async connect => {
+          let isInterrupted = false;
+          const interrupted = new Promise(resolve => {
+            this.interrupt = () => resolve((isInterrupted = true));
+          });
+          try {
+            await Promise.race([this.prepare(), interrupted]);
+          } catch (error) {
+            return failingSocket(error);
+          }
+          return isInterrupted ? failingSocket(undefined) : connect();
+        },
+      )
+    );
   }
 }
 

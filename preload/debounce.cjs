@@ -43,7 +43,7 @@ async function runUnlessSucceeded(app, startup, flag, run) {
   try {
     const remaining = start + flag.ttl() - Date.now();
     // A forced startup has no flag.
-    if (remaining > 0 && await flag.get() === true) await flag.set(marker(), remaining);
+    if (remaining > 0 && (await flag.get()) === true) await flag.set(marker(), remaining);
   } catch (error) {
     giveUpIfUnsupported(error);
   }

@@ -63,7 +63,10 @@ function giveUp(parts, cause) {
 }
 
 /** @returns {object} Fields of the report for the agent. */
-const reportMissing = () => ({ missing: [...missing], lostGuarantees: missing.size > 0 ? describeLoss(missing) : undefined });
+const reportMissing = () => ({
+  missing: [...missing],
+  lostGuarantees: missing.size > 0 ? describeLoss(missing) : undefined,
+});
 
 /**
  * Calls `use`. If that fails, the app continues without it.
@@ -81,7 +84,10 @@ function attempt(part, use) {
   }
 }
 
-/** @type {(part: Part, ownerOf: () => any, names: string[]) => void} Gives the part up unless all these methods exist. */
+/**
+ * Gives the part up unless all these methods exist.
+ * @type {(part: Part, ownerOf: () => any, names: string[]) => void}
+ */
 function expectMethods(part, ownerOf, names) {
   const lacking = attempt(part, () => names.find(name => typeof ownerOf()[name] !== 'function'));
   if (lacking) giveUp([part], `${lacking} is no function`);
@@ -96,15 +102,17 @@ function expectMethods(part, ownerOf, names) {
  * @returns {boolean} Whether the method was found.
  */
 function patch(part, ownerOf, name, around) {
-  return Boolean(attempt(part, () => {
-    const owner = ownerOf();
-    const original = owner[name];
-    if (typeof original !== 'function') throw new TypeError(`${name} is no function`);
-    owner[name] = function cabloyHook(/** @type {any[]} */ ...args) {
-      return around(() => original.apply(this, args), args, this);
-    };
-    return true;
-  }));
+  return Boolean(
+    attempt(part, () => {
+      const owner = ownerOf();
+      const original = owner[name];
+      if (typeof original !== 'function') throw new TypeError(`${name} is no function`);
+      owner[name] = function cabloyHook(/** @type {any[]} */ ...args) {
+        return around(() => original.apply(this, args), args, this);
+      };
+      return true;
+    }),
+  );
 }
 
 /** @typedef {{part: Part, isClass: (methods: any) => boolean, hook: (emitter: any) => void}} Listener */
@@ -136,10 +144,15 @@ function notify(emitter) {
  */
 function onNew(part, isClass, hook) {
   if (listeners.length === 0) {
-    patch(part, () => EventEmitter, 'init', (proceed, _, emitter) => {
-      proceed();
-      notify(emitter);
-    });
+    patch(
+      part,
+      () => EventEmitter,
+      'init',
+      (proceed, _, emitter) => {
+        proceed();
+        notify(emitter);
+      },
+    );
   }
   listeners.push({ part, isClass, hook });
   listenersOf = new WeakMap();
@@ -152,12 +165,16 @@ function onNew(part, isClass, hook) {
  */
 function onWorkerClass(part, hook) {
   const known = new WeakSet();
-  onNew(part, methods => 'getNextJob' in methods && 'processJob' in methods, worker => {
-    const methods = Object.getPrototypeOf(worker);
-    if (known.has(methods)) return;
-    known.add(methods);
-    hook(methods);
-  });
+  onNew(
+    part,
+    methods => 'getNextJob' in methods && 'processJob' in methods,
+    worker => {
+      const methods = Object.getPrototypeOf(worker);
+      if (known.has(methods)) return;
+      known.add(methods);
+      hook(methods);
+    },
+  );
 }
 
 /**
@@ -165,8 +182,21 @@ function onWorkerClass(part, hook) {
  * @param {(client: any) => void} hook
  */
 function onClient(hook) {
-  const isClass = (/** @type {object} */ methods) => ['sendCommand', 'duplicate', 'parseOptions'].every(name => name in methods);
+  const isClass = (/** @type {object} */ methods) =>
+    ['sendCommand', 'duplicate', 'parseOptions'].every(name => name in methods);
   onNew('Redis settings', isClass, client => client.options && hook(client));
 }
 
-module.exports = { attempt, expectMethods, giveUp, log, messageOf, missing, onClient, onNew, onWorkerClass, patch, reportMissing };
+module.exports = {
+  attempt,
+  expectMethods,
+  giveUp,
+  log,
+  messageOf,
+  missing,
+  onClient,
+  onNew,
+  onWorkerClass,
+  patch,
+  reportMissing,
+};

@@ -115,9 +115,16 @@ function quietly(result, command) {
  * @returns {any}
  */
 function duplicate(client, options, onError) {
-  const own = { cabloyClient: null, cabloyMaster: false, keyPrefix: '', lazyConnect: false, enableAutoPipelining: false };
+  const own = {
+    cabloyClient: null,
+    cabloyMaster: false,
+    keyPrefix: '',
+    lazyConnect: false,
+    enableAutoPipelining: false,
+  };
   const connection = client.duplicate({ ...options, ...own }).on('error', onError);
-  connection.sendCommand = (/** @type {any} */ command) => quietly(Object.getPrototypeOf(connection).sendCommand.call(connection, command));
+  connection.sendCommand = (/** @type {any} */ command) =>
+    quietly(Object.getPrototypeOf(connection).sendCommand.call(connection, command));
   return connection;
 }
 

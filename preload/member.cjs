@@ -1,8 +1,8 @@
 // The membership of one process in a switchover.
 //
-// A member reports to the register every 100 ms which keys it has changed. An answer lets it use the old server for five
-// seconds, so the agents know that a silent process has stopped. During a hold it sends no command, and confirms when
-// all earlier ones are answered. Then an agent commits, and the next answer says so.
+// A member reports to the register every 100 ms which keys it has changed. An answer lets it use the old server for
+// five seconds, so the agents know that a silent process has stopped. During a hold it sends no command, and confirms
+// when all earlier ones are answered. Then an agent commits, and the next answer says so.
 'use strict';
 
 const crypto = require('crypto');
@@ -32,7 +32,11 @@ const retryStrategy = attempts => Math.min(attempts * 50, 1000);
 
 /** Options of the connection to the register. A report fails soon, so that the next one has the newest state. */
 const CONTROL = {
-  enableOfflineQueue: true, autoResendUnfulfilledCommands: true, maxRetriesPerRequest: 1, commandTimeout: null, retryStrategy,
+  enableOfflineQueue: true,
+  autoResendUnfulfilledCommands: true,
+  maxRetriesPerRequest: 1,
+  commandTimeout: null,
+  retryStrategy,
 };
 
 /** @returns {string} The pod comes first, because the status names the one that is late. */
@@ -73,9 +77,16 @@ class Member {
     this.warnedAt = new Map();
     this.wake = () => {};
     this.onJoined = () => {};
-    /** @type {Promise<void>} Resolves with the first lease, or if the new server fails. The clients then report that. */
-    this.joined = new Promise(resolve => { this.onJoined = resolve; });
-    this.control = duplicate(client, { ...CONTROL, db: switchover.toOptions.db }, error => this.warn(switchover.to, error));
+    /**
+     * Resolves with the first lease, or if the new server fails. The clients then report that.
+     * @type {Promise<void>}
+     */
+    this.joined = new Promise(resolve => {
+      this.onJoined = resolve;
+    });
+    this.control = duplicate(client, { ...CONTROL, db: switchover.toOptions.db }, error =>
+      this.warn(switchover.to, error),
+    );
     // The first twin joins before the first report.
     Promise.resolve().then(() => this.keepReporting());
   }
@@ -92,7 +103,7 @@ class Member {
   addChanged(client, keys) {
     let all = this.changed.get(client);
     for (const key of keys) {
-      if (!all) this.changed.set(client, all = new Set());
+      if (!all) this.changed.set(client, (all = new Set()));
       all.add(key);
     }
   }
@@ -191,7 +202,10 @@ class Member {
       const sha = crypto.createHash('sha1').update(script).digest('hex');
       // The user of the old server may lack the permission.
       const hasSameAddress = ['host', 'port', 'name'].every(field => fromOptions[field] === toOptions[field]);
-      this.sharesChannels = await this.probe.evalsha(sha, 0).then(() => true, () => hasSameAddress);
+      this.sharesChannels = await this.probe.evalsha(sha, 0).then(
+        () => true,
+        () => hasSameAddress,
+      );
     } catch (error) {
       this.warn(to, error);
     }
@@ -227,7 +241,9 @@ async function reportOnce(switchover, client, step, options) {
   /** @param {Error} error */
   const warn = error => switchover.warnOnce(`${to.server} fails: ${error.message}`);
   const control = duplicate(client, { ...toOptions, ...CONTROL, ...options }, warn);
-  await control.eval(readScript(), 3, registerKeys(register), newId(), step, '', JSON.stringify([...prefixes]), 0).catch(warn);
+  await control
+    .eval(readScript(), 3, registerKeys(register), newId(), step, '', JSON.stringify([...prefixes]), 0)
+    .catch(warn);
   control.disconnect();
 }
 
@@ -248,7 +264,9 @@ function reportPrefixes(switchover, client) {
 async function reportBypass(switchover, client) {
   const { to, hasEnded } = switchover;
   if (hasEnded) return;
-  log(`warning: the Redis clients of this version of the framework are not recognized, so they use ${to.server} at once`);
+  log(
+    `warning: the Redis clients of this version of the framework are not recognized, so they use ${to.server} at once`,
+  );
   await reportOnce(switchover, client, 'bypass', { maxRetriesPerRequest: null });
 }
 

@@ -13,9 +13,10 @@ const isMigration = startup => ['a-version:databaseInit', 'a-version:instanceIni
  * @returns {string} A value that is equal in all releases that need the same migrations.
  */
 function hashOfFileVersions(app) {
-  const versions = Object.entries(app.meta.modules).map(([name, { package: manifest = {} }]) => (
-    `${name}@${(manifest.vonaModule || manifest.eggBornModule || {}).fileVersion}`
-  ));
+  const versions = Object.entries(app.meta.modules).map(
+    ([name, { package: manifest = {} }]) =>
+      `${name}@${(manifest.vonaModule || manifest.eggBornModule || {}).fileVersion}`,
+  );
   return crypto.createHash('sha256').update(versions.sort().join()).digest('hex');
 }
 

@@ -30,16 +30,21 @@ class OldConnection {
     /** @type {Error | undefined} */
     let lastError;
     const { options } = client;
-    this.redis = duplicate(client, {
-      ...server,
-      ...OPTIONS,
-      reconnectOnError: (/** @type {Error} */ error) => Boolean(options.reconnectOnError) && options.reconnectOnError(error),
-      // ioredis asks before it fails the commands that have no answer.
-      retryStrategy: () => onLost(lastError),
-    }, error => {
-      lastError = error;
-      onError(error);
-    });
+    this.redis = duplicate(
+      client,
+      {
+        ...server,
+        ...OPTIONS,
+        reconnectOnError: (/** @type {Error} */ error) =>
+          Boolean(options.reconnectOnError) && options.reconnectOnError(error),
+        // ioredis asks before it fails the commands that have no answer.
+        retryStrategy: () => onLost(lastError),
+      },
+      error => {
+        lastError = error;
+        onError(error);
+      },
+    );
     /** @type {Promise<void>} */
     this.ready = new Promise((resolve, reject) => {
       this.redis.once('ready', resolve).once('end', () => reject(lastError));
@@ -70,7 +75,11 @@ class OldConnection {
     const isInPipeline = command.pipelineIndex !== undefined;
     if (!isInPipeline) this.writeBatch();
     command[LENT] = true;
-    return Object.getPrototypeOf(this.redis).sendCommand.call(this.redis, command, isInPipeline ? this.batchStream : undefined);
+    return Object.getPrototypeOf(this.redis).sendCommand.call(
+      this.redis,
+      command,
+      isInPipeline ? this.batchStream : undefined,
+    );
   }
 
   /** @param {string | Buffer} data */

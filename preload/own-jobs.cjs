@@ -11,14 +11,23 @@ class OwnJobs {
     this.ids = new Map();
     const known = new WeakSet();
     // Queues and producers of flows have these methods.
-    onNew('held jobs', methods => 'add' in methods && 'addBulk' in methods, producer => {
-      const methods = Object.getPrototypeOf(producer);
-      if (known.has(methods)) return;
-      known.add(methods);
-      for (const name of ['add', 'addBulk']) {
-        patch('held jobs', () => methods, name, add => (isNeeded() ? this.record(add()) : add()));
-      }
-    });
+    onNew(
+      'held jobs',
+      methods => 'add' in methods && 'addBulk' in methods,
+      producer => {
+        const methods = Object.getPrototypeOf(producer);
+        if (known.has(methods)) return;
+        known.add(methods);
+        for (const name of ['add', 'addBulk']) {
+          patch(
+            'held jobs',
+            () => methods,
+            name,
+            add => (isNeeded() ? this.record(add()) : add()),
+          );
+        }
+      },
+    );
   }
 
   /** @param {Promise<any>} adding */
@@ -46,7 +55,7 @@ class OwnJobs {
    * @returns {string[]}
    */
   of(queue) {
-    return [...this.ids.get(queue) || []];
+    return [...(this.ids.get(queue) || [])];
   }
 
   /**

@@ -5,10 +5,12 @@
  * @typedef {object} Kind
  * @property {string} name In lower case.
  * @property {boolean} isRead Whether it changes no key. Any other command counts as a change, which only costs a copy.
- * @property {'plain' | 'login' | 'subscription' | 'setting' | 'transaction' | 'blocking' | 'scan' | 'script' | 'flush'} type
+ * @property {'plain' | 'login' | 'subscription' | 'setting' | 'transaction' | 'blocking' | 'scan' | 'script' | 'flush'}
+ *   type
  */
 
-const READ = /^(m?get|hm?get|hgetall|hkeys|hlen|exists|p?ttl|type|smembers|sismember|lrange|llen|zrange|zscore|watch|[hsz]?scan)$/;
+const READ =
+  /^(m?get|hm?get|hgetall|hkeys|hlen|exists|p?ttl|type|smembers|sismember|lrange|llen|zrange|zscore|watch|[hsz]?scan)$/;
 
 /** @type {[Kind['type'], RegExp][]} */
 const TYPES = [
@@ -23,13 +25,20 @@ const TYPES = [
 ];
 
 /** Settings that outlast their command. The new server needs them after the switchover. */
-const LASTING = /^(select|client (setname|no-evict|no-touch)|config set|script (load|flush)|function (load|delete|flush|restore))\b/;
+const LASTING =
+  /^(select|client (setname|no-evict|no-touch)|config set|script (load|flush)|function (load|delete|flush|restore))\b/;
 
 /** Commands that remove their keys, whatever these hold. */
 const DELETIONS = new Set(['del', 'unlink', 'getdel']);
 
 /** Position of the number of keys, in the commands that ioredis 4 does not know. */
-const KEY_COUNTS = new Map([['lmpop', 0], ['zmpop', 0], ['blmpop', 1], ['bzmpop', 1], ['fcall', 1]]);
+const KEY_COUNTS = new Map([
+  ['lmpop', 0],
+  ['zmpop', 0],
+  ['blmpop', 1],
+  ['bzmpop', 1],
+  ['fcall', 1],
+]);
 
 /** Maximum number of unfinished scans that a switchover remembers. */
 const MAX_CURSORS = 10000;
@@ -113,7 +122,8 @@ class Cursors {
     const { resolve } = command;
     command.resolve = (/** @type {unknown} */ reply) => {
       this.take(idOf(command.args[position]));
-      if (Array.isArray(reply) && String(reply[0]) !== '0') this.open.set(idOf(reply[0]), (this.open.get(idOf(reply[0])) || 0) + 1);
+      if (Array.isArray(reply) && String(reply[0]) !== '0')
+        this.open.set(idOf(reply[0]), (this.open.get(idOf(reply[0])) || 0) + 1);
       if (this.open.size > MAX_CURSORS) this.open.delete(String(this.open.keys().next().value));
       return resolve.call(command, reply);
     };

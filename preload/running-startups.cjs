@@ -30,7 +30,10 @@ function deferStartupsWhile(condition) {
  * @param {() => Promise<unknown>} run
  */
 async function track({ startup, tenant, debounce }, run) {
-  while (isDeferred()) await new Promise(resolve => { setTimeout(resolve, DEFER_POLL_MS); });
+  while (isDeferred())
+    await new Promise(resolve => {
+      setTimeout(resolve, DEFER_POLL_MS);
+    });
   const awaitsLock = debounce && !missing.has('startups with debounce');
   /** @type {RunningStartup} */
   const entry = { startup, tenant, phase: awaitsLock ? 'awaitingLock' : 'running', since: new Date() };

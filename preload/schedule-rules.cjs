@@ -1,7 +1,7 @@
 // Decides what a process does with a schedule, and with a tick that its code cannot run. No I/O.
 //
-// Several releases can share the queues for long: a paused worker, a canary, a stuck rollout. Each process applies these
-// rules to the same list of releases, so all agree on one owner of each schedule, and none overwrites another.
+// Several releases can share the queues for long: a paused worker, a canary, a stuck rollout. Each process applies
+// these rules to the same list of releases, so all agree on one owner of each schedule, and none overwrites another.
 'use strict';
 
 /** Time for which a difference must last. A worker, another writer and the agent's guard each end theirs sooner. */
@@ -10,10 +10,15 @@ const CONFIRM_MS = 3000;
 /** Time that the owner has to add a schedule. It may not serve that tenant. */
 const OWNER_TIMEOUT_MS = 10000;
 
-/** Longest wait of a new schedule for old pods. Those of 0.4.0 would lose its ticks, so they get the time of a rollout. */
+/**
+ * Longest wait of a new schedule for old pods. Those of 0.4.0 would lose its ticks, so they get the time of a rollout.
+ */
 const ROLLOUT_TIMEOUT_MS = { listed: 45000, unlisted: 600000 };
 
-/** Time for which a tick that nobody declares stays in its queue. After an outage, pods need a moment to list themselves. */
+/**
+ * Time for which a tick that nobody declares stays in its queue. After an outage, pods need a moment to list
+ * themselves.
+ */
 const UNCLAIMED_MS = { allKnown: 5000, someUnknown: 30000 };
 
 /** Time for which the run of a rollout waits for the pods of that rollout. They may not serve that tenant. */
@@ -24,7 +29,8 @@ const ROLLOUT_RUN_TIMEOUT_MS = 60000;
  * @property {string} revision
  * @property {string} [workload]
  * @property {boolean} [outdated] Whether the workload has a newer revision.
- * @property {{image: number, revision: number}} [since] Seconds at which both first appeared. Absent until the operator has seen it.
+ * @property {{image: number, revision: number}} [since] Seconds at which both first appeared. Absent until the operator
+ *   has seen it.
  * @property {Record<string, string>} [schedules] Digest of each schedule's options. Absent if the pods are not ready.
  */
 
@@ -38,8 +44,8 @@ const ROLLOUT_RUN_TIMEOUT_MS = 60000;
 /**
  * @typedef {object} Facts What a process knows of one schedule of one tenant.
  * @property {string} name
- * @property {'missing' | 'different' | 'jobless' | 'same'} state `jobless`: Redis has the schedule, but not its next job.
- *   `different`: with other options, or in another queue.
+ * @property {'missing' | 'different' | 'jobless' | 'same'} state `jobless`: Redis has the schedule, but not its next
+ *   job. `different`: with other options, or in another queue.
  * @property {number} ageMs Time since this process first saw that state.
  * @property {boolean} wasStored Whether this process has ever seen the schedule in Redis.
  * @property {boolean} isSettled Whether it has dealt with the schedule since its release was rolled out.
@@ -54,7 +60,8 @@ const ROLLOUT_RUN_TIMEOUT_MS = 60000;
 const digestOf = ({ schedules }, name) => schedules && schedules[name];
 
 /** @type {(peers: Peers) => boolean} */
-const hasUnlisted = ({ releases, revisions }) => revisions.some(hash => !releases.some(({ revision }) => revision === hash));
+const hasUnlisted = ({ releases, revisions }) =>
+  revisions.some(hash => !releases.some(({ revision }) => revision === hash));
 
 /** @type {(one: Release, other: Release) => number} The image counts first, so a restart makes old code no newer. */
 function byAge({ since: one }, { since: other }) {
@@ -62,10 +69,15 @@ function byAge({ since: one }, { since: other }) {
   return one.image - other.image || one.revision - other.revision;
 }
 
-/** @type {(facts: Facts, own: Release, peers: Peers) => boolean} Whether Redis must have the timetable of this process. */
+/**
+ * Whether Redis must have the timetable of this process.
+ * @type {(facts: Facts, own: Release, peers: Peers) => boolean}
+ */
 function isOwner({ name, state, isSettled }, own, peers) {
   const declaring = peers.releases.filter(release => digestOf(release, name));
-  const isListed = declaring.some(release => release.revision === own.revision && digestOf(release, name) === digestOf(own, name));
+  const isListed = declaring.some(
+    release => release.revision === own.revision && digestOf(release, name) === digestOf(own, name),
+  );
   // The newer pods may be invisible here.
   if (own.outdated && (!isListed || hasUnlisted(peers))) return false;
   // Nobody yields to a process that is not listed, so it overwrites only once.
@@ -74,7 +86,10 @@ function isOwner({ name, state, isSettled }, own, peers) {
 
   // After an undo, the older code has the newer revision.
   const current = declaring.filter(({ outdated }) => !outdated).map(({ workload }) => workload);
-  const [newest] = declaring.filter(({ outdated, workload }) => !outdated || !current.includes(workload)).sort(byAge).slice(-1);
+  const [newest] = declaring
+    .filter(({ outdated, workload }) => !outdated || !current.includes(workload))
+    .sort(byAge)
+    .slice(-1);
   return digestOf(newest, name) === digestOf(own, name) && (!own.outdated || newest.revision === own.revision);
 }
 
@@ -83,7 +98,8 @@ function waitsForRollout({ name, ageMs, wasStored, immediately }, own, peers) {
   if (wasStored) return false;
   const oldPodsLackIt = peers.outdated.some(names => !names.includes(name));
   if (oldPodsLackIt && hasUnlisted(peers)) return ageMs < ROLLOUT_TIMEOUT_MS.unlisted;
-  const isBeingRolledBack = Boolean(own.outdated) && peers.releases.some(release => release.schedules && !digestOf(release, name));
+  const isBeingRolledBack =
+    Boolean(own.outdated) && peers.releases.some(release => release.schedules && !digestOf(release, name));
   return (oldPodsLackIt || isBeingRolledBack) && !immediately && ageMs < ROLLOUT_TIMEOUT_MS.listed;
 }
 
@@ -109,7 +125,8 @@ const isKnown = (hash, { releases }) => releases.some(({ revision, schedules }) 
 
 /**
  * Decides about a tick of a schedule that this process lacks. With `retire`, the framework deletes the schedule.
- * @type {(tick: {name: string, unclaimedMs: number}, own: Release, peers: Peers) => 'requeue' | 'offer' | 'skip' | 'retire'}
+ * @type {(tick: {name: string, unclaimedMs: number}, own: Release, peers: Peers) => 'requeue' | 'offer' | 'skip' |
+ *   'retire'}
  */
 function tickStep({ name, unclaimedMs }, own, peers) {
   if (peers.releases.some(release => digestOf(release, name))) return 'requeue';
@@ -121,11 +138,14 @@ function tickStep({ name, unclaimedMs }, own, peers) {
 /**
  * Decides about the run that a rollout adds for a schedule with `immediately`. It belongs to the revision `addedBy`. A
  * paused worker is not outdated, and an old pod learns that late, so neither may conclude that the run is its own.
- * @type {(run: {name: string, addedBy?: string, ageMs: number, unclaimedMs: number}, own: Release, peers: Peers) => 'requeue' | 'offer' | 'run'}
+ * @type {(run: {name: string, addedBy?: string, ageMs: number, unclaimedMs: number}, own: Release, peers: Peers) =>
+ *   'requeue' | 'offer' | 'run'}
  */
 function rolloutRunStep({ name, addedBy, ageMs, unclaimedMs }, own, peers) {
   if (addedBy === own.revision) return 'run';
-  const ready = peers.releases.filter(release => digestOf(release, name) && !release.outdated && release.revision !== own.revision);
+  const ready = peers.releases.filter(
+    release => digestOf(release, name) && !release.outdated && release.revision !== own.revision,
+  );
   // Pods of 0.5.0 do not record who has added a run.
   if (own.outdated && ready.length > 0) return 'requeue';
   if (!addedBy || !peers.revisions.includes(addedBy) || ageMs >= ROLLOUT_RUN_TIMEOUT_MS) return 'run';

@@ -24,7 +24,8 @@ const UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', 
 /**
  * @typedef {object} Declared A schedule in the app's code.
  * @property {string} name `<module>.<name>`.
- * @property {{limit?: number, endDate?: string | number | Date, immediately?: boolean}} repeat Repeat options of BullMQ.
+ * @property {{limit?: number, endDate?: string | number | Date, immediately?: boolean}} repeat Repeat options of
+ *   BullMQ.
  * @property {(tenant: string) => Stored} of
  */
 
@@ -39,7 +40,8 @@ const UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', 
  * @property {(exists: boolean) => Promise<unknown>} add Adds the schedule, or the next job of one that exists.
  * @property {() => Promise<unknown>} runNow Adds one tick beside the timetable.
  * @property {() => Promise<unknown>} removeOthers Removes other versions of the schedule. A tick that is due stays.
- * @property {(queue: string) => Promise<unknown>} [removeFrom] Does that in another queue. Absent if the framework has only one.
+ * @property {(queue: string) => Promise<unknown>} [removeFrom] Does that in another queue. Absent if the framework has
+ *   only one.
  */
 
 /**
@@ -59,7 +61,7 @@ const tenantOf = queue => queue.split('||')[0];
 async function isPending(job) {
   if (job.finishedOn) return false;
   try {
-    return await job.getState() !== 'unknown';
+    return (await job.getState()) !== 'unknown';
   } catch (error) {
     // BullMQ searches its lists with LPOS, which an ACL may refuse.
     if (isRefused(error)) return true;
@@ -81,7 +83,7 @@ class ScheduleStore {
 
   /** @type {(name: string, ms: number) => Promise<boolean>} */
   async lock(name, ms) {
-    return await this.redis.eval(LEASE, 1, this.prefix + name, this.id, ms) === this.id;
+    return (await this.redis.eval(LEASE, 1, this.prefix + name, this.id, ms)) === this.id;
   }
 
   /** @param {string} name */
@@ -95,7 +97,11 @@ class ScheduleStore {
     const read = (name, from) => this.redis.zrangebyscore(this.prefix + name, from, '+inf');
     const [seconds, micros] = await this.redis.time();
     const now = seconds * 1000 + micros / 1000;
-    const [releases, pods, outdated] = await Promise.all([read('releases', 0), read('pods', now - POD_TIMEOUT_MS), read('outdated', now)]);
+    const [releases, pods, outdated] = await Promise.all([
+      read('releases', 0),
+      read('pods', now - POD_TIMEOUT_MS),
+      read('outdated', now),
+    ]);
     const revisions = [...new Set(pods.map(member => member.split(' ')[0]))];
     return {
       releases: releases.map(text => JSON.parse(text)).filter(({ revision }) => revisions.includes(revision)),
@@ -115,12 +121,14 @@ class ScheduleStore {
     do {
       const [next, found] = await this.redis.hscan(`${this.prefix}registry`, cursor, 'COUNT', 1000);
       // Each name is followed by its value, and only names have this separator.
-      found.filter((/** @type {string} */ item) => item.includes('||')).forEach((/** @type {string} */ name) => names.add(name));
+      found
+        .filter((/** @type {string} */ item) => item.includes('||'))
+        .forEach((/** @type {string} */ name) => names.add(name));
       cursor = next;
     } while (cursor !== '0');
 
     const queues = new Map();
-    for (const name of names) queues.set(tenantOf(name), [...queues.get(tenantOf(name)) || [], name]);
+    for (const name of names) queues.set(tenantOf(name), [...(queues.get(tenantOf(name)) || []), name]);
     return queues;
   }
 
@@ -133,37 +141,52 @@ class ScheduleStore {
   async findLeftovers({ queue, key }, queues, lists) {
     const others = (queues.get(tenantOf(queue.name)) || []).filter(name => name !== queue.name);
     const unread = others.filter(name => !lists.has(name));
-    await Promise.all(unread.map(async name => lists.set(name, await this.redis.zrange(`${this.root}${name}:repeat`, 0, -1))));
+    await Promise.all(
+      unread.map(async name => lists.set(name, await this.redis.zrange(`${this.root}${name}:repeat`, 0, -1))),
+    );
     return others.filter(name => (lists.get(name) || []).includes(key));
   }
 
-  /** @type {(schedule: Declared, tenant: string, sets: Map<unknown, string[][]>) => Promise<Observed>} `sets` is a cache. */
+  /**
+   * `sets` is a cache.
+   * @type {(schedule: Declared, tenant: string, sets: Map<unknown, string[][]>) => Promise<Observed>}
+   */
   async observe({ repeat, of }, tenant, sets) {
     const { queue, key, jobId, compare } = of(tenant);
-    const [ticks, delayed] = sets.get(queue) || /** @type {string[][]} */ (await Promise.all([
-      this.redis.zrange(queue.toKey('repeat'), 0, -1, 'WITHSCORES'),
-      this.redis.zrange(queue.toKey('delayed'), 0, MAX_DELAYED),
-    ]));
+    const [ticks, delayed] =
+      sets.get(queue) ||
+      /** @type {string[][]} */ (
+        await Promise.all([
+          this.redis.zrange(queue.toKey('repeat'), 0, -1, 'WITHSCORES'),
+          this.redis.zrange(queue.toKey('delayed'), 0, MAX_DELAYED),
+        ])
+      );
     sets.set(queue, [ticks, delayed]);
     const state = await compare(ticks.filter((_, index) => index % 2 === 0));
     const tick = ticks[ticks.indexOf(key) + 1];
     if (state !== 'same' || delayed.includes(jobId(tick))) return { state };
 
     const job = await queue.getJob(jobId(tick));
-    if (job && await isPending(job)) return { state };
+    if (job && (await isPending(job))) return { state };
     if (repeat.limit === undefined) return { state: 'jobless', tick };
     // BullMQ 2 counts the runs only in the jobs. Without the job, more runs than the limit would be the worse mistake.
     const count = job ? job.opts.repeat.count : await this.redis.hget(queue.toKey(`repeat:${key}`), 'ic');
     return count !== null && Number(count) < repeat.limit ? { state: 'jobless', tick } : { state };
   }
 
-  /** @type {(stored: Stored, before: Observed) => Promise<void>} Removes the other versions of a schedule from all queues. */
+  /**
+   * Removes the other versions of a schedule from all queues.
+   * @type {(stored: Stored, before: Observed) => Promise<void>}
+   */
   async remove({ removeFrom, removeOthers }, { leftIn = [] }) {
     if (removeFrom) await Promise.all(leftIn.map(removeFrom));
     await removeOthers();
   }
 
-  /** @type {(schedule: Declared, tenant: string, before: Observed) => Promise<boolean>} Whether it has a next job now. */
+  /**
+   * Whether it has a next job now.
+   * @type {(schedule: Declared, tenant: string, before: Observed) => Promise<boolean>}
+   */
   async write(schedule, tenant, before) {
     const stored = schedule.of(tenant);
     const invalid = await stored.validate();
@@ -178,12 +201,18 @@ class ScheduleStore {
     throw new Error('BullMQ adds no job for its repeat options');
   }
 
-  /** @type {(name: string) => Promise<string | undefined>} Returns the revision that has last added the run of a rollout. */
+  /**
+   * Returns the revision that has last added the run of a rollout.
+   * @type {(name: string) => Promise<string | undefined>}
+   */
   async lastRollout(name) {
-    return await this.redis.hget(`${this.prefix}rollouts`, name) || undefined;
+    return (await this.redis.hget(`${this.prefix}rollouts`, name)) || undefined;
   }
 
-  /** @type {(name: string, own: Release) => Promise<void>} Must precede the run, because any worker may take that at once. */
+  /**
+   * Must precede the run, because any worker may take that at once.
+   * @type {(name: string, own: Release) => Promise<void>}
+   */
   async recordRollout(name, { revision }) {
     await this.redis.hset(`${this.prefix}rollouts`, name, revision);
   }
@@ -192,10 +221,20 @@ class ScheduleStore {
   async oncePerRollout(field, { revision, workload, since }, run) {
     const own = { revision, workload, since };
     /** @type {Release[]} */
-    const rolledOut = JSON.parse(await this.redis.hget(`${this.prefix}rollouts`, field) || '[]');
+    const rolledOut = JSON.parse((await this.redis.hget(`${this.prefix}rollouts`, field)) || '[]');
     const { revisions } = await this.peers();
-    if (startsRollout(own, rolledOut.filter(other => other.workload === workload || revisions.includes(other.revision)))) await run();
-    await this.redis.hset(`${this.prefix}rollouts`, field, JSON.stringify([...rolledOut.filter(other => other.workload !== workload), own]));
+    if (
+      startsRollout(
+        own,
+        rolledOut.filter(other => other.workload === workload || revisions.includes(other.revision)),
+      )
+    )
+      await run();
+    await this.redis.hset(
+      `${this.prefix}rollouts`,
+      field,
+      JSON.stringify([...rolledOut.filter(other => other.workload !== workload), own]),
+    );
   }
 }
 

@@ -35,7 +35,10 @@ const MAX_REPORTED = 20;
 const ALL = '*';
 
 /** @typedef {import('./schedule-store.cjs').Declared} Declared */
-/** @typedef {import('./schedule-store.cjs').Observed & {since: number, wasStored: boolean, step: import('./schedule-rules.cjs').Step}} Entry */
+/**
+ * @typedef {import('./schedule-store.cjs').Observed & {since: number, wasStored: boolean, step:
+ *   import('./schedule-rules.cjs').Step}} Entry
+ */
 
 /** @typedef {import('./agent.cjs').DesiredState} DesiredState */
 /** @typedef {Map<string, unknown>} Errors By the name of the schedule. */
@@ -51,7 +54,10 @@ const ALL = '*';
  */
 
 /** @type {(ms: number) => Promise<void>} */
-const sleep = ms => new Promise(resolve => { setTimeout(resolve, ms).unref(); });
+const sleep = ms =>
+  new Promise(resolve => {
+    setTimeout(resolve, ms).unref();
+  });
 
 /** @type {(value: unknown) => string} */
 const digest = value => crypto.createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
@@ -70,7 +76,10 @@ function isStuck(tenant, errors) {
     .some(([, error]) => error instanceof TypeError || isRefused(error));
 }
 
-/** @type {(tenant: Tenant, errors: Errors, newErrors: number) => number | undefined} Returns its time, if one is needed. */
+/**
+ * Returns its time, if one is needed.
+ * @type {(tenant: Tenant, errors: Errors, newErrors: number) => number | undefined}
+ */
 function nextComparison(tenant, errors, newErrors) {
   const hasOpenStep = [...tenant.entries].some(([name, { step }]) => step !== 'keep' && !errors.has(name));
   if (hasOpenStep && !errors.has(ALL)) return Date.now() + CONFIRM_MS;
@@ -82,7 +91,10 @@ class Schedules {
   /** @param {import('./startups.cjs').Startups} startups */
   constructor(startups) {
     this.startups = startups;
-    /** @type {Map<string | undefined, () => Promise<unknown>>} Startups of the framework that were left out, by tenant. */
+    /**
+     * Startups of the framework that were left out, by tenant.
+     * @type {Map<string | undefined, () => Promise<unknown>>}
+     */
     this.deferred = new Map();
     /** @type {Map<string, Tenant>} */
     this.tenants = new Map();
@@ -93,7 +105,10 @@ class Schedules {
     this.digests = undefined;
     /** @type {ScheduleStore | undefined} */
     this.store = undefined;
-    /** @type {Map<string, string[]> | undefined} Queues by tenant, as they were after the last change of the releases. */
+    /**
+     * Queues by tenant, as they were after the last change of the releases.
+     * @type {Map<string, string[]> | undefined}
+     */
     this.queues = undefined;
     /** @type {DesiredState} The state for which the last round has planned. */
     this.desired = {};
@@ -115,7 +130,9 @@ class Schedules {
     return Boolean(this.startups.link.desired.ready) && this.startups.hasBeenReady() && !isPodDraining();
   }
 
-  /** @returns {import('./schedule-rules.cjs').Release} Agents up to 0.4.0 name no release, so the pod's name stands in. */
+  /**
+   * @returns {import('./schedule-rules.cjs').Release} Agents up to 0.4.0 name no release, so the pod's name stands in.
+   */
   ownRelease() {
     const { release = { revision: os.hostname().replace(/-[^-]*$/, '') }, outdated } = this.startups.link.desired;
     return { ...release, outdated, schedules: this.digests };
@@ -125,18 +142,26 @@ class Schedules {
   openStore() {
     const { adapter } = this.startups;
     // A server that has restarted may be empty.
-    const compareNow = () => { this.lease = { dueAt: Date.now() }; };
+    const compareNow = () => {
+      this.lease = { dueAt: Date.now() };
+    };
     this.store = this.store || new ScheduleStore(adapter.redis().on('ready', compareNow), `bull_${adapter.name}:queue`);
     return this.store;
   }
 
-  /** @type {(tenant: string | undefined, load: () => Promise<unknown>) => Promise<unknown>} Replaces the startup `load`. */
+  /**
+   * Replaces the startup `load`.
+   * @type {(tenant: string | undefined, load: () => Promise<unknown>) => Promise<unknown>}
+   */
   async defer(tenant, load) {
     const { adapter, link } = this.startups;
     await link.firstState();
     if (!this.isInCharge()) return load();
-    const invalid = adapter.checkSchedules && await adapter.checkSchedules(String(tenant))
-      .catch(error => log(`warning: schedules cannot be checked before the pod is ready: ${error}`));
+    const invalid =
+      adapter.checkSchedules &&
+      (await adapter
+        .checkSchedules(String(tenant))
+        .catch(error => log(`warning: schedules cannot be checked before the pod is ready: ${error}`)));
     this.declared = this.declared || attempt('lost schedules', adapter.declared);
     if (!this.declared) return load();
 
@@ -152,7 +177,11 @@ class Schedules {
   /** @param {string | undefined} tenant Lets the framework write its schedules after all. */
   async runDeferred(tenant) {
     const load = this.deferred.get(tenant);
-    if (load) await load().then(() => this.deferred.delete(tenant), error => log(`warning: the app cannot write its schedules: ${error}`));
+    if (load)
+      await load().then(
+        () => this.deferred.delete(tenant),
+        error => log(`warning: the app cannot write its schedules: ${error}`),
+      );
   }
 
   /** @returns {object} Fields of the report for the agent. */
@@ -173,7 +202,10 @@ class Schedules {
       waitingSchedules: [...waiting].slice(0, MAX_REPORTED),
       missingSchedules: failures.slice(0, MAX_REPORTED),
       restoredAt: this.restored.size > 0 ? new Date(restoredAt) : undefined,
-      restored: [...this.restored].filter(([, at]) => restoredAt - at < LOCK_MS).map(([name]) => name).slice(0, MAX_REPORTED),
+      restored: [...this.restored]
+        .filter(([, at]) => restoredAt - at < LOCK_MS)
+        .map(([name]) => name)
+        .slice(0, MAX_REPORTED),
     };
   }
 
@@ -186,20 +218,27 @@ class Schedules {
   }
 
   async round() {
-    const { adapter, link: { desired }, started } = this.startups;
+    const {
+      adapter,
+      link: { desired },
+      started,
+    } = this.startups;
     if (!this.isInCharge()) {
       for (const tenant of this.deferred.keys()) await this.runDeferred(tenant);
       if (this.deferred.size > 0) throw new Error('the framework has not written them');
       return;
     }
     if (!this.mayWrite()) {
-      this.tenants.forEach(tenant => { tenant.dueAt = undefined; });
+      this.tenants.forEach(tenant => {
+        tenant.dueAt = undefined;
+      });
       this.desired = { ...this.desired, ready: false };
       return;
     }
     started.forEach(name => this.addTenant(name));
     try {
-      if (adapter.listTenants && !this.hasListedTenants) (await adapter.listTenants()).forEach(name => this.addTenant(name));
+      if (adapter.listTenants && !this.hasListedTenants)
+        (await adapter.listTenants()).forEach(name => this.addTenant(name));
       this.hasListedTenants = true;
     } finally {
       if (this.tenants.size > 0) await this.reconcileTenants(desired);
@@ -208,7 +247,8 @@ class Schedules {
 
   /** @param {string} name */
   addTenant(name) {
-    if (!this.tenants.has(name)) this.tenants.set(name, { name, dueAt: Date.now(), entries: new Map(), settled: new Set(), errors: new Map() });
+    if (!this.tenants.has(name))
+      this.tenants.set(name, { name, dueAt: Date.now(), entries: new Map(), settled: new Set(), errors: new Map() });
   }
 
   /** @param {DesiredState} desired */
@@ -236,7 +276,9 @@ class Schedules {
   /** @type {(wanted: Declared[]) => Record<string, string> | undefined} The options are the same for all tenants. */
   digestsOf(wanted) {
     const [first] = this.tenants.keys();
-    return attempt('lost schedules', () => Object.fromEntries(wanted.map(({ name, of }) => [name, digest(of(first).options)])));
+    return attempt('lost schedules', () =>
+      Object.fromEntries(wanted.map(({ name, of }) => [name, digest(of(first).options)])),
+    );
   }
 
   /** @param {DesiredState} desired It has changed, so each tenant is compared now. */
@@ -252,7 +294,10 @@ class Schedules {
     this.desired = desired;
   }
 
-  /** @type {(wanted: Declared[]) => Promise<boolean>} One process makes the regular comparison for all with its code. */
+  /**
+   * One process makes the regular comparison for all with its code.
+   * @type {(wanted: Declared[]) => Promise<boolean>}
+   */
   async takeLeaseIfDue(wanted) {
     const { lease } = this;
     const { link, started } = this.startups;
@@ -309,7 +354,10 @@ class Schedules {
     await this.openStore().unlock(lock);
   }
 
-  /** @type {(tenant: Tenant, wanted: Declared[], errors: Errors) => Promise<[Declared, Entry][]>} Returns the writes. */
+  /**
+   * Returns the writes.
+   * @type {(tenant: Tenant, wanted: Declared[], errors: Errors) => Promise<[Declared, Entry][]>}
+   */
   async plan(tenant, wanted, errors) {
     const cache = { sets: new Map(), lists: new Map() };
     /** @type {[Declared, Entry][]} */
@@ -358,7 +406,8 @@ class Schedules {
     const leftIn = isInPlace ? [] : await this.findLeftovers(schedule.of(tenant.name), cache.lists);
     if (leftIn.length > 0) observed = { state: 'different', leftIn };
 
-    const isSameDifference = last && last.step !== 'keep' && last.state === observed.state && last.tick === observed.tick;
+    const isSameDifference =
+      last && last.step !== 'keep' && last.state === observed.state && last.tick === observed.tick;
     return {
       ...observed,
       since: isSameDifference ? last.since : Date.now(),
@@ -370,7 +419,7 @@ class Schedules {
   /** @type {(stored: import('./schedule-store.cjs').Stored, lists: Map<string, string[]>) => Promise<string[]>} */
   async findLeftovers(stored, lists) {
     if (!stored.removeFrom) return [];
-    const queues = this.queues || await this.openStore().queuesByTenant(this.startups.queueNames());
+    const queues = this.queues || (await this.openStore().queuesByTenant(this.startups.queueNames()));
     this.queues = queues;
     return this.openStore().findLeftovers(stored, queues, lists);
   }

@@ -27,7 +27,8 @@ const START_TIMEOUT_MS = 30000;
  * @property {(tenant: string) => Promise<boolean>} start Resolves to false if the tenant is unknown or disabled.
  * @property {string} scheduleStartup Name of the startup with which the framework writes its schedules.
  * @property {() => import('./schedule-store.cjs').Declared[]} declared Schedules that the app adds for each tenant.
- * @property {(tenant: string) => Promise<unknown>} [checkSchedules] Resolves to the error with which that startup would fail.
+ * @property {(tenant: string) => Promise<unknown>} [checkSchedules] Resolves to the error with which that startup would
+ *   fail.
  * @property {() => Promise<string[]>} [listTenants] Tenants that get schedules even if they do not start.
  * @property {() => any} queues The framework's client for queues.
  * @property {() => any} redis Client of role `queue`.
@@ -59,7 +60,9 @@ class Startups {
     this.retries = new Map();
     this.wasReady = false;
     this.queueNames = collectQueueNames();
-    this.ownJobs = new OwnJobs(() => !this.hasBeenReady() && (this.link.awaitsState() || Boolean(this.link.desired.watches)));
+    this.ownJobs = new OwnJobs(
+      () => !this.hasBeenReady() && (this.link.awaitsState() || Boolean(this.link.desired.watches)),
+    );
     this.schedules = new Schedules(this);
     this.link = new AgentLink(() => this.report());
     this.schedules.run();
@@ -181,11 +184,13 @@ class Startups {
    * @returns {string[]} Its jobs for which a `pushAsync` of this process waits.
    */
   awaitedJobs(queue) {
-    return attempt('awaited jobs', () => {
-      const queues = this.adapter.queues();
-      const callbacks = Object.entries(queues._queueCallbacks);
-      return callbacks.filter(([, { info }]) => queues._combineQueueKey(info) === queue).map(([id]) => id);
-    }) || [];
+    return (
+      attempt('awaited jobs', () => {
+        const queues = this.adapter.queues();
+        const callbacks = Object.entries(queues._queueCallbacks);
+        return callbacks.filter(([, { info }]) => queues._combineQueueKey(info) === queue).map(([id]) => id);
+      }) || []
+    );
   }
 
   /** @returns {object} State of this process for the agent. */
@@ -209,17 +214,26 @@ class Startups {
 
   /** @param {number} [delay] */
   scheduleRound(delay = INTERVAL_MS) {
-    setTimeout(() => this.round().then(() => this.scheduleRound(), error => {
-      log(`warning: tenants cannot be started: ${error}`);
-      this.scheduleRound(RETRY_MS.first);
-    }), delay).unref();
+    setTimeout(
+      () =>
+        this.round().then(
+          () => this.scheduleRound(),
+          error => {
+            log(`warning: tenants cannot be started: ${error}`);
+            this.scheduleRound(RETRY_MS.first);
+          },
+        ),
+      delay,
+    ).unref();
   }
 
   async round() {
     const { watches, tenants = [] } = this.link.desired;
     if (!watches || missing.has('startups') || !this.adapter.isUp()) return;
     // The app itself makes the first attempt for these.
-    this.awaited().filter(tenant => !this.retries.has(tenant)).forEach(tenant => this.postpone(tenant));
+    this.awaited()
+      .filter(tenant => !this.retries.has(tenant))
+      .forEach(tenant => this.postpone(tenant));
     for (const tenant of new Set([...this.retries.keys(), ...tenants])) {
       const retry = this.retries.get(tenant);
       if (this.started.has(tenant) || this.starting.has(tenant) || (retry && Date.now() < retry.at)) continue;
@@ -232,7 +246,8 @@ class Startups {
     if (missing.has('tenants')) return;
     this.postpone(tenant);
     try {
-      if (await this.adapter.start(tenant)) return;
+      const hasStarted = await this.adapter.start(tenant);
+      if (hasStarted) return;
       this.closed.add(tenant);
       this.failures.delete(tenant);
     } catch (error) {

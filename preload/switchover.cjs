@@ -155,9 +155,8 @@ function watchFile(switchovers, file) {
 const selectsDatabase = (boot, options) => boot.framework === 'vona' && options.cabloyClient === 'redlock';
 
 /** @type {(boot: Boot, switchover: Switchover, options: any) => boolean} */
-const usesNewDatabase = (boot, { toOptions }, options) => (
-  namesServer(options, toOptions) && (selectsDatabase(boot, options) || Number(options.db || 0) === toOptions.db)
-);
+const usesNewDatabase = (boot, { toOptions }, options) =>
+  namesServer(options, toOptions) && (selectsDatabase(boot, options) || Number(options.db || 0) === toOptions.db);
 
 /**
  * The agent copies the keys of a client that borrows, and must not touch those of any other client.
@@ -173,8 +172,8 @@ function recordPrefix(boot, switchover, options) {
 }
 
 /**
- * Reports the prefixes of the app's configuration until the switchover ends. Vona creates a client at its first use, and
- * one with `lazyConnect` connects only then. That may be after the commit.
+ * Reports the prefixes of the app's configuration until the switchover ends. Vona creates a client at its first use,
+ * and one with `lazyConnect` connects only then. That may be after the commit.
  * @param {Boot} boot
  * @param {Switchover} switchover
  * @param {() => any[]} configuredClients A module of the app can add a client after the first one was created.
@@ -249,7 +248,10 @@ function borrowingHook(boot, file, isApp, configuredClients) {
         });
       } else if (name === undefined) {
         const { from, to } = switchover;
-        if (hasDatabase) switchover.warnOnce(`a client of the app's own connects to ${to.server}, and its roles still use ${from.server}`);
+        if (hasDatabase)
+          switchover.warnOnce(
+            `a client of the app's own connects to ${to.server}, and its roles still use ${from.server}`,
+          );
         // If this release of the framework drops the marks, the app uses the new server now. It must not be emptied.
         if (isApp && !hasMarks) setTimeout(() => hasMarks || reportBypass(switchover, client), MARK_TIMEOUT_MS).unref();
       }
@@ -260,7 +262,8 @@ function borrowingHook(boot, file, isApp, configuredClients) {
   function joinLater(client) {
     const gate = new ConnectGate(client);
     const waitAndJoin = async () => {
-      while (client.status === 'connecting' && !findSwitchovers(client)) await new Promise(resolve => setTimeout(resolve, FILE_POLL_MS));
+      while (client.status === 'connecting' && !findSwitchovers(client))
+        await new Promise(resolve => setTimeout(resolve, FILE_POLL_MS));
       if (client.status !== 'connecting') return;
       if (gate.prepare === waitAndJoin) {
         gate.prepare = () => Promise.resolve();

@@ -1,7 +1,8 @@
 // Lets a native tick run once while role `queue` moves.
 //
 // Old pods take their ticks from the old server. New pods add the same schedules to the new one, so each tick exists
-// twice. Both kinds of pods reach the old server. There each claims a tick for its own server, and the first claim wins.
+// twice. Both kinds of pods reach the old server. There each claims a tick for its own server, and the first claim
+// wins.
 'use strict';
 
 const { redisOf } = require('./bullmq.cjs');
@@ -18,7 +19,12 @@ const TIMEOUT_MS = 2000;
 /** Time without claims after the old server has failed, so that a dead one does not delay each tick. */
 const PAUSE_MS = 30000;
 
-const OPTIONS = { enableOfflineQueue: true, retryStrategy: () => null, connectTimeout: TIMEOUT_MS, commandTimeout: TIMEOUT_MS };
+const OPTIONS = {
+  enableOfflineQueue: true,
+  retryStrategy: () => null,
+  connectTimeout: TIMEOUT_MS,
+  commandTimeout: TIMEOUT_MS,
+};
 
 /** @type {import('./leader-file.cjs').LeaderFile | undefined} */
 let leaderFile;
@@ -81,7 +87,7 @@ async function isDuplicate(job, schedule) {
     // The command fails with the same error.
     connection = duplicate(client, { ...leaderFile.optionsOf({ client: move.from }), ...OPTIONS }, () => {});
     if (await isStale(connection, job)) return true;
-    return await connection.eval(CLAIM, 1, key, ownServer, CLAIM_TTL_MS) !== ownServer;
+    return (await connection.eval(CLAIM, 1, key, ownServer, CLAIM_TTL_MS)) !== ownServer;
   } catch (error) {
     log(`warning: ticks may run twice, because the old server of role queue fails: ${error}`);
     pausedUntil = Date.now() + PAUSE_MS;

@@ -41,13 +41,16 @@ const databases = new WeakMap();
  */
 
 /** @type {(client: any, command: any, stream?: object) => any} Sends a command on a client's own connection. */
-const sendDirectly = (client, command, stream) => Object.getPrototypeOf(client).sendCommand.call(client, command, stream);
+const sendDirectly = (client, command, stream) =>
+  Object.getPrototypeOf(client).sendCommand.call(client, command, stream);
 
 /** @type {(event: string, args: unknown[]) => boolean} Whether Redis itself has sent this message, about a key. */
-const isKeyEvent = (event, args) => MESSAGE_EVENTS.includes(event) && /^__key(space|event)@/.test(String(args[event.startsWith('p') ? 1 : 0]));
+const isKeyEvent = (event, args) =>
+  MESSAGE_EVENTS.includes(event) && /^__key(space|event)@/.test(String(args[event.startsWith('p') ? 1 : 0]));
 
 /** @type {(command: any, send: () => void) => void} */
-const inContextOf = (command, send) => (contexts.get(command) || new AsyncResource('cabloy.command')).runInAsyncScope(send);
+const inContextOf = (command, send) =>
+  (contexts.get(command) || new AsyncResource('cabloy.command')).runInAsyncScope(send);
 
 const closedError = () => new Error('Connection is closed.');
 
@@ -67,7 +70,10 @@ class Twin {
     this.waiting = [];
     /** @type {Current | undefined} */
     this.current = undefined;
-    /** @type {{command: any, end: any}[]} Writes that no report has named. Each takes effect with the answer to `end`. */
+    /**
+     * Writes that no report has named. Each takes effect with the answer to `end`.
+     * @type {{command: any, end: any}[]}
+     */
     this.writes = [];
     /** @type {any[] | undefined} Commands of the open MULTI, with itself. */
     this.transaction = undefined;
@@ -100,7 +106,9 @@ class Twin {
     return connection.ready;
   }
 
-  /** @returns {boolean} Whether a command goes to the twin. Otherwise the client treats it as one without a connection. */
+  /**
+   * @returns {boolean} Whether a command goes to the twin. Otherwise the client treats it as one without a connection.
+   */
   takesCommands() {
     const { client, connection } = this;
     const isOpen = connection !== undefined && connection.redis.status === 'ready';
@@ -203,9 +211,14 @@ class Twin {
     if (type === 'transaction') this.followTransaction(command);
     if (type === 'scan') switchover.cursors.follow(command);
     if (type === 'setting' && !this.transaction) this.repeatOnOwnServer(command);
-    if (type === 'flush') switchover.warnOnce(`${name.toUpperCase()} does not reach the keys that are copied to ${switchover.to.server} already`);
+    if (type === 'flush')
+      switchover.warnOnce(
+        `${name.toUpperCase()} does not reach the keys that are copied to ${switchover.to.server} already`,
+      );
     if (name === 'select' && Number(command.args[0]) !== switchover.toOptions.db) {
-      switchover.warnOnce(`a client selects database ${command.args[0]}, whose keys are not copied to ${switchover.to.server}`);
+      switchover.warnOnce(
+        `a client selects database ${command.args[0]}, whose keys are not copied to ${switchover.to.server}`,
+      );
     }
     this.replaceDatabase(command, switchover.toOptions.db, switchover.fromOptions.db);
   }
@@ -233,7 +246,8 @@ class Twin {
 
   /** @param {any} command If it sets something up, such as a script, the new server gets it too. */
   repeatOnOwnServer(command) {
-    if (isLasting(command)) quietly(sendDirectly(this.client, this.ownCommand(command.constructor, [command.name, ...command.args])));
+    if (isLasting(command))
+      quietly(sendDirectly(this.client, this.ownCommand(command.constructor, [command.name, ...command.args])));
   }
 
   /**
@@ -246,7 +260,8 @@ class Twin {
     const { switchover } = this.borrower;
     command.promise.catch((/** @type {Error} */ error) => {
       // A client that has ended needs nothing.
-      if (this.client.status !== 'end') log(`warning: ${name.toUpperCase()} has failed on ${switchover.to.server}: ${error.message}`);
+      if (this.client.status !== 'end')
+        log(`warning: ${name.toUpperCase()} has failed on ${switchover.to.server}: ${error.message}`);
     });
     ownCommands.add(command);
     return command;
@@ -276,16 +291,18 @@ class Twin {
       else this.waiting.unshift(command);
       this.flush();
     };
-    step.resolve = (/** @type {unknown} */ reply) => finish(() => {
-      const isFinal = blocking.isFinalReply(reply);
-      if (isFinal) command.resolve(reply);
-      return isFinal;
-    });
-    step.reject = (/** @type {Error} */ error) => finish(() => {
-      const isFinal = blocking.isFinalError(error);
-      if (isFinal) command.reject(error);
-      return isFinal;
-    });
+    step.resolve = (/** @type {unknown} */ reply) =>
+      finish(() => {
+        const isFinal = blocking.isFinalReply(reply);
+        if (isFinal) command.resolve(reply);
+        return isFinal;
+      });
+    step.reject = (/** @type {Error} */ error) =>
+      finish(() => {
+        const isFinal = blocking.isFinalError(error);
+        if (isFinal) command.reject(error);
+        return isFinal;
+      });
     connection.redis.sendCommand(step);
     return command.promise;
   }
@@ -313,9 +330,15 @@ class Twin {
 
     if (name !== 'quit') this.hideKeyEvents(command);
     // The databases of a server share their channels, and PUBLISH would count this subscriber twice.
-    const onOld = name !== 'quit' && member.sharesChannels ? Promise.resolve() : connection.redis[name === 'quit' ? 'ping' : name](...command.args);
+    const onOld =
+      name !== 'quit' && member.sharesChannels
+        ? Promise.resolve()
+        : connection.redis[name === 'quit' ? 'ping' : name](...command.args);
     this.current = current;
-    current.done = onOld.then(toOwn, fail).catch(ignore).then(() => this.release(current));
+    current.done = onOld
+      .then(toOwn, fail)
+      .catch(ignore)
+      .then(() => this.release(current));
     return command.promise;
   }
 
@@ -338,14 +361,20 @@ class Twin {
    * @param {any} subscription
    */
   hideKeyEvents({ args }) {
-    const { client, member, borrower: { switchover } } = this;
-    if (switchover.fromOptions.db !== switchover.toOptions.db && args.some((/** @type {unknown} */ channel) => /^__key\w+@\d/.test(String(channel)))) {
+    const {
+      client,
+      member,
+      borrower: { switchover },
+    } = this;
+    if (
+      switchover.fromOptions.db !== switchover.toOptions.db &&
+      args.some((/** @type {unknown} */ channel) => /^__key\w+@\d/.test(String(channel)))
+    ) {
       switchover.warnOnce(`until the switchover, events about keys come from database ${switchover.fromOptions.db}`);
     }
     if (member.sharesChannels) return;
-    client.emit = (/** @type {string} */ event, /** @type {unknown[]} */ ...more) => (
-      !isKeyEvent(event, more) && Object.getPrototypeOf(client).emit.call(client, event, ...more)
-    );
+    client.emit = (/** @type {string} */ event, /** @type {unknown[]} */ ...more) =>
+      !isKeyEvent(event, more) && Object.getPrototypeOf(client).emit.call(client, event, ...more);
   }
 
   /**
@@ -414,7 +443,8 @@ class Twin {
     if (connection !== this.connection) return;
     const { client } = this;
     const { sent, unsent } = this.recall();
-    if (!client.options.autoResendUnfulfilledCommands) sent.splice(0).forEach(command => command.reject(error || closedError()));
+    if (!client.options.autoResendUnfulfilledCommands)
+      sent.splice(0).forEach(command => command.reject(error || closedError()));
     this.queueOffline([...sent, ...unsent]);
     if (client.stream) client.stream.destroy(error);
   }
@@ -484,7 +514,11 @@ class Twin {
   close() {
     const { connection, current } = this;
     delete this.client.emit;
-    const open = [...(current && current.command ? [current.command] : []), ...(connection ? connection.refused : []), ...this.waiting.splice(0)];
+    const open = [
+      ...(current && current.command ? [current.command] : []),
+      ...(connection ? connection.refused : []),
+      ...this.waiting.splice(0),
+    ];
     open.forEach(command => command.reject(closedError()));
     if (current && current.command) this.writes.push({ command: current.command, end: undefined });
     this.connection = undefined;

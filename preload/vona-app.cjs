@@ -49,7 +49,9 @@ async function adoptNextJob(queue, key) {
   const prefix = `repeat:${key}:`;
   for await (const found of redis.zscanStream(queue.toKey('delayed'), { match: `${prefix}*`, count: 1000 })) {
     /** @type {string[]} The reply has each ID with its score. */
-    const ticks = found.filter((/** @type {string} */ item) => item.startsWith(prefix)).map((/** @type {string} */ id) => id.slice(prefix.length));
+    const ticks = found
+      .filter((/** @type {string} */ item) => item.startsWith(prefix))
+      .map((/** @type {string} */ id) => id.slice(prefix.length));
     const next = ticks.find(tick => Number(tick) > Date.now());
     if (next) await redis.zadd(queue.toKey('repeat'), 'NX', next, key);
   }
@@ -68,7 +70,10 @@ function adapterOf(app) {
   expectMethods('lost schedules', () => app.bean.executor, ['newCtx']);
   expectMethods('skipped ticks', () => app.bean.onion.schedule, ['getOnionsEnabledCached']);
   expectMethods('tenants', () => service(app, 'instance'), ['instanceStartupIsolate']);
-  /** @type {Map<string, string>} Templates in Redis that are as declared, by key. A context costs a tenant's database. */
+  /**
+   * Templates in Redis that are as declared, by key. A context costs a tenant's database.
+   * @type {Map<string, string>}
+   */
   const verified = new Map();
   /** @type {(instanceName: string | null, use: () => any) => Promise<any>} */
   const withContext = (instanceName, use) => app.bean.executor.newCtx(use, { dbInfo: { level: 1 }, instanceName });
@@ -81,9 +86,13 @@ function adapterOf(app) {
     const key = service(app, 'schedule').getScheduleKey(tenant, name);
     const write = () => withContext(tenant, () => service(app, 'schedule').addSchedule(name, tenant));
     /** @type {(template: any) => unknown} The parts of a schedule's jobs that the app declares, as Redis has them. */
-    const declaredParts = ({ data: { options }, opts = {} }) => JSON.parse(JSON.stringify([options.jobOptions.repeat, options.dbInfo.clientName, opts]));
+    const declaredParts = ({ data: { options }, opts = {} }) =>
+      JSON.parse(JSON.stringify([options.jobOptions.repeat, options.dbInfo.clientName, opts]));
     // These options include `nativeScheduleHistory`.
-    const opts = { ...queue.jobsOpts, ...merged(service(app, 'schedule').scope.config.schedule.templateOptions, templateOptions) };
+    const opts = {
+      ...queue.jobsOpts,
+      ...merged(service(app, 'schedule').scope.config.schedule.templateOptions, templateOptions),
+    };
     return {
       queue,
       key,
@@ -93,19 +102,26 @@ function adapterOf(app) {
         if (!listed.includes(key)) return 'missing';
         const text = String(await (await redisOf(queue)).hmget(queue.toKey(`repeat:${key}`), 'data', 'opts'));
         if (verified.get(key) === text) return 'same';
-        const { template } = await queue.getJobScheduler(key) || {};
+        const { template } = (await queue.getJobScheduler(key)) || {};
         if (!template || !template.data) return 'different';
-        const data = await withContext(tenant, () => service(app, 'queue').prepareJobInfo(queueName, {}, { dbInfo, jobOptions: { repeat } }));
+        const data = await withContext(tenant, () =>
+          service(app, 'queue').prepareJobInfo(queueName, {}, { dbInfo, jobOptions: { repeat } }),
+        );
         if (!isDeepStrictEqual(declaredParts(template), declaredParts({ data, opts }))) return 'different';
         // Another process may have written between the two reads.
         if (text.startsWith(JSON.stringify(template.data))) verified.set(key, text);
         return 'same';
       },
-      runNow: async () => queue.add(key, (await queue.getJobScheduler(key)).template.data, { ...opts, jobId: `repeat:${key}:${Date.now()}` }),
+      runNow: async () =>
+        queue.add(key, (await queue.getJobScheduler(key)).template.data, {
+          ...opts,
+          jobId: `repeat:${key}:${Date.now()}`,
+        }),
       validate: () => findRepeatError(queue, repeat),
       async add(exists) {
         // Vona deletes a schedule before it adds it. One whose last tick is over would vanish instead of having ended.
-        if (exists && repeat.endDate) return queue.upsertJobScheduler(key, repeat, (await queue.getJobScheduler(key)).template);
+        if (exists && repeat.endDate)
+          return queue.upsertJobScheduler(key, repeat, (await queue.getJobScheduler(key)).template);
         if (!exists) await adoptNextJob(queue, key);
         return write();
       },
@@ -132,25 +148,29 @@ function adapterOf(app) {
       if (!instance || instance.disabled) return false;
       const options = { force: false, configInstanceBase: app.config.instance.instances[tenant] };
       // Vona counts a tenant as started before its last startups.
-      if (app.meta.appReadyInstances[tenant]) await withContext(tenant, () => service(app, 'startup').runStartupInstance(tenant, options));
+      if (app.meta.appReadyInstances[tenant])
+        await withContext(tenant, () => service(app, 'startup').runStartupInstance(tenant, options));
       else await service(app, 'instance').instanceStartupIsolate(tenant, options);
       return true;
     },
     scheduleStartup: SCHEDULE_STARTUP,
     // Vona decides in the context of the first tenant which schedules are enabled.
-    checkSchedules: tenant => withContext(tenant, async () => {
-      for (const { name, beanOptions } of declared()) {
-        const error = await stored(name, beanOptions.options, tenant).validate();
-        if (error) return new Error(`schedule ${name} is invalid: ${messageOf(error)}`);
-      }
-      return undefined;
-    }),
+    checkSchedules: tenant =>
+      withContext(tenant, async () => {
+        for (const { name, beanOptions } of declared()) {
+          const error = await stored(name, beanOptions.options, tenant).validate();
+          if (error) return new Error(`schedule ${name} is invalid: ${messageOf(error)}`);
+        }
+        return undefined;
+      }),
     declared() {
       /** @type {{name: string}[]} */
       const startups = app.bean.onion.startup.getOnionsEnabledCached();
       if (!startups.some(({ name }) => name === SCHEDULE_STARTUP)) return [];
       return declared().map(({ name, beanOptions: { options } }) => ({
-        name: name.replace(':', '.'), repeat: options.repeat, of: tenant => stored(name, options, tenant),
+        name: name.replace(':', '.'),
+        repeat: options.repeat,
+        of: tenant => stored(name, options, tenant),
       }));
     },
     queues: () => service(app, 'queue'),
@@ -158,7 +178,9 @@ function adapterOf(app) {
     workers: Number((app.meta.env || {}).SERVER_WORKERS) || undefined,
     scheduleOf(job) {
       const name = job.data && job.data.data && job.data.data.scheduleName;
-      return typeof name === 'string' && job.name.endsWith(name.replace(':', '.schedule.')) ? name.replace(':', '.') : undefined;
+      return typeof name === 'string' && job.name.endsWith(name.replace(':', '.schedule.'))
+        ? name.replace(':', '.')
+        : undefined;
     },
     async accept({ data }) {
       const own = declared().find(({ name }) => name === data.data.scheduleName);
@@ -199,7 +221,9 @@ function flagOf(runner, startup, tenant) {
 function watch(app) {
   const startups = new Startups(adapterOf(app));
   const methodsOf = (/** @type {string} */ name) => () => Object.getPrototypeOf(service(app, name));
-  if (patch('startups', methodsOf('startup'), 'runStartupInstance', (run, [tenant]) => startups.ofTenant(tenant, run))) {
+  if (
+    patch('startups', methodsOf('startup'), 'runStartupInstance', (run, [tenant]) => startups.ofTenant(tenant, run))
+  ) {
     patch('startups', methodsOf('startup'), 'runStartup', (run, [startup, instanceName]) => {
       const tenant = instanceName === null ? undefined : instanceName;
       const debounce = attempt('startups with debounce', () => debounceOf(app, startup));

@@ -11,7 +11,8 @@ const { attempt, giveUp, log, onWorkerClass, patch, reportMissing } = require('.
  * @callback Configure Corrects the variables that Vona has read.
  * @param {Record<string, string>} built Variables of the build.
  * @param {Record<string, string>} env Variables of the app.
- * @returns {(() => object) | undefined} Reader of the configuration to merge, unless the app merges it itself or needs none.
+ * @returns {(() => object) | undefined} Reader of the configuration to merge, unless the app merges it itself or needs
+ *   none.
  */
 
 /** A worker thread gets no signals, and has no socket to the agent. */
@@ -52,18 +53,30 @@ function hookShutdown() {
     require('./drain.cjs').hookQueues(methods, startDrain());
     if ('_getNextJob' in methods) return;
     giveUp(['held jobs'], 'BullMQ has no method _getNextJob');
-    patch('jobs at shutdown', () => methods, 'run', (run, _, worker) => {
-      unheld.add(worker);
-      return run();
-    });
+    patch(
+      'jobs at shutdown',
+      () => methods,
+      'run',
+      (run, _, worker) => {
+        unheld.add(worker);
+        return run();
+      },
+    );
   });
   // Vona ends the process five seconds after a signal. Node.js binds `emit` when the first listener is added.
-  patch('jobs at shutdown', () => process, 'emit', (emit, [event]) => {
-    if (!drain || !isStopSignal(event, drain)) return emit();
-    const paused = [...unheld].map(worker => worker.pause().catch((/** @type {Error} */ error) => log(`warning: a worker cannot pause: ${error}`)));
-    Promise.all([drain.end(), stopWorkers(event), ...paused]).then(emit);
-    return true;
-  });
+  patch(
+    'jobs at shutdown',
+    () => process,
+    'emit',
+    (emit, [event]) => {
+      if (!drain || !isStopSignal(event, drain)) return emit();
+      const paused = [...unheld].map(worker =>
+        worker.pause().catch((/** @type {Error} */ error) => log(`warning: a worker cannot pause: ${error}`)),
+      );
+      Promise.all([drain.end(), stopWorkers(event), ...paused]).then(emit);
+      return true;
+    },
+  );
   return startDrain;
 }
 
@@ -85,7 +98,10 @@ function install(configure, isApp) {
     // A script in the app's container may have workers too. It has none of Vona's two global variables.
     if (!isMainThread() || (!isFound && !('__bootstrapOptions__' in globalThis))) return undefined;
     // Vona creates its first worker in a startup, so it is too late to watch those.
-    giveUp(['startups', 'tenants', 'ticks', 'lost schedules'], isFound ? 'its start is not announced' : 'it has no global __app__');
+    giveUp(
+      ['startups', 'tenants', 'ticks', 'lost schedules'],
+      isFound ? 'its start is not announced' : 'it has no global __app__',
+    );
     if (!isFound) giveUp(['Redis settings'], 'it has no global __app__');
     link = link || new (require('./agent.cjs').AgentLink)(() => ({ started: true, ...reportMissing() }));
     return undefined;
@@ -96,21 +112,34 @@ function install(configure, isApp) {
     isFound = true;
     /** @type {(() => object) | undefined} */
     let read;
-    const canMerge = patch('Redis settings', () => app.options, 'config', async load => {
-      const files = await load();
-      return read ? { default: [...files.default, read] } : files;
-    });
-    if (canMerge) read = attempt('Redis settings', () => configure(/** @type {any} */ (globalThis).__bootstrapOptions__.env, app.options.env));
+    const canMerge = patch(
+      'Redis settings',
+      () => app.options,
+      'config',
+      async load => {
+        const files = await load();
+        return read ? { default: [...files.default, read] } : files;
+      },
+    );
+    if (canMerge)
+      read = attempt('Redis settings', () =>
+        configure(/** @type {any} */ (globalThis).__bootstrapOptions__.env, app.options.env),
+      );
     if (!isMainThread()) return;
 
     const drain = startDrain();
-    patch('startups', () => app.util, 'monkeyModule', (proceed, args) => {
-      if (args.includes('appStart')) {
-        startups = attempt('startups', () => require('./vona-app.cjs').watch(app));
-        drain.startups = startups;
-      }
-      return proceed();
-    });
+    patch(
+      'startups',
+      () => app.util,
+      'monkeyModule',
+      (proceed, args) => {
+        if (args.includes('appStart')) {
+          startups = attempt('startups', () => require('./vona-app.cjs').watch(app));
+          drain.startups = startups;
+        }
+        return proceed();
+      },
+    );
   }
   Object.defineProperty(globalThis, '__app__', { configurable: true, get: () => undefined, set });
 }
@@ -121,12 +150,14 @@ function configuredClients() {
   if (!app || !app.config) return [];
   const { base, clients } = app.config.redis;
   const suffix = ['test', 'dev'].includes((app.configMeta || app.config.meta).mode) ? '_local' : '';
-  return Object.keys(clients).filter(name => clients[name] && !clients[name].nodes).map(name => {
-    const client = clients[name];
-    if (client.sentinels) return { ...client };
-    const keyPrefix = client.keyPrefix === true ? `${name}_${app.name}${suffix}:` : client.keyPrefix;
-    return { ...base, ...client, keyPrefix };
-  });
+  return Object.keys(clients)
+    .filter(name => clients[name] && !clients[name].nodes)
+    .map(name => {
+      const client = clients[name];
+      if (client.sentinels) return { ...client };
+      const keyPrefix = client.keyPrefix === true ? `${name}_${app.name}${suffix}:` : client.keyPrefix;
+      return { ...base, ...client, keyPrefix };
+    });
 }
 
 module.exports = { configuredClients, install };

@@ -16,14 +16,18 @@ const REQUEUE_PAUSE_MS = 500;
 /** Time for which a process remembers such a tick. */
 const REMEMBER_MS = 600000;
 
-/** @type {Map<string, {since: number, step: string, count: number}>} Last decision about each tick that this code cannot run, by ID. */
+/**
+ * Last decision about each tick that this code cannot run, by ID.
+ * @type {Map<string, {since: number, step: string, count: number}>}
+ */
 const foreignTicks = new Map();
 
 /** @type {(job: any) => boolean} Whether it is no manual run. */
 const isTick = job => job.id.startsWith('repeat:');
 
 /** @type {(desired: import('./agent.cjs').DesiredState, job: any, schedule: string) => boolean} */
-const isSuspended = ({ suspended = [] }, job, schedule) => isTick(job) && suspended.some(name => name === 'app/*' || name === `app/${schedule}`);
+const isSuspended = ({ suspended = [] }, job, schedule) =>
+  isTick(job) && suspended.some(name => name === 'app/*' || name === `app/${schedule}`);
 
 /** @type {(job: any) => boolean} Whether it is the run that a rollout adds for a schedule with `immediately`. */
 function isRolloutRun(job) {
@@ -34,7 +38,10 @@ function isRolloutRun(job) {
   return job.opts.repeat.count === 1 && Boolean(jobOptions.repeat && jobOptions.repeat.immediately);
 }
 
-/** @type {(startups: import('./startups.cjs').Startups, job: any) => Promise<boolean>} Whether another pod should run it. */
+/**
+ * Whether another pod should run it.
+ * @type {(startups: import('./startups.cjs').Startups, job: any) => Promise<boolean>}
+ */
 async function isForOtherPod({ adapter, link, schedules }, job) {
   const name = schedules.isInCharge() && attempt('ticks', () => adapter.scheduleOf(job));
   if (!name || !schedules.declared) return false;
@@ -48,7 +55,11 @@ async function isForOtherPod({ adapter, link, schedules }, job) {
   const peers = await store.peers();
   const tick = { name, unclaimedMs: Date.now() - since };
   const step = isDeclared
-    ? rolloutRunStep({ ...tick, addedBy: await store.lastRollout(name), ageMs: Date.now() - job.timestamp }, schedules.ownRelease(), peers)
+    ? rolloutRunStep(
+        { ...tick, addedBy: await store.lastRollout(name), ageMs: Date.now() - job.timestamp },
+        schedules.ownRelease(),
+        peers,
+      )
     : tickStep(tick, schedules.ownRelease(), peers);
   foreignTicks.set(job.id, { since, step, count: last ? last.count + 1 : 1 });
   return step === 'requeue' || step === 'offer';
@@ -74,11 +85,13 @@ async function runJob({ adapter, link }, job, run) {
   const schedule = watches && attempt('ticks', () => adapter.scheduleOf(job));
   if (!schedule) return run();
   if (isSuspended(link.desired, job, schedule)) return 'cabloy:suspended';
-  if (job.opts.repeat && await isDuplicate(job, schedule)) return 'cabloy:duplicate';
-  const isAccepted = missing.has('skipped ticks') || await adapter.accept(job).catch(error => {
-    log(`warning: the app may skip a tick of ${schedule} unnoticed: ${error}`);
-    return true;
-  });
+  if (job.opts.repeat && (await isDuplicate(job, schedule))) return 'cabloy:duplicate';
+  const isAccepted =
+    missing.has('skipped ticks') ||
+    (await adapter.accept(job).catch(error => {
+      log(`warning: the app may skip a tick of ${schedule} unnoticed: ${error}`);
+      return true;
+    }));
   // Old code lets the framework delete a schedule only if it knows that no pod declares it.
   const foreign = foreignTicks.get(job.id);
   if (!isAccepted && outdated && !(foreign && foreign.step === 'retire')) return 'cabloy:skipped';
@@ -93,24 +106,37 @@ async function runJob({ adapter, link }, job, run) {
  * @param {import('./startups.cjs').Startups} startups
  */
 function hookTicks(methods, startups) {
-  patch('ticks', () => methods, 'callProcessJob', (run, [job]) => runJob(startups, job, run));
+  patch(
+    'ticks',
+    () => methods,
+    'callProcessJob',
+    (run, [job]) => runJob(startups, job, run),
+  );
   // This method schedules the next tick. A tick is handed back before that, so that ticks do not pile up.
-  patch('foreign ticks', () => methods, 'nextJobFromJobData', async (proceed, [data, id], worker) => {
-    if (!data || !/^(repeat:|cabloy~)/.test(id)) return proceed();
-    const job = attempt('foreign ticks', () => worker.createJob(data, id));
-    try {
-      if (!job || !await isForOtherPod(startups, job)) return proceed();
-      await requeue(worker, id, 'back');
-    } catch (error) {
-      log(`warning: job ${id} cannot be left to another pod: ${error}`);
-      return proceed();
-    }
-    // The worker must look at the queue again, and not repeat its last sleep.
-    worker.drained = false;
-    // Two workers that hold each other's ticks would do so for ever in equal pauses. So each tries the next job first.
-    const { count = 0 } = foreignTicks.get(id) || {};
-    return new Promise(resolve => { setTimeout(resolve, count % 2 === 1 ? 0 : Math.random() * REQUEUE_PAUSE_MS); });
-  });
+  patch(
+    'foreign ticks',
+    () => methods,
+    'nextJobFromJobData',
+    async (proceed, [data, id], worker) => {
+      if (!data || !/^(repeat:|cabloy~)/.test(id)) return proceed();
+      const job = attempt('foreign ticks', () => worker.createJob(data, id));
+      try {
+        if (!job || !(await isForOtherPod(startups, job))) return proceed();
+        await requeue(worker, id, 'back');
+      } catch (error) {
+        log(`warning: job ${id} cannot be left to another pod: ${error}`);
+        return proceed();
+      }
+      // The worker must look at the queue again, and not repeat its last sleep.
+      worker.drained = false;
+      // Two workers that hold each other's ticks would do so for ever in equal pauses. So each tries the next job
+      // first.
+      const { count = 0 } = foreignTicks.get(id) || {};
+      return new Promise(resolve => {
+        setTimeout(resolve, count % 2 === 1 ? 0 : Math.random() * REQUEUE_PAUSE_MS);
+      });
+    },
+  );
 }
 
 /**
@@ -120,12 +146,16 @@ function hookTicks(methods, startups) {
 function collectQueueNames() {
   /** @type {Set<string>} */
   const names = new Set();
-  onNew('ticks', methods => 'getNextJob' in methods || 'addBulk' in methods, emitter => {
-    // The constructor sets the name after this call.
-    queueMicrotask(() => {
-      if (typeof emitter.name === 'string' && names.size <= MAX_QUEUES) names.add(emitter.name);
-    });
-  });
+  onNew(
+    'ticks',
+    methods => 'getNextJob' in methods || 'addBulk' in methods,
+    emitter => {
+      // The constructor sets the name after this call.
+      queueMicrotask(() => {
+        if (typeof emitter.name === 'string' && names.size <= MAX_QUEUES) names.add(emitter.name);
+      });
+    },
+  );
   return () => (names.size > MAX_QUEUES ? [] : [...names]);
 }
 

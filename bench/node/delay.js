@@ -17,8 +17,12 @@ function forward(from, to) {
   from.on('error', () => from.destroy());
 }
 
-hosts.forEach((host, index) => net.createServer(client => {
-  const server = net.connect(6379, host);
-  forward(client, server);
-  forward(server, client);
-}).listen(7001 + index));
+hosts.forEach((host, index) =>
+  net
+    .createServer(client => {
+      const server = net.connect(6379, host);
+      forward(client, server);
+      forward(server, client);
+    })
+    .listen(7001 + index),
+);

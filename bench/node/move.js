@@ -11,7 +11,8 @@ const HOUR = 3600000;
  * @param {string} port
  * @returns {Queue}
  */
-const open = port => new Queue('bench', { prefix: 'bull_bench:queue', connection: { host: '127.0.0.1', port: Number(port) } });
+const open = port =>
+  new Queue('bench', { prefix: 'bull_bench:queue', connection: { host: '127.0.0.1', port: Number(port) } });
 
 /**
  * Adds jobs: half of them plain, a quarter delayed, and a quarter with priorities.
@@ -21,11 +22,13 @@ const open = port => new Queue('bench', { prefix: 'bull_bench:queue', connection
  */
 async function fill(queue, jobs) {
   for (let first = 0; first < jobs; first += BULK) {
-    await queue.addBulk(Array.from({ length: BULK }, (_, index) => {
-      const number = first + index;
-      const opts = [{ delay: HOUR + number }, { priority: 1 + number % 7 }, {}, {}][number % 4];
-      return { name: 'mail', data: { to: `user-${number}@example.com`, template: 'welcome' }, opts };
-    }));
+    await queue.addBulk(
+      Array.from({ length: BULK }, (_, index) => {
+        const number = first + index;
+        const opts = [{ delay: HOUR + number }, { priority: 1 + (number % 7) }, {}, {}][number % 4];
+        return { name: 'mail', data: { to: `user-${number}@example.com`, template: 'welcome' }, opts };
+      }),
+    );
   }
 }
 

@@ -10,14 +10,17 @@ const options = { connection: { host: '127.0.0.1', port: redis }, prefix: 'bull_
 /** @param {string} instanceName */
 async function start(instanceName) {
   const queue = new Queue(`${instanceName}||a-schedule.queue.schedule`, options);
-  await Promise.all(Array.from({ length: schedules }, (_, index) => {
-    const [scheduleName, repeat] = [`shop-report:task${index}`, { pattern: `${index % 60} * * * * *` }];
-    const more = { dbInfo: { level: 1 }, instanceName, queueNameSub: scheduleName, jobOptions: { repeat } };
-    const data = { queueName: 'a-schedule:schedule', data: { scheduleName }, options: more };
-    return queue.upsertJobScheduler(`${instanceName}.shop-report.schedule.task${index}`, repeat, { data });
-  }));
+  await Promise.all(
+    Array.from({ length: schedules }, (_, index) => {
+      const [scheduleName, repeat] = [`shop-report:task${index}`, { pattern: `${index % 60} * * * * *` }];
+      const more = { dbInfo: { level: 1 }, instanceName, queueNameSub: scheduleName, jobOptions: { repeat } };
+      const data = { queueName: 'a-schedule:schedule', data: { scheduleName }, options: more };
+      return queue.upsertJobScheduler(`${instanceName}.shop-report.schedule.task${index}`, repeat, { data });
+    }),
+  );
   new Worker(queue.name, async () => {}, options);
 }
 
-Promise.all(Array.from({ length: tenants }, (_, index) => start(`tenant-${index}`)))
-  .then(() => http.createServer((_, response) => response.end()).listen(port, '127.0.0.1'));
+Promise.all(Array.from({ length: tenants }, (_, index) => start(`tenant-${index}`))).then(() =>
+  http.createServer((_, response) => response.end()).listen(port, '127.0.0.1'),
+);

@@ -61,7 +61,8 @@ function attachSignal(run, response) {
     clearTimeout(timer);
     if (res) res.off('close', abortUnlessEnded);
     if (res && res.writableEnded) return;
-    const message = Date.now() >= deadline ? 'the deadline of the attempt has passed' : 'the agent closed the connection';
+    const message =
+      Date.now() >= deadline ? 'the deadline of the attempt has passed' : 'the agent closed the connection';
     controller.abort(Object.assign(new Error(message), { name: 'AbortError', code: 'ABORT_ERR' }));
   };
   const waitForDeadline = () => {

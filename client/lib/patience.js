@@ -19,9 +19,12 @@ function patience(deadline) {
         return value;
       } catch (error) {
         // The other half of the time is left for the answer, which names the parts.
-        if (giveUpAt === Infinity) giveUpAt = Date.now() + Math.min(MAX_OUTAGE_MS, (deadline.getTime() - Date.now()) / 2);
+        if (giveUpAt === Infinity)
+          giveUpAt = Date.now() + Math.min(MAX_OUTAGE_MS, (deadline.getTime() - Date.now()) / 2);
         if (Date.now() + PAUSE_MS >= giveUpAt) throw error;
-        await new Promise(resolve => { setTimeout(resolve, PAUSE_MS); });
+        await new Promise(resolve => {
+          setTimeout(resolve, PAUSE_MS);
+        });
       }
     }
   };

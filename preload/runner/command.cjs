@@ -16,7 +16,9 @@ const OUTPUT_MS = 500;
 
 /** @typedef {'timeout' | 'cancel' | 'shutdown'} StopCause */
 
-/** @typedef {{command: number, app: number, limit: number}} Shortage Memory in bytes when a command was killed for it. */
+/**
+ * @typedef {{command: number, app: number, limit: number}} Shortage Memory in bytes when a command was killed for it.
+ */
 
 /** @typedef {{line: string, earlierLines?: string[]}} Quote The last lines of the output. */
 
@@ -92,9 +94,12 @@ class Command {
     for (const pid of this.strays()) sendSignal(pid, signal);
   }
 
-  /** @returns {number[]} Processes of a stopped command that have left its group, as those of `timeout` and `setsid` do. */
+  /**
+   * @returns {number[]} Processes of a stopped command that have left its group, as those of `timeout` and `setsid` do.
+   */
   strays() {
-    const all = (this.stopCause || this.shortage) && HAS_PROC ? commandProcesses(`CABLOY_IDEMPOTENCY_KEY=${this.key}`) : [];
+    const all =
+      (this.stopCause || this.shortage) && HAS_PROC ? commandProcesses(`CABLOY_IDEMPOTENCY_KEY=${this.key}`) : [];
     return all.filter(other => other.group !== this.group).map(other => other.pid);
   }
 

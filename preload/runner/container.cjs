@@ -44,7 +44,9 @@ function readCommands() {
 function log(text) {
   try {
     fs.writeSync(2, `cabloy: ${text}\n`);
-  } catch { /* Nobody reads the log, or it is full. */ }
+  } catch {
+    /* Nobody reads the log, or it is full. */
+  }
 }
 
 /** @type {(error: any) => string} */
@@ -60,13 +62,17 @@ function describeStartError(error) {
 function sendReport(report) {
   try {
     /** @type {any} A connection to a Unix socket is open as soon as this call returns. */
-    const socket = require('net').connect(path.join(STATE_DIR, 'runner-reports.sock')).on('error', () => {});
+    const socket = require('net')
+      .connect(path.join(STATE_DIR, 'runner-reports.sock'))
+      .on('error', () => {});
     try {
       fs.writeSync(socket._handle.fd, `${JSON.stringify(report)}\n`);
     } finally {
       socket.destroy();
     }
-  } catch { /* The agent is older or down. Each report is repeated when that ends. */ }
+  } catch {
+    /* The agent is older or down. Each report is repeated when that ends. */
+  }
 }
 
 /** @param {unknown} error Why there is no runner. */
@@ -77,7 +83,10 @@ function reportStartError(error) {
 }
 
 /** @type {(ms: number) => Promise<void>} */
-const sleep = ms => new Promise(resolve => { setTimeout(resolve, ms); });
+const sleep = ms =>
+  new Promise(resolve => {
+    setTimeout(resolve, ms);
+  });
 
 /** @type {(ms: number) => unknown} */
 const block = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -124,7 +133,8 @@ function processes() {
 }
 
 /**
- * Returns the container's first process, if `pid` descends from it. One of `kubectl exec`, of a probe or of a hook does not.
+ * Returns the container's first process, if `pid` descends from it. One of `kubectl exec`, of a probe or of a hook does
+ * not.
  * @type {(pid: number, all: Process[], isInContainer: (pid: number) => boolean) => number | undefined}
  */
 function mainAncestor(pid, all, isInContainer) {
@@ -153,7 +163,10 @@ function headStartOf(pid) {
   return other && own ? (own.startedAt - other.startedAt) / TICKS_PER_SECOND : 0;
 }
 
-/** @typedef {Process & {starter: number, program: string}} Runner It has the ID and the script of the process that started it. */
+/**
+ * @typedef {Process & {starter: number, program: string}} Runner It has the ID and the script of the process that
+ *   started it.
+ */
 
 /** @returns {Runner | undefined} */
 function findRunner() {
@@ -186,7 +199,30 @@ function sendSignal(pid, signal) {
 }
 
 module.exports = {
-  BUSY, LOCK, MARKER, RESTART, STATE_DIR, STOP_SIGNALS, block, commandProcesses, findRunner, hasOpenCommand, hasRunner,
-  headStartOf, isDraining, isGateOpen, log, mainAncestor, mainAncestorOfSelf, mayBoot, processes, readCommands, readProc,
-  reportStartError, sendReport, sendSignal, sleep, wantsRestart,
+  BUSY,
+  LOCK,
+  MARKER,
+  RESTART,
+  STATE_DIR,
+  STOP_SIGNALS,
+  block,
+  commandProcesses,
+  findRunner,
+  hasOpenCommand,
+  hasRunner,
+  headStartOf,
+  isDraining,
+  isGateOpen,
+  log,
+  mainAncestor,
+  mainAncestorOfSelf,
+  mayBoot,
+  processes,
+  readCommands,
+  readProc,
+  reportStartError,
+  sendReport,
+  sendSignal,
+  sleep,
+  wantsRestart,
 };

@@ -14,15 +14,21 @@ const MAX_VARIABLES = 20;
 /** Variables that shells, package managers and the start scripts of frameworks set for themselves. */
 const OF_TOOLS = new RegExp(
   '^((npm|pnpm|yarn|berry|corepack|cabloy|egg|tsx)_.*|NODE(_OPTIONS|_PATH|_LOG_DIR)?|ENABLE_NODE_LOG|' +
-  '(INIT|PROJECT)_CWD|(OLD)?PWD|PATH|HOME|SHLVL|_|(FORCE_)?COLOR|EDITOR)$',
+    '(INIT|PROJECT)_CWD|(OLD)?PWD|PATH|HOME|SHLVL|_|(FORCE_)?COLOR|EDITOR)$',
   'i',
 );
 
-/** @type {(own: NodeJS.ProcessEnv, ofRunner: string[]) => string[]} Returns the names that the runner lacks or has otherwise. */
+/**
+ * Returns the names that the runner lacks or has otherwise.
+ * @type {(own: NodeJS.ProcessEnv, ofRunner: string[]) => string[]}
+ */
 function missingVariables(own, ofRunner) {
   /** @type {(name: string) => boolean} */
   const isMissing = name => !ofRunner.includes(Buffer.from(`${name}=${own[name]}`).toString('latin1'));
-  return Object.keys(own).filter(name => !OF_TOOLS.test(name) && isMissing(name)).sort().slice(0, MAX_VARIABLES);
+  return Object.keys(own)
+    .filter(name => !OF_TOOLS.test(name) && isMissing(name))
+    .sort()
+    .slice(0, MAX_VARIABLES);
 }
 
 /** @param {boolean} hasMigrations They run before the runner of a helper makes way for that of the app. */

@@ -5,8 +5,18 @@
 const fs = require('fs');
 const path = require('path');
 const {
-  LOCK, MARKER, STOP_SIGNALS, block, hasRunner, isDraining, log, mainAncestorOfSelf, mayBoot, readCommands,
-  reportStartError, wantsRestart,
+  LOCK,
+  MARKER,
+  STOP_SIGNALS,
+  block,
+  hasRunner,
+  isDraining,
+  log,
+  mainAncestorOfSelf,
+  mayBoot,
+  readCommands,
+  reportStartError,
+  wantsRestart,
 } = require('./container.cjs');
 const { reportMismatch } = require('./environment.cjs');
 const { delayShutdown, drainsCommands } = require('./shutdown.cjs');
@@ -75,7 +85,8 @@ function waitForMigrations(main, tasks) {
       log('the container restarts, so that its startup probe cannot end the next attempt at a startup task');
       process.exit(1);
     }
-    if (waited % REMIND_MS === 0) log(`the app waits for ${tasks.join(', ')}, before ${program} starts; cabloy status shows how far that is`);
+    if (waited % REMIND_MS === 0)
+      log(`the app waits for ${tasks.join(', ')}, before ${program} starts; cabloy status shows how far that is`);
     if (waited > 0 && waited % SUPERVISE_MS === 0) ensureRunner(main);
     block(POLL_MS);
   }

@@ -44,13 +44,15 @@ function lastLines(output) {
   const text = STACK.reduce((rest, pattern) => rest.replace(pattern, ''), output.replace(COLOURS, ''));
   /** @type {(line: string | undefined) => string | undefined} */
   const tagOf = line => (ERROR_TAG.exec(line || '') || [])[0];
-  return text
-    .split(/[\r\n]/)
-    .filter(line => !FILLER.test(line))
-    .filter((line, index, lines) => !tagOf(line) || tagOf(line) !== tagOf(lines[index - 1]))
-    .slice(-QUOTED_LINES)
-    // The conversion replaces half a surrogate pair, which the agent would refuse.
-    .map(line => Buffer.from(line.trim().slice(0, MAX_QUOTED_CHARACTERS)).toString());
+  return (
+    text
+      .split(/[\r\n]/)
+      .filter(line => !FILLER.test(line))
+      .filter((line, index, lines) => !tagOf(line) || tagOf(line) !== tagOf(lines[index - 1]))
+      .slice(-QUOTED_LINES)
+      // The conversion replaces half a surrogate pair, which the agent would refuse.
+      .map(line => Buffer.from(line.trim().slice(0, MAX_QUOTED_CHARACTERS)).toString())
+  );
 }
 
 /** @type {(bytes: Buffer) => number} Returns the length of the next write, or 0 if its line has not ended yet. */
@@ -67,7 +69,12 @@ let lastWrite = Promise.resolve();
 
 /** @type {(to: NodeJS.WriteStream, bytes: Buffer) => Promise<unknown>} It also resolves if nobody reads the log. */
 function write(to, bytes) {
-  lastWrite = lastWrite.then(() => new Promise(resolve => { to.write(bytes, resolve); }));
+  lastWrite = lastWrite.then(
+    () =>
+      new Promise(resolve => {
+        to.write(bytes, resolve);
+      }),
+  );
   return lastWrite;
 }
 
@@ -112,7 +119,10 @@ class Output {
       const copies = [process.stdout, process.stderr].map((to, index) => {
         const fifo = this.fifos[index];
         const from = fifo ? fifo.reader : child.stdio && child.stdio[index + 1];
-        return from && this.copy(/** @type {net.Socket} */ (from), to).catch(error => log(`warning: output is lost: ${error}`));
+        return (
+          from &&
+          this.copy(/** @type {net.Socket} */ (from), to).catch(error => log(`warning: output is lost: ${error}`))
+        );
       });
       return { child, copied: Promise.all(copies) };
     } finally {

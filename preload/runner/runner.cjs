@@ -9,8 +9,23 @@ const net = require('net');
 const path = require('path');
 const { Command, GRACE_MS } = require('./command.cjs');
 const {
-  BUSY, LOCK, MARKER, RESTART, STATE_DIR, commandProcesses, hasRunner, headStartOf, isDraining, isGateOpen, log, mayBoot,
-  readCommands, reportStartError, sendReport, sendSignal, sleep,
+  BUSY,
+  LOCK,
+  MARKER,
+  RESTART,
+  STATE_DIR,
+  commandProcesses,
+  hasRunner,
+  headStartOf,
+  isDraining,
+  isGateOpen,
+  log,
+  mayBoot,
+  readCommands,
+  reportStartError,
+  sendReport,
+  sendSignal,
+  sleep,
 } = require('./container.cjs');
 const { MemoryGuard } = require('./memory.cjs');
 
@@ -51,7 +66,10 @@ const VARIABLES = {
  * @property {string[]} [fifos] Files in the state folder for its output.
  */
 
-/** @typedef {import('./command.cjs').Ending | {end: 'unknownRun' | 'unknownCommand'} | {end: 'deferred', why: string}} Reply */
+/**
+ * @typedef {import('./command.cjs').Ending | {end: 'unknownRun' | 'unknownCommand'} | {end: 'deferred', why: string}}
+ *   Reply
+ */
 
 /** @typedef {{call: Call, command?: Command, isCancelled?: boolean, reply?: Promise<Reply>}} Attempt */
 
@@ -75,14 +93,16 @@ function environmentOf(call) {
 }
 
 /** @type {(name: string) => Promise<net.Server | undefined>} It returns nothing if another process has that name. */
-const takeLock = name => new Promise((resolve, reject) => {
-  const server = net.createServer(client => client.destroy());
-  server.on('error', (/** @type {NodeJS.ErrnoException} */ error) => {
-    if (error.code === 'EADDRINUSE') resolve(undefined);
-    else reject(new Error(`no abstract socket (${error.code}), which Node.js 20.4 to 20.7 lack: use another version`));
+const takeLock = name =>
+  new Promise((resolve, reject) => {
+    const server = net.createServer(client => client.destroy());
+    server.on('error', (/** @type {NodeJS.ErrnoException} */ error) => {
+      if (error.code === 'EADDRINUSE') resolve(undefined);
+      else
+        reject(new Error(`no abstract socket (${error.code}), which Node.js 20.4 to 20.7 lack: use another version`));
+    });
+    server.listen(`\0${name}`, () => resolve(server));
   });
-  server.listen(`\0${name}`, () => resolve(server));
-});
 
 /** `cabloy dev` ends the runner by closing its input. */
 const isOnLaptop = process.argv[2] === '--dev';
@@ -146,7 +166,9 @@ async function reclaimLock() {
   offerLock();
   if (orphanedAt === undefined) return true;
   if (Date.now() < orphanedAt + HANDOVER_MS) return false;
-  lock = lock || await takeLock(LOCK) || lock;
+  const taken = lock ? undefined : await takeLock(LOCK);
+  // Another attempt may have taken it meanwhile.
+  lock = lock || taken;
   return lock !== undefined;
 }
 
@@ -160,7 +182,8 @@ let isRestarting = false;
 function makeRoom(latestStart) {
   if (!isRestarting && headStart + process.uptime() <= latestStart) return undefined;
   if (headStart + MARGIN_MS / 1000 > latestStart) {
-    const error = `Node.js starts ${Math.ceil(headStart)} s after its container, so the startup probe could end this task: raise its failureThreshold`;
+    const cause = `Node.js starts ${Math.ceil(headStart)} s after its container`;
+    const error = `${cause}, so the startup probe could end this task: raise its failureThreshold`;
     return { end: 'cannotStart', error };
   }
   if (!isRestarting && ![...open].some(other => other.command)) {
@@ -177,7 +200,8 @@ async function run(attempt) {
   // A cancelled run has ended for the ledger, but its processes have some seconds left.
   const ending = [...open].filter(other => other.call.name === call.name && other.command && other.command.stopCause);
   await Promise.all(ending.map(other => other.reply));
-  if (!await reclaimLock()) return { end: 'deferred', why: "the app's own runner takes over" };
+  const hasLock = await reclaimLock();
+  if (!hasLock) return { end: 'deferred', why: "the app's own runner takes over" };
 
   const { commands, beforeBoot, pauseSeconds, startupSeconds = Infinity } = readCommands();
   if (!Object.keys(commands).includes(call.command)) return { end: 'unknownCommand' };
@@ -205,24 +229,30 @@ async function run(attempt) {
   return ended;
 }
 
-/** @type {(call: Call) => Attempt} An agent that has restarted may start a task of its pod again, and then shares the open attempt. */
+/**
+ * An agent that has restarted may start a task of its pod again, and then shares the open attempt.
+ * @type {(call: Call) => Attempt}
+ */
 function start(call) {
   const shared = [...open].find(other => other.call.id === call.id && other.command && !other.command.stopCause);
   if (shared) return shared;
   /** @type {Attempt} */
   const attempt = { call };
-  attempt.reply = run(attempt).catch(error => /** @type {Reply} */ ({ end: 'cannotStart', error: error.message })).finally(() => {
-    open.delete(attempt);
-    remembered.push(attempt);
-    remembered.splice(0, remembered.length - MAX_REMEMBERED);
-    publishState();
-  });
+  attempt.reply = run(attempt)
+    .catch(error => /** @type {Reply} */ ({ end: 'cannotStart', error: error.message }))
+    .finally(() => {
+      open.delete(attempt);
+      remembered.push(attempt);
+      remembered.splice(0, remembered.length - MAX_REMEMBERED);
+      publishState();
+    });
   open.add(attempt);
   return attempt;
 }
 
 /** @type {(call: Call) => Attempt | undefined} */
-const find = call => [...open, ...remembered].find(other => other.call.id === call.id && other.call.deadline === call.deadline);
+const find = call =>
+  [...open, ...remembered].find(other => other.call.id === call.id && other.call.deadline === call.deadline);
 
 /** @type {net.Socket | undefined} */
 let socket;
@@ -231,7 +261,11 @@ function connect() {
   const link = net.connect(path.join(STATE_DIR, 'commands.sock')).setEncoding('utf8');
   socket = link;
   // Each error also closes the socket. The agent says that no runner is connected.
-  link.on('error', () => {}).on('close', () => { socket = undefined; });
+  link
+    .on('error', () => {})
+    .on('close', () => {
+      socket = undefined;
+    });
   link.on('connect', () => {
     lastReport.text = '';
     publishState();
@@ -242,19 +276,21 @@ function connect() {
   link.on('data', text => {
     const lines = (rest + text).split('\n');
     rest = lines.pop() || '';
-    lines.map(line => JSON.parse(line)).forEach(async ({ order, number, call }) => {
-      if (order === 'cancel') {
-        const cancelled = awaited.get(number);
-        if (cancelled) cancelled.isCancelled = true;
-        if (cancelled && cancelled.command) cancelled.command.stop('cancel');
-        return;
-      }
-      const attempt = order === 'start' ? start(call) : find(call);
-      if (attempt) awaited.set(number, attempt);
-      const reply = attempt ? await attempt.reply : { end: 'unknownRun' };
-      awaited.delete(number);
-      link.write(`${JSON.stringify({ number, ...reply })}\n`);
-    });
+    lines
+      .map(line => JSON.parse(line))
+      .forEach(async ({ order, number, call }) => {
+        if (order === 'cancel') {
+          const cancelled = awaited.get(number);
+          if (cancelled) cancelled.isCancelled = true;
+          if (cancelled && cancelled.command) cancelled.command.stop('cancel');
+          return;
+        }
+        const attempt = order === 'start' ? start(call) : find(call);
+        if (attempt) awaited.set(number, attempt);
+        const reply = attempt ? await attempt.reply : { end: 'unknownRun' };
+        awaited.delete(number);
+        link.write(`${JSON.stringify({ number, ...reply })}\n`);
+      });
   });
 }
 
@@ -282,7 +318,9 @@ async function main() {
   // Without a reader of the log, the commands must still end in order.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   let isEnding = false;
-  const end = () => { isEnding = true; };
+  const end = () => {
+    isEnding = true;
+  };
   process.on('SIGTERM', end).on('SIGINT', end);
   if (isOnLaptop) {
     process.stdin.on('end', end).resume();
@@ -305,4 +343,6 @@ async function main() {
   }
 }
 
-main().catch(reportStartError).then(() => process.exit());
+main()
+  .catch(reportStartError)
+  .then(() => process.exit());

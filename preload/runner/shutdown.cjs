@@ -4,14 +4,24 @@
 // runner. A startup task may call the app, so for that the signal itself waits.
 'use strict';
 
-const { STOP_SIGNALS, block, findRunner, hasOpenCommand, hasRunner, isDraining, isGateOpen } = require('./container.cjs');
+const {
+  STOP_SIGNALS,
+  block,
+  findRunner,
+  hasOpenCommand,
+  hasRunner,
+  isDraining,
+  isGateOpen,
+} = require('./container.cjs');
 
 const POLL_MS = 250;
 
 /** Without a pause, the stop signal can come this long before the agent's notice that the pod ends. */
 const NOTICE_DELAY_MS = 2000;
 
-/** @typedef {'idle' | 'listening' | 'ended'} State A listener changes how a signal ends the app, so it is mostly absent. */
+/**
+ * @typedef {'idle' | 'listening' | 'ended'} State A listener changes how a signal ends the app, so it is mostly absent.
+ */
 
 /** When the pod ends, the runner stays only while a command runs. */
 const drainsCommands = () => isDraining() && hasRunner();
@@ -62,7 +72,10 @@ function delayShutdown({ commands, beforeBoot, pauseSeconds }) {
     enter(needsListeners ? 'listening' : 'idle');
   }
 
-  /** @param {NodeJS.Signals} signal It has no handler. The app runs on meanwhile, as the first process of a container does. */
+  /**
+   * @param {NodeJS.Signals} signal It has no handler. The app runs on meanwhile, as the first process of a container
+   *   does.
+   */
   function endBy(signal) {
     if (mustWait()) {
       setTimeout(endBy, POLL_MS, signal);

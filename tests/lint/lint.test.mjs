@@ -54,6 +54,11 @@ test('a retired word is refused in each form of a name, and in comments', () => 
   }
 });
 
+test('JavaScript has the same retired words, and its texts do not count', () => {
+  assert.match(lint('words.mjs', { 'a.cjs': '/**\n * The first orders.\n */' }), /"orders" is retired/);
+  assert.equal(lint('words.mjs', { 'a.cjs': "log('no news', `no orders`, Math.floor(1));" }), '');
+});
+
 test('a stored name may keep a retired word, and a longer word may contain one', () => {
   const code = `#[serde(rename = "unproved")] // Stored as \`unproved\`.\nfn allowed() { ('"', r#"a "news" b"#, renews.floor()); }`;
   assert.equal(lint('words.mjs', { 'a.rs': code }), '');

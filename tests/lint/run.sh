@@ -37,6 +37,8 @@ new '*.rs' | xargs node $lint/words.mjs
 cargo deny --locked --log-level error check bans licenses sources
 
 new '*.js' '*.mjs' '*.cjs' | xargs -r $lint/node_modules/.bin/eslint --config $lint/eslint.config.mjs
+new '*.js' '*.mjs' '*.cjs' | without_tests | xargs -r $lint/node_modules/.bin/prettier --log-level warn --check
+new '*.js' '*.mjs' '*.cjs' | without_tests | xargs -r node $lint/words.mjs
 files=$(new '*.js' '*.mjs' '*.cjs' | without_tests | sed 's|.*|"../../&"|' | paste -sd,)
 echo "{\"extends\": \"./tsconfig.json\", \"files\": [$files]}" >$lint/tsconfig.files.json
 $lint/node_modules/.bin/tsc --project $lint/tsconfig.files.json

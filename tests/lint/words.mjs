@@ -1,4 +1,4 @@
-// Fails if Rust code has a word of retired-words.txt, a variable `it`, or a line that rustfmt would skip.
+// Fails if Rust or JavaScript has a word of retired-words.txt or a variable `it`, or a line that rustfmt would skip.
 // Usage: words.mjs FILE...
 //
 // It reads identifiers and comments. Strings do not count, because stored names and released messages never change.
@@ -8,6 +8,9 @@ import { readFileSync } from 'node:fs';
 const MAX_COLUMNS = 100;
 
 const TOKEN = /\/\/.*|\bb?r(#*)"[^]*?"\1|"(?:[^"\\]|\\[^])*"|'(?:[^'\\\n]|\\.[^'\n]*)'|\w+/g;
+
+/** JavaScript also has block comments, templates, and whole texts in single quotes. */
+const JS_TOKEN = /\/\/.*|\/\*[^]*?\*\/|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`(?:[^`\\]|\\[^])*`|\w+/g;
 
 /** Lines of retired-words.txt: the forms of a word, a colon, and what to write. */
 const RETIRED = readFileSync(new URL('retired-words.txt', import.meta.url), 'utf8')
@@ -35,15 +38,16 @@ function faultsOfToken(token) {
 /** Returns the faults of a file, each with its line. */
 function faultsOf(file, text) {
   const faults = [];
-  for (const { 0: token, index } of text.matchAll(TOKEN)) {
-    const isLiteral = /^(b?r#*)?["']/.test(token);
-    const isOfStd = /^(floor\(\)|floor_char_boundary)/.test(text.slice(index, index + 20));
+  const isRust = file.endsWith('.rs');
+  for (const { 0: token, index } of text.matchAll(isRust ? TOKEN : JS_TOKEN)) {
+    const isLiteral = /^(b?r#*)?["'`]/.test(token);
+    const isOfStd = /^(floor\(|floor_char_boundary)/.test(text.slice(index, index + 20));
     if (isLiteral || isOfStd) continue;
     for (const fault of faultsOfToken(token)) faults.push([text.slice(0, index).split('\n').length, fault]);
   }
   // Tests may have long lines of JSON.
   const isTest = /(^|\/)(\w*tests|bench|benches|fixtures|fake_api)(\.rs|\/)/.test(file);
-  const lines = isTest ? [] : text.split(/^mod tests \{/m)[0].split('\n');
+  const lines = isTest || !isRust ? [] : text.split(/^mod tests \{/m)[0].split('\n');
   for (const [index, line] of lines.entries()) {
     if ([...line].length > MAX_COLUMNS && !line.trimStart().startsWith('//')) {
       faults.push([index + 1, `the line has more than ${MAX_COLUMNS} columns; continue a string with \\`]);

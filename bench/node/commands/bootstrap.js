@@ -49,12 +49,14 @@ async function main() {
   const command = index => (index % 2 === 0 ? ['set', `key ${index}`, 'value'] : ['get', 'row']);
   const singly = () => {
     let left = COMMANDS;
-    return Promise.all(Array.from({ length: AT_ONCE }, async () => {
-      while (left > 0) {
-        const [name, key, value] = command(left--);
-        await (name === 'set' ? client.set(key, value) : client.get(key));
-      }
-    }));
+    return Promise.all(
+      Array.from({ length: AT_ONCE }, async () => {
+        while (left > 0) {
+          const [name, key, value] = command(left--);
+          await (name === 'set' ? client.set(key, value) : client.get(key));
+        }
+      }),
+    );
   };
   const inPipelines = async () => {
     for (let first = 0; first < COMMANDS; first += PIPELINE) {

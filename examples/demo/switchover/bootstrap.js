@@ -1,5 +1,5 @@
-// Sells numbered tickets as fast as it can, and counts each wrong result. It is no Vona app, but it gets its Redis clients
-// as one does: the preload recognizes this file name, and provides the configuration in CABLOY_APP_CONFIG.
+// Sells numbered tickets as fast as it can, and counts each wrong result. It is no Vona app, but it gets its Redis
+// clients as one does: the preload recognizes this file name, and provides the configuration in CABLOY_APP_CONFIG.
 'use strict';
 
 const http = require('http');
@@ -9,12 +9,12 @@ const { Redis } = require('ioredis');
 let isStopping = false;
 
 /**
- * Takes the lock, draws the next number, and signs a user in or out. The operator does not know the database of `audit`,
- * so that one never moves. It has the expected values and the results.
+ * Takes the lock, draws the next number, and signs a user in or out. The operator does not know the database of
+ * `audit`, so that one never moves. It has the expected values and the results.
  * @param {Record<string, Redis>} clients
  */
 async function sellTicket({ locks, cache, audit }) {
-  if (!await locks.set('lock', 'taken', 'PX', 30000, 'NX')) return;
+  if (!(await locks.set('lock', 'taken', 'PX', 30000, 'NX'))) return;
   const holders = await audit.incr('holders');
   const expected = await audit.hincrby('results', 'tickets', 1);
 
@@ -25,7 +25,8 @@ async function sellTicket({ locks, cache, audit }) {
 
   const isRight = holders === 1 && number === expected && wasSignedIn === (expected % 2 === 0);
   const wrong = await audit.hincrby('results', 'wrong', isRight ? 0 : 1);
-  if (await audit.set('logged', 'yes', 'EX', 2, 'NX')) console.log(`${process.env.HOSTNAME} ticket ${number}, wrong results: ${wrong}`);
+  if (await audit.set('logged', 'yes', 'EX', 2, 'NX'))
+    console.log(`${process.env.HOSTNAME} ticket ${number}, wrong results: ${wrong}`);
   await audit.decr('holders');
   await locks.del('lock');
 }
