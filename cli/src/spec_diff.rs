@@ -8,6 +8,9 @@ use serde_json::Value;
 /// Maximum number of characters of a value that are shown.
 const MAX_VALUE: usize = 60;
 
+/// Number of equal characters that are shown before a difference.
+const CONTEXT: usize = 20;
+
 /// Changed field.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Difference {
@@ -49,7 +52,7 @@ fn compare(path: &str, before: &Value, after: &Value, found: &mut Vec<Difference
     let Some((old, new)) = named(before).zip(named(after)) else {
         found.push(Difference {
             path: path.to_owned(),
-            change: format!("{} -> {}", text(before), text(after)),
+            change: describe_change(&text(before), &text(after)),
         });
         return;
     };
@@ -86,16 +89,34 @@ fn named(list: &Value) -> Option<Vec<(&str, &Value)>> {
 }
 
 fn text(value: &Value) -> String {
-    let text = match value {
+    match value {
         Value::Null => "unset".to_owned(),
         Value::String(text) => text.clone(),
         value => value.to_string(),
-    };
-    if text.chars().count() > MAX_VALUE {
-        let start: String = text.chars().take(MAX_VALUE).collect();
-        return format!("{start}...");
     }
-    text
+}
+
+/// Returns both values. Long ones start shortly before their first difference.
+fn describe_change(before: &str, after: &str) -> String {
+    let common = before
+        .chars()
+        .zip(after.chars())
+        .take_while(|(old, new)| old == new)
+        .count();
+    let is_long = |value: &str| value.chars().count() > MAX_VALUE;
+    let skipped = if is_long(before) || is_long(after) {
+        common.saturating_sub(CONTEXT)
+    } else {
+        0
+    };
+    let excerpt = |value: &str| {
+        let mut rest = value.chars().skip(skipped);
+        let shown: String = rest.by_ref().take(MAX_VALUE).collect();
+        let start = if skipped > 0 { "..." } else { "" };
+        let end = if rest.next().is_some() { "..." } else { "" };
+        format!("{start}{shown}{end}")
+    };
+    format!("{} -> {}", excerpt(before), excerpt(after))
 }
 
 #[cfg(test)]
@@ -130,6 +151,16 @@ mod tests {
             "schedules.nightly-report.target.http.path: /api/shop/report/nightly -> /night",
         ];
         assert_eq!(fields, wanted);
+    }
+
+    #[test]
+    fn two_long_values_show_where_they_differ() {
+        let long = |middle: &str| format!("{}{middle}{}", "报".repeat(70), "z".repeat(70));
+        let shown = |middle: &str| format!("...{}{middle}{}...", "报".repeat(20), "z".repeat(37));
+        assert_eq!(
+            describe_change(&long("NEW"), &long("ALL")),
+            format!("{} -> {}", shown("NEW"), shown("ALL"))
+        );
     }
 
     #[test]
