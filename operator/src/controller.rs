@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use cabloy_crds::{CabloyClusterSpec, object_names::PAUSED};
 use cabloy_plan::{
-    AgentPod, BuildError, ClusterRef, ObservedState, Prepared, ReadError, Requests, StoredCluster,
+    BuildError, ClusterRef, ObservedState, Prepared, ReadError, Requests, StoredCluster,
     ValidatedCluster, ValidationError, build_requests,
 };
 use jiff::Timestamp;
@@ -44,15 +44,6 @@ use crate::former;
 
 /// Interval between two attempts to remove a finalizer from a deleted resource.
 const FINALIZER_RETRY: Duration = Duration::from_secs(5);
-
-/// Interval between two reconciliations while an Argo Rollout is in progress. The operator does not watch Rollouts.
-const ROLLOUT_POLL: Duration = Duration::from_secs(5);
-
-/// Interval between two reconciliations while a pod terminates. No event says that it has failed to end in time.
-const TERMINATION_POLL: Duration = Duration::from_secs(10);
-
-/// Interval between two reconciliations while a terminating pod without the agent boots. No event says that it serves.
-const UNGATED_POLL: Duration = Duration::from_secs(2);
 
 /// Reason why a reconciliation failed, with one variant for each step.
 #[derive(Debug, thiserror::Error)]
@@ -232,34 +223,7 @@ async fn run_steps(
     let outcome = status::Outcome::Applied(&validated, &applied);
     let next =
         status_writer::update_status(resource, identity, &observed, &outcome, context).await?;
-
-    if next.delay > UNGATED_POLL && has_ending_ungated_pod(&observed) {
-        return Ok(Requeue::new(
-            UNGATED_POLL,
-            "a pod without the agent may serve",
-        ));
-    }
-    if is_argo_rollout_in_progress(&observed) {
-        return Ok(Requeue::new(ROLLOUT_POLL, "an Argo Rollout is in progress"));
-    }
-    let is_ending = |pod: &AgentPod| pod.terminating && !pod.is_overdue;
-    if next.delay > TERMINATION_POLL && observed.pods.iter().any(is_ending) {
-        return Ok(Requeue::new(TERMINATION_POLL, "a pod should end soon"));
-    }
-    Ok(next)
-}
-
-fn has_ending_ungated_pod(observed: &ObservedState) -> bool {
-    let revisions = observed.ungated.values().flatten();
-    let mut pods = revisions.flat_map(|revision| &revision.pods);
-    pods.any(|pod| pod.is_ending && pod.ready_at.is_none())
-}
-
-fn is_argo_rollout_in_progress(observed: &ObservedState) -> bool {
-    observed.rollouts.iter().any(|(reference, _)| {
-        let live = observed.live(reference);
-        live.is_some_and(|live| !live.is_rolled_out(reference.kind))
-    })
+    Ok(next.or_sooner_for(&observed))
 }
 
 /// Validates a resource. The rules of the schema take longest, so they run once for each generation.

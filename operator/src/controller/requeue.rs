@@ -3,7 +3,7 @@
 use super::status;
 use cabloy_crds::problem::{ConditionStatus, ProblemKind};
 use cabloy_crds::{CabloyClusterStatus, redis_edit::EditStep, resource::ScheduleStatus};
-use cabloy_plan::REPLACEMENT_TIME;
+use cabloy_plan::{ObservedState, REPLACEMENT_TIME};
 use jiff::Timestamp;
 use kube::runtime::controller::Action;
 use std::time::{Duration, Instant};
@@ -29,6 +29,15 @@ const MOVE_REQUEUE: Duration = Duration::from_secs(3);
 /// Interval between two reconciliations until agents have tested an edit of Redis.
 const TEST_REQUEUE: Duration = Duration::from_millis(400);
 
+/// Interval between two reconciliations while an Argo Rollout is in progress. The operator does not watch Rollouts.
+const ROLLOUT_POLL: Duration = Duration::from_secs(5);
+
+/// Interval between two reconciliations while a pod terminates. No event says that it has failed to end in time.
+const TERMINATION_POLL: Duration = Duration::from_secs(10);
+
+/// Interval between two reconciliations while a terminating pod without the agent boots. No event says that it serves.
+const UNGATED_POLL: Duration = Duration::from_secs(2);
+
 /// Minimum time between two reconciliations, per pod of the resource: 10 seconds with 10,000 pods.
 const COOLDOWN_PER_POD: Duration = Duration::from_millis(1);
 
@@ -42,6 +51,27 @@ pub(super) struct Requeue {
 impl Requeue {
     pub(super) fn new(delay: Duration, reason: &'static str) -> Self {
         Self { delay, reason }
+    }
+
+    /// Returns the shortest of this delay and of those for changes that the status does not show.
+    pub(super) fn or_sooner_for(self, observed: &ObservedState) -> Self {
+        let has_ending_pod = observed
+            .pods
+            .iter()
+            .any(|pod| pod.terminating && !pod.is_overdue);
+        let polls = [
+            has_ending_ungated_pod(observed)
+                .then(|| Self::new(UNGATED_POLL, "a pod without the agent may serve")),
+            is_argo_rollout_in_progress(observed)
+                .then(|| Self::new(ROLLOUT_POLL, "an Argo Rollout is in progress")),
+            has_ending_pod.then(|| Self::new(TERMINATION_POLL, "a pod should end soon")),
+        ];
+        polls
+            .into_iter()
+            .flatten()
+            .chain([self])
+            .min_by_key(|requeue| requeue.delay)
+            .unwrap_or(self)
     }
 
     /// Logs the decision, and converts it for kube.
@@ -93,6 +123,23 @@ pub(super) fn backoff(failures: u32) -> Duration {
     MIN_BACKOFF
         .saturating_mul(2_u32.saturating_pow(failures.saturating_sub(1)))
         .min(MAX_BACKOFF)
+}
+
+fn has_ending_ungated_pod(observed: &ObservedState) -> bool {
+    observed
+        .ungated
+        .values()
+        .flatten()
+        .flat_map(|revision| &revision.pods)
+        .any(|pod| pod.is_ending && pod.ready_at.is_none())
+}
+
+fn is_argo_rollout_in_progress(observed: &ObservedState) -> bool {
+    observed.rollouts.iter().any(|(reference, _)| {
+        observed
+            .live(reference)
+            .is_some_and(|live| !live.is_rolled_out(reference.kind))
+    })
 }
 
 /// Returns whether data moves without a problem. A switchover then takes some steps that no event announces.
@@ -162,6 +209,26 @@ mod tests {
 
     fn requeue_interval(status: &CabloyClusterStatus, now: Timestamp) -> Duration {
         requeue_for(status, now).delay
+    }
+
+    #[test]
+    fn an_argo_rollout_shortens_a_long_delay_and_lengthens_no_short_one() {
+        let reference = cabloy_plan::WorkloadRef {
+            kind: cabloy_crds::resource::WorkloadKind::Deployment,
+            name: "web".to_owned(),
+        };
+        let rolling = serde_json::json!({"metadata": {"generation": 2}, "spec": {"replicas": 1}});
+        let observed = ObservedState {
+            workloads: [(reference.clone(), cabloy_plan::LiveWorkload(rolling))].into(),
+            rollouts: vec![(reference, serde_json::Value::Null)],
+            ..ObservedState::default()
+        };
+        for (delay, expected) in [(RESYNC, ROLLOUT_POLL), (TEST_REQUEUE, TEST_REQUEUE)] {
+            assert_eq!(
+                Requeue::new(delay, "").or_sooner_for(&observed).delay,
+                expected
+            );
+        }
     }
 
     #[test]
