@@ -14,11 +14,44 @@ use jiff::Timestamp;
 use super::failed_jobs::selected_jobs;
 use super::frame::{PageContext, fields, render};
 use super::pages::{self, ConfirmationPage};
+use super::widgets::path_of;
 use crate::format::{local_zone, number, zone_name, zoned};
 use crate::model::app::App;
 use crate::model::failed_jobs::{has_stalled_job, request_time};
 use crate::model::open_runs;
 use crate::user_request::{self, Names, UserRequest};
+
+/// What a page or a form asks for, in its field `do`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Verb {
+    Run,
+    Tick,
+    Repair,
+    Dismiss,
+    Cancel,
+    Jobs(JobAction),
+    Startup,
+    Suspend,
+    Resume,
+}
+
+impl Verb {
+    fn of(fields: &BTreeMap<String, String>) -> Option<Self> {
+        Some(match fields.get("do")?.as_str() {
+            "run" => Self::Run,
+            "tick" => Self::Tick,
+            "failed" => Self::Repair,
+            "dismiss" => Self::Dismiss,
+            "cancel" => Self::Cancel,
+            "retry" => Self::Jobs(JobAction::Retry),
+            "remove" => Self::Jobs(JobAction::Remove),
+            "startup" => Self::Startup,
+            "suspend" => Self::Suspend,
+            "resume" => Self::Resume,
+            _ => return None,
+        })
+    }
+}
 
 /// Reads a request from the fields of a query or of a form. `None`: they make no request.
 fn parse(fields: &BTreeMap<String, String>, id: String, user: &str) -> Option<UserRequest> {
@@ -38,69 +71,69 @@ fn parse(fields: &BTreeMap<String, String>, id: String, user: &str) -> Option<Us
         );
         Some(UserRequest::Add(Request::FailedJobs(request)))
     };
-    Some(match fields.get("do")?.as_str() {
-        "run" => UserRequest::Add(Request::Trigger(name?, id)),
-        "tick" => UserRequest::Add(crate::user_request::tick(
+    Some(match Verb::of(fields)? {
+        Verb::Run => UserRequest::Add(Request::Trigger(name?, id)),
+        Verb::Tick => UserRequest::Add(crate::user_request::tick(
             name?,
             id,
             fields.get("tick")?.parse().ok()?,
         )),
-        "failed" => UserRequest::Add(Request::repair(
+        Verb::Repair => UserRequest::Add(Request::repair(
             name?,
             id,
             field("from")?.parse().ok()?,
             field("to")?.parse().ok()?,
         )),
-        "dismiss" => UserRequest::Add(Request::Dismiss(name?, field("at")?.parse().ok()?)),
-        "cancel" => user_request::cancel(&name?, fields.get("at")?.parse().ok()?, user),
-        "retry" => for_jobs(JobAction::Retry)?,
-        "remove" => for_jobs(JobAction::Remove)?,
-        "startup" => UserRequest::Add(Request::Rerun(name?, id)),
-        "suspend" => user_request::suspend(names(), user, field("reason").as_deref()),
-        "resume" => UserRequest::Resume(names()),
-        _ => return None,
+        Verb::Dismiss => UserRequest::Add(Request::Dismiss(name?, field("at")?.parse().ok()?)),
+        Verb::Cancel => user_request::cancel(&name?, fields.get("at")?.parse().ok()?, user),
+        Verb::Jobs(action) => for_jobs(action)?,
+        Verb::Startup => UserRequest::Add(Request::Rerun(name?, id)),
+        Verb::Suspend => user_request::suspend(names(), user, field("reason").as_deref()),
+        Verb::Resume => UserRequest::Resume(names()),
     })
 }
 
-/// Returns the verb and the explanation of the request that a page asks for.
-fn words_of_request(context: &PageContext) -> Option<(&'static str, &'static str)> {
+/// Returns the label and the explanation of a request. `None` if it lacks a name.
+fn words_of_request(context: &PageContext, verb: Verb) -> Option<(&'static str, &'static str)> {
     let w = context.w;
-    Some(
-        match (context.field("do"), context.field("name").is_empty()) {
-            ("run", false) => (w.run_now, w.explain_run),
-            ("tick", false) => (w.run_again, w.explain_tick),
-            ("failed", false) => (w.run_failed, w.explain_failed),
-            ("dismiss", false) => (w.dismiss, w.explain_dismiss),
-            ("startup", false) => (w.run_again, w.explain_startup),
-            ("retry", false) if context.field("job").is_empty() => (w.retry_all, w.explain_retry),
-            ("retry", false) => (w.retry, w.explain_retry),
-            ("remove", false) if context.field("job").is_empty() => {
-                (w.remove_all, w.explain_remove)
-            }
-            ("remove", false) => (w.remove, w.explain_remove),
-            ("cancel", false) => (w.cancel, w.explain_cancel),
-            ("suspend", false) => (w.suspend, w.explain_suspend),
-            ("suspend", true) => (w.suspend_all, w.explain_suspend),
-            ("resume", false) => (w.resume, w.explain_resume),
-            ("resume", true) => (w.resume_all, w.explain_resume),
-            _ => return None,
-        },
-    )
+    let is_for_all = context.field("name").is_empty();
+    let is_for_all_jobs = context.field("job").is_empty();
+    Some(match verb {
+        Verb::Suspend if is_for_all => (w.suspend_all, w.explain_suspend),
+        Verb::Resume if is_for_all => (w.resume_all, w.explain_resume),
+        _ if is_for_all => return None,
+        Verb::Run => (w.run_now, w.explain_run),
+        Verb::Tick => (w.run_again, w.explain_tick),
+        Verb::Repair => (w.run_failed, w.explain_failed),
+        Verb::Dismiss => (w.dismiss, w.explain_dismiss),
+        Verb::Startup => (w.run_again, w.explain_startup),
+        Verb::Jobs(JobAction::Retry) if is_for_all_jobs => (w.retry_all, w.explain_retry),
+        Verb::Jobs(JobAction::Retry) => (w.retry, w.explain_retry),
+        Verb::Jobs(JobAction::Remove) if is_for_all_jobs => (w.remove_all, w.explain_remove),
+        Verb::Jobs(JobAction::Remove) => (w.remove, w.explain_remove),
+        Verb::Cancel => (w.cancel, w.explain_cancel),
+        Verb::Suspend => (w.suspend, w.explain_suspend),
+        Verb::Resume => (w.resume, w.explain_resume),
+    })
 }
 
 /// Returns the fields of the query that the form passes on. `offers_ticks`: the form has its own choice of a tick.
-fn passed_fields(context: &PageContext, offers_ticks: bool) -> Vec<(&'static str, String)> {
-    let names: &[&str] = match context.field("do") {
-        "retry" => &["at", "tenant", "job"],
-        "remove" => &["tenant", "job"],
-        "failed" => &["from", "to"],
-        "dismiss" => &["at"],
-        "tick" if !offers_ticks => &["tick"],
-        _ => &[],
+fn passed_fields(
+    context: &PageContext,
+    verb: Verb,
+    offers_ticks: bool,
+) -> Vec<(&'static str, String)> {
+    let names: &[&str] = match verb {
+        Verb::Jobs(JobAction::Retry) => &["at", "tenant", "job"],
+        Verb::Jobs(JobAction::Remove) => &["tenant", "job"],
+        Verb::Repair => &["from", "to"],
+        Verb::Dismiss => &["at"],
+        Verb::Tick if !offers_ticks => &["tick"],
+        Verb::Tick | Verb::Run | Verb::Cancel | Verb::Startup | Verb::Suspend | Verb::Resume => &[],
     };
     let with_value = |name: &&'static str| (*name, context.field(name).to_owned());
     let mut passed: Vec<_> = names.iter().map(with_value).collect();
-    if let ("remove", Ok(at)) = (context.field("do"), context.field("at").parse()) {
+    if let (Verb::Jobs(JobAction::Remove), Ok(at)) = (verb, context.field("at").parse()) {
         let until = request_time(JobAction::Remove, at, Timestamp::now());
         passed.push(("at", until.to_string()));
     }
@@ -108,7 +141,11 @@ fn passed_fields(context: &PageContext, offers_ticks: bool) -> Vec<(&'static str
 }
 
 /// Returns what a person must know before a retry or a removal. It refuses a request that would find no job.
-async fn remarks_on_jobs(context: &PageContext, app: &App) -> Result<Vec<String>, Response> {
+async fn remarks_on_jobs(
+    context: &PageContext,
+    app: &App,
+    action: JobAction,
+) -> Result<Vec<String>, Response> {
     let w = context.w;
     let jobs = selected_jobs(&context.fields);
     let failed = context.shared.source.failed_jobs(app, &jobs).await;
@@ -127,7 +164,7 @@ async fn remarks_on_jobs(context: &PageContext, app: &App) -> Result<Vec<String>
             number(failed.total)
         ));
     }
-    if context.field("do") == "retry" && has_stalled_job(&failed) {
+    if action == JobAction::Retry && has_stalled_job(&failed) {
         remarks.push(w.explain_stalled.to_owned());
     }
     Ok(remarks)
@@ -144,13 +181,13 @@ pub(super) async fn request_page(
     }
     let snapshot = context.app(&app).await?;
     let name = context.field("name").to_owned();
-    let Some((verb, explanation)) = words_of_request(&context) else {
-        return Err(context.message(StatusCode::NOT_FOUND, w.not_found, ""));
-    };
+    let not_found = || context.message(StatusCode::NOT_FOUND, w.not_found, "");
+    let verb = Verb::of(&context.fields).ok_or_else(not_found)?;
+    let (label, explanation) = words_of_request(&context, verb).ok_or_else(not_found)?;
     let schedule = ScheduleView::named(&snapshot.app.schedules, &name);
     let schedule = schedule.as_ref();
     let ticks = match schedule {
-        Some(schedule) if context.field("do") == "tick" && context.field("tick").is_empty() => {
+        Some(schedule) if verb == Verb::Tick && context.field("tick").is_empty() => {
             pages::past_ticks(w, schedule.worst, &schedule.worst.zone(&local_zone()))
         }
         _ => Vec::new(),
@@ -166,16 +203,16 @@ pub(super) async fn request_page(
         ("name", name.clone()),
         ("id", id.clone()),
     ];
-    hidden.extend(passed_fields(&context, !ticks.is_empty()));
-    let obstacle = match context.field("do") {
-        "dismiss" => snapshot.app.warning_if_unsupported(DISMISSES),
-        "remove" => snapshot.app.obstacle_to_removal(),
+    hidden.extend(passed_fields(&context, verb, !ticks.is_empty()));
+    let obstacle = match verb {
+        Verb::Dismiss => snapshot.app.warning_if_unsupported(DISMISSES),
+        Verb::Jobs(JobAction::Remove) => snapshot.app.obstacle_to_removal(),
         _ => None,
     };
     if let Some(obstacle) = obstacle {
         return Err(context.message(StatusCode::CONFLICT, w.refused, &obstacle));
     }
-    if context.field("do") == "cancel" {
+    if verb == Verb::Cancel {
         // The form names the runs that the user has seen, so that it never cancels a later one.
         let at = open_runs::open_until(&snapshot.app, &name)
             .map_err(|failure| context.failure(&failure))?;
@@ -196,24 +233,24 @@ pub(super) async fn request_page(
             .trim_end()
             .to_owned(),
     };
-    let mut remarks = match context.field("do") {
-        "retry" | "remove" => remarks_on_jobs(&context, &snapshot.app).await?,
+    let mut remarks = match verb {
+        Verb::Jobs(action) => remarks_on_jobs(&context, &snapshot.app, action).await?,
         _ => Vec::new(),
     };
     let has_open_run =
         schedule.is_some_and(|found| found.shards.iter().any(|shard| !shard.runs.is_empty()));
     if has_open_run
-        && matches!(context.field("do"), "run" | "tick")
+        && matches!(verb, Verb::Run | Verb::Tick)
         && !cabloy_crds::task_id::is_native(&name)
     {
         remarks.push(w.run_is_open.to_owned());
     }
     Ok(render(&ConfirmationPage {
-        page: context.page(format!("{verb}{}{subject}", w.colon), Some(&snapshot.app)),
+        page: context.page(format!("{label}{}{subject}", w.colon), Some(&snapshot.app)),
         explanation,
         remarks,
-        verb,
-        takes_reason: context.field("do") == "suspend",
+        verb: label,
+        takes_reason: verb == Verb::Suspend,
         zone: zone_name(&zone).to_owned(),
         fields: hidden,
         // The command would name the newest tick, whichever tick the user selects in the form.
@@ -254,7 +291,7 @@ pub(super) async fn post_request(
 /// Returns the page of a schedule, or of all.
 fn page_path(app: &str, schedule: Option<&str>) -> String {
     match schedule {
-        Some(schedule) => format!("/{app}/schedules/{schedule}"),
+        Some(schedule) => path_of(&format!("/{app}"), "schedules", schedule),
         None => format!("/{app}/"),
     }
 }
