@@ -20,6 +20,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cabloy_crds::CabloyClusterSpec;
 use cabloy_crds::activity::{Activity, Query};
+use cabloy_crds::agent_status::Feature;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyCluster, agent_status::AgentStatus, history::History, object_names::CLUSTER_LABEL,
@@ -376,9 +377,9 @@ impl Cluster {
             check_name(resource, app, name)?;
         }
         let completed = |name: &str, read| match read {
-            Err(why) if app.warning_if_unsupported("history").is_none() => Err(Failure::Cluster(
-                format!("the history cannot be read: {why}"),
-            )),
+            Err(why) if app.warning_if_unsupported(Feature::History).is_none() => Err(
+                Failure::Cluster(format!("the history cannot be read: {why}")),
+            ),
             read => Ok(complete(app, name, read)),
         };
         let mut history = completed(name, read)?;

@@ -3,6 +3,7 @@
 pub mod condition;
 pub mod enums;
 pub mod failed_ticks;
+pub mod feature;
 pub mod finished_run;
 pub mod lost_pod;
 pub mod names;

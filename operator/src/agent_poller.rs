@@ -15,7 +15,7 @@ use std::{
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::switchover::{Delay, SwitchoverProgress};
 use cabloy_crds::{
-    agent_status::{AgentStatus, FEATURES, MAX_RESULTS, ScheduleStatus},
+    agent_status::{AgentStatus, Feature, MAX_RESULTS, ScheduleStatus},
     names::{AGENT_CONTAINER, AGENT_PORT},
     object_names::CLUSTER_LABEL,
 };
@@ -363,7 +363,7 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     }
     status
         .features
-        .retain(|feature| FEATURES.contains(&feature.as_str()));
+        .retain(|feature| Feature::ALL.iter().any(|known| known.name() == feature));
     status.receivers.truncate(MAX_ITEMS);
     let errors = status.receivers.iter_mut();
     errors

@@ -9,7 +9,7 @@ mod problems;
 use std::collections::BTreeSet;
 
 use cabloy_crds::agent_status::{
-    AgentStatus, ConfigStatus, ElectionStatus, FEATURES, MasterStatus, NextMasters, Problem,
+    AgentStatus, ConfigStatus, ElectionStatus, Feature, MasterStatus, NextMasters, Problem,
     RevisionStatus, ScheduleStatus, SigningStatus,
 };
 use cabloy_crds::former::reported_kind;
@@ -91,7 +91,7 @@ impl Overview {
                 silent_startups(&board.startups, place),
             ]
             .concat(),
-            features: FEATURES.map(str::to_owned).into(),
+            features: Feature::names(),
             receivers: self.notifications.get().findings,
             election,
             schedules,

@@ -1,6 +1,6 @@
 //! Reads the counts of queues, their failed jobs, and the data of such a job.
 
-use cabloy_crds::agent_status::{REMOVES_JOBS, WATCHES_NATIVE};
+use cabloy_crds::agent_status::Feature;
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{FailedJobs, JobData, QueueReport};
@@ -14,18 +14,21 @@ impl Cluster {
     /// Reads the counts of the queues from the leader, or from another agent.
     pub async fn queues(&self, app: &App, by_tenant: bool) -> Result<QueueReport, String> {
         let report = self.query_any_agent(app, &queues_path(by_tenant)).await;
-        report.map_err(|error| app.warning_if_unsupported("queues").unwrap_or(error))
+        report.map_err(|error| app.warning_if_unsupported(Feature::Queues).unwrap_or(error))
     }
 
     /// Reads the last failed jobs of a queue.
     pub async fn failed_jobs(&self, app: &App, jobs: &JobSelector) -> Result<FailedJobs, String> {
         let read = self.query_any_agent(app, &failed_jobs_path(jobs)).await;
-        read.map_err(|error| app.warning_if_unsupported(WATCHES_NATIVE).unwrap_or(error))
+        read.map_err(|error| {
+            app.warning_if_unsupported(Feature::NativeWork)
+                .unwrap_or(error)
+        })
     }
 
     /// Reads the data of a failed job by a command in a pod, or says why it cannot.
     pub async fn job_data(&self, app: &App, job: &JobSelector) -> Result<JobData, String> {
-        if app.warning_if_unsupported(REMOVES_JOBS).is_some() {
+        if app.warning_if_unsupported(Feature::JobRemoval).is_some() {
             return Err(
                 "the agents are of an earlier release: update them with kubectl rollout restart"
                     .to_owned(),

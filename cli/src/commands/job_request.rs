@@ -7,7 +7,7 @@ use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest, JobSelecto
 use cabloy_crds::queue_report::FailedJobs;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::EN;
-use cabloy_crds::{agent_status::WATCHES_NATIVE, request::Request};
+use cabloy_crds::{agent_status::Feature, request::Request};
 use clap::Args;
 
 use crate::cluster::{Cluster, ClusterArgs, queues};
@@ -58,7 +58,7 @@ pub async fn run(action: JobAction, args: JobRequestArgs) -> Result<(), Failure>
     let resource = cluster.resource().await?;
     let app = cluster.read(&resource, 1).await?;
     let obstacle = match action {
-        JobAction::Retry => app.warning_if_unsupported(WATCHES_NATIVE),
+        JobAction::Retry => app.warning_if_unsupported(Feature::NativeWork),
         JobAction::Remove => app.obstacle_to_removal(),
     };
     if let Some(obstacle) = obstacle {

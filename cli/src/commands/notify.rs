@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use anyhow::anyhow;
-use cabloy_crds::agent_status::{MENTIONS, ReceiverStatus};
+use cabloy_crds::agent_status::{Feature, ReceiverStatus};
 use cabloy_crds::request::Request;
 use clap::{Args, ValueEnum};
 use jiff::Timestamp;
@@ -44,7 +44,7 @@ pub async fn run(
         let why = app.summary_only.as_deref().unwrap_or("no pod leads");
         return Err(Failure::Cluster(format!("nothing was sent: {why}")));
     }
-    if let Some(warning) = app.warning_if_unsupported(MENTIONS) {
+    if let Some(warning) = app.warning_if_unsupported(Feature::Mentions) {
         return Err(anyhow!(warning).into());
     }
     let at = Timestamp::now();

@@ -156,7 +156,8 @@ impl App {
     }
 
     /// Returns a warning if the leader is of a release without this feature.
-    pub fn warning_if_unsupported(&self, feature: &str) -> Option<String> {
+    pub fn warning_if_unsupported(&self, feature: agent_status::Feature) -> Option<String> {
+        let feature = feature.name();
         let leader = self.leader.as_ref()?;
         let pod = &leader.pod;
         (!leader.features.as_ref()?.contains(feature)).then(|| {
@@ -196,7 +197,7 @@ impl App {
                 when the move has ended";
             return Some(wait.to_owned());
         }
-        self.warning_if_unsupported(agent_status::REMOVES_JOBS)
+        self.warning_if_unsupported(agent_status::Feature::JobRemoval)
     }
 
     /// Returns whether a schedule or something else has a problem.

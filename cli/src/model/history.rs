@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::activity::{Activity, Query};
+use cabloy_crds::agent_status::Feature;
 use cabloy_crds::history::History;
 use cabloy_crds::task_id::TaskId;
 
@@ -17,7 +18,9 @@ pub fn complete(app: &App, name: &str, read: Result<History, String>) -> History
         rows: Vec::new(),
         problem: Some(why),
     });
-    history.problem = app.warning_if_unsupported("history").or(history.problem);
+    history.problem = app
+        .warning_if_unsupported(Feature::History)
+        .or(history.problem);
     if let Ok(schedule) = app.schedule(name) {
         history.add_reported(&schedule.results, &schedule.missed_ticks);
     }

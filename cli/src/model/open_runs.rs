@@ -1,6 +1,7 @@
 //! Finds the open runs that a request to cancel is about.
 
 use anyhow::anyhow;
+use cabloy_crds::agent_status::Feature;
 use cabloy_crds::task_id::TaskId;
 use jiff::Timestamp;
 
@@ -30,7 +31,7 @@ pub fn open_until(app: &App, name: &str) -> Result<Option<Timestamp>, Failure> {
             "the open runs cannot be read: {why}"
         )));
     }
-    if let Some(warning) = app.warning_if_unsupported("cancel") {
+    if let Some(warning) = app.warning_if_unsupported(Feature::Cancel) {
         return Err(anyhow!(warning).into());
     }
     let started = |shard: &Schedule| {

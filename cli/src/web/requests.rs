@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::Response;
-use cabloy_crds::agent_status::DISMISSES;
+use cabloy_crds::agent_status::Feature;
 use cabloy_crds::native_requests::{JobAction, JobRequest};
 use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::schedule_view::ScheduleView;
@@ -205,7 +205,7 @@ pub(super) async fn request_page(
     ];
     hidden.extend(passed_fields(&context, verb, !ticks.is_empty()));
     let obstacle = match verb {
-        Verb::Dismiss => snapshot.app.warning_if_unsupported(DISMISSES),
+        Verb::Dismiss => snapshot.app.warning_if_unsupported(Feature::Dismiss),
         Verb::Jobs(JobAction::Remove) => snapshot.app.obstacle_to_removal(),
         _ => None,
     };

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::model::failed_ticks::FailedTicks;
+pub use crate::model::feature::Feature;
 pub use crate::model::finished_run::{FinishedRun, Verdict};
 use crate::model::lost_pod::LostPod;
 use crate::model::problem::ProblemKind;
@@ -49,7 +50,7 @@ pub struct AgentStatus {
     /// Further problems. Operators of 0.1.0-alpha.2 would refuse the whole status if `problems` had their kinds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub more_problems: Vec<Problem>,
-    /// [`FEATURES`] that the agent has.
+    /// Names of each [`Feature`] that the agent has.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub features: BTreeSet<String>,
     /// Receivers of messages. Only the leader reports them.
@@ -102,6 +103,12 @@ pub struct AgentStatus {
 }
 
 impl AgentStatus {
+    /// Returns whether the agent's release has this feature.
+    #[must_use]
+    pub fn has(&self, feature: Feature) -> bool {
+        self.features.contains(feature.name())
+    }
+
     /// Returns the schedules of the resource, and then the native ones.
     pub fn all_schedules(&self) -> impl Iterator<Item = &ScheduleStatus> {
         self.schedules
@@ -134,41 +141,6 @@ impl ConnectionTest {
         !self.partial && self.error.is_none()
     }
 }
-
-/// Feature of agents that test connections.
-pub const TESTS_CONNECTIONS: &str = "unproved";
-
-/// Feature of agents that watch native schedules and retry jobs.
-pub const WATCHES_NATIVE: &str = "native schedules and failed jobs";
-
-/// Feature of agents that mention people, name the environment and send test messages.
-pub const MENTIONS: &str = "mentions, environment and test messages";
-
-/// Feature of agents that list and repeat failed or missed ticks.
-pub const REPAIRS: &str = "repairs";
-
-/// Feature of agents that dismiss failed or missed ticks.
-pub const DISMISSES: &str = "dismiss";
-
-/// Feature of agents that remove failed jobs and read their data.
-pub const REMOVES_JOBS: &str = "the removal of jobs";
-
-/// Fields of `agent.json` that agents of earlier releases ignore.
-pub const FEATURES: [&str; 13] = [
-    "cancel",
-    "headers",
-    "history",
-    "notifications",
-    "queues",
-    "runOn",
-    "onInterrupt",
-    MENTIONS,
-    DISMISSES,
-    REMOVES_JOBS,
-    REPAIRS,
-    TESTS_CONNECTIONS,
-    WATCHES_NATIVE,
-];
 
 /// Last delivery to a receiver of messages.
 #[serde_with::skip_serializing_none]

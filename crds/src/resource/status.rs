@@ -10,7 +10,7 @@ use crate::model::problem::ProblemKind;
 use crate::model::redis_edit::EditStep;
 use crate::model::request::{Receipt, RequestState};
 use crate::model::task_id::is_native;
-use crate::reports::agent_status::{AgentStatus, WATCHES_NATIVE};
+use crate::reports::agent_status::{AgentStatus, Feature};
 use crate::reports::agent_status::{FinishedRun, StartupState};
 use crate::schedule_state::{Evaluation, Health, Stored};
 
@@ -81,7 +81,7 @@ impl CabloyClusterStatus {
             if let Some(reports) = &leader.native_schedules {
                 return reports.iter().map(|report| report.name.clone()).collect();
             }
-            if !leader.features.contains(WATCHES_NATIVE) {
+            if !leader.has(Feature::NativeWork) {
                 // A leader of an earlier release never reports them.
                 return Vec::new();
             }

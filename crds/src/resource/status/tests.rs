@@ -96,7 +96,7 @@ fn stored_native_schedules_count_until_a_leader_that_watches_them_has_read_them(
     let mut leader = AgentStatus::default();
     assert!(status.native_names(Some(&leader)).is_empty());
 
-    leader.features.insert(WATCHES_NATIVE.into());
+    leader.features.insert(Feature::NativeWork.name().into());
     assert_eq!(status.native_names(Some(&leader)), ["app/shop.old"]);
 
     leader.native_schedules = Some(vec![agent_status::ScheduleStatus {

@@ -122,8 +122,8 @@ pub(super) fn update(
 fn not_watched(leader: &agent_status::AgentStatus) -> Option<Finding> {
     let message = "native schedules are not watched, because the leader's agent is of an \
                    earlier release: update it with kubectl rollout restart";
-    let is_unwatched = leader.guard.as_ref()?.schedules > 0
-        && !leader.features.contains(agent_status::WATCHES_NATIVE);
+    let is_unwatched =
+        leader.guard.as_ref()?.schedules > 0 && !leader.has(agent_status::Feature::NativeWork);
     is_unwatched.then(|| Finding::new(ProblemKind::NotWatched, message))
 }
 

@@ -1181,7 +1181,7 @@ fn a_leader_of_an_earlier_release_gets_a_warning_only_for_what_the_resource_uses
     let (state, text) = healthy(&spec, leader("a"));
     assert_eq!(state, "False:OutdatedLeader");
     assert!(text.contains("ignores headers, history:"), "{text}");
-    let features = agent_status::FEATURES.map(str::to_owned).into();
+    let features = agent_status::Feature::names();
     let mut new = AgentStatus {
         features,
         ..leader("a")
