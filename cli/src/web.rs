@@ -1,29 +1,26 @@
 //! The dashboard: a web page for the user of this computer, or for a team.
 //!
-//! * [`admission`] lets requests in: [`request_guard`] checks those of the user, and [`team_guard`] those of a team.
+//! * [`access`] lets the requests of one user or of a team in.
 //! * [`source`] reads the state and carries out requests.
 //! * [`routes`] answers requests, with the state in [`cache`] and the common parts in [`frame`].
 //! * [`pages`], [`history`], [`activity`] and [`run`] fill the templates, in the language of [`language`].
 
+pub mod access;
 mod action;
 mod activity;
-mod admission;
 mod cache;
 mod failed_jobs;
 mod frame;
-mod guard;
 mod history;
 mod language;
 mod layout;
 pub mod pages;
 mod queues;
 mod receipt;
-mod request_guard;
 mod requests;
 mod routes;
 mod run;
 pub mod source;
-pub mod team_guard;
 mod widgets;
 
 use std::io;
@@ -33,11 +30,11 @@ use std::sync::{Arc, Mutex};
 use anyhow::Context as _;
 use tokio::net::TcpListener;
 
+use self::access::Access;
+use self::access::team::TeamAccess;
+use self::access::user::UserAccess;
 use self::cache::Shared;
-use self::guard::Guard;
-use self::request_guard::Access;
 use self::source::Source;
-use self::team_guard::TeamAccess;
 
 /// First port that the dashboard tries.
 const PORT: u16 = 7099;
@@ -71,7 +68,7 @@ impl Dashboard {
             listener.with_context(|| format!("the web page cannot use {}", addresses[0]))?;
         let port = listener.local_addr()?.port();
         let shared = Arc::new(Shared {
-            guard: team.map_or_else(|| Guard::User(Access::new(port)), Guard::Team),
+            access: team.map_or_else(|| Access::User(UserAccess::new(port)), Access::Team),
             source,
             apps: Mutex::default(),
             accepted_at: Mutex::default(),
@@ -81,9 +78,9 @@ impl Dashboard {
 
     /// Returns the address for the user, with the key. That of a team stays secret.
     pub fn address(&self) -> io::Result<String> {
-        Ok(match &self.shared.guard {
-            Guard::User(access) => access.address(),
-            Guard::Team(access) => format!(
+        Ok(match &self.shared.access {
+            Access::User(access) => access.address(),
+            Access::Team(access) => format!(
                 "http://{}{}/",
                 self.listener.local_addr()?,
                 access.url.prefix

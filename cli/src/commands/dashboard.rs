@@ -8,8 +8,8 @@ use clap::Args;
 use crate::cluster::ClusterArgs;
 use crate::exit_code::Failure;
 use crate::web::Dashboard;
+use crate::web::access::team::{PublicUrl, TeamAccess};
 use crate::web::source::{Namespaces, Source};
-use crate::web::team_guard::{PublicUrl, TeamAccess};
 
 /// Options of `cabloy dashboard`.
 #[derive(Debug, Args)]

@@ -1,6 +1,6 @@
 //! Keeps the last state of each app, so that pages share a read and outlive a silent cluster.
 
-use super::guard::Guard;
+use super::access::Access;
 use super::source::Source;
 use crate::exit_code::Failure;
 use crate::model::app::App;
@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 pub(super) struct Shared {
-    pub guard: Guard,
+    pub access: Access,
     pub source: Source,
     pub apps: Mutex<BTreeMap<String, Arc<Entry>>>,
     /// Time of the last request that was accepted for each app.

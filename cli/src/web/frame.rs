@@ -1,11 +1,11 @@
 //! What all pages share: language, query, frame and error pages.
 
+use super::access::user::cookies;
 use super::cache::{Shared, Snapshot};
 use super::language::{EN, Words};
 use super::layout::{Page, Tab};
 use super::pages::MessagePage;
 use super::receipt::Receipt;
-use super::request_guard::cookies;
 use super::widgets::query;
 use crate::exit_code::Failure;
 use crate::format::{local_zone, zone_name};
@@ -29,7 +29,7 @@ impl Shared {
     pub(super) fn redirect(&self, place: &str) -> Response {
         let place = format!(
             "{}/{}",
-            self.guard.prefix(),
+            self.access.prefix(),
             place.trim_start_matches(['/', '\\'])
         );
         (StatusCode::SEE_OTHER, [(header::LOCATION, place)]).into_response()
@@ -120,7 +120,7 @@ impl PageContext {
                     .collect()
             }
         };
-        let root = self.shared.guard.prefix();
+        let root = self.shared.access.prefix();
         Page {
             w,
             root: root.to_owned(),

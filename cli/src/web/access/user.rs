@@ -8,12 +8,12 @@ use axum::http::{HeaderMap, Method, header};
 pub struct Refused;
 
 /// Key of one start of the dashboard.
-pub struct Access {
+pub struct UserAccess {
     key: String,
     port: u16,
 }
 
-impl Access {
+impl UserAccess {
     /// Creates a random key.
     pub fn new(port: u16) -> Self {
         let key = format!("{:032x}", rand::random::<u128>());
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn only_the_holder_of_the_key_gets_in_and_only_by_this_name() {
-        let access = Access::new(7099);
+        let access = UserAccess::new(7099);
         assert_eq!(access.accept("guessed"), None);
         let cookie = access.accept(&access.key).unwrap();
         let cookie = cookie.split(';').next().unwrap();
@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn a_change_must_come_from_the_same_origin() {
-        let access = Access::new(7099);
+        let access = UserAccess::new(7099);
         let cookie = access.accept(&access.key).unwrap();
         let post = |origin: Option<&str>| {
             let mut all = headers(&[("host", "127.0.0.1:7099"), ("cookie", &cookie)]);

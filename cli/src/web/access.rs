@@ -1,15 +1,19 @@
 //! Says who may see the pages: one user, or a team.
 
-use super::request_guard::Access;
-use super::team_guard::TeamAccess;
+pub(super) mod admission;
+pub mod team;
+pub(super) mod user;
+
+use self::team::TeamAccess;
+use self::user::UserAccess;
 
 /// Who may see the pages.
-pub enum Guard {
-    User(Access),
+pub enum Access {
+    User(UserAccess),
     Team(TeamAccess),
 }
 
-impl Guard {
+impl Access {
     /// Returns the start of all links.
     pub fn prefix(&self) -> &str {
         match self {

@@ -13,7 +13,7 @@ use base64::prelude::BASE64_STANDARD;
 use secrecy::{ExposeSecret as _, SecretString};
 use sha2::{Digest as _, Sha256};
 
-use super::request_guard::{cookies, is_same, text};
+use super::user::{cookies, is_same, text};
 
 const COOKIE: &str = "cabloy-key";
 

@@ -8,13 +8,13 @@ use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-use super::cache::Shared;
-use super::frame::{LANGUAGE, PageContext, fields};
-use super::guard::Guard;
-use super::language::Words;
-use super::request_guard::Access;
-use super::team_guard::{Admission, TeamAccess};
-use super::widgets::query;
+use super::Access;
+use super::team::{Admission, TeamAccess};
+use super::user::UserAccess;
+use crate::web::cache::Shared;
+use crate::web::frame::{LANGUAGE, PageContext, fields};
+use crate::web::language::Words;
+use crate::web::widgets::query;
 
 /// Headers of all answers. With `no-referrer`, browsers would send `Origin: null`, and each request would be refused.
 const HEADERS: [(&str, &str); 4] = [
@@ -29,14 +29,10 @@ const HEADERS: [(&str, &str); 4] = [
 ];
 
 /// Admits requests that have the key, and stores key and language in cookies. A redirect removes both from the address.
-pub(super) async fn check(
-    State(shared): State<Arc<Shared>>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let mut response = match &shared.guard {
-        Guard::User(access) => check_user(&shared, access, request, next).await,
-        Guard::Team(access) => check_team(&shared, access, request, next).await,
+pub async fn check(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response {
+    let mut response = match &shared.access {
+        Access::User(access) => check_user(&shared, access, request, next).await,
+        Access::Team(access) => check_team(&shared, access, request, next).await,
     };
     for (name, value) in HEADERS {
         response
@@ -48,7 +44,7 @@ pub(super) async fn check(
 
 async fn check_user(
     shared: &Arc<Shared>,
-    access: &Access,
+    access: &UserAccess,
     request: Request,
     next: Next,
 ) -> Response {
