@@ -152,6 +152,7 @@ async fn evict_rest(
 /// Ends pods without their grace period. Process 1 ignores SIGTERM until it has a handler, so an app that has just
 /// started would finish its boot in that period, and take jobs and requests.
 async fn evict_all(pods: &Api<Pod>, names: Vec<String>) -> kube::Result<()> {
+    // `Api::evict` of kube 5.0 sends the key `delete_options`, which Kubernetes ignores. The pod would keep its period.
     let evict = |name: String| async move {
         let eviction = json!({
             "apiVersion": "policy/v1",
