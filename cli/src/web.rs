@@ -1,6 +1,6 @@
 //! The dashboard: a web page for the user of this computer, or for a team.
 //!
-//! * [`access`] lets the requests of one user or of a team in.
+//! * [`access`] says who may see the pages, one user or a team. [`admission`] applies that to each request.
 //! * [`source`] reads the state and carries out requests.
 //! * [`routes`] answers requests, with the state in [`cache`] and the common parts in [`frame`].
 //! * [`pages`], [`history`], [`activity`] and [`run`] fill the templates, in the language of [`language`].
@@ -8,6 +8,7 @@
 pub mod access;
 mod action;
 mod activity;
+mod admission;
 mod cache;
 mod failed_jobs;
 mod frame;

@@ -1,6 +1,5 @@
 //! Says who may see the pages: one user, or a team.
 
-pub(super) mod admission;
 pub mod team;
 pub(super) mod user;
 

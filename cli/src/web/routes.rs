@@ -1,7 +1,7 @@
 //! Routes of the dashboard.
 
-use super::access::admission::check;
 use super::activity::{ActivityPage, Selection};
+use super::admission::check;
 use super::cache::Shared;
 use super::failed_jobs::{FailedPage, JobPage, selected_jobs};
 use super::frame::{PageContext, render};

@@ -219,7 +219,7 @@ mod tests {
         };
         let rolling = serde_json::json!({"metadata": {"generation": 2}, "spec": {"replicas": 1}});
         let observed = ObservedState {
-            workloads: [(reference.clone(), cabloy_plan::LiveWorkload(rolling))].into(),
+            workloads: [(reference.clone(), Some(cabloy_plan::LiveWorkload(rolling)))].into(),
             rollouts: vec![(reference, serde_json::Value::Null)],
             ..ObservedState::default()
         };

@@ -8,13 +8,13 @@ use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-use super::Access;
-use super::team::{Admission, TeamAccess};
-use super::user::UserAccess;
-use crate::web::cache::Shared;
-use crate::web::frame::{LANGUAGE, PageContext, fields};
-use crate::web::language::Words;
-use crate::web::widgets::query;
+use super::access::Access;
+use super::access::team::{Admission, TeamAccess};
+use super::access::user::UserAccess;
+use super::cache::Shared;
+use super::frame::{LANGUAGE, PageContext, fields};
+use super::language::Words;
+use super::widgets::query;
 
 /// Headers of all answers. With `no-referrer`, browsers would send `Origin: null`, and each request would be refused.
 const HEADERS: [(&str, &str); 4] = [
@@ -29,7 +29,11 @@ const HEADERS: [(&str, &str); 4] = [
 ];
 
 /// Admits requests that have the key, and stores key and language in cookies. A redirect removes both from the address.
-pub async fn check(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response {
+pub(super) async fn check(
+    State(shared): State<Arc<Shared>>,
+    request: Request,
+    next: Next,
+) -> Response {
     let mut response = match &shared.access {
         Access::User(access) => check_user(&shared, access, request, next).await,
         Access::Team(access) => check_team(&shared, access, request, next).await,
