@@ -171,6 +171,37 @@ async fn a_removal_leaves_later_failures_waiting_jobs_flows_and_schedules() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_request_that_fails_stops_no_later_one() {
+    let server = Redis::start();
+    let (framework, queue) = FRAMEWORKS[1];
+    let root = format!("bull_shop:queue:{queue}:");
+    add_job(&server, queue);
+    let fill = "local root = ARGV[1]
+        redis.call('ZADD', root .. 'failed', 1, 'broken', 1, 'good')
+        redis.call('SET', root .. 'broken', 'no hash')
+        redis.call('HSET', root .. 'good', 'data', '{}')";
+    let () = server.run(&["EVAL", fill, "0", &root]);
+    let stage = watching(framework, &server);
+    let until = jiff::Timestamp::from_millisecond(1_000).unwrap();
+    let requests = ["broken", "good"].map(|id| removal(Some(id), until));
+    stage
+        .files
+        .edit(|file| file["queues"]["removals"] = json!(requests));
+
+    let agent = stage.agent("a").hasten("queues").start();
+    let status = agent
+        .until("a receipt", |status| !status.job_receipts.is_empty())
+        .await;
+    let [receipt] = &status.job_receipts[..] else {
+        panic!("{:?}", status.job_receipts)
+    };
+    assert_eq!(
+        (receipt.request.jobs.id.as_deref(), receipt.count),
+        (Some("good"), 1)
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_removal_waits_for_the_end_of_a_move() {
     let server = Redis::start();
     let (framework, queue) = FRAMEWORKS[1];

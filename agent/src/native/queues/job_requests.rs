@@ -63,7 +63,7 @@ enum Stage {
 }
 
 impl JobRequests {
-    /// Continues each request in the file.
+    /// Continues each request in the file, also after an error of another one. Returns the first error.
     pub(super) async fn carry_out(
         &mut self,
         store: &mut QueueStore<'_>,
@@ -82,14 +82,22 @@ impl JobRequests {
                 passes: BTreeMap::new(),
             }));
         }
+        let mut first_error = None;
         for progress in &mut self.progress {
-            if progress.stage != Stage::Finished {
-                // After an error, the next round comes at the usual time.
-                progress.stage = Stage::Waiting;
-                progress.stage = progress.advance(store, queues, now).await?;
+            if progress.stage == Stage::Finished {
+                continue;
             }
+            progress.stage = match progress.advance(store, queues, now).await {
+                Ok(stage) => stage,
+                // The next round repeats this request at the usual time.
+                Err(error) => {
+                    tracing::debug!(jobs = ?progress.request.jobs, %error, "a request has failed");
+                    first_error.get_or_insert(error);
+                    Stage::Waiting
+                }
+            };
         }
-        Ok(())
+        first_error.map_or(Ok(()), Err)
     }
 
     /// Returns whether a request has jobs left that the next round can handle.
