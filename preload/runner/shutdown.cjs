@@ -37,7 +37,9 @@ function closeSockets() {
   const { Server, Socket } = require('net');
   for (const handle of /** @type {any} */ (process)._getActiveHandles()) {
     const isLog = handle.fd !== undefined;
-    if ((handle instanceof Socket || handle instanceof Server) && !isLog) /** @type {any} */ (handle)._handle.close();
+    // One that the app is closing has no native handle any more.
+    const native = handle._handle;
+    if ((handle instanceof Socket || handle instanceof Server) && !isLog && native) native.close();
   }
 }
 

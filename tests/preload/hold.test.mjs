@@ -124,6 +124,7 @@ describe('the hold', { concurrency: 3, skip: process.platform !== 'linux' && 'po
     ['raises the signal again', "process.once('SIGTERM', () => process.kill(process.pid, 'SIGTERM'))", 'SIGTERM'],
     ['raises it later, as NestJS does', "process.once('SIGTERM', () => setTimeout(() => process.kill(process.pid, 'SIGTERM'), 10))", 'SIGTERM'],
     ['exits in its handler', "process.on('SIGTERM', () => process.exit(3))", 3],
+    ['exits when its server has closed', "const server = net.createServer().listen('app.sock'); process.on('SIGTERM', () => server.close(() => process.exit(3)))", 3],
   ]) {
     for (const pauseSeconds of [0, 5]) {
       test(`keeps the container of a ready app that ${name} for its command, with a pause of ${pauseSeconds} s`, async context => {
