@@ -17,7 +17,7 @@ const OUTPUT_MS = 500;
 /** @typedef {'timeout' | 'cancel' | 'shutdown'} StopCause */
 
 /**
- * @typedef {{command: number, app: number, limit: number}} Shortage Memory in bytes when a command was killed for it.
+ * @typedef {{command: number, app: number, files: number, limit: number}} Shortage Bytes in use at the kill.
  */
 
 /** @typedef {{line: string, earlierLines?: string[]}} Quote The last lines of the output. */

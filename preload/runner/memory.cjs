@@ -25,6 +25,9 @@ const MAX_POLL_MS = 100;
 /** Maximum time for which the other commands are paused while the kernel frees the memory of a killed one. */
 const RELEASE_MS = 1000;
 
+/** cgroup v1 does not say which memory of the kernel is a cache. Up to this much is taken to be none. */
+const KERNEL_MEMORY = 16 * MIB;
+
 /** cgroup v1 shows a missing limit as a larger number. */
 const MAX_LIMIT = 2 ** 60;
 
@@ -46,7 +49,7 @@ const VERSIONS = [
 
 /** @typedef {import('./command.cjs').Command} Command */
 
-/** @typedef {{limit: number, used: number}} Usage In bytes. */
+/** @typedef {{limit: number, used: number, files: number}} Usage In bytes. `files` are those of volumes in memory. */
 
 /** @type {(numbers: number[]) => number} */
 const sum = numbers => numbers.reduce((total, number) => total + number, 0);
@@ -65,12 +68,17 @@ function openCgroup() {
     if (!dir) continue;
 
     const [limitFile, usageFile, statFile] = files.map(file => fs.openSync(path.join(dir, file), 'r'));
+    const kernelPath = path.join(dir, 'memory.kmem.usage_in_bytes');
+    const kernelFile = fs.existsSync(kernelPath) ? fs.openSync(kernelPath, 'r') : undefined;
     return () => {
       const limit = parseInt(read(limitFile), 10);
       if (!(limit < MAX_LIMIT)) return undefined;
-      const cached = sum([...read(statFile).matchAll(reclaimable)].map(([, bytes]) => Number(bytes)));
-      const used = parseInt(read(usageFile), 10) - cached;
-      return Number.isNaN(used) ? undefined : { limit, used };
+      const stat = read(statFile);
+      /** @type {(fields: RegExp) => number} */
+      const total = fields => sum([...stat.matchAll(fields)].map(([, bytes]) => Number(bytes)));
+      const kernelCache = kernelFile ? Math.max(0, parseInt(read(kernelFile), 10) - KERNEL_MEMORY - limit / 100) : 0;
+      const used = parseInt(read(usageFile), 10) - total(reclaimable) - Math.round(kernelCache);
+      return Number.isNaN(used) ? undefined : { limit, used, files: total(/^shmem (\d+)/gm) };
     };
   }
   return () => undefined;
@@ -130,29 +138,33 @@ class MemoryGuard {
   async watch() {
     if (this.isWatching) return;
     this.isWatching = true;
+    let margin;
     for (let usage = this.usage(); usage && this.running().length > 0; usage = this.usage()) {
       const free = usage.limit - usage.used;
-      if (free < MARGIN) await this.killOne(usage);
+      // In a container that is full already, a small command must still run. It may be the one that deletes files.
+      margin = margin || Math.min(MARGIN, free / 2);
+      if (free < margin) await this.killOne(usage, margin);
       await sleep(Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, free / GROWTH_PER_MS)));
     }
     this.isWatching = false;
   }
 
-  /** @param {Usage} usage Kills the largest command, and a migration only if no other one is left. */
-  async killOne({ limit, used }) {
+  /** @type {(usage: Usage, margin: number) => Promise<void>} Kills the largest command, and a migration last. */
+  async killOne(usage, margin) {
     const commands = this.running().filter(command => !command.shortage);
     if (commands.length === 0) return;
     // They would grow while they are measured.
     for (const command of commands) command.signalAll('SIGSTOP');
     const sizes = sizesOf(commands);
+    const { limit, used, files } = this.usage() || usage;
     const [largest] = commands
       .map((command, index) => ({ command, size: sizes[index] }))
       .sort((one, other) => Number(one.command.isStartup) - Number(other.command.isStartup) || other.size - one.size);
-    largest.command.kill({ command: largest.size, app: Math.max(0, used - sum(sizes)), limit });
+    largest.command.kill({ command: largest.size, app: Math.max(0, used - sum(sizes) - files), files, limit });
 
     const isReleased = () => {
-      const usage = this.usage();
-      return !usage || usage.limit - usage.used >= MARGIN;
+      const now = this.usage();
+      return !now || now.limit - now.used >= margin;
     };
     for (const until = Date.now() + RELEASE_MS; !isReleased() && Date.now() < until;) await sleep(MIN_POLL_MS);
     for (const command of commands) command.signalAll('SIGCONT');

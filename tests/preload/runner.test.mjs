@@ -268,6 +268,21 @@ describe('the runner', { concurrency: true }, () => {
     });
   }
 
+  test('runs a small command in a container that files have filled, and counts no cache of the kernel', async context => {
+    const container = cgroup(context, 1);
+    container.use(250);
+    const pod = await start(context, { tidy: ['sleep', '1'] }, {}, container.env);
+    assert.equal((await pod.run({ command: 'tidy' })).code, 0);
+
+    const cached = cgroup(context, 1);
+    cached.setLimit(`${512 * MIB}`);
+    cached.use(250);
+    fs.writeFileSync(path.join(cached.env.CABLOY_CGROUP_DIR, 'memory/memory.kmem.usage_in_bytes'), `${200 * MIB}`);
+    const other = await start(context, {}, {}, cached.env);
+    await until('the report', () => other.state);
+    assert.equal(other.state.slots.total, 3);
+  });
+
   test('keeps only the end of an endless output', async context => {
     const pod = await start(context, { flood: ['sh', '-c', 'head -c 400000000 /dev/zero; echo; echo done'] });
     assert.equal((await pod.run({ command: 'flood' })).line, 'done');

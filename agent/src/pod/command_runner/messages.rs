@@ -143,15 +143,23 @@ pub(super) struct Shortage {
     command: u64,
     /// All other memory of the container, apart from other commands.
     app: u64,
+    /// Files in volumes with `medium: Memory`. They outlast the command.
+    files: u64,
     limit: u64,
 }
 
 impl Shortage {
     fn describe(&self) -> String {
-        let [command, app, limit] = [self.command, self.app, self.limit].map(|bytes| bytes >> 20);
+        let [command, app, files, limit] =
+            [self.command, self.app, self.files, self.limit].map(|bytes| bytes >> 20);
+        let users = if files > 0 {
+            format!("{command} MiB, the app {app} MiB and files in memory {files} MiB")
+        } else {
+            format!("{command} MiB and the app {app} MiB")
+        };
         format!(
-            "killed to keep the app alive: the command used {command} MiB and the app {app} MiB \
-             of the container's limit of {limit} MiB; raise that limit, or let them use less"
+            "killed to keep the app alive: the command used {users} of the container's limit of \
+             {limit} MiB; raise that limit, or let them use less"
         )
     }
 }
