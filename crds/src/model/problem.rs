@@ -600,8 +600,9 @@ problems! {
         /// Commands run as another user than the app, or without some of its variables. They inherit both from the
         /// container's first Node.js process, which is a helper or a wrapper.
         ///
-        /// Write `NODE_OPTIONS=` before a helper such as `wait-on`. Set the user and the variables of a wrapper in the
-        /// manifest too. See `docs/reference/calls.md#user-and-variables`.
+        /// Write `NODE_OPTIONS=` before a helper such as `wait-on`. Set the variables of a wrapper in the manifest
+        /// too. Move its change of the user there, as `runAsUser`. See
+        /// `docs/reference/calls.md#user-and-variables`.
         EnvironmentMismatch: Hint, Pods, Agent, None, None, [Caution];
         /// The app has not been warmed up.
         ///

@@ -221,7 +221,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
             "请等待。如果迁移卡住了，而这次修改正是为了修复它，请删除提示中的 Pod。"
         }
         Kind::EnvironmentMismatch => {
-            "请在 wait-on 等辅助程序前写上 NODE_OPTIONS=，或者在资源清单中也设置该用户和这些变量。"
+            "请在 wait-on 等辅助程序前写上 NODE_OPTIONS=，或者在资源清单中也设置这些变量，并把切换用户的步骤改成 runAsUser。"
         }
         Kind::NoRunner => {
             "如果启动脚本设置了 NODE_OPTIONS，请让它保留原有的值。否则请排除提示中的错误。"

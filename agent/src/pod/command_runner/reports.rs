@@ -65,7 +65,10 @@ impl Mismatch {
         } else if command_user == app_user {
             ("commands", "set them in the manifest too".to_owned())
         } else {
-            let advice = format!("write runAsUser: {app_user} in the manifest");
+            let advice = format!(
+                "write runAsUser: {app_user} in the manifest, and remove the change of the user \
+                 from the start script"
+            );
             ("commands", advice)
         };
         Problem {

@@ -94,7 +94,16 @@ impl Log {
         let mut lines = Vec::new();
         let host = file.app.host.as_deref().unwrap_or("127.0.0.1");
         let address = format!("{host}:{}", file.app.port);
-        let app = agents.values().find_map(|agent| app(agent, &address));
+        let mut targets = file
+            .schedules
+            .iter()
+            .map(|schedule| &schedule.target)
+            .chain(file.startups.iter().map(|task| &task.target));
+        let needs_app = !file.lacks_port("") || targets.any(|target| target.needs_port());
+        let app = agents
+            .values()
+            .find_map(|agent| app(agent, &address))
+            .filter(|_| needs_app);
         if app.is_some() && app != self.app {
             lines.extend(app.clone());
             self.app = app;
