@@ -168,6 +168,8 @@ pub enum Doubt {
         /// Addresses from which they are connected. Empty if the server does not list its clients.
         addresses: BTreeSet<IpAddr>,
     },
+    /// The old server does not list its clients, so idle workers of a generic app would go unnoticed.
+    HiddenClients,
     /// No pod of this installation has worked with the old server.
     UnusedServer,
     /// The resource does not name the prefix of the jobs.

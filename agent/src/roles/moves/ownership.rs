@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use cabloy_crds::enums::Framework;
 use cabloy_crds::role_move::{Doubt, Ownership};
 use redis::{FromRedisValue, RedisResult};
 use tokio::time::sleep;
@@ -115,6 +116,18 @@ impl Mover {
             None
         };
 
+        // The preload leads the workers of a framework to the new server. Nothing does that in a generic app.
+        let may_keep_workers = loaded.file.app.framework == Framework::Generic
+            && self.progress.left > 0
+            && queues.is_some();
+        let doubt = match doubt {
+            None if may_keep_workers && list_clients(from).await?.is_empty() => {
+                let reason = format!("{address} refuses CLIENT LIST, so its workers are unknown");
+                Some((Doubt::HiddenClients, reason))
+            }
+            doubt => doubt,
+        };
+
         // Workers outrank each other doubt, because a confirmation would skip this search too.
         if !self.spec.rolling
             && let Some(queues) = queues
@@ -152,7 +165,7 @@ impl Mover {
             .saturating_sub(QUIET_MS)
             .max(*self.watched_since.get_or_insert(now));
         let root = &queues.root;
-        let clients: String = if_allowed(from, &command("CLIENT", "LIST")).await?;
+        let clients = list_clients(from).await?;
         let connected: BTreeSet<_> = clients
             .lines()
             .filter_map(|line| worker_address(line, root, from.master.db))
@@ -191,6 +204,11 @@ impl Mover {
         }
         Ok(None)
     }
+}
+
+/// Returns an empty text if the server refuses that. Otherwise it has at least the agent.
+async fn list_clients(server: &OpenServer) -> Result<String, Error> {
+    if_allowed(server, &command("CLIENT", "LIST")).await
 }
 
 /// Returns the answer, or an empty one if the server does not offer the command to this user.

@@ -146,9 +146,13 @@ fn explain(
     let confirm = format!("confirm the move: {annotate} {CONFIRM_MOVE}={request}");
     let abandon =
         format!("to leave them on {from}, abandon the move: {annotate} {ABANDON_MOVE}={request}");
-    let follow_or_revert = format!(
-        "let the app read its Redis settings from the files in {BOOT_DIR}, or revert the edit"
-    );
+    let follow_or_revert = if validated.app.framework == Framework::Generic {
+        format!(
+            "let the app read its Redis settings from the files in {BOOT_DIR}, or revert the edit"
+        )
+    } else {
+        "list each of its Deployments in workloads, or revert the edit".to_owned()
+    };
     // Agents search for workers only after the rollout, and a generic app may keep its old server.
     let may_keep_workers = role_move.rolling
         && validated.app.framework == Framework::Generic
@@ -170,6 +174,10 @@ fn explain(
         }
         Some(Doubt::UndeclaredPrefix) => "if they are this app's, write that field".to_owned(),
         _ if may_keep_workers => "wait for the end of the rollout".to_owned(),
+        Some(Doubt::HiddenClients) => format!(
+            "allow +client|list there; or, only if the app reads its Redis settings from the \
+             files in {BOOT_DIR}, {confirm}"
+        ),
         Some(Doubt::UnusedServer) => format!("if they are this app's, {confirm}"),
         Some(Doubt::SharedOldServer) => {
             format!("a move would take its data too: only if all of it is this app's, {confirm}")
