@@ -89,16 +89,20 @@ pub(super) fn resolve(
 
     let mut roles = Vec::new();
     for (name, role) in wanted {
-        // A custom client has its own keys, so it may be called `order` beside `worker`.
+        // A custom client has its own keys, so it may be called `order` beside `worker`. One wrong letter stays a typo.
+        let is_custom = |meant: &str| {
+            role.key_prefix.is_some()
+                && strsim::damerau_levenshtein(&name.to_lowercase(), meant) > 1
+        };
         if !former.allows_similar_roles()
-            && role.key_prefix.is_none()
             && let Some(meant) = misspelled(name, known)
+            && !is_custom(meant)
         {
             errors.push(ValidationError::invalid(
                 format!("redis.roles.{name}"),
                 format!(
                     "there is no such role: did you mean {meant}? If it is a custom client of \
-                     the app, write its keyPrefix"
+                     the app, write its keyPrefix, and a name that differs in two letters"
                 ),
             ));
             continue;

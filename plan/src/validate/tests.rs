@@ -169,6 +169,12 @@ fn a_role_with_its_own_key_prefix_may_resemble_a_known_one() {
     assert_eq!(refusals(&order(json!({}))).len(), 1);
     let with_prefix = order(json!({ "keyPrefix": "order_shop:" }));
     assert!(sound(&with_prefix).role("order").is_some());
+
+    for typo in ["cahce", "Cache", "redlok"] {
+        let roles = json!({ typo: { "keyPrefix": "cache_shop:" } });
+        let spec = json!({ "redis": { "host": "redis", "roles": roles } });
+        assert_eq!(refusals(&spec).len(), 1, "{typo}");
+    }
 }
 
 #[test]
