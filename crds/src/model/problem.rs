@@ -475,7 +475,8 @@ problems! {
         ReadOnlyMaster: Error, Redis, Agent, RedisDown, None, [Blocks];
         /// A master is out of memory. It refuses the app's writes, but agents still elect a leader and start runs.
         ///
-        /// Raise `maxmemory`, or free some memory, such as that of failed jobs with `cabloy remove`.
+        /// Raise `maxmemory`, or free some memory, such as that of failed jobs with `cabloy remove`. That command needs
+        /// a pod whose app still runs, and an app of Vona does not start on a full server.
         OutOfMemory: Error, Redis, Agent, RedisDown, None, [Blocks];
         /// A master sends an unexpected answer. It may be too old, or belong to a Redis Cluster.
         ///

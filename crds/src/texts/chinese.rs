@@ -253,7 +253,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         | Kind::HistoryNotSaved => "请查看 Redis 的错误，并检查该用户的权限。",
         Kind::ReadOnlyMaster => "请使用可以写入的主节点。",
         Kind::OutOfMemory => {
-            "请调大 maxmemory，或者释放内存，例如用 cabloy remove 删除失败的作业。"
+            "请调大 maxmemory，或者释放内存，例如用 cabloy remove 删除失败的作业。该命令需要至少一个应用仍在运行的 Pod。"
         }
         Kind::UnexpectedAnswer => "请查看服务器给出的原因。",
         Kind::RedisConfiguration => "请按提示修改 Redis 的配置。",
