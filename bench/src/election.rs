@@ -100,8 +100,8 @@ pub fn run(settings: &Settings) -> anyhow::Result<Section> {
                 (&redlock, node("redlock.js")?, &ports),
                 (&client_go, lease, &[]),
             ] {
-                let gaps = Gaps::measure(command, size.candidates, settings.span.as_secs(), ports);
-                let gaps = gaps.context(name.to_owned())?;
+                let gaps = Gaps::measure(command, size.candidates, settings.span.as_secs(), ports)
+                    .context(name.to_owned())?;
                 section.record(size.p50, name, gaps.percentile(50));
                 section.record(size.p99, name, gaps.percentile(99));
                 section.record(size.crash, name, gaps.crash);

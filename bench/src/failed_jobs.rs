@@ -100,8 +100,9 @@ async fn measure(
     let request = format!("{QUEUE}/{}", Timestamp::now());
     shop.annotations.insert(REMOVE.to_owned(), request);
     let has_removed_all = |shop: &Shop<_>| {
-        let mut receipts = shop.agents().flat_map(|agent| &agent.job_receipts);
-        receipts.any(|receipt| receipt.count == count)
+        shop.agents()
+            .flat_map(|agent| &agent.job_receipts)
+            .any(|receipt| receipt.count == count)
     };
     shop.until("the receipt", has_removed_all).await?;
     section.record(REMOVAL, label, start.elapsed().as_secs_f64());

@@ -84,8 +84,10 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
 }
 
 fn by_command(rates: &Rates) -> String {
-    let rates = rates.sent.iter();
-    let texts = rates.map(|(command, rate)| format!("{command} {}", number(*rate)));
+    let texts = rates
+        .sent
+        .iter()
+        .map(|(command, rate)| format!("{command} {}", number(*rate)));
     texts.collect::<Vec<_>>().join(", ")
 }
 
@@ -122,8 +124,12 @@ async fn start_without_us(settings: &Settings) -> anyhow::Result<Shop<RealApp>> 
 }
 
 async fn traffic(shop: &Shop<RealApp>) -> anyhow::Result<Traffic> {
-    let agents = shop.pods.iter().filter_map(|pod| pod.agent.as_ref());
-    let agents: Vec<_> = agents.map(Agent::pid).collect();
+    let agents: Vec<_> = shop
+        .pods
+        .iter()
+        .filter_map(|pod| pod.agent.as_ref())
+        .map(Agent::pid)
+        .collect();
     monitor::watch(&shop.app.redis, &agents, SPAN).await
 }
 

@@ -166,8 +166,10 @@ async fn main() -> anyhow::Result<()> {
     // Figures of one part would stand beside older ones of another machine.
     if parts == Part::value_variants() {
         let bars = |what: &str| {
-            let sections = sections.iter();
-            sections.flat_map(|section| section.bars(what)).collect()
+            sections
+                .iter()
+                .flat_map(|section| section.bars(what))
+                .collect()
         };
         let groups = [
             chart::Group {

@@ -103,8 +103,10 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         MEMORY_LIMIT,
         String::new(),
     );
-    let slowest = [SLOWEST, BIG_JOB, BIG_COPY].map(|what| section.median(what, OURS));
-    let slowest = slowest.into_iter().fold(0.0, f64::max);
+    let slowest = [SLOWEST, BIG_JOB, BIG_COPY]
+        .map(|what| section.median(what, OURS))
+        .into_iter()
+        .fold(0.0, f64::max);
     section.below(
         "no command holds a server for 50 ms",
         slowest,

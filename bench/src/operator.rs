@@ -238,10 +238,13 @@ pub async fn applied(client: &Client, namespace: &str) -> anyhow::Result<()> {
     loop {
         let all = resources.list(&ListParams::default()).await?.items;
         let is_applied = |resource: &&CabloyCluster| {
-            let mut conditions = resource.status.iter().flat_map(|status| &status.conditions);
-            conditions.any(|condition| {
-                condition.type_ == "WorkloadsApplied" && condition.status == "True"
-            })
+            resource
+                .status
+                .iter()
+                .flat_map(|status| &status.conditions)
+                .any(|condition| {
+                    condition.type_ == "WorkloadsApplied" && condition.status == "True"
+                })
         };
         let done = all.iter().filter(is_applied).count();
         if done == all.len() {
@@ -316,8 +319,9 @@ impl Operator {
     /// Returns the number of finished reconciliations.
     async fn reconciles(&self) -> anyhow::Result<f64> {
         let text = get(self.address, "/metrics").await?;
-        let mut lines = text.lines();
-        let count = lines.find_map(|line| line.strip_prefix("cabloy_operator_reconciles_total "));
+        let count = text
+            .lines()
+            .find_map(|line| line.strip_prefix("cabloy_operator_reconciles_total "));
         Ok(count.context("no such metric")?.parse()?)
     }
 }

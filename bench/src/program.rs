@@ -57,11 +57,11 @@ pub fn versioned(name: &str, package: &str) -> anyhow::Result<String> {
     let folder = checkout().join("bench");
     let mut lines = fs::read_to_string(folder.join("node/package.json"))?;
     lines += &fs::read_to_string(folder.join("go/go.mod"))?;
-    let mut lines = lines
+    let version = lines
         .lines()
-        .map(|line| line.trim().replace(['"', ':', ','], ""));
-    let version = lines.find_map(|line| Some(line.strip_prefix(package)?.trim().to_owned()));
-    let version = version.with_context(|| format!("{package} is not required"))?;
+        .map(|line| line.trim().replace(['"', ':', ','], ""))
+        .find_map(|line| Some(line.strip_prefix(package)?.trim().to_owned()))
+        .with_context(|| format!("{package} is not required"))?;
     Ok(format!("{name} {}", version.trim_start_matches('v')))
 }
 
@@ -71,8 +71,12 @@ pub fn cpu(pid: u32) -> anyhow::Result<f64> {
     const CLOCK_TICKS: f64 = 100.0;
     let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
     let fields = stat.rsplit(')').next().unwrap_or_default();
-    let used = fields.split_whitespace().skip(11).take(2);
-    let used: Result<Vec<f64>, _> = used.map(str::parse).collect();
+    let used: Result<Vec<f64>, _> = fields
+        .split_whitespace()
+        .skip(11)
+        .take(2)
+        .map(str::parse)
+        .collect();
     Ok(used?.iter().sum::<f64>() / CLOCK_TICKS)
 }
 
@@ -89,7 +93,9 @@ pub fn peak_memory(pid: u32) -> anyhow::Result<f64> {
 fn megabytes(pid: u32, field: &'static str) -> anyhow::Result<f64> {
     let status = fs::read_to_string(Path::new("/proc").join(pid.to_string()).join("status"))?;
     let resident = status.lines().find_map(|line| line.strip_prefix(field));
-    let kib = resident.and_then(|text| text.split_whitespace().next());
-    let kib: f64 = kib.context(field)?.parse()?;
+    let kib: f64 = resident
+        .and_then(|text| text.split_whitespace().next())
+        .context(field)?
+        .parse()?;
     Ok(kib * 1_024.0 / 1e6)
 }

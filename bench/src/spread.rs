@@ -128,8 +128,9 @@ async fn start(
         shop.roll_out().await?;
         shop.until("runs", |shop| {
             let runs = lock(&shop.app.runs);
-            let mut first = shop.pods[..working].iter();
-            first.all(|pod| runs.iter().any(|run| run.pod == pod.name))
+            shop.pods[..working]
+                .iter()
+                .all(|pod| runs.iter().any(|run| run.pod == pod.name))
         })
         .await?;
     }

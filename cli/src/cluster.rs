@@ -271,9 +271,11 @@ impl Cluster {
         let leader = leader.map(|leader| leader.pod.as_str());
         let is_ready = |pod: &Pod| {
             let status = pod.status.as_ref();
-            let conditions = status.and_then(|status| status.conditions.as_ref());
-            let mut conditions = conditions.into_iter().flatten();
-            conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
+            status
+                .and_then(|status| status.conditions.as_ref())
+                .into_iter()
+                .flatten()
+                .any(|condition| condition.type_ == "Ready" && condition.status == "True")
         };
         let mut pods: Vec<_> = pods
             .iter()

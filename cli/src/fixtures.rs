@@ -75,8 +75,9 @@ pub fn leader() -> AgentStatus {
     let mut failed = result("2026-12-16T19:00:00Z", "Failed", 3);
     failed["reason"] = "ServerError".into();
     failed["message"] = "connect ECONNREFUSED 10.0.0.9:3306".into();
-    let nights = (10..16).rev();
-    let nights = nights.map(|day| result(&format!("2026-12-{day}T19:00:00Z"), "Done", 1));
+    let nights = (10..16)
+        .rev()
+        .map(|day| result(&format!("2026-12-{day}T19:00:00Z"), "Done", 1));
     let mut restock = schedule(
         "restock",
         vec![
@@ -241,8 +242,9 @@ pub fn golden(name: &str, text: &str) {
 pub fn client(respond: impl Fn(&str) -> (u16, Value) + Clone + Send + 'static) -> Client {
     let service = tower::service_fn(move |request: http::Request<Body>| {
         let (code, body) = respond(request.uri().path());
-        let response = http::Response::builder().status(code);
-        let response = response.body(Full::new(body.to_string().into_bytes().into()));
+        let response = http::Response::builder()
+            .status(code)
+            .body(Full::new(body.to_string().into_bytes().into()));
         std::future::ready(Ok::<http::Response<Full<_>>, Infallible>(response.unwrap()))
     });
     Client::new(service, "default")

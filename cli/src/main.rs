@@ -111,8 +111,10 @@ async fn main() -> ExitCode {
     // No other provider is installed, because this is the first line.
     _ = rustls::crypto::ring::default_provider().install_default();
     commands::completion::answer_shell(command_line);
-    let arguments = command_line().bin_name(command_name()).try_get_matches();
-    let arguments = arguments.unwrap_or_else(|error| with_suggestion(error).exit());
+    let arguments = command_line()
+        .bin_name(command_name())
+        .try_get_matches()
+        .unwrap_or_else(|error| with_suggestion(error).exit());
     let cli = Cli::from_arg_matches(&arguments).unwrap_or_else(|error| error.exit());
     // `cabloy dev` ends its agents in order, and Ctrl-C is the usual end of the dashboard.
     let signals = match cli.command {

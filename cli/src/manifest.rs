@@ -198,8 +198,8 @@ impl Manifest {
     /// Returns errors with file and line.
     pub fn mistakes(&self, errors: &[impl ToString]) -> Vec<String> {
         let mistake = |error: String| {
-            let typo = location::full_width(&self.text, location::line_of(&self.object, &error));
-            let typo = typo.map(|(line, message)| format!("; line {line}: {message}"));
+            let typo = location::full_width(&self.text, location::line_of(&self.object, &error))
+                .map(|(line, message)| format!("; line {line}: {message}"));
             self.with_location(&error) + &typo.unwrap_or_default()
         };
         errors

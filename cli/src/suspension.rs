@@ -171,8 +171,10 @@ pub fn includes(names: &Names, name: &str) -> bool {
 
 /// Returns the schedules that the manifest itself suspends.
 pub fn suspended_by_manifest<'a>(resource: &'a CabloyCluster, names: &Names) -> Vec<&'a str> {
-    let schedules = resource.spec.schedules.iter();
-    schedules
+    resource
+        .spec
+        .schedules
+        .iter()
         .filter(|schedule| {
             schedule.suspend == Some(true)
                 && schedule.names().iter().any(|name| includes(names, name))

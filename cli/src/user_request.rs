@@ -364,14 +364,14 @@ fn check_tick(schedule: &Plan, tick: Timestamp, now: Timestamp) -> Result<(), Fa
         return Ok(());
     }
     let zone = format::local_zone();
-    let last = Timetable::new(schedule).map_or_else(
-        |_| Vec::new(),
-        |table| {
-            let ticks = next_ticks(schedule, table.before_last(3, now), 10);
-            ticks.into_iter().take_while(|tick| *tick < now).collect()
-        },
-    );
-    let last: Vec<_> = last
+    let last: Vec<_> = Timetable::new(schedule)
+        .map_or_else(
+            |_| Vec::new(),
+            |table| {
+                let ticks = next_ticks(schedule, table.before_last(3, now), 10);
+                ticks.into_iter().take_while(|tick| *tick < now).collect()
+            },
+        )
         .iter()
         .rev()
         .take(3)

@@ -87,8 +87,9 @@ impl Dev {
     fn wait_for(&self, parts: &[&str], seen: usize) -> usize {
         let found = try_until_blocking(&parts.join(" ... "), SOON, || {
             let log = self.log();
-            let mut lines = log[seen..].lines();
-            let is_there = lines.any(|line| parts.iter().all(|part| line.contains(part)));
+            let is_there = log[seen..]
+                .lines()
+                .any(|line| parts.iter().all(|part| line.contains(part)));
             is_there.then_some(log.len()).ok_or(log)
         });
         found.unwrap_or_else(|missing| panic!("{missing}"))
@@ -290,8 +291,9 @@ fn the_service_for_docker_compose_remembers_runs_in_redis() {
     // Plain processes take the place of the containers, and other ports those of the containers' own networks.
     let redis = Redis::builder().durable().start();
     let page = free_port().unwrap();
-    let command = service["command"].as_str().unwrap();
-    let command = command
+    let command = service["command"]
+        .as_str()
+        .unwrap()
         .replace("/schedules/", "")
         .replace("redis:6379", &redis.addr().to_string())
         .replace("0.0.0.0:7099", &format!("0.0.0.0:{page}"))
@@ -334,12 +336,14 @@ fn the_dashboard_works_in_a_browser() {
     require!(chromium());
     let modules = npm::modules("dashboard");
     // Only a long list has a filter.
-    let more = [1, 2, 3, 4, 5].map(|number| {
-        format!(
-            "    - {{name: spare-{number}, cron: '0 3 1 1 *', target: {{http: {{path: /}}}}}}\n"
-        )
-    });
-    let more = more.concat() + "    - {name: fails, every: 1s, target: {http: {path: /fail}}}\n";
+    let more = [1, 2, 3, 4, 5]
+        .map(|number| {
+            format!(
+                "    - {{name: spare-{number}, cron: '0 3 1 1 *', target: {{http: {{path: /}}}}}}\n"
+            )
+        })
+        .concat()
+        + "    - {name: fails, every: 1s, target: {http: {path: /fail}}}\n";
     let more = more
         + "    - {name: settle, every: 2s, shards: 2, runOn: AnyPod, target: {http: {path: /}}}\n";
     let file = SHOP.replace("  startups:\n", &format!("{more}  startups:\n"));

@@ -176,8 +176,7 @@ pub fn diagnose(
 
 /// A workload that is missing or refused has no pod with an agent. Scaling it up would not help.
 fn explain_no_pod(findings: &mut [Finding]) {
-    let mut kinds = findings.iter().map(Finding::kind);
-    let cause = kinds.find(|kind| {
+    let cause = findings.iter().map(Finding::kind).find(|kind| {
         kind.condition() == ConditionType::WorkloadsApplied && kind.severity() == Severity::Error
     });
     for finding in findings {
@@ -213,8 +212,10 @@ fn has_quorum(election: &ElectionStatus) -> bool {
 /// Returns the findings that views print. A cause stands for its symptoms. Hints about the setup are left to
 /// `cabloy doctor`, unless they may explain a problem or cost data.
 pub fn shown(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
-    let mut kinds = findings.iter().map(Finding::kind);
-    let needs_explanation = kinds.any(|kind| kind.has(Trait::LikelyEffect));
+    let needs_explanation = findings
+        .iter()
+        .map(Finding::kind)
+        .any(|kind| kind.has(Trait::LikelyEffect));
     findings.iter().filter(move |finding| {
         let kind = finding.kind();
         let is_relevant = !finding.is_hint()
@@ -238,8 +239,9 @@ mod tests {
     };
 
     fn agent(masters: &[bool], leader: Option<&str>) -> AgentStatus {
-        let masters = masters.iter();
-        let masters = masters.map(|reachable| json!({ "address": "r", "reachable": reachable }));
+        let masters = masters
+            .iter()
+            .map(|reachable| json!({ "address": "r", "reachable": reachable }));
         serde_json::from_value(json!({
             "version": "", "pod": "a", "ready": false, "draining": false,
             "revision": { "hash": "" }, "config": {}, "app": { "healthy": false },

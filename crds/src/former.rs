@@ -62,12 +62,15 @@ pub fn split_duty_problems(problems: Vec<Problem>) -> (Vec<Problem>, Vec<Problem
 /// their problems.
 #[must_use]
 pub fn reports(leader: &AgentStatus) -> BTreeMap<&str, ScheduleStatus> {
-    let reports = leader.all_schedules();
-    let mut reports: BTreeMap<_, _> = reports
+    let mut reports: BTreeMap<_, _> = leader
+        .all_schedules()
         .map(|report| (report.name.as_str(), report.clone()))
         .collect();
-    let problems = leader.problems.iter();
-    for problem in problems.filter(|problem| problem.reason == ProblemKind::ScheduleDisabled) {
+    for problem in leader
+        .problems
+        .iter()
+        .filter(|problem| problem.reason == ProblemKind::ScheduleDisabled)
+    {
         let task = problem.path.as_deref().and_then(TaskId::from_path);
         if let Some(report) = task.and_then(|task| reports.get_mut(&*task.to_string())) {
             report.disabled = true;
@@ -362,8 +365,10 @@ pub(crate) fn upgrade_file(file: &mut Value) -> serde_json::Result<()> {
     }
 
     // The guard listed the newest revision of each workload. Without it, the highest number was the newest.
-    let listed = file["guard"]["newest"].as_array().cloned();
-    let listed = listed.filter(|hashes| !hashes.is_empty());
+    let listed = file["guard"]["newest"]
+        .as_array()
+        .cloned()
+        .filter(|hashes| !hashes.is_empty());
     if let Some(revisions) = file.get_mut("revisions").and_then(Value::as_object_mut) {
         let number = |revision: &Value| revision["number"].as_u64();
         let highest = revisions.values().filter_map(number).max();
@@ -479,8 +484,10 @@ mod resource {
     }
 
     fn hint(rename: &Rename) -> String {
-        let values = rename.values.iter();
-        let values = values.map(|(old, new)| format!(", and {new} instead of {old}"));
+        let values = rename
+            .values
+            .iter()
+            .map(|(old, new)| format!(", and {new} instead of {old}"));
         let defaults = if rename.old == GENERATION.old {
             ". That also changes some defaults: see docs/guides/upgrade.md"
         } else {

@@ -130,8 +130,12 @@ impl LedgerCopy {
         let mut offered = Vec::new();
 
         if rules.hold(Rule::OfferRecords) {
-            let records = self.records.values().filter(|record| record.id != NEXT);
-            offered.extend(records.cloned());
+            offered.extend(
+                self.records
+                    .values()
+                    .filter(|record| record.id != NEXT)
+                    .cloned(),
+            );
         }
 
         if let Some((token, copy)) = self.last_term {

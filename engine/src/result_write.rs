@@ -76,8 +76,7 @@ impl ResultWrite {
     /// Works like [`ResultWrite::for_not_started`], for an attempt that its runner will never start.
     #[must_use]
     pub fn for_refused(id: String, attempt: &Attempt, outcome: &Outcome) -> Self {
-        let until = saturating_add(outcome.at, NOT_STARTED_RETRY_WINDOW);
-        let until = until.min(attempt.deadline);
+        let until = saturating_add(outcome.at, NOT_STARTED_RETRY_WINDOW).min(attempt.deadline);
         Self::new(id, attempt, outcome, until, IfNotCurrent::Retry)
     }
 

@@ -101,14 +101,16 @@ impl AgentPoller {
 
     /// Polls the agents of all these pods at once.
     pub async fn poll_now(&self, pods: &[AgentPod]) -> BTreeMap<String, PollResult> {
-        let polls = pods.iter().filter_map(|pod| {
-            Some((
-                pod.uid.clone(),
-                pod.address()?,
-                tracing::info_span!("poll", pod = pod.name),
-            ))
-        });
-        let polls: Vec<_> = polls.collect();
+        let polls: Vec<_> = pods
+            .iter()
+            .filter_map(|pod| {
+                Some((
+                    pod.uid.clone(),
+                    pod.address()?,
+                    tracing::info_span!("poll", pod = pod.name),
+                ))
+            })
+            .collect();
         let polls = polls.into_iter().map(|(uid, address, span)| {
             async move {
                 let result = match poll(address).await {
@@ -402,8 +404,10 @@ fn summarize_switchover(progress: &mut SwitchoverProgress) {
         &mut progress.old_server_outage,
         &mut progress.new_server_outage,
     ];
-    let errors = outages.into_iter().flatten();
-    let errors = errors.map(|outage| &mut outage.error);
+    let errors = outages
+        .into_iter()
+        .flatten()
+        .map(|outage| &mut outage.error);
     let kept = progress.commit.iter_mut().flat_map(|commit| {
         commit.kept.truncate(MAX_ITEMS);
         commit.incomplete.truncate(MAX_ITEMS);

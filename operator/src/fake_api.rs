@@ -23,8 +23,9 @@ pub(crate) fn client(
                 .unwrap_or_default();
             let body = serde_json::from_slice(&body).unwrap_or_default();
             let (code, body) = respond(&parts.method, parts.uri.path(), body);
-            let response = Response::builder().status(code);
-            let response = response.body(Full::new(Bytes::from(body.to_string())));
+            let response = Response::builder()
+                .status(code)
+                .body(Full::new(Bytes::from(body.to_string())));
             Ok::<_, Infallible>(response.unwrap_or_default())
         }
     });

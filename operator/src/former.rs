@@ -120,8 +120,7 @@ pub(crate) fn false_summaries(is_true: impl Fn(&str) -> bool) -> Vec<(&'static s
 
 /// Returns whether a status has the conditions of format 1.
 pub(crate) fn has_conditions(status: &CabloyClusterStatus) -> bool {
-    let mut conditions = status.conditions.iter();
-    conditions.any(|condition| {
+    status.conditions.iter().any(|condition| {
         matches!(&*condition.type_, "Reconciling" | "Stalled")
             && condition.status == ConditionStatus::False
     })

@@ -186,8 +186,8 @@ impl LeaseLock {
 fn is_available(spec: &LeaseSpec, holder: &str, unchanged: Duration) -> bool {
     let duration = spec
         .lease_duration_seconds
-        .and_then(|seconds| u64::try_from(seconds).ok());
-    let duration = duration.map_or(LEASE_DURATION, Duration::from_secs);
+        .and_then(|seconds| u64::try_from(seconds).ok())
+        .map_or(LEASE_DURATION, Duration::from_secs);
     match spec.holder_identity.as_deref() {
         None | Some("") => true,
         Some(current) => current == holder || unchanged > duration,

@@ -247,8 +247,11 @@ mod tests {
                 text.lines().any(|found| found == line),
                 "{line} is not in:\n{text}"
             );
-            let name = line.split(['{', ' ']).next().unwrap_or_default();
-            let name = name.trim_end_matches("_count");
+            let name = line
+                .split(['{', ' '])
+                .next()
+                .unwrap_or_default()
+                .trim_end_matches("_count");
             assert!(docs.contains(&format!("| `{name}")), "{name}");
         }
     }

@@ -94,12 +94,12 @@ async fn installed_settings(client: &Client) -> Option<Settings> {
         .containers
         .into_iter()
         .filter_map(|container| container.args)
-        .flatten();
-    let arguments = arguments.filter(|argument| argument.starts_with("--agent-"));
-    let options = AgentOptions::try_parse_from([String::new()].into_iter().chain(arguments));
-    let options = options.inspect_err(|error| {
-        tracing::debug!(error = %error.kind(), "the operator's arguments cannot be parsed");
-    });
+        .flatten()
+        .filter(|argument| argument.starts_with("--agent-"));
+    let options = AgentOptions::try_parse_from([String::new()].into_iter().chain(arguments))
+        .inspect_err(|error| {
+            tracing::debug!(error = %error.kind(), "the operator's arguments cannot be parsed");
+        });
     options.ok().map(Settings::from)
 }
 

@@ -275,8 +275,10 @@ pub fn build(
 /// Returns the claimed workloads that the resource no longer lists, or whose owner forbids the injected fields.
 fn released_workloads(validated: &ValidatedCluster, observed: &ObservedState) -> Vec<WorkloadRef> {
     let is_released = |reference: &&WorkloadRef| {
-        let mut listed = validated.workloads.iter();
-        let is_listed = listed.any(|workload| workload.reference == **reference);
+        let is_listed = validated
+            .workloads
+            .iter()
+            .any(|workload| workload.reference == **reference);
         let live = observed.live(reference);
         !is_listed || live.is_some_and(LiveWorkload::refuses_injection)
     };
@@ -371,8 +373,12 @@ fn used_config_maps(identity: &ClusterRef, observed: &ObservedState) -> BTreeSet
             .filter_map(|live| live.boot().map(str::to_owned)),
     );
     // A terminating pod can outlive its revision. Its boot `ConfigMap` names the servers that it still uses.
-    let pods = observed.pods.iter();
-    used.extend(pods.filter_map(|pod| pod.boot_config_map.clone()));
+    used.extend(
+        observed
+            .pods
+            .iter()
+            .filter_map(|pod| pod.boot_config_map.clone()),
+    );
     // Pods of an older revision may still start, and their agents need the file.
     let has_agent = |name: &String| {
         let Some(config_map) = observed.config_maps.get(name) else {

@@ -77,8 +77,8 @@ pub(crate) fn injected_fields(
     by_names: impl Fn(bool) -> Value,
 ) -> Option<Value> {
     let pause = &template["metadata"]["annotations"][PAUSE];
-    let mut volumes = items_of(&template["spec"]["volumes"]);
-    let no_token = volumes.find(|volume| volume["name"] == NO_TOKEN_VOLUME);
+    let no_token =
+        items_of(&template["spec"]["volumes"]).find(|volume| volume["name"] == NO_TOKEN_VOLUME);
     let is_former = match boot {
         Some(boot) => has_format_1(boot),
         None => !pause.is_null() || no_token.is_some(),

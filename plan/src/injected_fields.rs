@@ -172,12 +172,12 @@ impl InjectedFields {
         let mut check = |object: &Value, list: &str, ours: &Value, our_list: &str, key: &str| {
             let taken = items(ours, our_list)
                 .iter()
-                .filter_map(|ours| ours.get(key));
-            let taken = taken.filter(|name| {
-                items(object, list)
-                    .iter()
-                    .any(|item| item.get(key) == Some(*name))
-            });
+                .filter_map(|ours| ours.get(key))
+                .filter(|name| {
+                    items(object, list)
+                        .iter()
+                        .any(|item| item.get(key) == Some(*name))
+                });
             conflicts.extend(taken.filter_map(|name| Some(format!("{list}[{}]", name.as_str()?))));
         };
         check(pod, "containers", ours, "initContainers", "name");

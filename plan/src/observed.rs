@@ -138,10 +138,16 @@ impl ObservedState {
 
     /// Returns the boot `ConfigMaps` that pods use or will use, and whether any of these pods has ever been ready.
     pub(crate) fn used_boots(&self) -> BTreeMap<&str, bool> {
-        let pods = self.pods.iter().filter(|pod| !pod.is_lost);
-        let pods = pods.filter_map(|pod| Some((pod.boot_config_map.as_deref()?, pod.was_ready)));
-        let workloads = self.workloads.values().flatten();
-        let templates = workloads.filter_map(|live| Some((live.boot()?, false)));
+        let pods = self
+            .pods
+            .iter()
+            .filter(|pod| !pod.is_lost)
+            .filter_map(|pod| Some((pod.boot_config_map.as_deref()?, pod.was_ready)));
+        let templates = self
+            .workloads
+            .values()
+            .flatten()
+            .filter_map(|live| Some((live.boot()?, false)));
         let mut boots = BTreeMap::new();
         for (boot, was_ready) in pods.chain(templates) {
             *boots.entry(boot).or_default() |= was_ready;
@@ -195,8 +201,10 @@ impl ObservedState {
 
     /// Returns the recorded incidents that have not expired.
     pub fn incidents(&self) -> impl Iterator<Item = &Incident> {
-        let files = self.agent_file.iter();
-        let recorded = files.flat_map(|file| &file.operator_state.incidents.recent);
+        let recorded = self
+            .agent_file
+            .iter()
+            .flat_map(|file| &file.operator_state.incidents.recent);
         recorded.filter(|incident| self.at < incident.until)
     }
 

@@ -193,14 +193,15 @@ fn unready(pod: &Pod, events: &[Event], agent: &AgentStatus, now: Timestamp) -> 
 
 fn has_exec_probe(pod: &Pod) -> bool {
     let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
-    let mut probes = containers.flat_map(|container| {
-        [
-            &container.readiness_probe,
-            &container.startup_probe,
-            &container.liveness_probe,
-        ]
-    });
-    probes.any(|probe| probe.as_ref().is_some_and(|probe| probe.exec.is_some()))
+    containers
+        .flat_map(|container| {
+            [
+                &container.readiness_probe,
+                &container.startup_probe,
+                &container.liveness_probe,
+            ]
+        })
+        .any(|probe| probe.as_ref().is_some_and(|probe| probe.exec.is_some()))
 }
 
 /// Describes the eviction of a pod by its kubelet.
@@ -226,8 +227,11 @@ pub(crate) fn dated_eviction(pod: &Pod) -> Option<(Timestamp, String)> {
     let status = pod.status.as_ref()?;
     let cause = eviction(pod)?;
     // Kubelet may have removed the containers before it could record their end.
-    let mut conditions = status.conditions.iter().flatten();
-    let ready = conditions.find(|condition| condition.type_ == "Ready")?;
+    let ready = status
+        .conditions
+        .iter()
+        .flatten()
+        .find(|condition| condition.type_ == "Ready")?;
     let at = ready.last_transition_time.as_ref()?.0;
     Some((at, cause))
 }
@@ -281,8 +285,14 @@ fn missing_sandbox(pod: &Pod, events: &[Event], now: Timestamp) -> Option<PodFau
     if waited < SANDBOX_TIME {
         return None;
     }
-    let volumes = pod.spec.as_ref()?.volumes.iter().flatten();
-    let sources: Vec<_> = volumes.flat_map(required_sources).collect();
+    let sources: Vec<_> = pod
+        .spec
+        .as_ref()?
+        .volumes
+        .iter()
+        .flatten()
+        .flat_map(required_sources)
+        .collect();
     let volume = if sources.is_empty() {
         "a volume".to_owned()
     } else {
@@ -448,8 +458,11 @@ fn cannot_start(
 /// Returns the last end of a container.
 #[must_use]
 pub fn last_end(container: &ContainerStatus) -> Option<&ContainerStateTerminated> {
-    let mut states = container.state.iter().chain(&container.last_state);
-    states.find_map(|state| state.terminated.as_ref())
+    container
+        .state
+        .iter()
+        .chain(&container.last_state)
+        .find_map(|state| state.terminated.as_ref())
 }
 
 pub(crate) fn is_oom_kill(end: &ContainerStateTerminated) -> bool {
@@ -561,8 +574,8 @@ fn shortened(message: &str) -> String {
     let cuts = rest
         .match_indices(": ")
         .map(|(at, _)| format!("{first}: ...{}", &rest[at..]));
-    let mut candidates = std::iter::once(message.to_owned()).chain(cuts);
-    candidates
+    std::iter::once(message.to_owned())
+        .chain(cuts)
         .find(is_short)
         .unwrap_or_else(|| ForeignText::<300>::new(message).into())
 }

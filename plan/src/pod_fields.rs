@@ -25,8 +25,11 @@ pub fn revision(pod: &Pod) -> &str {
 #[must_use]
 pub fn app_container(pod: &Pod) -> Option<&Container> {
     pod.spec.as_ref()?.containers.iter().find(|container| {
-        let mut mounts = container.volume_mounts.iter().flatten();
-        mounts.any(|mount| mount.name == BOOT_VOLUME)
+        container
+            .volume_mounts
+            .iter()
+            .flatten()
+            .any(|mount| mount.name == BOOT_VOLUME)
     })
 }
 

@@ -61,8 +61,7 @@ pub fn read_file(json: &str) -> Result<CabloyCluster, Vec<ValidationError>> {
         return Err(errors);
     }
 
-    let metadata = ObjectMeta::deserialize(&object["metadata"]);
-    let metadata = metadata.map_err(|_| {
+    let metadata = ObjectMeta::deserialize(&object["metadata"]).map_err(|_| {
         invalid(
             "metadata",
             "has a field that Kubernetes cannot read: write only name, namespace, labels and \

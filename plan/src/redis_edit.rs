@@ -377,8 +377,11 @@ pub fn edit_step(
     moves: &RoleMoves,
     observed: &ObservedState,
 ) -> Option<EditStep> {
-    let mut unverified = applied.redis_edit.unverified.iter();
-    let is_testing = unverified.any(|entry| !entry.withdrawn && entry.blocks != Blocks::Nothing);
+    let is_testing = applied
+        .redis_edit
+        .unverified
+        .iter()
+        .any(|entry| !entry.withdrawn && entry.blocks != Blocks::Nothing);
     if is_testing {
         return Some(EditStep::Test);
     }

@@ -175,11 +175,12 @@ fn follow_runs(
         _ => 1,
     };
 
-    let reports = observed
+    let reports: Vec<_> = observed
         .leader
         .iter()
-        .flat_map(|leader| leader.all_schedules());
-    let reports: Vec<_> = reports.filter(|report| is_bound(&report.name)).collect();
+        .flat_map(|leader| leader.all_schedules())
+        .filter(|report| is_bound(&report.name))
+        .collect();
     if receipt.accepted_at.is_none() && reports.len() == count {
         // The clock of Redis may be ahead.
         let created = reports.iter().map(|report| report.created);
@@ -227,8 +228,10 @@ fn follow_rerun(
     file: &mut AgentFile,
     observed: &ObservedState,
 ) -> Result<RequestState, Abandoned> {
-    let newest = newest_tasks(file).filter(|(name, _)| *name == task);
-    let newest: Vec<_> = newest.map(|(_, code)| code.clone()).collect();
+    let newest: Vec<_> = newest_tasks(file)
+        .filter(|(name, _)| *name == task)
+        .map(|(_, code)| code.clone())
+        .collect();
     if receipt.revisions.is_empty() {
         receipt.revisions.extend(newest);
         return Ok(RequestState::Open);
@@ -239,8 +242,11 @@ fn follow_rerun(
         status.name == task && [StartupState::Done, StartupState::Failed].contains(&status.state)
     });
     let done = file.operator_state.startups.get(task).into_iter().flatten();
-    let ended = ended.map(|status| &status.revision).chain(done);
-    let ended: Vec<_> = ended.map(|text| TaskRevision::parse(text)).collect();
+    let ended: Vec<_> = ended
+        .map(|status| &status.revision)
+        .chain(done)
+        .map(|text| TaskRevision::parse(text))
+        .collect();
     let rerun = Some(id);
     let has_ended = |code: &&String| ended.contains(&TaskRevision { code, rerun });
     match receipt.revisions.iter().find(|code| !has_ended(code)) {
@@ -276,8 +282,11 @@ fn distribute(request: &Request, receipt: &Receipt, file: &mut AgentFile) {
         triggers.insert(id.to_owned(), accepted_at);
     }
 
-    let schedules = file.schedules.iter_mut();
-    for schedule in schedules.filter(|schedule| TaskId::parse(name).includes(&schedule.name)) {
+    for schedule in file
+        .schedules
+        .iter_mut()
+        .filter(|schedule| TaskId::parse(name).includes(&schedule.name))
+    {
         let (index, _) = shard_position(&schedule.name);
         // Also copies the time of acceptance into the entry of this request.
         let stays = |other: &str, accepted_at: &mut _| {
@@ -325,15 +334,18 @@ fn has_request(file: &AgentFile, request: &Request) -> bool {
     let Request::Rerun(task, id) = request else {
         return schedules_with_request(file, request).next().is_some();
     };
-    let revisions = file.revisions.values();
-    let mut texts = revisions.filter_map(|revision| revision.startups.get(task));
-    texts.any(|text| TaskRevision::parse(text).rerun == Some(id))
+    file.revisions
+        .values()
+        .filter_map(|revision| revision.startups.get(task))
+        .any(|text| TaskRevision::parse(text).rerun == Some(id))
 }
 
 /// Returns name and revision of each startup task of the newest revisions.
 fn newest_tasks(file: &mut AgentFile) -> impl Iterator<Item = (&String, &mut String)> {
-    let revisions = file.revisions.values_mut();
-    let newest = revisions.filter(|revision| !revision.outdated);
+    let newest = file
+        .revisions
+        .values_mut()
+        .filter(|revision| !revision.outdated);
     newest.flat_map(|revision| &mut revision.startups)
 }
 

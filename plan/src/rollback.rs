@@ -24,8 +24,11 @@ fn user_fields(template: &Value) -> [Value; 3] {
     InjectedFields::by_names(template, |_| true).remove_from(&mut workload);
     let template = &workload["spec"]["template"];
     let without = |map: &str, key: &str| {
-        let entries = template["metadata"][map].as_object().into_iter().flatten();
-        let entries = entries.filter(|(name, _)| *name != key);
+        let entries = template["metadata"][map]
+            .as_object()
+            .into_iter()
+            .flatten()
+            .filter(|(name, _)| *name != key);
         entries.map(|(name, value)| (name, value.clone())).collect()
     };
     [

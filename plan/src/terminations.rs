@@ -65,8 +65,13 @@ pub fn last_exit(pod: &Pod, events: &[Event]) -> Option<Termination> {
 }
 
 fn lost_node(pod: &Pod, now: Timestamp) -> Option<(Timestamp, String)> {
-    let mut conditions = pod.status.as_ref()?.conditions.iter().flatten();
-    let evicted = conditions.find(|condition| is_taint_eviction(condition))?;
+    let evicted = pod
+        .status
+        .as_ref()?
+        .conditions
+        .iter()
+        .flatten()
+        .find(|condition| is_taint_eviction(condition))?;
     // A working kubelet would have ended the pod by now.
     if !is_overdue(pod, now) {
         return None;
@@ -79,8 +84,11 @@ fn lost_node(pod: &Pod, now: Timestamp) -> Option<(Timestamp, String)> {
 fn container_end(pod: &Pod, events: &[Event]) -> Option<(Timestamp, String)> {
     let app = app_container(pod)?;
     let status = pod.status.as_ref()?;
-    let mut containers = status.container_statuses.iter().flatten();
-    let container = containers.find(|container| container.name == app.name)?;
+    let container = status
+        .container_statuses
+        .iter()
+        .flatten()
+        .find(|container| container.name == app.name)?;
     let end = last_end(container)?;
     let at = end.finished_at.as_ref()?.0;
     let cause = describe_end(pod, container, end, events);

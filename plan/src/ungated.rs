@@ -37,8 +37,10 @@ pub enum Decision {
 
 /// Returns the tasks of the resource for which pods wait. The built-in warm-up is none of them.
 pub fn gating_tasks(validated: &ValidatedCluster) -> impl Iterator<Item = &Startup> {
-    let tasks = validated.startups.iter();
-    tasks.filter(|task| task.gate == Gate::Ready && validated.tasks.contains_key(&task.name))
+    validated
+        .startups
+        .iter()
+        .filter(|task| task.gate == Gate::Ready && validated.tasks.contains_key(&task.name))
 }
 
 /// Decides about the `revisions` of a workload that has the injected fields.
@@ -52,8 +54,10 @@ pub fn decide(
 ) -> Decision {
     let injected = observed.pods_of(live);
     let is_starting = |pod: &&AgentPod| pod.agent_image.is_some() && pod.fault.is_none();
-    let mut pods = revisions.iter().flat_map(|revision| &revision.pods);
-    let has_booted = pods.any(|pod| observed.at.duration_since(pod.created) > BOOT_TIME);
+    let has_booted = revisions
+        .iter()
+        .flat_map(|revision| &revision.pods)
+        .any(|pod| observed.at.duration_since(pod.created) > BOOT_TIME);
     let test = validated.redis_edit.state.test.as_ref();
 
     if reference.kind != WorkloadKind::Deployment || live.0["spec"]["paused"] == true {

@@ -130,9 +130,11 @@ impl LiveWorkload {
     #[must_use]
     pub fn boot(&self) -> Option<&str> {
         self.template_annotation(BOOT_CONFIG_MAP).or_else(|| {
-            let mut volumes = self.list("/spec/template/spec/volumes").iter();
-            let name =
-                volumes.find(|volume| has_name(volume, BOOT_VOLUME))?["configMap"]["name"].as_str();
+            let name = self
+                .list("/spec/template/spec/volumes")
+                .iter()
+                .find(|volume| has_name(volume, BOOT_VOLUME))?["configMap"]["name"]
+                .as_str();
             name.filter(|name| name.contains(&boot_prefix("")))
         })
     }
@@ -305,8 +307,7 @@ impl LiveWorkload {
             .as_str()
             .and_then(|generation| generation.parse().ok());
         let observed = self.observed_generation().min(observed.unwrap_or_default());
-        let conditions = items_of(&status["conditions"]);
-        let conditions: Value = conditions
+        let conditions: Value = items_of(&status["conditions"])
             .chain(self.list("/status/conditions"))
             .cloned()
             .collect();

@@ -393,8 +393,13 @@ impl NodeSets {
                 let next = self.successor().unwrap_or_default();
                 if self.list.sets.contains_key(&next) {
                     if !self.holds(Rule::ReadAfterNext) {
-                        let records = self.core.records().into_iter().flat_map(BTreeMap::values);
-                        let records = records.map(|record| Record::clone(record)).collect();
+                        let records = self
+                            .core
+                            .records()
+                            .into_iter()
+                            .flat_map(BTreeMap::values)
+                            .map(|record| Record::clone(record))
+                            .collect();
                         self.transfer = Transfer::Read(next, records);
                         return self.advance(out);
                     }

@@ -422,9 +422,10 @@ impl World {
             Kind::WrongPassword => ["WrongPassword", ":6379"],
             _ => return Ok(()),
         };
-        let conditions =
-            self.shell("kubectl get cabloycluster shop --output=jsonpath={.status.conditions}");
-        let conditions = conditions.await.stdout;
+        let conditions = self
+            .shell("kubectl get cabloycluster shop --output=jsonpath={.status.conditions}")
+            .await
+            .stdout;
         if !cause.iter().all(|part| conditions.contains(part)) {
             return Err(format!("the conditions lack {cause:?}: {conditions}"));
         }
@@ -439,19 +440,19 @@ impl World {
 
     /// Does `work`, and fails at a false OK or a false alarm in the meantime.
     async fn watched(&self, work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
-        let mut operations = self
+        let may_alarm = self
             .steps
             .last()
             .into_iter()
-            .flat_map(|step| &step.operations);
-        let may_alarm = operations.any(|operation| {
-            operation.kind.is_harm()
+            .flat_map(|step| &step.operations)
+            .any(|operation| {
+                operation.kind.is_harm()
                 || operation.kind.cuts_calls()
                 || operation.kind.cuts_requests()
                 || operation.loses_jobs()
                 // No observer can reach that leader, so none has evidence that its runs succeed.
                 || operation.kind == Kind::NoApiServer
-        });
+            });
         let watch = async {
             loop {
                 tokio::time::sleep(WATCH_INTERVAL).await;

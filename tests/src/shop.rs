@@ -169,13 +169,17 @@ impl<A: App> Shop<A> {
             annotations: &self.annotations,
             accepted: &[],
         };
-        let validated = cabloy_plan::validate(&identity, &spec, requests, self.observed.at);
-        let validated = validated.map_err(|errors| anyhow!("{errors:?}"))?;
+        let validated = cabloy_plan::validate(&identity, &spec, requests, self.observed.at)
+            .map_err(|errors| anyhow!("{errors:?}"))?;
         let prepared = cabloy_plan::build(&validated, &self.observed, &self.settings)?;
 
-        let notices = prepared.moves.notices.into_iter();
-        self.events
-            .extend(notices.map(|notice| (notice.reason, notice.note)));
+        self.events.extend(
+            prepared
+                .moves
+                .notices
+                .into_iter()
+                .map(|notice| (notice.reason, notice.note)),
+        );
         for map in prepared.config_maps {
             self.observed.config_maps.insert(map.name_any(), map);
         }
@@ -188,9 +192,12 @@ impl<A: App> Shop<A> {
                 self.deployment(&workload.name)?.inject(&patch);
             }
         }
-        let files = self.observed.config_maps.get(&agent_config_map("shop"));
-        let files = files.and_then(|map| map.data.as_ref());
-        let files = files.context("the agents' files")?;
+        let files = self
+            .observed
+            .config_maps
+            .get(&agent_config_map("shop"))
+            .and_then(|map| map.data.as_ref())
+            .context("the agents' files")?;
         let leader: LeaderFile = serde_json::from_str(&files[LEADER_FILE])?;
         let file: AgentFile = serde_json::from_str(&files[AGENT_FILE])?;
         self.observed.agent_file = Some(file.join(leader));
@@ -266,8 +273,10 @@ impl<A: App> Shop<A> {
 
     /// Returns the last answers of the agents.
     pub fn agents(&self) -> impl Iterator<Item = &AgentStatus> {
-        let answers = self.observed.reports.values();
-        answers.filter_map(PollResult::status)
+        self.observed
+            .reports
+            .values()
+            .filter_map(PollResult::status)
     }
 
     /// Returns the last answer of the agent in a pod.

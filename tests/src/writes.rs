@@ -65,8 +65,7 @@ impl Writes {
 
 fn name_of_write(labels: &str, of_all: bool) -> Option<String> {
     let label = |name: &str| {
-        let mut labels = labels.split(',');
-        labels.find_map(|pair| {
+        labels.split(',').find_map(|pair| {
             pair.strip_prefix(name)?
                 .strip_prefix("=\"")?
                 .strip_suffix('"')

@@ -18,8 +18,11 @@ pub(super) fn of_others() -> Option<String> {
         .filter_map(|descriptor| fs::read_link(descriptor.path()).ok())
         .map(|target| target.to_string_lossy().into_owned())
         .collect();
-    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
-    let tables: String = tables.into_iter().flatten().collect();
+    let tables: String = ["/proc/net/tcp", "/proc/net/tcp6"]
+        .map(fs::read_to_string)
+        .into_iter()
+        .flatten()
+        .collect();
     describe(&tables, &own)
 }
 

@@ -125,8 +125,9 @@ pub fn interpret_response(
         body,
     } = response;
     let body = &body.start;
-    let location = headers.get(header::LOCATION);
-    let location = location.map(|value| String::from_utf8_lossy(value.as_bytes()));
+    let location = headers
+        .get(header::LOCATION)
+        .map(|value| String::from_utf8_lossy(value.as_bytes()));
     let after = retry_after(headers, now);
     let outcome = |kind: OutcomeKind, reason: &str| {
         let message = if kind == OutcomeKind::Done {

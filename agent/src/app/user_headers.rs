@@ -105,8 +105,10 @@ pub(super) fn without_secrets(message: &str, sent: &HeaderMap) -> ForeignText<50
 
 /// Returns the secret words of `sent`: as they are, and encoded for the path and the query of a URL.
 fn secrets(sent: &HeaderMap) -> Vec<String> {
-    let values = sent.values().filter(|value| value.is_sensitive());
-    let values = values.filter_map(|value| std::str::from_utf8(value.as_bytes()).ok());
+    let values = sent
+        .values()
+        .filter(|value| value.is_sensitive())
+        .filter_map(|value| std::str::from_utf8(value.as_bytes()).ok());
     let forms = |word: &str| {
         let in_query = url::form_urlencoded::byte_serialize(word.as_bytes()).collect();
         [word.to_owned(), request_path::encode(word), in_query]

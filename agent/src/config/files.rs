@@ -105,9 +105,13 @@ impl LoadedConfig {
     /// Returns whether the agent would do the same with both configurations.
     pub(crate) fn is_equivalent_to(&self, other: &Self) -> bool {
         let servers = |config: &Self| {
-            let all = config.masters.sets.values().flatten();
-            let all = all.chain(config.servers.values());
-            all.map(|server| (server.address(), server.credentials_digest()))
+            config
+                .masters
+                .sets
+                .values()
+                .flatten()
+                .chain(config.servers.values())
+                .map(|server| (server.address(), server.credentials_digest()))
                 .collect::<Vec<_>>()
         };
         self.file == other.file && self.roles == other.roles && servers(self) == servers(other)
@@ -258,8 +262,11 @@ fn load_texts(
     // The file of the role has the paths of new pods. An old pod may have another password there.
     if let Some((clients, newest)) = roles.get_mut(REDLOCK_ROLE).zip(sets.last()) {
         for client in clients {
-            let mut masters = newest.clients.iter();
-            if let Some(master) = masters.find(|master| master.server() == client.server()) {
+            if let Some(master) = newest
+                .clients
+                .iter()
+                .find(|master| master.server() == client.server())
+            {
                 client.clone_from(master);
             }
         }
@@ -369,9 +376,11 @@ fn addresses(roles: &RoleClients) -> BTreeMap<String, Vec<String>> {
 /// # Errors
 /// The files cannot be read.
 pub(crate) fn role_clients(dir: &Path) -> Result<RoleClients, InvalidConfig> {
-    let texts = read_texts(dir)?.roles.into_iter();
-    let roles = texts.map(|(role, text)| Ok((role.clone(), parse_role(&role, &text)?)));
-    roles.collect()
+    read_texts(dir)?
+        .roles
+        .into_iter()
+        .map(|(role, text)| Ok((role.clone(), parse_role(&role, &text)?)))
+        .collect()
 }
 
 /// Redis servers by role.

@@ -240,8 +240,11 @@ impl PodReports {
     }
 
     pub(super) fn restored(&self, cause: LossCause) -> Problem {
-        let names = self.0.iter().flat_map(|report| &report.restored_schedules);
-        let names: BTreeSet<_> = names.collect();
+        let names: BTreeSet<_> = self
+            .0
+            .iter()
+            .flat_map(|report| &report.restored_schedules)
+            .collect();
         let what = if names.is_empty() {
             "its schedules".to_owned()
         } else {
@@ -265,8 +268,11 @@ impl PodReports {
     }
 
     fn waiting_schedules(&self) -> Option<Problem> {
-        let names = self.0.iter().flat_map(|report| &report.waiting_schedules);
-        let names: BTreeSet<_> = names.collect();
+        let names: BTreeSet<_> = self
+            .0
+            .iter()
+            .flat_map(|report| &report.waiting_schedules)
+            .collect();
         if names.is_empty() {
             return None;
         }

@@ -177,8 +177,9 @@ async fn loss_cause(
     context: &PollContext<'_>,
 ) -> RedisResult<LossCause> {
     let snapshot = context.snapshot;
-    let revisions = snapshot.last_heartbeats.keys();
-    let recent: Vec<_> = revisions
+    let recent: Vec<_> = snapshot
+        .last_heartbeats
+        .keys()
         .filter(|hash| snapshot.is_alive(hash, snapshot.now - MAX_LOSS_AGE_MS))
         .collect();
     if Releases::read(connection, context.keys)
@@ -330,8 +331,11 @@ impl ResultWatch {
         let Some(mut declared) = context.declared() else {
             return Ok(());
         };
-        let mut names = observations.keys().chain(self.records.keys());
-        if names.all(|name| declared.contains(name)) {
+        if observations
+            .keys()
+            .chain(self.records.keys())
+            .all(|name| declared.contains(name))
+        {
             return Ok(());
         }
 

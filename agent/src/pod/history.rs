@@ -335,8 +335,7 @@ impl HistoryLog {
     #[must_use]
     pub fn problems(&self) -> Vec<Problem> {
         let state = self.state.lock();
-        let refusals = state.errors.iter();
-        let refusals = refusals.filter(|(_, error)| {
+        let refusals = state.errors.iter().filter(|(_, error)| {
             ![ErrorKind::Unreachable, ErrorKind::Timeout].contains(&error.kind)
         });
         let problem = |(address, error): (&String, _)| Problem {
@@ -433,8 +432,11 @@ impl HistoryLog {
 
 /// Returns the masters of all sets, each once. During a move, both sets get new rows.
 fn masters(loaded: &LoadedConfig) -> Vec<Server> {
-    let all = loaded.masters.sets.values().flatten();
-    let by_address: BTreeMap<_, _> = all
+    let by_address: BTreeMap<_, _> = loaded
+        .masters
+        .sets
+        .values()
+        .flatten()
         .map(|master| (master.address(), master.clone()))
         .collect();
     by_address.into_values().collect()

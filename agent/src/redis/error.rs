@@ -214,8 +214,7 @@ fn is_of_cluster(error: &RedisError) -> bool {
 
 /// Returns the server's first sentence, up to a quotation: that may have a command with its arguments.
 fn first_sentence(code: &str, detail: &str) -> ForeignText<160> {
-    let mut chars = detail.char_indices();
-    let quotation = chars.find(|(at, char)| {
+    let quotation = detail.char_indices().find(|(at, char)| {
         let is_apostrophe = *char == '\'' && detail[..*at].ends_with(char::is_alphabetic);
         ['\'', '"', '`', '['].contains(char) && !is_apostrophe
     });

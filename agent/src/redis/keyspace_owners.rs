@@ -174,10 +174,12 @@ impl Owners {
 
     /// Returns the partner that guards the native schedules for both, because it was there first.
     pub(crate) fn guarding_partner(&self) -> Option<&Owner> {
-        let mut guards = self.partners.iter().filter(|partner| !partner.unguarded);
-        guards.find(|partner| {
-            self.is_active(partner) && self.is_older(partner) && !self.is_predecessor(partner)
-        })
+        self.partners
+            .iter()
+            .filter(|partner| !partner.unguarded)
+            .find(|partner| {
+                self.is_active(partner) && self.is_older(partner) && !self.is_predecessor(partner)
+            })
     }
 
     /// Returns any other active installation, even a predecessor. Steps that destroy data use this stricter test, which

@@ -30,9 +30,11 @@ impl Overview {
         let help = "Problems that the agent finds beside its schedules, by reason";
         let problem_count = scrape.add_family("problems", help, ["reason"]);
         let status = self.status();
-        let problems = status.problems.iter().chain(&status.more_problems);
-        let reasons = problems.map(|problem| problem.reason);
-        let mut reasons: Vec<_> = reasons
+        let mut reasons: Vec<_> = status
+            .problems
+            .iter()
+            .chain(&status.more_problems)
+            .map(|problem| problem.reason)
             .filter(|reason| reason.source() != Source::Schedule)
             .collect();
         // An alert on this metric must not fire at each deploy of a slow app.
@@ -73,8 +75,9 @@ impl Overview {
 
     fn add_switchovers(&self, scrape: &mut Scrape) {
         let loaded = self.pod.loaded();
-        let finished = loaded.iter();
-        let finished = finished.flat_map(|loaded| &loaded.file.switchovers.finished);
+        let finished = loaded
+            .iter()
+            .flat_map(|loaded| &loaded.file.switchovers.finished);
         let mut pauses = finished.filter_map(|finished| finished.commit.pause_ms);
         let pause = std::time::Duration::from_millis(pauses.next_back().unwrap_or_default());
         let help = "Time for which the app's commands waited in its last switchover, or 0";
@@ -82,8 +85,11 @@ impl Overview {
     }
 
     fn add_election(&self, scrape: &mut Scrape) {
-        let status = self.pod.elector().map(|elector| elector.status());
-        let status = status.unwrap_or_default();
+        let status = self
+            .pod
+            .elector()
+            .map(|elector| elector.status())
+            .unwrap_or_default();
         let lease = status.lease_remaining.unwrap_or_default();
         let help = "Whether this agent leads";
         scrape.add_gauge("leader", help, i64::from(status.leading));

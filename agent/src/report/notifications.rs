@@ -91,8 +91,11 @@ impl Duty for Notifier {
             return Next::Within(Self::INTERVAL / 10).into();
         }
 
-        let receivers = file.notifications.iter().flat_map(|all| &all.receivers);
-        let receivers: Vec<_> = receivers.collect();
+        let receivers: Vec<_> = file
+            .notifications
+            .iter()
+            .flat_map(|all| &all.receivers)
+            .collect();
         deliveries.retain(|name, _| receivers.iter().any(|receiver| receiver.name == *name));
         for receiver in receivers {
             let delivery = deliveries.entry(receiver.name.clone());
@@ -263,10 +266,11 @@ impl StartupCache {
         });
 
         // An agent records a result without leading, so the records of the term may lack it.
-        let unfinished = runs
+        let unfinished: Vec<_> = runs
             .values()
-            .filter(|run| run.outcome().is_none_or(|outcome| !outcome.is_final()));
-        let unfinished: Vec<_> = unfinished.map(|run| run.id.clone()).collect();
+            .filter(|run| run.outcome().is_none_or(|outcome| !outcome.is_final()))
+            .map(|run| run.id.clone())
+            .collect();
         if !unfinished.is_empty() {
             let read = ledger.read_confirmed(unfinished);
             let Some(records) = await_ledger("read the startup tasks for alerts", read).await

@@ -90,8 +90,9 @@ impl Overview {
             None => &[],
         };
         let engine = term.engine.lock();
-        let schedules = engine.schedules().chain(native.iter().cloned());
-        schedules
+        engine
+            .schedules()
+            .chain(native.iter().cloned())
             .map(|mut status| {
                 for run in &mut status.results {
                     explain_run(terminations, run);

@@ -168,8 +168,9 @@ impl Overview {
             Some(Owner::Other(_)) | None => (None, None),
         };
         let loaded = self.pod.loaded();
-        let without_secrets = loaded.map(|loaded| loaded.masters_without_secrets.clone());
-        let without_secrets = without_secrets.unwrap_or_default();
+        let without_secrets = loaded
+            .map(|loaded| loaded.masters_without_secrets.clone())
+            .unwrap_or_default();
         let describe = |node: &NodeStatus| master_status(node, &without_secrets);
         ElectionStatus {
             is_candidate: self.runs.candidacy().is_candidate(),

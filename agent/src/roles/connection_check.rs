@@ -227,16 +227,23 @@ fn requirements(loaded: &LoadedConfig, entry: &Unverified) -> Requirements {
     let RoleConnection { role, client } = &entry.connection;
     let mut needs = Requirements::of_role(role, Some(&loaded.file));
     needs.prefix.clone_from(&entry.prefix);
-    let mut current = loaded.clients.get(role).into_iter().flatten();
-    let is_in_use = current.any(|used| used.server() == client.server());
+    let is_in_use = loaded
+        .clients
+        .get(role)
+        .into_iter()
+        .flatten()
+        .any(|used| used.server() == client.server());
     let is_move_target = loaded
         .file
         .moves
         .iter()
         .any(|open| open.role == *role && open.to.server() == client.server());
-    let mut switchovers = loaded.file.switchovers.open.iter();
-    let is_switchover_target =
-        switchovers.any(|open| open.to.server == client.server() && open.roles().contains(role));
+    let is_switchover_target = loaded
+        .file
+        .switchovers
+        .open
+        .iter()
+        .any(|open| open.to.server == client.server() && open.roles().contains(role));
     // A new password must work also for a server that has always evicted. `RedisEvicts` warns of that server.
     if is_in_use && !is_move_target && !is_switchover_target {
         needs.keeps_keys = false;

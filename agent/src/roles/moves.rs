@@ -58,8 +58,10 @@ pub(crate) async fn carry_out_moves(pod: Arc<Pod>, board: ProgressBoard) {
     loop {
         config.mark_unchanged();
         let loaded = pod.loaded();
-        let moves = loaded.iter().flat_map(|loaded| &loaded.file.moves);
-        let moves: Vec<_> = moves.collect();
+        let moves: Vec<_> = loaded
+            .iter()
+            .flat_map(|loaded| &loaded.file.moves)
+            .collect();
         running.retain(|(known, _)| moves.contains(&known));
         for spec in moves {
             if !running.iter().any(|(known, _)| known == spec) {

@@ -43,8 +43,10 @@ impl Duty for OwnerWatch {
         let mut logins = BTreeMap::<_, (Server, Vec<&Keyspace>)>::new();
         for keyspace in &installation.keyspaces {
             for client in loaded.clients.get(&keyspace.role).into_iter().flatten() {
-                let server = loaded.app_redis.server(client, "");
-                let server = server.map_err(|problem| problem.message);
+                let server = loaded
+                    .app_redis
+                    .server(client, "")
+                    .map_err(|problem| problem.message);
                 if let Some(server) = server.or_log("read the credentials for a keyspace") {
                     let login = logins.entry(server.credentials_digest().to_string());
                     login.or_insert((server, Vec::new())).1.push(keyspace);

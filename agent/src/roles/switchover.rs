@@ -52,10 +52,11 @@ pub(crate) async fn carry_out_switchovers(pod: Arc<Pod>, board: SwitchoverBoard)
     loop {
         config.mark_unchanged();
         let loaded = pod.loaded();
-        let open = loaded
+        let open: BTreeMap<_, _> = loaded
             .iter()
-            .flat_map(|loaded| &loaded.file.switchovers.open);
-        let open: BTreeMap<_, _> = open.map(|spec| (spec.id, spec)).collect();
+            .flat_map(|loaded| &loaded.file.switchovers.open)
+            .map(|spec| (spec.id, spec))
+            .collect();
         running.retain(|id, _| open.contains_key(id));
         board.0.lock().retain(|id, _| open.contains_key(id));
 

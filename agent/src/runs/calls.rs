@@ -92,8 +92,12 @@ pub(crate) fn finish_startup(
     let Some(attempt) = run.attempt().cloned() else {
         return;
     };
-    let mut startups = loaded.file.startups.iter();
-    let Some(startup) = startups.find(|startup| startup.name == call.name) else {
+    let Some(startup) = loaded
+        .file
+        .startups
+        .iter()
+        .find(|startup| startup.name == call.name)
+    else {
         return;
     };
 

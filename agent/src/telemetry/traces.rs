@@ -539,10 +539,11 @@ mod tests {
     fn no_two_spans_of_a_trace_have_the_same_id() {
         let trace = trace_id("prod/shop", "tick", "2026-11-23T03:00:00Z");
         let parts = ["claim", "call", "record"];
-        let ids = ["n1", "n2"]
+        let ids: std::collections::BTreeSet<_> = ["n1", "n2"]
             .into_iter()
-            .flat_map(|nonce| parts.map(|part| span_id(trace, nonce, part)));
-        let ids: std::collections::BTreeSet<_> = ids.chain([root_id(trace)]).collect();
+            .flat_map(|nonce| parts.map(|part| span_id(trace, nonce, part)))
+            .chain([root_id(trace)])
+            .collect();
         assert_eq!(ids.len(), 7);
         let context = Context {
             trace: 0xab,

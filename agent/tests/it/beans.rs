@@ -693,8 +693,11 @@ async fn a_bean_is_called_at_the_route_of_the_module_and_a_missing_module_is_nam
     stage.answer(PATH, crate::harness::Answer::Status(404));
     let agent = stage.agent("a").start();
     let advises_module = |status: &AgentStatus| {
-        let mut results = status.schedules.iter().flat_map(|report| &report.results);
-        results.any(|run| run.message.contains("install the integration module"))
+        status
+            .schedules
+            .iter()
+            .flat_map(|report| &report.results)
+            .any(|run| run.message.contains("install the integration module"))
     };
     agent.until("the advice", advises_module).await;
     let body: Value = serde_json::from_slice(&stage.calls_of(PATH)[0].body).unwrap();

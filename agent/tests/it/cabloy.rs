@@ -13,11 +13,10 @@ async fn nightly_a_real_backend_serves_its_routes_with_two_workers_and_ends_as_a
     let project = Project::new();
     let redis = Redis::start();
     let database = cabloy::database().await;
-    let pod = project
+    let mut pod = project
         .pod("a", &database, redis.addr())
         .workers(2)
-        .env("FX_EVERY", "1000");
-    let mut pod = pod
+        .env("FX_EVERY", "1000")
         .config(&json!({"queue": {"redlock": {"options": {"lockTTL": 7000}}}}))
         .start()
         .await;

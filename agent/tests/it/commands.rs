@@ -130,11 +130,11 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
 
     let _runner = start_runner(&stage, "a");
     let has_failed = |status: &AgentStatus| {
-        let mut results = status
+        status
             .schedules
             .iter()
-            .flat_map(|schedule| &schedule.results);
-        results.any(|run| run.reason == "CommandFailed" && run.message == "exit code 3: no ink")
+            .flat_map(|schedule| &schedule.results)
+            .any(|run| run.reason == "CommandFailed" && run.message == "exit code 3: no ink")
     };
     assert_eq!(agent.until("a run", has_failed).await.more_problems, []);
 }

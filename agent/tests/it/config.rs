@@ -158,8 +158,10 @@ async fn a_changed_secret_is_used_and_reported_only_when_redis_accepts_it() {
     ] {
         bring_secret(&secrets, version, password);
         let has_problem = |status: &AgentStatus| {
-            let mut problems = status.more_problems.iter();
-            problems.any(|problem| problem.reason == reason)
+            status
+                .more_problems
+                .iter()
+                .any(|problem| problem.reason == reason)
         };
         agent.until("the problem", has_problem).await;
         // New connections need a login, which the open ones have had.

@@ -54,11 +54,11 @@ async fn pauses_after_a_crash(task: OptionalTask) {
     };
     stage.calls_until("further runs", has_run).await;
     let problems = agent.status().await.more_problems;
-    let mut paused = problems
-        .iter()
-        .filter(|problem| problem.reason == ProblemKind::AgentTaskPaused);
     assert!(
-        paused.any(|problem| problem.path.as_deref() == Some(name)),
+        problems
+            .iter()
+            .filter(|problem| problem.reason == ProblemKind::AgentTaskPaused)
+            .any(|problem| problem.path.as_deref() == Some(name)),
         "{problems:?}"
     );
     assert_ne!(

@@ -35,8 +35,11 @@ async fn line_with(agent: &Agent, message: &str, field: &str, text: &str) -> Val
 
 /// Returns the span with this name around a line.
 fn span<'a>(line: &'a Value, name: &str) -> &'a Value {
-    let mut spans = line["spans"].as_array().unwrap().iter();
-    let found = spans.find(|span| span["name"] == name);
+    let found = line["spans"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|span| span["name"] == name);
     found.unwrap_or_else(|| panic!("no span {name}: {line}"))
 }
 

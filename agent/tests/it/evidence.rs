@@ -179,8 +179,10 @@ async fn a_clock_of_redis_that_was_ahead_is_reported_until_the_schedule_is_rewou
         |schedule: &ScheduleStatus| evaluated(schedule).problem == Some(ProblemKind::ClockAhead);
     report(&agent, "the problem", is_ahead).await;
     let names_the_way_out = |status: &AgentStatus| {
-        let mut problems = status.problems.iter();
-        problems.any(|problem| problem.message.contains("cabloy rewind"))
+        status
+            .problems
+            .iter()
+            .any(|problem| problem.message.contains("cabloy rewind"))
     };
     agent.until("the way out", names_the_way_out).await;
     let is_timely = |call: &Call| call.tick() <= call.at;

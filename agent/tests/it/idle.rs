@@ -64,8 +64,10 @@ async fn neither_a_reported_queue_nor_a_new_leader_needs_a_scan() {
     let _first = report_queues(&stage, &agents[0], 1).await;
     let _second = report_queues(&stage, &agents[1], 1).await;
     let leader = crate::harness::leader(&agents).await;
-    let follower = agents.iter().find(|agent| agent.pid() != leader.pid());
-    let follower = follower.unwrap();
+    let follower = agents
+        .iter()
+        .find(|agent| agent.pid() != leader.pid())
+        .unwrap();
     until_found(redis, leader, 2).await;
     until("the marks of two scans", SOON, async || {
         let fields: Vec<String> = redis.run(&["HKEYS", REGISTRY]);
@@ -92,8 +94,9 @@ async fn the_guard_waits_for_events_and_polls_if_it_may_not() {
     let agent = stage.agent("a").start();
     let is_waiting = || {
         let clients: String = redis.run(&["CLIENT", "LIST"]);
-        let mut clients = clients.lines();
-        clients.any(|client| client.contains(" flags=b ") && client.contains(" cmd=xread "))
+        clients
+            .lines()
+            .any(|client| client.contains(" flags=b ") && client.contains(" cmd=xread "))
     };
     until("the wait", SOON, async || is_waiting()).await;
 

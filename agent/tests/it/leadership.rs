@@ -150,11 +150,11 @@ async fn a_drained_leader_hands_over_and_finishes_its_calls() {
     next.until("it waits for the run of the other", waits).await;
     stage.answer("/long", Answer::Status(200));
     let done = |status: &AgentStatus| {
-        let mut results = status
+        status
             .schedules
             .iter()
-            .flat_map(|schedule| &schedule.results);
-        results.any(|result| result.tick == first.tick() && result.verdict == Verdict::Done)
+            .flat_map(|schedule| &schedule.results)
+            .any(|result| result.tick == first.tick() && result.verdict == Verdict::Done)
     };
     next.until("the result of the other", done).await;
     let calls = stage.calls();

@@ -258,8 +258,10 @@ async fn a_new_pod_that_leaves_the_former_masters_does_not_advise_persistence() 
 
     agent
         .until("it names the cause", |status| {
-            let mut problems = status.problems.iter();
-            problems.any(|problem| problem.message.contains("left its former masters"))
+            status
+                .problems
+                .iter()
+                .any(|problem| problem.message.contains("left its former masters"))
         })
         .await;
     let problems = format!("{:?}", agent.status().await.problems);

@@ -82,14 +82,17 @@ pub fn fail_tick(redis: &Redis, tick: usize, text: &str, repetitions: usize) {
 
 /// Returns the number of failed runs of the first schedule.
 pub fn failures(status: &AgentStatus) -> u64 {
-    let mut schedules = status.all_schedules();
-    schedules
+    status
+        .all_schedules()
         .find(|schedule| schedule.name == TASK)
         .map_or(0, |schedule| schedule.failed)
 }
 
 /// Returns a problem of this kind.
 pub fn problem(status: &AgentStatus, kind: ProblemKind) -> Option<&Problem> {
-    let mut problems = status.problems.iter().chain(&status.more_problems);
-    problems.find(|problem| problem.reason == kind)
+    status
+        .problems
+        .iter()
+        .chain(&status.more_problems)
+        .find(|problem| problem.reason == kind)
 }

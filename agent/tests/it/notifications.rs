@@ -53,11 +53,10 @@ impl OnCall {
         let chain = vec![CertificateDer::from_pem_slice(identity.cert.as_bytes()).unwrap()];
         let key = PrivateKeyDer::from_pem_slice(identity.key.as_bytes()).unwrap();
         let config =
-            ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
-        let config = config
-            .with_safe_default_protocol_versions()
-            .unwrap()
-            .with_no_client_auth();
+            ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
+                .with_safe_default_protocol_versions()
+                .unwrap()
+                .with_no_client_auth();
         let tls =
             tokio_rustls::TlsAcceptor::from(Arc::new(config.with_single_cert(chain, key).unwrap()));
         let inbox = Arc::<Mutex<Inbox>>::default();
@@ -201,8 +200,9 @@ impl OnCall {
 }
 
 fn error(status: &AgentStatus) -> &str {
-    let mut problems = status.more_problems.iter();
-    problems
+    status
+        .more_problems
+        .iter()
         .find(|problem| problem.reason == ProblemKind::NotDelivered)
         .map_or("", |problem| &problem.message)
 }

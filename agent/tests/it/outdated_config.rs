@@ -16,8 +16,7 @@ fn deliver(stage: &Stage, pod: &Pod, app_port: u16, version: u64, name: &str) {
         "election": {"ttlMs": 10_000},
         "schedules": [schedule(name, 500)],
     });
-    let files = Files::new(&file, &json!([stage.redis[0].client()]));
-    let files = files.with(
+    let files = Files::new(&file, &json!([stage.redis[0].client()])).with(
         "leader.json",
         json!({"floor": {"configVersion": version}}).to_string(),
     );

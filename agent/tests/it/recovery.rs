@@ -143,8 +143,11 @@ async fn an_agent_recovers_its_calls_without_leading() {
             status.awaits.iter().any(|pod| pod.uid == UID)
         })
         .await;
-    let agent = stage.agent_again(&name, app_port).uid(UID);
-    let agent = agent.elect(false).start();
+    let agent = stage
+        .agent_again(&name, app_port)
+        .uid(UID)
+        .elect(false)
+        .start();
     let done = |status: &AgentStatus| result_of(status, "knows", first.tick()).is_some();
     let status = other.until("the result of the run", done).await;
     assert_eq!(

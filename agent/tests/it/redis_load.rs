@@ -46,8 +46,10 @@ fn fill(server: &Redis, db: u32, prefix: &str, keys: u32) {
 }
 
 fn server_of<'a>(status: &'a AgentStatus, role: &str) -> Option<&'a ServerLoad> {
-    let mut servers = status.redis_servers.iter();
-    servers.find(|server| server.roles.iter().any(|name| name == role))
+    status
+        .redis_servers
+        .iter()
+        .find(|server| server.roles.iter().any(|name| name == role))
 }
 
 /// Waits until `enough` accepts the server of role `queue`.
@@ -58,8 +60,12 @@ async fn queue_server(agent: &Agent, enough: impl Fn(&ServerLoad) -> bool) -> Se
 }
 
 fn warnings(status: &AgentStatus) -> Vec<ProblemKind> {
-    let all = status.problems.iter().chain(&status.more_problems);
-    all.map(|problem| problem.reason).collect()
+    status
+        .problems
+        .iter()
+        .chain(&status.more_problems)
+        .map(|problem| problem.reason)
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]

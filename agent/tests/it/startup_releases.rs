@@ -20,14 +20,16 @@ pub async fn task_is(agent: &Agent, state: StartupState, text: &str) -> StartupS
 
 /// Describes the releases as the operator does. The last one is the newest, and its task revision is its name.
 fn deploy(stage: &Stage, releases: &[&str]) {
-    let revisions = (1..).zip(releases).map(|(number, release)| {
-        let revision = json!({
-            "outdated": number < releases.len(), "startups": {"migrate": release},
-            "position": {"workload": "web", "owner": "uid", "number": number},
-        });
-        ((*release).to_owned(), revision)
-    });
-    let revisions: Value = revisions.collect();
+    let revisions: Value = (1..)
+        .zip(releases)
+        .map(|(number, release)| {
+            let revision = json!({
+                "outdated": number < releases.len(), "startups": {"migrate": release},
+                "position": {"workload": "web", "owner": "uid", "number": number},
+            });
+            ((*release).to_owned(), revision)
+        })
+        .collect();
     stage.files.edit(|file| file["revisions"] = revisions);
 }
 
@@ -41,8 +43,11 @@ fn stage_with_retries(limit: u32) -> Stage {
 }
 
 fn callers(stage: &Stage) -> Vec<String> {
-    let calls = stage.calls_of("/migrate").into_iter();
-    calls.map(|call| call.agent).collect()
+    stage
+        .calls_of("/migrate")
+        .into_iter()
+        .map(|call| call.agent)
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]

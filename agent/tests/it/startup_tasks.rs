@@ -205,8 +205,11 @@ async fn each_of_two_workloads_runs_its_own_tasks() {
         agent.until_ready().await;
         agents.push(agent);
     }
-    let calls = stage.calls().into_iter();
-    let calls: Vec<_> = calls.map(|call| (call.agent, call.key)).collect();
+    let calls: Vec<_> = stage
+        .calls()
+        .into_iter()
+        .map(|call| (call.agent, call.key))
+        .collect();
     let key = |revision: &str| format!("\"prod/shop/migrate@{revision}\"");
     assert_eq!(
         calls,
@@ -243,18 +246,20 @@ async fn a_run_waits_for_the_revision_whose_app_has_its_route() {
 
     let new = stage.agent("b").revision("new").start();
     let done = |status: &AgentStatus| {
-        let mut results = status
+        status
             .schedules
             .iter()
-            .flat_map(|schedule| &schedule.results);
-        results
+            .flat_map(|schedule| &schedule.results)
             .any(|result| result.trigger.as_deref() == Some("x") && result.verdict == Verdict::Done)
     };
     new.until("the run is done", done).await;
     let calls = stage.calls();
     assert_eq!(by(&calls, "/a", "b"), 1);
-    let ticks = calls.iter().filter(|call| call.path == "/b");
-    let ticks: BTreeSet<_> = ticks.map(|call| call.tick().as_second()).collect();
+    let ticks: BTreeSet<_> = calls
+        .iter()
+        .filter(|call| call.path == "/b")
+        .map(|call| call.tick().as_second())
+        .collect();
     let span = ticks.last().unwrap() - ticks.first().unwrap();
     assert_eq!(ticks.len(), usize::try_from(span).unwrap() + 1, "{ticks:?}");
 }

@@ -85,8 +85,12 @@ impl<'a> AgentGroup<'a> {
     async fn succession(&mut self, end: End) -> Failover {
         self.fill().await;
         let leader = self.leader().await;
-        let involved = self.agents.iter().chain([&leader]).map(Agent::pid);
-        let involved = involved.chain(self.stage.redis.iter().map(Redis::pid));
+        let involved = self
+            .agents
+            .iter()
+            .chain([&leader])
+            .map(Agent::pid)
+            .chain(self.stage.redis.iter().map(Redis::pid));
         let stillness = StallMonitor::watch(involved);
         let from = SystemTime::now();
         let (still_there, queued) = match end {

@@ -124,8 +124,10 @@ fn spans_of<'a>(spans: &'a [Span], call: &Call) -> (&'a Span, &'a Span) {
     let of_trace: Vec<_> = spans.iter().filter(|span| span.trace == trace).collect();
     let roots: Vec<_> = of_trace.iter().filter(|span| span.is_root()).collect();
     assert_eq!(roots.len(), 1, "{}: {of_trace:#?}", call.key);
-    let own = of_trace.iter().find(|span| span.id == parent);
-    let own = own.unwrap_or_else(|| panic!("the app's parent {parent} is not among {of_trace:#?}"));
+    let own = of_trace
+        .iter()
+        .find(|span| span.id == parent)
+        .unwrap_or_else(|| panic!("the app's parent {parent} is not among {of_trace:#?}"));
     for span in &of_trace {
         assert!(span.is_root() || span.parent == roots[0].id, "{span:?}");
         assert_eq!((span.service.as_str(), span.flags), ("cabloy-agent", 1));
@@ -149,8 +151,9 @@ async fn the_span_of_a_call_is_exported_with_the_ids_that_the_app_received() {
     };
     wait::until("the span of the migration", SOON, async || {
         let call = stage.calls_of("/migrate").pop()?;
-        let exports = stage.calls_of("/v1/traces").into_iter();
-        exports
+        stage
+            .calls_of("/v1/traces")
+            .into_iter()
             .flat_map(|export| {
                 ExportTraceServiceRequest::decode(export.body)
                     .unwrap()

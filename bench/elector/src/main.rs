@@ -136,8 +136,10 @@ fn master(host: &str, port: u16) -> Server {
 
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
-    let arguments = std::env::args().skip(1).map(|text| text.parse::<u64>());
-    let arguments: Vec<u64> = arguments.collect::<Result<_, _>>()?;
+    let arguments: Vec<u64> = std::env::args()
+        .skip(1)
+        .map(|text| text.parse::<u64>())
+        .collect::<Result<_, _>>()?;
     let [count, lease, seconds, ports @ ..] = &arguments[..] else {
         anyhow::bail!("CANDIDATES LEASE-MS SECONDS REDIS-PORT…");
     };

@@ -66,8 +66,10 @@ pub async fn measure(settings: &Settings, cluster: &Cluster) -> anyhow::Result<f
     let well = async || {
         let status = resources.get("shop").await?.status.context("no status")?;
         let is_true = |type_: &str| {
-            let mut conditions = status.conditions.iter();
-            conditions.any(|condition| condition.type_ == type_ && condition.status == "True")
+            status
+                .conditions
+                .iter()
+                .any(|condition| condition.type_ == type_ && condition.status == "True")
         };
         let is_well = is_true("Ready") && is_true("SchedulesHealthy");
         ensure!(is_well, "not all is well: {:?}", status.conditions);
@@ -84,8 +86,9 @@ pub async fn measure(settings: &Settings, cluster: &Cluster) -> anyhow::Result<f
     let writes = status_writes(&client).await? - before;
     let last = well().await?;
     let pairs = first.schedules.iter().zip(&last.schedules);
-    let changed = pairs.filter(|(first, last)| first.last_tick != last.last_tick);
-    let changed = changed.count();
+    let changed = pairs
+        .filter(|(first, last)| first.last_tick != last.last_tick)
+        .count();
     ensure!(
         changed * 2 > last.schedules.len(),
         "the status shows new runs of only {changed} schedules"

@@ -48,18 +48,21 @@ enum DirectError {
 impl ClusterArgs {
     /// Returns the options that lead `kubectl` to the same namespace, such as ` --namespace shop`.
     pub fn kubectl_options(&self) -> String {
-        let namespace = self.namespace.as_ref();
-        let namespace = namespace.map(|name| format!(" --namespace {}", terminal::quoted(name)));
-        namespace.unwrap_or_default() + &self.connection_options()
+        self.namespace
+            .as_ref()
+            .map(|name| format!(" --namespace {}", terminal::quoted(name)))
+            .unwrap_or_default()
+            + &self.connection_options()
     }
 
     /// Returns those of the options that select the cluster and the user.
     pub fn connection_options(&self) -> String {
-        let given = [("context", &self.context), ("kubeconfig", &self.kubeconfig)];
-        let given = given.into_iter().filter_map(|(name, value)| {
-            let value = value.as_ref()?;
-            Some(format!(" --{name} {}", terminal::quoted(value)))
-        });
+        let given = [("context", &self.context), ("kubeconfig", &self.kubeconfig)]
+            .into_iter()
+            .filter_map(|(name, value)| {
+                let value = value.as_ref()?;
+                Some(format!(" --{name} {}", terminal::quoted(value)))
+            });
         given
             .chain(
                 self.flags
@@ -74,8 +77,8 @@ impl ClusterArgs {
         let app = self
             .app
             .as_ref()
-            .map(|app| format!(" --app {}", terminal::quoted(app)));
-        let app = app.unwrap_or_default();
+            .map(|app| format!(" --app {}", terminal::quoted(app)))
+            .unwrap_or_default();
         format!("{} {name}{}{app}", command_name(), self.kubectl_options())
     }
 
@@ -90,8 +93,7 @@ impl ClusterArgs {
 
     /// Returns kubectl for the same cluster.
     fn kubectl(&self) -> Kubectl {
-        let selection = [("context", &self.context), ("kubeconfig", &self.kubeconfig)];
-        let selection = selection
+        let selection = [("context", &self.context), ("kubeconfig", &self.kubeconfig)]
             .into_iter()
             .filter_map(|(name, value)| Some(format!("--{name}={}", value.as_ref()?)));
         Kubectl(selection.chain(self.flags.all()).map(Into::into).collect())
@@ -214,12 +216,18 @@ impl ClusterArgs {
         let view: serde_json::Value = serde_json::from_str(&view)?;
         // With --server, or in a pod, there may be no context.
         let name = self.context.as_deref().or(view["current-context"].as_str());
-        let mut contexts = view["contexts"].as_array().into_iter().flatten();
-        let context = contexts.find(|context| context["name"].as_str() == name);
+        let context = view["contexts"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|context| context["name"].as_str() == name);
         let text = |pointer| Some(context?.pointer(pointer)?.as_str()?.to_owned());
         let user = text("/context/user");
-        let mut users = view["users"].as_array().into_iter().flatten();
-        let login = users.find(|entry| entry["name"].as_str() == user.as_deref());
+        let login = view["users"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|entry| entry["name"].as_str() == user.as_deref());
         if login.is_some_and(|entry| entry["user"]["exec"].is_object()) {
             kubectl.log_in().await?;
         }

@@ -66,9 +66,8 @@ impl Kubectl {
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()?;
-        let mut lines =
-            BufReader::new(child.stdout.as_mut().context("kubectl has no output")?).lines();
-        let line = lines
+        let line = BufReader::new(child.stdout.as_mut().context("kubectl has no output")?)
+            .lines()
             .next_line()
             .await?
             .with_context(|| format!("kubectl {} does not start", arguments[0]))?;

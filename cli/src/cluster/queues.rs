@@ -86,10 +86,9 @@ pub fn failed_jobs_path(jobs: &JobSelector) -> String {
         ("name", Some(&jobs.queue)),
         ("tenant", jobs.tenant.as_ref()),
         ("id", jobs.id.as_ref()),
-    ];
-    let fields = fields
-        .into_iter()
-        .filter_map(|(field, value)| Some((field, value?)));
+    ]
+    .into_iter()
+    .filter_map(|(field, value)| Some((field, value?)));
     let query = form_urlencoded::Serializer::new(String::new())
         .extend_pairs(fields)
         .finish();

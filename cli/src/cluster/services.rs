@@ -94,9 +94,11 @@ mod tests {
             let role = json!([{ "name": "io", "configMap": "", "endpoints": ["redis-io:6379/0"] }]);
             app.roles = serde_json::from_value(role).unwrap();
             cluster.explain_redis_problems(&mut app).await;
-            let mut messages = app.diagnosis.iter().map(|finding| &finding.message);
             assert_eq!(
-                messages.any(|text| text.starts_with("Service redis-io has no")),
+                app.diagnosis
+                    .iter()
+                    .map(|finding| &finding.message)
+                    .any(|text| text.starts_with("Service redis-io has no")),
                 is_named
             );
         }

@@ -36,14 +36,15 @@ impl Cluster {
 /// The operator lists a request after it has written the agents' file, but only while the resource is valid.
 fn accepted_suspensions(resource: &CabloyCluster) -> Option<Vec<String>> {
     let status = resource.status.as_ref()?;
-    let mut conditions = status.conditions.iter();
-    if conditions.any(|condition| {
+    if status.conditions.iter().any(|condition| {
         condition.type_ == "Accepted" && condition.status == ConditionStatus::False
     }) {
         return None;
     }
-    let requests = status.accepted_requests.iter();
-    let parts = requests.filter_map(|request| request.strip_prefix(SUSPEND)?.strip_prefix('='));
+    let parts = status
+        .accepted_requests
+        .iter()
+        .filter_map(|request| request.strip_prefix(SUSPEND)?.strip_prefix('='));
     Some(parts.map(str::to_owned).collect())
 }
 

@@ -35,8 +35,9 @@ enum Names {
 
 pub fn run(shell: Shell) -> Result<(), Failure> {
     let shells = Shells::builtins();
-    let completer = shells.completer(&shell.to_string());
-    let completer = completer.ok_or_else(|| anyhow!("there is no script for {shell}"))?;
+    let completer = shells
+        .completer(&shell.to_string())
+        .ok_or_else(|| anyhow!("there is no script for {shell}"))?;
     let program = std::env::args()
         .next()
         .unwrap_or_else(|| "cabloy".to_owned());
@@ -108,8 +109,13 @@ async fn read_names(mut args: ClusterArgs, names: Names) -> Result<BTreeSet<Stri
                 .map(|shard| TaskId::parse(shard).whole().to_string()),
         );
         if matches!(names, Names::SchedulesAndTasks) {
-            let tasks = resource.spec.startups.iter();
-            found.extend(tasks.map(|task| TaskId::Startup(&task.name).to_string()));
+            found.extend(
+                resource
+                    .spec
+                    .startups
+                    .iter()
+                    .map(|task| TaskId::Startup(&task.name).to_string()),
+            );
         }
     }
     Ok(found)

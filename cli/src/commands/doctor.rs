@@ -313,9 +313,12 @@ fn app_checks(app: &App, conditions: &[Condition], cluster: &ClusterArgs) -> Vec
         .map(|finding| finding_check(app, finding, cluster))
         .collect();
 
-    let suspended = app.schedules.iter();
-    let suspended = suspended.filter(|schedule| schedule.evaluation.health == Health::Suspended);
-    let suspended: Vec<_> = suspended.map(|schedule| schedule.name.as_str()).collect();
+    let suspended: Vec<_> = app
+        .schedules
+        .iter()
+        .filter(|schedule| schedule.evaluation.health == Health::Suspended)
+        .map(|schedule| schedule.name.as_str())
+        .collect();
     if !suspended.is_empty() {
         checks.push(Check::Warn(format!(
             "SchedulesHealthy: suspended: {}",
@@ -326,8 +329,9 @@ fn app_checks(app: &App, conditions: &[Condition], cluster: &ClusterArgs) -> Vec
     let mut explained: Vec<_> = findings.map(|finding| finding.kind().condition()).collect();
     explained.extend(suspended.first().map(|_| ConditionType::SchedulesHealthy));
     for condition in conditions {
-        let mut known = ConditionType::ALL.iter();
-        let type_ = known.find(|type_| type_.as_str() == condition.type_);
+        let type_ = ConditionType::ALL
+            .iter()
+            .find(|type_| type_.as_str() == condition.type_);
         let text = format!("{}: {}", condition.type_, condition.message);
         let is_explained = type_.is_none_or(|type_| explained.contains(type_));
         // If it is False without a finding, the agents have newer knowledge, and no longer report its problem.
@@ -451,8 +455,8 @@ mod tests {
         let conditions = &mut resource.status.as_mut().unwrap().conditions;
         let redis = conditions
             .iter_mut()
-            .find(|condition| condition.type_ == "RedisHealthy");
-        let redis = redis.unwrap();
+            .find(|condition| condition.type_ == "RedisHealthy")
+            .unwrap();
         redis.reason = "Unreachable".into();
         redis.message = "redis-main:6379 cannot be reached".into();
         let mut rollout = conditions[0].clone();

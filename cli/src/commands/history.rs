@@ -163,8 +163,11 @@ fn cells(row: &Row, zone: &TimeZone, local: &TimeZone) -> Vec<String> {
     } else {
         None
     };
-    let manual = row.trigger.as_ref().or(row.backfill.as_ref());
-    let manual = manual.map(|id| format!("(manual run {id})"));
+    let manual = row
+        .trigger
+        .as_ref()
+        .or(row.backfill.as_ref())
+        .map(|id| format!("(manual run {id})"));
     let notes = [
         reason,
         output.map(|output| format!("answer: {output}")),

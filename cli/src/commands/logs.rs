@@ -48,14 +48,17 @@ pub struct LogsArgs {
 
 pub async fn run(args: LogsArgs) -> Result<(), Failure> {
     let local = format::local_zone();
-    let tick = args.tick.as_deref().map(|text| {
-        format::parse_time(text, &local).ok_or_else(|| {
-            Failure::Usage(format!(
-                "{text:?} is no time: write one such as 2026-12-17T03:00"
-            ))
+    let tick = args
+        .tick
+        .as_deref()
+        .map(|text| {
+            format::parse_time(text, &local).ok_or_else(|| {
+                Failure::Usage(format!(
+                    "{text:?} is no time: write one such as 2026-12-17T03:00"
+                ))
+            })
         })
-    });
-    let tick = tick.transpose()?;
+        .transpose()?;
     if tick.is_some() && matches!(TaskId::parse(&args.name), TaskId::Startup(_)) {
         return Err(Failure::Usage(
             "a startup task has no ticks: remove --tick".to_owned(),
@@ -140,10 +143,11 @@ fn last_run(rows: &[Row], tick: Option<Timestamp>) -> Option<&Row> {
         None => rows.iter().find(|row| row.result != Verdict::Missed)?,
     };
     // A shard that has succeeded must not hide one that has failed for the same tick.
-    let mut shards = rows
+    match rows
         .iter()
-        .filter(|row| row.tick == newest.tick && row.shard != newest.shard);
-    match shards.find(|row| row.result.is_failure()) {
+        .filter(|row| row.tick == newest.tick && row.shard != newest.shard)
+        .find(|row| row.result.is_failure())
+    {
         Some(failed) if !newest.result.is_failure() => Some(failed),
         _ => Some(newest),
     }

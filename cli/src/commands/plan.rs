@@ -195,8 +195,11 @@ async fn plan_in_cluster(args: &PlanArgs, input: &Input<'_>) -> Result<(), Failu
         .map_or_else(Vec::new, |live| edits(live, &resource));
     let before = live.and_then(|live| validated(&live, now).ok());
     rows.extend(effects(before.as_ref(), &planned, now));
-    let moved = moves::describe(&planned, &observed, &prepared.moves).into_iter();
-    rows.extend(moved.map(|(role, text)| ["Moves".into(), role, text]));
+    rows.extend(
+        moves::describe(&planned, &observed, &prepared.moves)
+            .into_iter()
+            .map(|(role, text)| ["Moves".into(), role, text]),
+    );
     rows.extend(warnings(&planned, manifest));
     rows.extend(migration_warnings(&prepared));
     let warning = moves::generic_app_warning(&planned, &prepared.moves);
@@ -256,8 +259,8 @@ type Row = [String; 3];
 
 /// Returns the edited fields.
 fn edits(before: &CabloyCluster, after: &CabloyCluster) -> Vec<Row> {
-    let fields = differences(&before.spec, &after.spec).into_iter();
-    fields
+    differences(&before.spec, &after.spec)
+        .into_iter()
         .map(|field| ["Edits".into(), field.path, field.change])
         .collect()
 }
@@ -313,8 +316,11 @@ fn effects(
 /// Returns what the status would show as hints, and the requests and roles that would be ignored.
 fn warnings(planned: &ValidatedCluster, manifest: &Manifest) -> Vec<Row> {
     let requests = planned.requests.refusals.iter().map(ToString::to_string);
-    let warnings = planned.warnings.iter().cloned().chain(requests);
-    warnings
+    planned
+        .warnings
+        .iter()
+        .cloned()
+        .chain(requests)
         .chain(unused_roles::warnings(planned))
         .map(|warning| {
             [
@@ -507,8 +513,9 @@ fn render_rows(
         None => format!("{name}, without a cluster\n"),
         Some(cluster) => {
             let context = cluster.context.as_ref();
-            let context = context.map(|context| format!(", context {context}"));
-            let context = context.unwrap_or_default();
+            let context = context
+                .map(|context| format!(", context {context}"))
+                .unwrap_or_default();
             format!("{name} in namespace {}{context}\n", cluster.namespace)
         }
     };

@@ -67,8 +67,10 @@ fn table(app: &App) -> String {
             .errors
             .iter()
             .map(|error| ("UNKNOWN:", Some(error.clone())));
-        let lines = lines.into_iter().chain(errors);
-        let lines = lines.filter_map(|(title, text)| Some(format!("  {title:<16}{}\n", text?)));
+        let lines = lines
+            .into_iter()
+            .chain(errors)
+            .filter_map(|(title, text)| Some(format!("  {title:<16}{}\n", text?)));
         details.push(lines.collect());
     }
     let mut text = String::new();

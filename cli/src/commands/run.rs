@@ -235,8 +235,9 @@ async fn follow(
                 Progress::Waiting => {}
                 Progress::Range(bar) => print(bar),
                 Progress::Runs { attempt, deadline } => {
-                    let until = deadline.map(|deadline| format!(", until {}", clock(deadline)));
-                    let until = until.unwrap_or_default();
+                    let until = deadline
+                        .map(|deadline| format!(", until {}", clock(deadline)))
+                        .unwrap_or_default();
                     print(&format!("runs, attempt {attempt}{until}"));
                 }
                 Progress::Done => {

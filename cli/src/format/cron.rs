@@ -59,11 +59,10 @@ impl Phrases<'_> {
         } else {
             format!(":{second:02}")
         };
-        let times = fields
+        let times: Vec<_> = fields
             .hours
             .iter()
-            .flat_map(|hour| fields.minutes.iter().map(move |minute| (hour, minute)));
-        let times: Vec<_> = times
+            .flat_map(|hour| fields.minutes.iter().map(move |minute| (hour, minute)))
             .take(MAX_TIMES + 1)
             .map(|(hour, minute)| format!("{hour:02}:{minute:02}{second}"))
             .collect();

@@ -54,24 +54,24 @@ fn deepest(node: &Node, line: usize, path: &str) -> (usize, usize) {
 
 /// Returns the line and a description of a full-width character outside of quotes and comments, near `line`.
 pub(super) fn full_width(text: &str, line: usize) -> Option<(usize, String)> {
-    let mut near = (1..)
+    (1..)
         .zip(text.lines())
         .take(line + 1)
-        .skip(line.saturating_sub(3));
-    near.find_map(|(number, text)| {
-        let code = text.split(['#', '"', '\'']).next()?;
-        let (found, instead) = FULL_WIDTH
-            .iter()
-            .find(|(character, _)| code.contains(*character))?;
-        Some((
-            number,
-            format!(
-                "the full-width character '{found}' (U+{:04X}) has no meaning in YAML: write \
+        .skip(line.saturating_sub(3))
+        .find_map(|(number, text)| {
+            let code = text.split(['#', '"', '\'']).next()?;
+            let (found, instead) = FULL_WIDTH
+                .iter()
+                .find(|(character, _)| code.contains(*character))?;
+            Some((
+                number,
+                format!(
+                    "the full-width character '{found}' (U+{:04X}) has no meaning in YAML: write \
              {instead}",
-                u32::from(*found)
-            ),
-        ))
-    })
+                    u32::from(*found)
+                ),
+            ))
+        })
 }
 
 /// Explains a value that begins with a character that YAML uses itself.

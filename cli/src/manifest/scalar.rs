@@ -74,9 +74,9 @@ fn integer(text: &str) -> Option<Number> {
         .strip_prefix(['+', '-'])
         .unwrap_or(text)
         .to_ascii_lowercase();
-    let mut prefixes = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)].into_iter();
-    let (digits, radix) =
-        prefixes.find_map(|(prefix, radix)| Some((digits.strip_prefix(prefix)?, radix)))?;
+    let (digits, radix) = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)]
+        .into_iter()
+        .find_map(|(prefix, radix)| Some((digits.strip_prefix(prefix)?, radix)))?;
     // `from_str_radix` would accept a second sign, as in `0x+1`.
     if digits.starts_with('+') {
         return None;

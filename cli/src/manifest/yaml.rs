@@ -150,8 +150,7 @@ impl Reader {
                 )
             }
             Event::Alias(anchor) => {
-                let node = self.anchors.get(&anchor).cloned();
-                let node = node.ok_or_else(|| {
+                let node = self.anchors.get(&anchor).cloned().ok_or_else(|| {
                     mistake("an alias must come after the end of its anchor".into())
                 })?;
                 let size = node.size;

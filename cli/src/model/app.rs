@@ -208,8 +208,11 @@ impl App {
     /// Returns the zone in which views show the times of a schedule or startup task.
     pub fn zone_of(&self, name: &str, local: &TimeZone) -> TimeZone {
         let whole = TaskId::parse(name).whole();
-        let mut schedules = self.schedules.iter();
-        match schedules.find(|schedule| whole.includes(&schedule.name)) {
+        match self
+            .schedules
+            .iter()
+            .find(|schedule| whole.includes(&schedule.name))
+        {
             Some(schedule) => schedule.zone(local),
             None => local.clone(),
         }
@@ -332,15 +335,17 @@ pub fn app_with(
     let is_read = pods.is_some();
     let pods = pods.unwrap_or_default();
     let newest = newest_revisions(status, pods);
-    let pods = pods
+    let pods: Vec<_> = pods
         .iter()
-        .filter_map(|resource| pod(resource, events, agents, &newest, now));
-    let pods: Vec<_> = pods.collect();
+        .filter_map(|resource| pod(resource, events, agents, &newest, now))
+        .collect();
     let has_pod = if is_read {
         pods.iter().any(|pod| !pod.draining)
     } else {
-        let mut stored = status.schedules.iter();
-        stored.all(|schedule| schedule.state.as_deref() != Some(Health::NoPod.as_str()))
+        status
+            .schedules
+            .iter()
+            .all(|schedule| schedule.state.as_deref() != Some(Health::NoPod.as_str()))
     };
     let validated = validated(cluster, now).ok();
     let plans = validated
@@ -537,8 +542,11 @@ fn schedules(
     now: Timestamp,
 ) -> Vec<Schedule> {
     let reports = leader.map(former::reports).unwrap_or_default();
-    let specs = cluster.spec.schedules.iter();
-    let shards = specs.flat_map(|spec| spec.names().into_iter().map(move |name| (name, spec)));
+    let shards = cluster
+        .spec
+        .schedules
+        .iter()
+        .flat_map(|spec| spec.names().into_iter().map(move |name| (name, spec)));
     let schedules = shards.map(|(name, spec)| {
         let sources = Sources {
             namespace: cluster.metadata.namespace.as_deref().unwrap_or_default(),
@@ -616,8 +624,7 @@ mod tests {
         let mut status = CabloyClusterStatus::default();
         assert_eq!(newest_revisions(&status, &pods), ["new", "only"]);
 
-        let deploys = [("web", "new"), ("worker", "only"), ("web", "old")];
-        let deploys = deploys.map(|(workload, revision)| json!({ "time": "", "to": "", "workload": workload, "revision": revision }));
+        let deploys = [("web", "new"), ("worker", "only"), ("web", "old")].map(|(workload, revision)| json!({ "time": "", "to": "", "workload": workload, "revision": revision }));
         status.changes = serde_json::from_value(json!(deploys)).unwrap();
         assert_eq!(
             newest_revisions(&status, &pods),

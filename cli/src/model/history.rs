@@ -62,8 +62,12 @@ pub fn check_name(resource: &CabloyCluster, app: &App, name: &str) -> Result<(),
         names.insert(schedule.name.clone());
         names.insert(TaskId::parse(&schedule.name).name().to_owned());
     }
-    let tasks = resource.spec.startups.iter().map(|task| &task.name);
-    let tasks = tasks.chain(app.startups.iter().map(|task| &task.name));
+    let tasks = resource
+        .spec
+        .startups
+        .iter()
+        .map(|task| &task.name)
+        .chain(app.startups.iter().map(|task| &task.name));
     names.extend(tasks.map(|task| TaskId::Startup(task).to_string()));
 
     let startup = TaskId::Startup(name).to_string();

@@ -86,8 +86,9 @@ pub fn expects_attempt(app: &App, name: &str, key: &RunKey) -> bool {
         }
         RunKey::Startup(run) => {
             let task = TaskId::parse(name);
-            let mut reports = app.startup_reports.iter();
-            reports.any(|report| report.name == task.name() && report.run == *run)
+            app.startup_reports
+                .iter()
+                .any(|report| report.name == task.name() && report.run == *run)
         }
     }
 }

@@ -63,8 +63,10 @@ pub fn pod_problems(agent: &AgentStatus) -> Vec<String> {
             StartupState::Running => format!("runs, attempt {}", task.attempt),
             StartupState::Failed => "failed".to_owned(),
         };
-        let message = Some(&task.message).filter(|text| !text.is_empty());
-        let message = message.map(|text| format!(": {text}")).unwrap_or_default();
+        let message = Some(&task.message)
+            .filter(|text| !text.is_empty())
+            .map(|text| format!(": {text}"))
+            .unwrap_or_default();
         Some(format!("startup task {} {text}{message}", task.name))
     });
     let problems = agent.problems.iter().filter(|problem| {

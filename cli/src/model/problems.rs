@@ -47,8 +47,11 @@ impl Observations<'_> {
             findings.push(Finding::new(ProblemKind::OperatorDown, message));
         }
 
-        let stored = stored(self.status).into_iter();
-        findings.extend(stored.filter(|finding| self.relies_on_status(finding.kind())));
+        findings.extend(
+            stored(self.status)
+                .into_iter()
+                .filter(|finding| self.relies_on_status(finding.kind())),
+        );
         findings.extend(self.reported_by_agents());
         self.add_pod_fault(&mut findings);
         findings.extend(self.no_leader(&findings));
@@ -56,17 +59,21 @@ impl Observations<'_> {
         let views: Vec<_> = ScheduleView::all(self.schedules).collect();
         findings.extend(self.schedules.iter().filter_map(of_schedule));
         let is_suspended = |schedule: &Schedule| schedule.evaluation.health == Health::Suspended;
-        let wanted = views
+        let wanted: Vec<_> = views
             .iter()
-            .filter(|view| !view.shards.iter().all(is_suspended));
-        let wanted: Vec<_> = wanted.map(|view| &view.worst.name).collect();
+            .filter(|view| !view.shards.iter().all(is_suspended))
+            .map(|view| &view.worst.name)
+            .collect();
         if wanted.is_empty() && !views.is_empty() {
             let message = "no schedule runs, because all are suspended";
             findings.push(Finding::new(ProblemKind::AllSuspended, message));
         }
 
-        let not_watched = self.not_watched.iter();
-        findings.extend(not_watched.map(|hint| Finding::new(ProblemKind::NotWatched, hint)));
+        findings.extend(
+            self.not_watched
+                .iter()
+                .map(|hint| Finding::new(ProblemKind::NotWatched, hint)),
+        );
         let abandoned = self.status.requests.iter().filter_map(RequestStatus::hint);
         findings.extend(abandoned.map(|hint| Finding::new(ProblemKind::RequestAbandoned, hint)));
         let need_leader = wanted.iter().filter(|name| !is_native(name));
@@ -99,12 +106,17 @@ impl Observations<'_> {
     /// Quotes the fault of one pod before the error of its agent. The operator does that too, but up to a minute later.
     fn add_pod_fault(&self, findings: &mut Vec<Finding>) {
         // The pod of a Job has no revision.
-        let faults = self.pods.iter().filter(|pod| !pod.revision.is_empty());
-        let faults: Vec<_> = faults
+        let faults: Vec<_> = self
+            .pods
+            .iter()
+            .filter(|pod| !pod.revision.is_empty())
             .filter_map(|pod| Some((pod, pod.fault.as_ref()?)))
             .collect();
-        let mut quoted = findings.iter().filter_map(|finding| finding.pod.as_ref());
-        if quoted.any(|name| faults.iter().any(|(pod, _)| pod.name == *name)) {
+        if findings
+            .iter()
+            .filter_map(|finding| finding.pod.as_ref())
+            .any(|name| faults.iter().any(|(pod, _)| pod.name == *name))
+        {
             return;
         }
         let Some(&(pod, fault)) = faults
@@ -118,8 +130,11 @@ impl Observations<'_> {
         let mut finding = Finding::new(ProblemKind::RollingOut, fault);
         let agent = self.agents.iter().find(|agent| agent.pod == pod.name);
         let kind = ProblemKind::AppUnhealthy;
-        let mut problems = agent.iter().flat_map(|agent| &agent.problems);
-        if let Some(problem) = problems.find(|problem| problem.reason == kind) {
+        if let Some(problem) = agent
+            .iter()
+            .flat_map(|agent| &agent.problems)
+            .find(|problem| problem.reason == kind)
+        {
             let symptom = Finding::from(problem);
             findings.retain(|other| *other != symptom);
             finding = Finding::new(kind, format!("{fault}; {}", symptom.message));
@@ -157,11 +172,11 @@ impl Observations<'_> {
         if is_reported || self.leader.is_some() {
             return None;
         }
-        let mut problems = self
+        let has_symptom = self
             .schedules
             .iter()
-            .filter_map(|schedule| schedule.evaluation.problem);
-        let has_symptom = problems.any(|kind| kind.has(Trait::Symptom));
+            .filter_map(|schedule| schedule.evaluation.problem)
+            .any(|kind| kind.has(Trait::Symptom));
         let message = match self.operator {
             Operator::Absent => "no agent leads: is the app running?",
             Operator::Present if has_symptom && self.status.leader.is_none() => "no pod leads",

@@ -71,8 +71,10 @@ pub fn cells(load: &ServerLoad) -> [String; 4] {
         });
         used.map(|used| format!("{} / {limit}", text(used)))
     };
-    let evicted = load.evicted_keys.filter(|keys| *keys > 0);
-    let evicted = evicted.map_or(String::new(), |keys| format!(", {} evicted", number(keys)));
+    let evicted = load
+        .evicted_keys
+        .filter(|keys| *keys > 0)
+        .map_or(String::new(), |keys| format!(", {} evicted", number(keys)));
     let cells = [
         load.cpu_percent.map(|percent| format!("{percent}%")),
         of(load.memory_bytes, load.max_memory_bytes, size),
@@ -101,8 +103,9 @@ pub fn memory_by_role(load: &ServerLoad) -> Option<String> {
     if is_small && load.role_memory_bytes.contains_key(UNKNOWN) {
         return None;
     }
-    let shares = load.memory_shares().into_iter();
-    let shares: Vec<_> = shares
+    let shares: Vec<_> = load
+        .memory_shares()
+        .into_iter()
         .map(|(role, share)| format!("{role} {share}%"))
         .collect();
     (!shares.is_empty()).then(|| shares.join(", "))

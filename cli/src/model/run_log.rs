@@ -144,9 +144,12 @@ impl Excerpt {
 
     /// Returns the containers with this name that have run during the excerpt, the oldest first.
     pub fn instances(&self, pod: &Pod, container: &str) -> Vec<Instance> {
-        let statuses = pod.status.iter();
-        let mut statuses = statuses.flat_map(|status| status.container_statuses.iter().flatten());
-        let Some(status) = statuses.find(|status| status.name == container) else {
+        let Some(status) = pod
+            .status
+            .iter()
+            .flat_map(|status| status.container_statuses.iter().flatten())
+            .find(|status| status.name == container)
+        else {
             return Vec::new();
         };
         let current = status.state.as_ref().and_then(start_of);

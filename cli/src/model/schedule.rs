@@ -186,8 +186,10 @@ impl Schedule {
             stored: stored.and_then(resource::ScheduleStatus::stored),
         };
         let mut evaluation = evaluate(evidence, now);
-        let status = report.cloned().or_else(|| stored.map(from_stored));
-        let mut status = status.unwrap_or_default();
+        let mut status = report
+            .cloned()
+            .or_else(|| stored.map(from_stored))
+            .unwrap_or_default();
         // Agents of 0.1.0-alpha.2 report an error page as it is.
         let messages = status.results.iter_mut().map(|run| &mut run.message);
         for message in messages.chain([&mut evaluation.message]) {

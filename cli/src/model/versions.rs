@@ -45,8 +45,10 @@ pub fn describe_agents(app: &App) -> String {
 /// Returns the commands that bring the operator's version, if an agent has another one.
 pub fn update_commands(resource: &CabloyCluster, app: &App, operator: &str) -> Option<String> {
     let staying = app.pods.iter().filter(|pod| !pod.draining);
-    let mut versions = staying.filter_map(|pod| pod.agent_version.as_deref());
-    if versions.all(|version| version == operator) {
+    if staying
+        .filter_map(|pod| pod.agent_version.as_deref())
+        .all(|version| version == operator)
+    {
         return None;
     }
     let is_manual = resource
@@ -59,8 +61,10 @@ pub fn update_commands(resource: &CabloyCluster, app: &App, operator: &str) -> O
     } else {
         "run"
     };
-    let workloads = resource.spec.workloads.iter();
-    let workloads: Vec<_> = workloads
+    let workloads: Vec<_> = resource
+        .spec
+        .workloads
+        .iter()
         .map(|workload| {
             format!(
                 "{}/{}",

@@ -16,8 +16,10 @@ pub struct Action {
 impl Action {
     /// `fields` describe the request to its page, and `arguments` to the command.
     pub fn new(page: &Page, label: &'static str, fields: &[(&str, &str)], arguments: &str) -> Self {
-        let fields = fields.iter().filter(|(_, value)| !value.is_empty());
-        let fields = fields.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        let fields = fields
+            .iter()
+            .filter(|(_, value)| !value.is_empty())
+            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
         Self {
             label,
             link: format!("{}/ask{}", page.base, query(&fields.collect())),

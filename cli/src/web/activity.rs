@@ -137,50 +137,57 @@ impl ActivityPage {
         let w = page.w;
         let query = selection.query(app.read_at);
         let (period, _) = selection.period();
-        let periods = PERIODS.iter().zip([w.last_hour, w.last_day, w.last_week]);
-        let periods = periods.map(|((key, _), name)| Alternative {
-            name,
-            link: Selection {
-                period: key,
-                ..selection
-            }
-            .link(),
-            is_current: *key == period,
-        });
+        let periods = PERIODS
+            .iter()
+            .zip([w.last_hour, w.last_day, w.last_week])
+            .map(|((key, _), name)| Alternative {
+                name,
+                link: Selection {
+                    period: key,
+                    ..selection
+                }
+                .link(),
+                is_current: *key == period,
+            });
         let results = [("", w.all), ("failed", w.failures)].map(|(show, name)| Alternative {
             name,
             link: Selection { show, ..selection }.link(),
             is_current: query.only_failed == (show == "failed"),
         });
 
-        let lanes = names(app, &query, &activity).into_iter().map(|name| Lane {
-            link: Selection {
-                name: &name,
-                ..selection
-            }
-            .link(),
-            ..lane(
-                &page,
-                &name,
-                activity.lanes.get(&name),
-                &app.zone_of(&name, local),
-            )
-        });
-        let lanes = lanes.collect();
+        let lanes = names(app, &query, &activity)
+            .into_iter()
+            .map(|name| Lane {
+                link: Selection {
+                    name: &name,
+                    ..selection
+                }
+                .link(),
+                ..lane(
+                    &page,
+                    &name,
+                    activity.lanes.get(&name),
+                    &app.zone_of(&name, local),
+                )
+            })
+            .collect();
 
         activity.truncate(LISTED_RUNS);
         let due = |named: &NamedRow| named.row.tick.or(named.row.start).unwrap_or(named.row.end);
-        let runs = activity.rows.iter().map(|named| {
-            let zone = app.zone_of(&named.name, local);
-            let due = times(std::iter::once(due(named)), &zone).concat();
-            ListedRun {
-                name: named.name.clone(),
-                link: run_link(&page.base, &named.name, named.row.end),
-                zone: zone_name(&zone).to_owned(),
-                run: history::run(w, &named.row, due, &zone),
-            }
-        });
-        let runs = runs.collect();
+        let runs = activity
+            .rows
+            .iter()
+            .map(|named| {
+                let zone = app.zone_of(&named.name, local);
+                let due = times(std::iter::once(due(named)), &zone).concat();
+                ListedRun {
+                    name: named.name.clone(),
+                    link: run_link(&page.base, &named.name, named.row.end),
+                    zone: zone_name(&zone).to_owned(),
+                    run: history::run(w, &named.row, due, &zone),
+                }
+            })
+            .collect();
 
         let [from, to] = [query.since, query.until]
             .map(|at| at.to_zoned(local.clone()).strftime("%F %R").to_string());

@@ -65,8 +65,9 @@ impl axum::extract::FromRequestParts<Arc<Shared>> for PageContext {
 impl PageContext {
     pub(super) fn new(shared: Arc<Shared>, headers: &HeaderMap, uri: &Uri) -> Self {
         let chosen = cookies(headers).find(|(name, _)| *name == LANGUAGE);
-        let accepted = headers.get(header::ACCEPT_LANGUAGE);
-        let accepted = accepted.and_then(|value| value.to_str().ok());
+        let accepted = headers
+            .get(header::ACCEPT_LANGUAGE)
+            .and_then(|value| value.to_str().ok());
         let w = chosen.and_then(|(_, key)| Words::by_key(key));
         Self {
             shared,
@@ -113,12 +114,12 @@ impl PageContext {
         let place = match app {
             _ if self.shared.source.is_laptop() => vec![("", w.this_computer.to_owned())],
             None => Vec::new(),
-            Some(app) => {
-                let context = app.context.iter().map(|name| (w.context, name.clone()));
-                context
-                    .chain([(w.namespace, app.namespace.clone())])
-                    .collect()
-            }
+            Some(app) => app
+                .context
+                .iter()
+                .map(|name| (w.context, name.clone()))
+                .chain([(w.namespace, app.namespace.clone())])
+                .collect(),
         };
         let root = self.shared.access.prefix();
         Page {

@@ -232,14 +232,19 @@ impl SchedulesPage {
         schedules.retain(|view| has_state(view, state));
         schedules.sort_by_key(|view| !view.worst.evaluation.needs_attention());
         let has_text = |schedule: &Schedule| {
-            let mut texts = schedule.description.iter().chain([&schedule.name]);
-            texts.any(|text| text.to_lowercase().contains(&wanted))
+            schedule
+                .description
+                .iter()
+                .chain([&schedule.name])
+                .any(|text| text.to_lowercase().contains(&wanted))
         };
-        let rows = schedules.iter().map(|view| Row {
-            is_hidden: !has_text(view.worst),
-            ..row(w, view, app.read_at, zone)
-        });
-        let rows: Vec<_> = rows.collect();
+        let rows: Vec<_> = schedules
+            .iter()
+            .map(|view| Row {
+                is_hidden: !has_text(view.worst),
+                ..row(w, view, app.read_at, zone)
+            })
+            .collect();
         let with_delivery = |receiver: &ReceiverStatus| {
             let last = receiver.delivered_at.map(|at| w.relative(at, app.read_at));
             (
@@ -311,8 +316,11 @@ pub fn past_ticks(w: &'static Words, schedule: &Schedule, zone: &TimeZone) -> Ve
         Past::Run(run) => run.has_failed(),
         Past::Missed(_) => true,
     };
-    let chosen = ticks.clone().find(is_bad);
-    let chosen = chosen.or_else(|| ticks.clone().next()).map(Past::tick);
+    let chosen = ticks
+        .clone()
+        .find(is_bad)
+        .or_else(|| ticks.clone().next())
+        .map(Past::tick);
     let tick = |(past, text): (Past<'_>, String)| {
         let (class, result, _) = result_style(w, past.verdict());
         Tick {
@@ -445,8 +453,11 @@ fn state(w: &'static Words, health: Health) -> (&'static str, &'static str) {
 /// Returns the state of a schedule that needs attention, with its cause. Otherwise it counts the failed ticks.
 fn why(w: &'static Words, schedule: &Schedule, local: &TimeZone) -> String {
     if !schedule.evaluation.needs_attention() {
-        let last = schedule.failed_ticks.ranges.last();
-        let last = last.map(|range| zoned(range.last, &schedule.zone(local)));
+        let last = schedule
+            .failed_ticks
+            .ranges
+            .last()
+            .map(|range| zoned(range.last, &schedule.zone(local)));
         let ticks = w.ticks(schedule.failed_ticks.count());
         return fill(w.not_repeated, &[&ticks, &last.unwrap_or_default()]);
     }
@@ -533,11 +544,10 @@ fn states(w: &'static Words, views: &[View<'_>], chosen: &str) -> Vec<Choice> {
         ("Running", w.running),
         ("Ok", w.ok),
     ];
-    let others = views
+    let others: BTreeSet<_> = views
         .iter()
         .map(|view| view.worst.evaluation.health)
-        .chain(Health::named(chosen));
-    let others: BTreeSet<_> = others
+        .chain(Health::named(chosen))
         .filter(|health| ![Health::Running, Health::Ok].contains(health))
         .collect();
     let others = others

@@ -13,8 +13,10 @@ pub struct Receipt {
 
 impl Receipt {
     pub fn new(w: &Words, app: &App) -> Self {
-        let mut findings = app.diagnosis.iter();
-        let lacks_operator = findings.any(|finding| finding.kind() == ProblemKind::OperatorDown);
+        let lacks_operator = app
+            .diagnosis
+            .iter()
+            .any(|finding| finding.kind() == ProblemKind::OperatorDown);
         if lacks_operator || app.leader.is_none() {
             Self {
                 class: "warn",

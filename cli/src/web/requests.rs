@@ -215,8 +215,8 @@ pub(super) async fn request_page(
     if verb == Verb::Cancel {
         // The form names the runs that the user has seen, so that it never cancels a later one.
         let at = open_runs::open_until(&snapshot.app, &name)
-            .map_err(|failure| context.failure(&failure))?;
-        let at = at.ok_or_else(|| context.message(StatusCode::CONFLICT, w.refused, w.none_open))?;
+            .map_err(|failure| context.failure(&failure))?
+            .ok_or_else(|| context.message(StatusCode::CONFLICT, w.refused, w.none_open))?;
         fields.insert("at".to_owned(), at.to_string());
         hidden.push(("at", at.to_string()));
     }

@@ -115,8 +115,7 @@ async fn schedule(
     Path((app, name)): Path<(String, String)>,
 ) -> Result<Response, Response> {
     let snapshot = context.app(&app).await?;
-    let schedule = ScheduleView::named(&snapshot.app.schedules, &name);
-    let schedule = schedule
+    let schedule = ScheduleView::named(&snapshot.app.schedules, &name)
         .ok_or_else(|| context.message(StatusCode::NOT_FOUND, context.w.not_found, &name))?;
     let page = context.live_page(&name, &snapshot);
     // A cluster that has just failed to answer would delay the page once more.
@@ -238,8 +237,9 @@ async fn failed_jobs(context: PageContext, Path(app): Path<String>) -> Result<Re
         ..context.live_page(context.w.failed_jobs, &snapshot)
     };
     if jobs.id.is_none() {
-        let receipts = app.job_receipts.iter();
-        let last = receipts
+        let last = app
+            .job_receipts
+            .iter()
             .filter(|receipt| receipt.request.jobs.queue == jobs.queue)
             .max_by_key(|receipt| receipt.request.until);
         let has_skipped = failed.total > 0 && last.is_some_and(|receipt| receipt.skipped > 0);

@@ -96,10 +96,9 @@ impl RunPage {
             (w.pod, row.pod.clone()),
             (w.release, release.map(|deploy| deploy.to.clone())),
             (w.answer, run.output.clone()),
-        ];
-        let facts = facts
-            .into_iter()
-            .filter_map(|(name, value)| Some((name, value?)));
+        ]
+        .into_iter()
+        .filter_map(|(name, value)| Some((name, value?)));
         Self {
             facts: facts.filter(|(_, value)| !value.is_empty()).collect(),
             schedule_link: app

@@ -210,8 +210,10 @@ pub fn headers<'a>(
     schedules: &'a [Schedule],
     startups: &'a [Startup],
 ) -> impl Iterator<Item = &'a Header> {
-    let targets = schedules.iter().map(|schedule| &schedule.target);
-    let targets = targets.chain(startups.iter().map(|startup| &startup.target));
+    let targets = schedules
+        .iter()
+        .map(|schedule| &schedule.target)
+        .chain(startups.iter().map(|startup| &startup.target));
     app.headers.iter().chain(targets.flat_map(Target::headers))
 }
 
@@ -604,8 +606,10 @@ impl Schedule {
         }
 
         // The last four fields are hour, day, month and weekday. Second and minute must each be a single number.
-        let mut below_hours = cron.split_whitespace().rev().skip(4);
-        below_hours.all(|field| field.parse::<u8>().is_ok())
+        cron.split_whitespace()
+            .rev()
+            .skip(4)
+            .all(|field| field.parse::<u8>().is_ok())
     }
 
     /// Returns whether a deploy may interrupt a run, and a further attempt would follow.

@@ -143,8 +143,8 @@ impl fmt::Display for JobRequest {
             tenant.unwrap_or_default(),
             id.unwrap_or_default(),
             self.by.clone().unwrap_or_default(),
-        ];
-        let fields = fields.map(|text| escape(&text));
+        ]
+        .map(|text| escape(&text));
         formatter.write_str(fields.join("/").trim_end_matches('/'))
     }
 }

@@ -828,8 +828,10 @@ mod tests {
     #[test]
     fn the_rules_for_prometheus_select_the_problems_that_the_table_gives_them() {
         let rules = include_str!("../../../charts/cabloy-operator/files/rules.yaml");
-        let at_risk = ProblemKind::ALL.iter().chain([&ProblemKind::Other]);
-        let at_risk = at_risk.filter(|kind| kind.alert() == Alert::WorkAtRisk);
+        let at_risk = ProblemKind::ALL
+            .iter()
+            .chain([&ProblemKind::Other])
+            .filter(|kind| kind.alert() == Alert::WorkAtRisk);
         let names: Vec<_> = at_risk.map(|kind| kind.as_str()).collect();
         let selector = format!("reason=~\"{}\"", names.join("|"));
         assert_eq!(rules.matches(&selector).count(), 2, "write {selector}");

@@ -128,8 +128,11 @@ pub fn secret_sources<'a>(
     fields: &'a Value,
     volume: &str,
 ) -> impl Iterator<Item = &'a Value> + use<'a> {
-    let mut volumes = fields["spec"]["volumes"].as_array().into_iter().flatten();
-    let found = volumes.find(|other| other["name"] == volume);
+    let found = fields["spec"]["volumes"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|other| other["name"] == volume);
     let sources = found.and_then(|found| found["projected"]["sources"].as_array());
     sources
         .into_iter()

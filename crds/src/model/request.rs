@@ -293,8 +293,10 @@ pub fn parts<'a>(
 /// Returns the id for a request of the command: `<user>.<time>`.
 #[must_use]
 pub fn new_id(user: &str, now: Timestamp) -> String {
-    let name = user.rsplit(['/', ':']).next().unwrap_or_default();
-    let name: String = name
+    let name: String = user
+        .rsplit(['/', ':'])
+        .next()
+        .unwrap_or_default()
         .chars()
         .map(|char| match char {
             '-' | '_' => char,

@@ -52,8 +52,10 @@ impl Suspensions {
     #[must_use]
     pub fn find(&self, name: &str) -> Option<&Suspension> {
         let covers = |part: &String| covers(part, name);
-        let mut records = self.0.iter();
-        let record = records.rfind(|record| record.names.iter().any(covers))?;
+        let record = self
+            .0
+            .iter()
+            .rfind(|record| record.names.iter().any(covers))?;
         Some(&record.suspension)
     }
 

@@ -190,8 +190,11 @@ impl Switchover {
     /// Returns the roles of the clients, sorted and without repeats.
     #[must_use]
     pub fn roles(&self) -> Vec<String> {
-        let roles = self.clients.iter().map(|client| client.role.clone());
-        let mut roles: Vec<_> = roles.collect();
+        let mut roles: Vec<_> = self
+            .clients
+            .iter()
+            .map(|client| client.role.clone())
+            .collect();
         roles.sort();
         roles.dedup();
         roles

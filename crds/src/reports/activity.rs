@@ -157,8 +157,8 @@ mod tests {
             (Verdict::Failed, 999),
             (Verdict::Failed, 1_110),
             (Verdict::Cancelled, 1_120),
-        ];
-        let old = old.map(|(result, end)| Row::new(result, at(end)));
+        ]
+        .map(|(result, end)| Row::new(result, at(end)));
         activity.add(&query(false), "report", old.into());
         let often = (4_700..5_900).map(|end| Row::new(Verdict::Done, at(end)));
         activity.add(&query(false), "restock", often.collect());

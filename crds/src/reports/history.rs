@@ -101,8 +101,12 @@ impl Row {
     /// Returns what identifies the run. Two leaders may each write a row for it, with other details.
     #[must_use]
     pub fn run(&self) -> (Option<Timestamp>, Option<&str>) {
-        let id = self.trigger.as_ref().or(self.backfill.as_ref());
-        let id = id.or(self.revision.as_ref()).map(String::as_str);
+        let id = self
+            .trigger
+            .as_ref()
+            .or(self.backfill.as_ref())
+            .or(self.revision.as_ref())
+            .map(String::as_str);
         if self.trigger.is_some() {
             // The tick of a manual run is only the time at which a leader accepted it.
             (None, id)

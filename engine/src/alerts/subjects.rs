@@ -235,8 +235,11 @@ pub fn of_schedules(file: &AgentFile, status: &AgentStatus, now: Timestamp) -> V
         };
         subjects.push(of_schedule(None, zone, report, now));
     }
-    let unusable = file.unusable_schedules.iter();
-    subjects.extend(unusable.map(|name| named(Kind::Schedule, name)));
+    subjects.extend(
+        file.unusable_schedules
+            .iter()
+            .map(|name| named(Kind::Schedule, name)),
+    );
     for RemovedRun { schedule, result } in &status.removed_runs {
         if result.has_failed() && subjects.iter().all(|known| known.key != *schedule) {
             let mut subject = named(Kind::Schedule, schedule);

@@ -236,9 +236,10 @@ impl Runner {
             }
         }
         let name = RecordId::parse_run(&id).map(|(name, _)| name);
-        let mut schedules = context.file.schedules.iter();
-        let schedule = schedules
-            .find(|schedule| Some(&*schedule.name) == name && context.file.may_assign(schedule));
+        let schedule =
+            context.file.schedules.iter().find(|schedule| {
+                Some(&*schedule.name) == name && context.file.may_assign(schedule)
+            });
         let call = schedule.and_then(|schedule| {
             CallRequest::of_schedule(&id, schedule, attempt.clone(), claimed, repairs)
         });

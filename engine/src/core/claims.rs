@@ -313,8 +313,8 @@ impl Core {
         }
         // Only a simulator gets here. It breaks the rule on purpose, to show that the invariants need it.
         let runs = self.schedule_runs();
-        let running = runs.filter(|run| !run.runs_elsewhere() && run.claim_in_flight().is_none());
-        let running: Vec<_> = running
+        let running: Vec<_> = runs
+            .filter(|run| !run.runs_elsewhere() && run.claim_in_flight().is_none())
             .filter_map(|run| Some((run.id.clone(), run.running()?.clone())))
             .collect();
         for (id, attempt) in running {

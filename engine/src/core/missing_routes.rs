@@ -128,12 +128,15 @@ impl Core {
             return;
         }
 
-        let route = self.missing_routes.0.entry(Arc::clone(name));
-        let route = route.or_insert_with(|| MissingRoute {
-            target: active.schedule().target.clone(),
-            lacking: BTreeSet::new(),
-            latest_answer: None,
-        });
+        let route = self
+            .missing_routes
+            .0
+            .entry(Arc::clone(name))
+            .or_insert_with(|| MissingRoute {
+                target: active.schedule().target.clone(),
+                lacking: BTreeSet::new(),
+                latest_answer: None,
+            });
         let answer = run.missing_route().map(|outcome| outcome.at);
         route.latest_answer = route.latest_answer.max(answer);
         for callee in lacking {

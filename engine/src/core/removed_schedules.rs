@@ -60,8 +60,11 @@ impl RemovedRuns {
     }
 
     pub(super) fn run_mut(&mut self, schedule: &str, id: &str) -> Option<&mut Run> {
-        let mut runs = self.open.get_mut(schedule)?.iter_mut().map(|(run, _)| run);
-        runs.find(|run| run.id == id)
+        self.open
+            .get_mut(schedule)?
+            .iter_mut()
+            .map(|(run, _)| run)
+            .find(|run| run.id == id)
     }
 
     /// Returns whether a schedule has an open run, whose result needs the record.

@@ -162,8 +162,7 @@ impl RunnerPool {
 
     /// Returns the offers that count at `now`.
     pub(super) fn offers(&self, now: Timestamp) -> impl Iterator<Item = &Offer> {
-        let offers = self.offers.values();
-        offers.filter(move |offer| {
+        self.offers.values().filter(move |offer| {
             !offer.is_withdrawn && between(offer.answer.discovery_at, now) < ANSWER_LIFETIME
         })
     }

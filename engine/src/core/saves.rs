@@ -94,8 +94,11 @@ impl Core {
 
     /// Records the successes of one schedule or of all by nonce, because their states may never be saved.
     pub(super) fn record_unsaved(&mut self, schedule: Option<&str>) {
-        let saving = self.saves.saving.iter_mut();
-        let saving = saving.map(|(name, runs)| (&*name, runs));
+        let saving = self
+            .saves
+            .saving
+            .iter_mut()
+            .map(|(name, runs)| (&*name, runs));
         let mut successes = Vec::new();
         for (name, runs) in self.saves.unsaved.iter_mut().chain(saving) {
             if schedule.is_none_or(|wanted| wanted == name.as_ref()) {

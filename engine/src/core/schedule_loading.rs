@@ -51,8 +51,12 @@ impl Core {
                 continue;
             }
             let name = RecordId::schedule_of_run(&record.id);
-            let mut schedules = self.file.schedules.iter();
-            let Some(schedule) = schedules.find(|schedule| Some(&*schedule.name) == name) else {
+            let Some(schedule) = self
+                .file
+                .schedules
+                .iter()
+                .find(|schedule| Some(&*schedule.name) == name)
+            else {
                 continue;
             };
 

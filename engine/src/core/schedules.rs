@@ -25,8 +25,12 @@ impl Core {
             run.apply_terminated_pods(&self.file.ended);
         }
         let actions = active.step(now);
-        let rows = active.take_rows().into_iter();
-        self.rows.extend(rows.map(|row| (Arc::clone(name), row)));
+        self.rows.extend(
+            active
+                .take_rows()
+                .into_iter()
+                .map(|row| (Arc::clone(name), row)),
+        );
         let needs_another_step = self.execute(name, actions, now);
         if needs_another_step {
             return self.step_schedule(name, now);

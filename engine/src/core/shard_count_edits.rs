@@ -19,8 +19,11 @@ impl Core {
         wanted: &BTreeSet<&str>,
         states: &States,
     ) -> BTreeMap<String, StopReasons> {
-        let started = wanted.iter().filter(|name| states.contains_key(**name));
-        let started: BTreeSet<_> = started.map(|name| TaskId::parse(name).name()).collect();
+        let started: BTreeSet<_> = wanted
+            .iter()
+            .filter(|name| states.contains_key(**name))
+            .map(|name| TaskId::parse(name).name())
+            .collect();
         let mut candidates: Vec<_> = self
             .schedules
             .iter()

@@ -165,9 +165,8 @@ impl ActiveSchedule {
         let inner = self
             .timetable
             .ticks(range.first, range.last)
-            .filter(|tick| *tick > range.first);
-        let inner =
-            inner.take(usize::try_from(range.ticks.saturating_sub(2)).unwrap_or(usize::MAX));
+            .filter(|tick| *tick > range.first)
+            .take(usize::try_from(range.ticks.saturating_sub(2)).unwrap_or(usize::MAX));
         std::iter::once(range.first)
             .chain(inner)
             .chain((range.ticks > 1).then_some(range.last))

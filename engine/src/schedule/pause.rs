@@ -102,8 +102,11 @@ impl ActiveSchedule {
 
         // Leaders before 0.2.0 store only the hash of all settings, and format 1 computes it in another way.
         let current = [digest(schedule), former::digest(&settings(schedule))];
-        let mut stored = state.paused.iter().chain(&state.disabled);
-        !stored.any(|hash| current.contains(hash))
+        !state
+            .paused
+            .iter()
+            .chain(&state.disabled)
+            .any(|hash| current.contains(hash))
     }
 
     /// Resumes a paused schedule for a trigger or repair, because the person has presumably fixed the failure.

@@ -974,8 +974,10 @@ fn missed_ticks_get_a_row_each_unless_they_are_many() {
     let mut active = active(schedule, 500);
     let mut rows = |now| {
         drive(&mut active, now);
-        let rows = active.take_rows().into_iter();
-        rows.map(|row| (row.tick.unwrap().as_millisecond(), row.ticks))
+        active
+            .take_rows()
+            .into_iter()
+            .map(|row| (row.tick.unwrap().as_millisecond(), row.ticks))
             .collect::<Vec<_>>()
     };
     assert_eq!(rows(250_000), [(100_000, None), (200_000, None)]);

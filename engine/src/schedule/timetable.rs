@@ -242,8 +242,10 @@ mod tests {
         let ticks = |expression: &str, from: &str| {
             let table = on_workdays(expression);
             let first = table.next_after(from.parse().unwrap());
-            let ticks = std::iter::successors(first, |tick| table.next_after(*tick));
-            let ticks: Vec<_> = ticks.take(4).map(|tick| tick.to_string()).collect();
+            let ticks: Vec<_> = std::iter::successors(first, |tick| table.next_after(*tick))
+                .take(4)
+                .map(|tick| tick.to_string())
+                .collect();
             ticks
         };
         // 07:00 in Shanghai is the evening before in UTC.

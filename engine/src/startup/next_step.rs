@@ -231,8 +231,12 @@ impl Task {
     ) -> BTreeSet<String> {
         let mut ids = self.others.newer.clone();
         if self.lacks_route(runs, workload) {
-            let workloads = self.others.workloads.values();
-            ids.extend(workloads.map(|workload_runs| workload_runs.current.clone()));
+            ids.extend(
+                self.others
+                    .workloads
+                    .values()
+                    .map(|workload_runs| workload_runs.current.clone()),
+            );
         }
         ids.retain(|id| !self.has_succeeded(id, runs));
         ids.extend(

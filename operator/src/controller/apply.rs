@@ -152,8 +152,10 @@ pub async fn apply(
     let mut writes = written.config_maps.len();
     let mut signing_refused = None;
     if let Some(name) = signing_secret {
-        let maps = written.config_maps.iter();
-        let maps = maps.chain(observed.config_maps.values());
+        let maps = written
+            .config_maps
+            .iter()
+            .chain(observed.config_maps.values());
         let attempts = &cache.signing_secrets;
         let need = signing_need(observed, &workloads);
         match signing::ensure_signing_secret(client, attempts, identity, &name, maps, need).await {

@@ -317,8 +317,9 @@ fn cleanup_span(cluster: &ClusterRef) -> Span {
 /// Returns the workloads whose resource is deleted and that no other resource lists.
 fn orphans(stores: &Stores, clusters: &[Arc<StoredCluster>]) -> Vec<Orphan> {
     // A copy of a workload in another namespace has the claim of the original.
-    let uids = clusters.iter().map(|cluster| cluster.meta());
-    let uids: HashSet<_> = uids
+    let uids: HashSet<_> = clusters
+        .iter()
+        .map(|cluster| cluster.meta())
         .filter_map(|meta| meta.namespace.as_ref().zip(meta.uid.as_ref()))
         .collect();
     let mut orphans = claimed(&stores.deployments, WorkloadKind::Deployment);

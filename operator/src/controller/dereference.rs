@@ -200,8 +200,8 @@ async fn list_pods(client: &Client, identity: &ClusterRef) -> Result<Vec<AgentPo
     let api = Api::<Pod>::namespaced(client.clone(), &identity.namespace);
     let listed = api.list(&selector).await;
     let listed = listed.map_err(|source| Error::ListPods(Box::new(source)))?;
-    let pods = listed.iter();
-    Ok(pods
+    Ok(listed
+        .iter()
         .filter_map(|pod| AgentPod::of(pod, Timestamp::now()))
         .collect())
 }
@@ -362,8 +362,10 @@ fn parse<T: serde::de::DeserializeOwned>(map: &ConfigMap, file: &str) -> Result<
 /// Checks the files of a boot `ConfigMap` that later steps read. Without them, no move would start.
 fn check_boot(boot: &ConfigMap) -> Result<(), Error> {
     parse::<serde_json::Value>(boot, INJECTED_FIELDS)?;
-    let roles = parse::<BootFile>(boot, BOOT_FILE)?.into_iter();
-    for role in roles.flat_map(|file| file.roles) {
+    for role in parse::<BootFile>(boot, BOOT_FILE)?
+        .into_iter()
+        .flat_map(|file| file.roles)
+    {
         parse::<RoleFile>(boot, &format!("{role}.json"))?;
     }
     Ok(())

@@ -142,8 +142,10 @@ pub fn removed_run_events(
     before: Option<&CabloyClusterStatus>,
     after: &CabloyClusterStatus,
 ) -> Vec<Event> {
-    let runs = after.removed_runs.iter();
-    let new = runs.filter(|run| before.is_none_or(|before| !before.removed_runs.contains(run)));
+    let new = after
+        .removed_runs
+        .iter()
+        .filter(|run| before.is_none_or(|before| !before.removed_runs.contains(run)));
     let events = new.filter_map(|run| {
         let tick = run.last_tick.as_ref()?;
         let name = &run.name;
@@ -176,9 +178,9 @@ fn job_removal_event(receipt: &JobReceipt) -> Event {
         jobs, until, by, ..
     } = &receipt.request;
     let person = by.as_deref().unwrap_or("an unnamed person");
-    let selector = [("tenant", &jobs.tenant), ("job", &jobs.id)].into_iter();
-    let selector =
-        selector.filter_map(|(field, value)| Some(format!(", {field} {}", value.as_ref()?)));
+    let selector = [("tenant", &jobs.tenant), ("job", &jobs.id)]
+        .into_iter()
+        .filter_map(|(field, value)| Some(format!(", {field} {}", value.as_ref()?)));
     let skipped = match receipt.skipped {
         0 => String::new(),
         count => format!("; kept for their flows or schedules: {count}"),

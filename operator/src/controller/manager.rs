@@ -268,7 +268,9 @@ fn count_resources(context: &Context, namespace: Option<&str>) {
 }
 
 fn is_ready(cluster: &StoredCluster) -> bool {
-    let mut conditions = cluster.status.iter().flat_map(|status| &status.conditions);
-    conditions
+    cluster
+        .status
+        .iter()
+        .flat_map(|status| &status.conditions)
         .any(|condition| condition.type_ == "Ready" && condition.status == ConditionStatus::True)
 }

@@ -144,8 +144,10 @@ fn is_argo_rollout_in_progress(observed: &ObservedState) -> bool {
 
 /// Returns whether data moves without a problem. A switchover then takes some steps that no event announces.
 fn is_moving(status: &CabloyClusterStatus) -> bool {
-    let mut conditions = status.conditions.iter();
-    conditions.any(|condition| condition.reason == ProblemKind::MovingData.as_str())
+    status
+        .conditions
+        .iter()
+        .any(|condition| condition.reason == ProblemKind::MovingData.as_str())
 }
 
 /// Returns whether a restart waits for a migration. No event announces the deadline of that wait.
@@ -158,8 +160,11 @@ fn awaits_migration(status: &CabloyClusterStatus) -> bool {
 
 /// Decides when a resource with this status is reconciled again.
 pub(super) fn requeue_for(status: &CabloyClusterStatus, now: Timestamp) -> Requeue {
-    let mut conditions = status.conditions.iter();
-    if conditions.any(|condition| condition.reason == ProblemKind::TestingRedis.as_str()) {
+    if status
+        .conditions
+        .iter()
+        .any(|condition| condition.reason == ProblemKind::TestingRedis.as_str())
+    {
         Requeue::new(TEST_REQUEUE, "agents test a Redis edit")
     } else if awaits_migration(status) {
         Requeue::new(MOVE_REQUEUE, "a restart waits for a migration")

@@ -72,8 +72,10 @@ fn stored_problems(
     observed: &ObservedState,
 ) -> Vec<Finding> {
     let suspended = Some(Health::Suspended.as_str());
-    let schedules = status.schedules.iter();
-    let wanted = schedules.filter(|schedule| schedule.state.as_deref() != suspended);
+    let wanted = status
+        .schedules
+        .iter()
+        .filter(|schedule| schedule.state.as_deref() != suspended);
     let mut names: Vec<_> = wanted
         .filter(|schedule| !is_native(&schedule.name))
         .map(|schedule| TaskId::parse(&schedule.name).whole())
@@ -225,8 +227,11 @@ impl StatusBuilder<'_> {
         // The pod serves and may have recovered. So it fails no condition for which a pipeline waits.
         let recent_fault = workloads::recent_fault(&self.findings, self.observed);
         // Nor does an incident, because nobody can end it.
-        let incidents = self.observed.incidents().map(|incident| &incident.problem);
-        let incidents = incidents.map(|problem| Finding::new(problem.reason, &problem.message));
+        let incidents = self
+            .observed
+            .incidents()
+            .map(|incident| &incident.problem)
+            .map(|problem| Finding::new(problem.reason, &problem.message));
         let past: Vec<_> = recent_fault.into_iter().chain(incidents).collect();
         let shown = self.findings.iter().chain(&past).cloned().collect();
         self.status.problems = stored_problems(shown, &self.status, self.observed);
@@ -262,8 +267,10 @@ impl StatusBuilder<'_> {
             }
             drafts.extend(former_conditions::summaries(&drafts));
         }
-        let changes = drafts.iter().filter_map(|draft| change(draft, self.before));
-        let changes = changes.collect();
+        let changes = drafts
+            .iter()
+            .filter_map(|draft| change(draft, self.before))
+            .collect();
         replace_conditions(
             &mut self.status,
             drafts,
@@ -361,8 +368,10 @@ fn conditions_of_applied(validated: &ValidatedCluster) -> Vec<ConditionType> {
 /// Returns the types of the conditions that are updated while a resource is invalid.
 fn conditions_of_refused(before: &CabloyClusterStatus) -> Vec<ConditionType> {
     let is_updated = |type_: &ConditionType| {
-        let mut conditions = before.conditions.iter();
-        let had_condition = conditions.any(|old| old.type_ == type_.as_str());
+        let had_condition = before
+            .conditions
+            .iter()
+            .any(|old| old.type_ == type_.as_str());
         *type_ == ConditionType::Accepted || (type_.is_reported_by_agents() && had_condition)
     };
     ConditionType::ALL
@@ -401,8 +410,11 @@ pub fn with_current_schedules(
     status.problems = stored_problems(problems, &status, observed);
     add_log_commands(&mut findings, identity);
     let current = condition(ConditionType::SchedulesHealthy, &findings, observed);
-    let mut conditions = status.conditions.iter_mut();
-    if let Some(old) = conditions.find(|old| old.type_ == current.type_) {
+    if let Some(old) = status
+        .conditions
+        .iter_mut()
+        .find(|old| old.type_ == current.type_)
+    {
         if old.status != current.status {
             old.last_transition_time = whole_seconds(now);
         }

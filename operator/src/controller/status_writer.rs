@@ -193,9 +193,9 @@ pub(super) async fn not_reconciled(
     context.state(identity).problems.clear();
     let now = Timestamp::now();
     let observed = dereference::agents(&context.stores, &context.agents, identity);
-    let current = before.as_ref();
-    let current =
-        current.map(|before| status::with_current_schedules(identity, &observed, before, now));
+    let current = before
+        .as_ref()
+        .map(|before| status::with_current_schedules(identity, &observed, before, now));
     let (status, changes) =
         status::not_reconciled(identity, hold, reason, message, current.as_ref(), now);
     publish_failures(identity, before.as_ref(), &status, context).await;

@@ -53,8 +53,10 @@ fn template(sets: &[&str]) -> Vec<Value> {
 
 fn objects(yaml: &[u8]) -> Vec<Value> {
     let documents = serde_yaml::Deserializer::from_slice(yaml);
-    let all = documents.map(|document| serde::Deserialize::deserialize(document).unwrap());
-    all.filter(|object: &Value| !object.is_null()).collect()
+    documents
+        .map(|document| serde::Deserialize::deserialize(document).unwrap())
+        .filter(|object: &Value| !object.is_null())
+        .collect()
 }
 
 fn kinds(objects: &[Value]) -> Vec<&str> {
@@ -223,8 +225,10 @@ fn the_dashboard_only_reads_and_only_in_the_chart_s_namespaces() {
                 .unwrap()
                 .join(",")
         };
-        let granted = roles[0]["rules"].as_array().unwrap().iter();
-        let rights: Vec<_> = granted
+        let rights: Vec<_> = roles[0]["rules"]
+            .as_array()
+            .unwrap()
+            .iter()
             .map(|rule| format!("{} {}", words(&rule["verbs"]), words(&rule["resources"])))
             .collect();
         let usual = ["list cabloyclusters", "list pods", "list events"].into_iter();
@@ -366,8 +370,8 @@ fn old_kubernetes_is_refused() {
     let chart = chart();
     let old = Command::new(&Tools::get().helm)
         .args(["template", "x", &chart, "--kube-version", "1.29.9"])
-        .output();
-    let old = old.unwrap();
+        .output()
+        .unwrap();
     assert!(!old.status.success() && String::from_utf8_lossy(&old.stderr).contains(">=1.30.0-0"));
 }
 

@@ -70,8 +70,11 @@ impl Stage {
         until(what, SOON, async || {
             let file = text(&self.get("configmap", "shop-agent").await["data"]["agent.json"]);
             let file: Value = serde_json::from_str(&file).unwrap_or_default();
-            let mut schedules = file["schedules"].as_array().into_iter().flatten();
-            let schedule = schedules.find(|schedule| schedule["name"] == name);
+            let schedule = file["schedules"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .find(|schedule| schedule["name"] == name);
             schedule
                 .filter(|schedule| matches(schedule))
                 .map(drop)

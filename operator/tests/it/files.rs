@@ -196,39 +196,42 @@ async fn in_a_cluster(stage: &Stage, name: &str, file: &Path) -> Outcome {
 async fn compare(seeds: std::ops::Range<u64>) {
     let stage = &Stage::set("files").await;
     let folder = &TempDir::new().unwrap();
-    let outcomes = stream::iter(seeds).map(async |seed| {
-        let rng = &mut StdRng::seed_from_u64(seed);
-        let name = format!("shop{seed}");
-        let file = folder.path().join(format!("{seed}.yaml"));
-        let written = resource(rng, &name, &stage.namespace);
-        std::fs::write(&file, saved(rng, &written)).unwrap();
-        let laptop = on_a_laptop(&file).await;
-        let cluster = in_a_cluster(stage, &name, &file).await;
-        let difference = match (&laptop, &cluster) {
-            (Err(_), Err(_)) => None,
-            (Ok(ours), Ok(theirs)) => (ours != theirs).then(|| {
-                let lines = |maps| format!("{:#}", json!(maps));
-                let ours = lines(ours);
-                let theirs = lines(theirs);
-                format!(
-                    "{:?}",
-                    ours.lines()
-                        .zip(theirs.lines())
-                        .find(|(one, other)| one != other)
-                )
-            }),
-            _ => Some(format!(
-                "laptop: {:?}, cluster: {:?}",
-                laptop.as_ref().err(),
-                cluster.as_ref().err()
-            )),
-        };
-        (
-            laptop.is_ok(),
-            difference.map(|difference| format!("seed {seed}: {difference}")),
-        )
-    });
-    let outcomes: Vec<_> = outcomes.buffer_unordered(3).collect().await;
+    let outcomes: Vec<_> = stream::iter(seeds)
+        .map(async |seed| {
+            let rng = &mut StdRng::seed_from_u64(seed);
+            let name = format!("shop{seed}");
+            let file = folder.path().join(format!("{seed}.yaml"));
+            let written = resource(rng, &name, &stage.namespace);
+            std::fs::write(&file, saved(rng, &written)).unwrap();
+            let laptop = on_a_laptop(&file).await;
+            let cluster = in_a_cluster(stage, &name, &file).await;
+            let difference = match (&laptop, &cluster) {
+                (Err(_), Err(_)) => None,
+                (Ok(ours), Ok(theirs)) => (ours != theirs).then(|| {
+                    let lines = |maps| format!("{:#}", json!(maps));
+                    let ours = lines(ours);
+                    let theirs = lines(theirs);
+                    format!(
+                        "{:?}",
+                        ours.lines()
+                            .zip(theirs.lines())
+                            .find(|(one, other)| one != other)
+                    )
+                }),
+                _ => Some(format!(
+                    "laptop: {:?}, cluster: {:?}",
+                    laptop.as_ref().err(),
+                    cluster.as_ref().err()
+                )),
+            };
+            (
+                laptop.is_ok(),
+                difference.map(|difference| format!("seed {seed}: {difference}")),
+            )
+        })
+        .buffer_unordered(3)
+        .collect()
+        .await;
     let differences: Vec<_> = outcomes
         .iter()
         .filter_map(|(_, difference)| difference.as_deref())

@@ -73,8 +73,8 @@ async fn a_workload_gets_its_agent_and_nothing_of_it_is_lost() {
     let mounts = pod["spec"]["initContainers"]
         .as_array()
         .and_then(|containers| containers.last())
-        .map(|agent| agent["volumeMounts"].clone());
-    let mounts = mounts.unwrap_or_default();
+        .map(|agent| agent["volumeMounts"].clone())
+        .unwrap_or_default();
     let token = mounts
         .as_array()
         .into_iter()
@@ -580,14 +580,15 @@ async fn all_kinds_of_workloads_run_the_app() {
         .await;
     for (kind, name) in [("statefulset", "db"), ("daemonset", "edge")] {
         let workload = stage.await_agent(kind, name).await;
-        let hash = agent(&workload).and_then(|agent| {
-            agent["env"]
-                .as_array()?
-                .iter()
-                .find(|env| env["name"] == "CABLOY_POD_HASH")
-                .cloned()
-        });
-        let hash = hash.expect("it is always there");
+        let hash = agent(&workload)
+            .and_then(|agent| {
+                agent["env"]
+                    .as_array()?
+                    .iter()
+                    .find(|env| env["name"] == "CABLOY_POD_HASH")
+                    .cloned()
+            })
+            .expect("it is always there");
         assert_eq!(
             hash["valueFrom"]["fieldRef"]["fieldPath"],
             "metadata.labels['controller-revision-hash']"

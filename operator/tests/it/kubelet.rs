@@ -38,8 +38,10 @@ impl RunningPod {
         let (name, hash) = until("a pod whose revision is in agent.json", SOON, async || {
             let boot = boot(&stage.get("deployment", "web").await);
             let pods = stage.list("pod").await;
-            let mut pods = pods.iter().map(|pod| &pod["metadata"]);
-            let pod = pods.find(|pod| pod["annotations"]["cabloy.io/boot"] == boot)?;
+            let pod = pods
+                .iter()
+                .map(|pod| &pod["metadata"])
+                .find(|pod| pod["annotations"]["cabloy.io/boot"] == boot)?;
             let hash = text(&pod["labels"]["pod-template-hash"]);
             agent_file(stage).await["revisions"].get(&hash)?;
             Some((text(&pod["name"]), hash))

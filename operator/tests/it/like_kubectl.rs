@@ -91,8 +91,12 @@ async fn status_doctor_and_dashboard_find_an_app_in_another_namespace() {
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    let mut lines = BufReader::new(dashboard.stdout.take().unwrap()).lines();
-    let address = lines.next_line().await.unwrap().unwrap();
+    let address = BufReader::new(dashboard.stdout.take().unwrap())
+        .lines()
+        .next_line()
+        .await
+        .unwrap()
+        .unwrap();
     let page = stage
         .cluster
         .shell(&format!(
@@ -190,9 +194,13 @@ async fn a_login_plugin_shows_its_code_and_a_signal_ends_the_proxy() {
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    let mut lines = BufReader::new(cabloy.stderr.take().unwrap()).lines();
     assert_eq!(
-        lines.next_line().await.unwrap().unwrap(),
+        BufReader::new(cabloy.stderr.take().unwrap())
+            .lines()
+            .next_line()
+            .await
+            .unwrap()
+            .unwrap(),
         "Enter the code ABC123"
     );
     std::fs::write(dir.path().join("seen"), "").unwrap();

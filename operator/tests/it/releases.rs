@@ -78,10 +78,11 @@ async fn no_public_name_of_any_release_is_gone() {
             version == FORMAT_1 || retired.is_empty(),
             "{version} may retire nothing"
         );
-        let retired = retired
+        let retired: BTreeSet<_> = retired
             .lines()
-            .map(|line| line.split_once(": ").expect("a reason").0);
-        let retired: BTreeSet<_> = retired.filter(|name| !RESTORED.contains(name)).collect();
+            .map(|line| line.split_once(": ").expect("a reason").0)
+            .filter(|name| !RESTORED.contains(name))
+            .collect();
         let mut missing = names::missing(&all, &current);
         for name in &retired {
             assert!(missing.contains(name), "{name} is retired without need");
@@ -128,8 +129,9 @@ async fn an_agent_shows_the_history_of_each_release() {
         pod.store_ledger(sample.json("ledger.json", "home").unwrap())
             .unwrap();
         // `maxAge` becomes 100 years instead of one, so that the sample does not expire.
-        let maps = sample.json("objects.json", "home").unwrap()["configMaps"].to_string();
-        let maps = maps.replace("31536000000", "3153600000000");
+        let maps = sample.json("objects.json", "home").unwrap()["configMaps"]
+            .to_string()
+            .replace("31536000000", "3153600000000");
         pod.mount(&serde_json::from_str(&maps).unwrap()).unwrap();
         let agent = pod
             .agent(&program("cabloy-agent").unwrap(), "new", "new")
@@ -402,9 +404,12 @@ async fn an_agent_reports_the_commit_of_a_release_and_copies_nothing_again() {
 
 /// Edits the files of an open switchover, so that it leads in the other direction. Returns its new register.
 fn reverse_switchover(config_maps: &mut Value) -> String {
-    let mut maps = config_maps.as_array_mut().unwrap().iter_mut();
-    let file = maps.find_map(|map| map.pointer_mut("/data/leader.json"));
-    let file = file.unwrap();
+    let file = config_maps
+        .as_array_mut()
+        .unwrap()
+        .iter_mut()
+        .find_map(|map| map.pointer_mut("/data/leader.json"))
+        .unwrap();
     let mut leader: LeaderFile = serde_json::from_str(&text(file)).unwrap();
     let SwitchoverState { active, open, .. } = &mut leader.switchovers;
     let (cache, switchover) = (active.get_mut("cache").unwrap(), &mut open[0]);
@@ -456,8 +461,13 @@ async fn an_agent_reports_a_ledger_of_a_newer_format_and_changes_nothing() {
     let sample = Sample::of(release::all().last().unwrap());
     let pod = SamplePod::new().unwrap();
     let mut ledger = sample.json("ledger.json", "home").unwrap();
-    let mut hashes = ledger.as_object_mut().unwrap().iter_mut();
-    hashes.find(|(key, _)| key.ends_with(":node")).unwrap().1["format"] = json!("3");
+    ledger
+        .as_object_mut()
+        .unwrap()
+        .iter_mut()
+        .find(|(key, _)| key.ends_with(":node"))
+        .unwrap()
+        .1["format"] = json!("3");
     pod.store_ledger(ledger).unwrap();
     let before = pod.ledger();
     pod.mount(&sample.json("objects.json", "home").unwrap()["configMaps"])
@@ -604,8 +614,10 @@ async fn objects_open(cluster: &'static Cluster, version: &str, namespace: Names
         "{before:?} {now:?}"
     );
     let conditions = items(&resource["status"]["conditions"]);
-    let without_agents = conditions.filter(|entry| entry["status"] == "True");
-    let without_agents: Vec<_> = without_agents.map(|entry| text(&entry["type"])).collect();
+    let without_agents: Vec<_> = conditions
+        .filter(|entry| entry["status"] == "True")
+        .map(|entry| text(&entry["type"]))
+        .collect();
     let expected: &[_] = if version == FORMAT_1 {
         &["Reconciling", "Accepted", "WorkloadsApplied", "DataMoved"]
     } else {

@@ -171,8 +171,9 @@ async fn failures_become_aggregated_events() {
         async || {
             let shop = stage.get("cabloycluster", "shop").await;
             let schedules = shop["status"]["schedules"].as_array().cloned();
-            let often = schedules.into_iter().flatten();
-            let often = often
+            let often = schedules
+                .into_iter()
+                .flatten()
                 .into_iter()
                 .find(|schedule| schedule["name"] == "often");
             let failed = often.and_then(|schedule| schedule["failed"].as_u64());

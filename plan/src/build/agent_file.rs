@@ -183,10 +183,12 @@ fn election(
     installation: &Installation,
     names: &SecretNames,
 ) -> Election {
-    let masters = validated
+    let masters: Vec<_> = validated
         .role(REDLOCK_ROLE)
-        .map_or(&[][..], ResolvedRole::clients);
-    let masters: Vec<_> = masters.iter().map(|master| names.shared(master)).collect();
+        .map_or(&[][..], ResolvedRole::clients)
+        .iter()
+        .map(|master| names.shared(master))
+        .collect();
     let clock = epoch_clock(installation, observed.at);
     let mut election = with_master_sets(&agent.election, &masters, observed, clock);
     let former_sets = election.sets.iter_mut().rev().skip(1);

@@ -44,8 +44,8 @@ pub(super) fn with_defaults(
 
 /// Returns whether the agent is the only container that keeps a pod out of the class Guaranteed.
 pub(super) fn breaks_guaranteed_qos(agent: &Value, pod: &Value) -> bool {
-    let all = ["initContainers", "containers"].map(|list| pod[list].as_array());
-    let mut app_containers = all
+    let mut app_containers = ["initContainers", "containers"]
+        .map(|list| pod[list].as_array())
         .into_iter()
         .flatten()
         .flatten()

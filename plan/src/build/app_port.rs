@@ -51,19 +51,19 @@ pub(super) fn port(
         return Some(port);
     }
 
-    let mut revisions = observed
+    let last = observed
         .revisions
         .iter()
         .rev()
-        .filter(|revision| revision.owner == live.uid());
-    let last = revisions.find_map(|revision| {
-        observed
-            .agent_file
-            .as_ref()?
-            .revisions
-            .get(&revision.hash)?
-            .port
-    });
+        .filter(|revision| revision.owner == live.uid())
+        .find_map(|revision| {
+            observed
+                .agent_file
+                .as_ref()?
+                .revisions
+                .get(&revision.hash)?
+                .port
+        });
     Some(last.unwrap_or(app.port()))
 }
 
@@ -72,8 +72,7 @@ pub(super) fn common_port(validated: &ValidatedCluster, observed: &ObservedState
     if validated.spec.app.port.is_none() && !follows_manifests(validated, observed) {
         return DEFAULT_APP_PORT;
     }
-    let mut workloads = validated.workloads.iter();
-    let first = workloads.find_map(|workload| {
+    let first = validated.workloads.iter().find_map(|workload| {
         port(
             validated,
             workload,

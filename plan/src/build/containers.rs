@@ -32,9 +32,8 @@ pub(super) fn of_app<'a>(
         (Some(name), _) => Some(by_name(name)?),
         (None, [only]) => Some(only),
         (None, _) => {
-            let mut ports = port_detection::usual(app);
-            let with_port =
-                ports.find_map(|port| all.iter().find(|container| declares(container, port)));
+            let with_port = port_detection::usual(app)
+                .find_map(|port| all.iter().find(|container| declares(container, port)));
             with_port.or_else(|| by_name(default.as_str()?))
         }
     };
@@ -52,8 +51,10 @@ pub(super) fn of_app<'a>(
 
 /// Returns the container that declares the agent's port.
 pub(super) fn with_agent_port(live: &LiveWorkload) -> Option<&str> {
-    let mut all = live.containers().iter();
-    all.find(|container| declares(container, AGENT_PORT))?["name"].as_str()
+    live.containers()
+        .iter()
+        .find(|container| declares(container, AGENT_PORT))?["name"]
+        .as_str()
 }
 
 /// Returns whether a container has injected fields. A deploy may have emptied one of these lists.

@@ -24,8 +24,11 @@ pub(super) fn needed_files(
     file: Option<&AgentFile>,
     names: &SecretNames,
 ) -> BTreeSet<String> {
-    let left = moves.open.iter().map(|open| &open.from);
-    let left = left.chain(&moves.switchovers.borrowed);
+    let left = moves
+        .open
+        .iter()
+        .map(|open| &open.from)
+        .chain(&moves.switchovers.borrowed);
     let of_masters = file.into_iter().flat_map(files_of_masters);
     left.flat_map(RedisClient::files)
         .chain(of_masters.filter(|path| !names.is_wanted(path)))
@@ -39,11 +42,17 @@ pub(super) fn needed_files(
 /// A master that has never passed its test has no ledger. A mount for it would restart the pods after a revert.
 fn files_of_masters(file: &AgentFile) -> Vec<String> {
     let has_worked = |master: &&RedisClient| {
-        let mut unverified = file.unverified.iter();
-        !unverified.any(|entry| entry.blocks != Blocks::Edit && entry.connection.client == **master)
+        !file
+            .unverified
+            .iter()
+            .any(|entry| entry.blocks != Blocks::Edit && entry.connection.client == **master)
     };
-    let masters = file.election.sets.iter().flat_map(|set| &set.masters);
-    let masters = masters.filter(has_worked);
+    let masters = file
+        .election
+        .sets
+        .iter()
+        .flat_map(|set| &set.masters)
+        .filter(has_worked);
     masters.flat_map(RedisClient::files).collect()
 }
 
@@ -55,11 +64,13 @@ pub(super) fn mounted_files(fields: &InjectedFields) -> impl Iterator<Item = Str
 
 /// Returns the volume with these files. They are optional, because users delete old Secrets.
 pub(super) fn volume(files: &BTreeSet<String>) -> Value {
-    let sources = files.iter().filter_map(|path| {
-        let (name, key) = path.split_once('/')?;
-        let items = [json!({ "key": key, "path": path })];
-        Some(json!({ "secret": { "name": name, "items": items, "optional": true } }))
-    });
-    let sources: Vec<_> = sources.collect();
+    let sources: Vec<_> = files
+        .iter()
+        .filter_map(|path| {
+            let (name, key) = path.split_once('/')?;
+            let items = [json!({ "key": key, "path": path })];
+            Some(json!({ "secret": { "name": name, "items": items, "optional": true } }))
+        })
+        .collect();
     json!({ "name": FORMER_SECRETS_VOLUME, "projected": { "sources": sources } })
 }

@@ -152,9 +152,11 @@ fn pending_migration<'a>(
 
     let before = observed.agent_file.as_ref();
     Ok(migrations(validated).find(|task| {
-        let finished = before.and_then(|file| file.operator_state.startups.get(*task));
-        let mut finished = finished.into_iter().flatten();
-        !finished.any(|revision| Some(revision) == wanted.get(*task))
+        !before
+            .and_then(|file| file.operator_state.startups.get(*task))
+            .into_iter()
+            .flatten()
+            .any(|revision| Some(revision) == wanted.get(*task))
     }))
 }
 

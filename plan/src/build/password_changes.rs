@@ -22,11 +22,11 @@ pub(super) fn secrets_changed_since_start(
     observed: &ObservedState,
 ) -> Option<Timestamp> {
     let is_current = |hash: &str| {
-        let mut revisions = observed
+        observed
             .revisions
             .iter()
-            .filter(|revision| revision.owner == live.uid() && revision.hash == hash);
-        revisions.any(|revision| is_newest(observed, revision))
+            .filter(|revision| revision.owner == live.uid() && revision.hash == hash)
+            .any(|revision| is_newest(observed, revision))
     };
     let pods = observed.pods.iter().filter(|pod| {
         !pod.terminating && pod.secrets_changed_at.as_deref() == live.secrets_changed_at()
@@ -48,12 +48,17 @@ pub(super) fn secrets_changed_since_start(
 
 /// Returns whether a changed Secret names another server than before.
 pub(super) fn has_new_address(observed: &ObservedState) -> bool {
-    let mut answers = observed.reports.values().filter_map(PollResult::status);
-    answers.any(|status| status.config.has_new_address)
+    observed
+        .reports
+        .values()
+        .filter_map(PollResult::status)
+        .any(|status| status.config.has_new_address)
 }
 
 /// Agents up to release 0.3.0 report a change without a test. If it has locked them out, it would lock out new pods too.
 fn lacks_login(status: &AgentStatus) -> bool {
-    let mut problems = status.problems.iter();
-    problems.any(|problem| problem.reason == ProblemKind::WrongPassword)
+    status
+        .problems
+        .iter()
+        .any(|problem| problem.reason == ProblemKind::WrongPassword)
 }

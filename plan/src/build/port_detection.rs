@@ -22,8 +22,7 @@ pub(super) fn usual(app: &App) -> impl Iterator<Item = u16> {
 
 /// Returns the TCP ports that a container declares, with their names.
 pub(super) fn declared(container: &Value) -> impl Iterator<Item = (u16, &str)> {
-    let ports = items_of(&container["ports"]);
-    let ports = ports.filter(|port| port["protocol"] != "UDP");
+    let ports = items_of(&container["ports"]).filter(|port| port["protocol"] != "UDP");
     ports.filter_map(|port| {
         Some((
             number(&port["containerPort"])?,

@@ -62,8 +62,9 @@ pub(super) fn plan(
         _ => &[],
     };
     let ready = observed.used_boots();
-    let boots = observed.connections(ready.keys().copied()).into_iter();
-    let boots: Vec<_> = boots
+    let boots: Vec<_> = observed
+        .connections(ready.keys().copied())
+        .into_iter()
         .map(|(boot, connections)| (connections, ready[boot]))
         .collect();
 
@@ -134,8 +135,9 @@ pub(super) fn plan(
     let mut former = former_servers(validated, observed, &boots, &open, &ended);
     // A switchover has taken care of the keys of its roles.
     former.retain(|server| {
-        let mut role_data = validated.role_data.iter();
-        let has_jobs = role_data
+        let has_jobs = validated
+            .role_data
+            .iter()
             .any(|data| data.role == server.role && matches!(data.data, MovedData::Jobs { .. }));
         has_jobs || !switchovers.has_role(&server.role, &server.to)
     });
@@ -264,8 +266,7 @@ fn used_servers(
         let Some(client) = server_for_role(connections, role, validated.app.framework) else {
             continue;
         };
-        let mut unverified = validated.redis_edit.unverified.iter();
-        let unverified = unverified.find(|entry| {
+        let unverified = validated.redis_edit.unverified.iter().find(|entry| {
             entry.connection.client == *client && connections.contains(&entry.connection)
         });
         if unverified.is_some_and(|entry| entry.blocks == Blocks::Pods) {
@@ -303,13 +304,16 @@ pub fn pods_on_old_server<'a>(
         server_for_role(connections, role, validated.app.framework)
             .is_some_and(|client| client.server() == open.from.server())
     });
-    let pods = observed.pods.iter().filter(|pod| !pod.is_lost);
-    pods.filter(|pod| {
-        pod.boot_config_map
-            .as_deref()
-            .is_some_and(|boot| boots.contains_key(boot))
-    })
-    .collect()
+    observed
+        .pods
+        .iter()
+        .filter(|pod| !pod.is_lost)
+        .filter(|pod| {
+            pod.boot_config_map
+                .as_deref()
+                .is_some_and(|boot| boots.contains_key(boot))
+        })
+        .collect()
 }
 
 /// Returns the servers that roles have left in their last edits, unless a move from them is open.

@@ -73,8 +73,10 @@ impl SecretNames {
 
     /// Does the same for a master of an earlier edit. Only the pods that have it know which Secret its paths meant.
     pub(super) fn former_master(&self, master: &RedisClient) -> RedisClient {
-        let mut connections = self.pods.iter().flat_map(|pod| &pod.connections);
-        let known = connections
+        let known = self
+            .pods
+            .iter()
+            .flat_map(|pod| &pod.connections)
             .find(|known| known.role == REDLOCK_ROLE && known.client.server() == master.server());
         match known {
             Some(known) if known.client != master.with_paths(&self.wanted) => known.client.clone(),

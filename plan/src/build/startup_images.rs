@@ -195,8 +195,7 @@ fn builds<'a>(
 
     let mut builds = BTreeMap::<_, Vec<_>>::new();
     for pod in pods {
-        let mut revisions = observed.revisions.iter();
-        if let Some(revision) = revisions.find(|revision| revision.hash == pod.revision)
+        if let Some(revision) = observed.revisions.iter().find(|revision| revision.hash == pod.revision)
             && let Some(listed) = file.revisions.get(&revision.hash)
             && !listed.outdated
             && let Some((container, image)) = app_container(validated, observed, revision)

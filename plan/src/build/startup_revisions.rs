@@ -256,8 +256,10 @@ pub(super) fn succeeded_pod_startups(
 
     let mut succeeded = before.pod_startups.clone();
     for status in observed.reports.values().filter_map(PollResult::status) {
-        let mut revisions = observed.revisions.iter();
-        let revision = revisions.find(|revision| revision.hash == status.revision.hash);
+        let revision = observed
+            .revisions
+            .iter()
+            .find(|revision| revision.hash == status.revision.hash);
         let Some((workload, _)) = revision.and_then(|found| owner(validated, observed, found))
         else {
             continue;
@@ -271,8 +273,10 @@ pub(super) fn succeeded_pod_startups(
     }
 
     succeeded.retain(|name, _| {
-        let mut tasks = validated.startups.iter();
-        tasks.any(|task| task.name == *name && task.run == StartupRun::OncePerPod)
+        validated
+            .startups
+            .iter()
+            .any(|task| task.name == *name && task.run == StartupRun::OncePerPod)
     });
     succeeded
 }

@@ -166,8 +166,9 @@ impl Planner<'_> {
 
         // A move and a switchover would copy the same keys.
         let file = self.observed.agent_file.iter();
-        let mut moves = file.flat_map(|file| &file.moves);
-        let has_move = moves.any(|open| !matches!(open.data, MovedData::Jobs { .. }));
+        let has_move = file
+            .flat_map(|file| &file.moves)
+            .any(|open| !matches!(open.data, MovedData::Jobs { .. }));
 
         // If the edit restarts no pod, the same switchover would start again and again.
         let has_had_switchover = state.last_id > 0 || !state.given_up.is_empty();
@@ -179,8 +180,11 @@ impl Planner<'_> {
         let ready = boots.iter().filter(|boot| boot.was_ready);
         for (name, client) in ready.flat_map(|boot| &boot.clients) {
             let location = &client.location;
-            let mut others = boots.iter().filter_map(|boot| boot.clients.get(name));
-            if others.any(|other| other.location != *location) {
+            if boots
+                .iter()
+                .filter_map(|boot| boot.clients.get(name))
+                .any(|other| other.location != *location)
+            {
                 continue;
             }
             match state.active.get_mut(name) {
@@ -212,24 +216,28 @@ impl Planner<'_> {
 
         // An agent with a permit overwrites keys on the new server. So no process may use it before the withdrawal.
         let has_permit = |name: &String| {
-            let mut permitted = state.open.iter();
-            permitted.any(|open| open.stage.permit().is_some() && open.has_client(name))
+            state
+                .open
+                .iter()
+                .any(|open| open.stage.permit().is_some() && open.has_client(name))
         };
         if obstacles.keys().any(has_permit) {
             return obstacles;
         }
 
         for open in &state.open {
-            let mut clients = open.clients.iter();
-            match clients.find_map(|client| obstacles.get(&client.name)) {
+            match open
+                .clients
+                .iter()
+                .find_map(|client| obstacles.get(&client.name))
+            {
                 Some(Obstacle::OldServerRefuses(_)) | None => {}
                 Some(obstacle) => self.next.notices.push(notices::given_up(open, obstacle)),
             }
         }
         // The test of the edit can find this obstacle, so there may be no open switchover.
         for register in self.wanted_registers() {
-            let mut names = register.names.iter();
-            let obstacle = names.find_map(|name| obstacles.get(name));
+            let obstacle = register.names.iter().find_map(|name| obstacles.get(name));
             if let Some(Obstacle::OldServerRefuses(reason)) = obstacle {
                 self.fall_back_to_rollout(&register, reason);
             }
@@ -264,8 +272,10 @@ impl Planner<'_> {
     fn advance(&mut self, obstacles: &BTreeMap<String, Obstacle>) {
         let mut wanted = self.wanted_registers();
         wanted.retain(|register| {
-            let mut names = register.names.iter();
-            !names.any(|name| obstacles.contains_key(name))
+            !register
+                .names
+                .iter()
+                .any(|name| obstacles.contains_key(name))
         });
 
         let (still_wanted, unwanted): (Vec<_>, Vec<_>) = std::mem::take(&mut self.next.state.open)
@@ -281,8 +291,11 @@ impl Planner<'_> {
 
         for register in wanted {
             // Until the withdrawal has ended, it is unknown which server is active.
-            let mut names = register.names.iter();
-            if names.any(|name| withdrawing.iter().any(|open| open.has_client(name))) {
+            if register
+                .names
+                .iter()
+                .any(|name| withdrawing.iter().any(|open| open.has_client(name)))
+            {
                 continue;
             }
             let known = still_wanted.iter().find(|open| register.is_of(open));
@@ -344,11 +357,15 @@ impl Planner<'_> {
     ) -> Switchovers {
         // If the commit wins against a withdrawal, the pods of the next edit borrow the new server.
         let state = &self.next.state;
-        let withdrawing = state.open.iter();
-        let withdrawing = withdrawing.filter(|open| matches!(open.stage, Stage::Withdrawing(_)));
+        let withdrawing = state
+            .open
+            .iter()
+            .filter(|open| matches!(open.stage, Stage::Withdrawing(_)));
         let may_become_active = withdrawing.map(|open| open.to.client.clone());
-        let active = self.wanted_registers().into_iter();
-        let active = active.map(|register| register.from.client);
+        let active = self
+            .wanted_registers()
+            .into_iter()
+            .map(|register| register.from.client);
         self.next.borrowed = active.chain(may_become_active).collect();
 
         let state = &mut self.next.state;
@@ -363,8 +380,9 @@ impl Planner<'_> {
         }
         state.finished.retain(|finished| !finished.roles.is_empty());
         state.given_up.retain(|GivenUpSwitchover { to, .. }| {
-            let mut wanted = self.wanted.values();
-            wanted.any(|client| client.location.server == *to)
+            self.wanted
+                .values()
+                .any(|client| client.location.server == *to)
                 && state.open.iter().all(|open| open.to.server != *to)
         });
         self.next.inexact = self.inexact_roles(obstacles, settings);
@@ -374,6 +392,7 @@ impl Planner<'_> {
 
 /// Returns whether a request names the switchover, by its ID and any of its roles.
 fn is_named(open: &Switchover, requests: &BTreeSet<(String, u64)>) -> bool {
-    let mut roles = open.roles().into_iter();
-    roles.any(|role| requests.contains(&(role, open.id)))
+    open.roles()
+        .into_iter()
+        .any(|role| requests.contains(&(role, open.id)))
 }

@@ -458,11 +458,12 @@ fn revisions_of_different_workloads_are_not_compared() {
         ..revision("worker", 1, "worker:1")
     });
     let file = agent_file(&build(&sound(&json!({})), &observed, &settings()).unwrap());
-    let outdated = file
+    let outdated: Vec<_> = file
         .revisions
         .iter()
-        .filter(|(_, revision)| revision.outdated);
-    let outdated: Vec<_> = outdated.map(|(hash, _)| hash.as_str()).collect();
+        .filter(|(_, revision)| revision.outdated)
+        .map(|(hash, _)| hash.as_str())
+        .collect();
     assert_eq!(outdated, ["old"]);
 }
 

@@ -56,8 +56,10 @@ pub(super) fn first_seen(
     validated.guard.as_ref()?;
     let image_of = |revision| app_container(validated, observed, revision).map(|(_, image)| image);
     let image = image_of(revision);
-    let revisions = observed.revisions.iter();
-    let same_image = revisions.filter(|other| image_of(other) == image);
+    let same_image = observed
+        .revisions
+        .iter()
+        .filter(|other| image_of(other) == image);
     let times = same_image.filter_map(|other| {
         // Kubernetes deletes old revisions, so the file remembers the time of the first one.
         let file = observed.agent_file.as_ref();

@@ -58,8 +58,10 @@ impl BorrowedServers {
     }
 
     pub(super) fn connections(&self) -> Vec<RoleConnection> {
-        let entries = self.entries.iter();
-        entries.map(|entry| entry.connection.clone()).collect()
+        self.entries
+            .iter()
+            .map(|entry| entry.connection.clone())
+            .collect()
     }
 }
 

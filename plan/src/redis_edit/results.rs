@@ -83,8 +83,9 @@ impl<'a> TestResults<'a> {
 
     /// Returns the error of a connection, if all agents of a workload fail to use it.
     pub(super) fn error(&self, connection: &RoleConnection) -> Option<&'a Problem> {
-        let mut groups = self.groups.iter();
-        groups.find_map(|(boot, agents)| self.group_error(boot, agents, connection))
+        self.groups
+            .iter()
+            .find_map(|(boot, agents)| self.group_error(boot, agents, connection))
     }
 
     /// Returns the errors of these connections. Roles with the same server and error share a part.

@@ -40,11 +40,12 @@ impl World {
     }
 
     fn store(&mut self, prepared: &Prepared) {
-        let mut maps = prepared
+        let data = prepared
             .config_maps
             .iter()
-            .filter_map(|map| map.data.as_ref());
-        let data = maps.find(|data| data.contains_key("agent.json")).unwrap();
+            .filter_map(|map| map.data.as_ref())
+            .find(|data| data.contains_key("agent.json"))
+            .unwrap();
         let file: AgentFile = serde_json::from_str(&data["agent.json"]).unwrap();
         self.observed.agent_file =
             Some(file.join(serde_json::from_str(&data["leader.json"]).unwrap()));
@@ -62,8 +63,9 @@ impl World {
         );
         self.accepted = validated.requests.accepted.iter().cloned().collect();
         self.store(&build(&validated, &self.observed, &Settings::default()).unwrap());
-        let schedules = self.file().schedules.iter();
-        schedules
+        self.file()
+            .schedules
+            .iter()
             .filter(|schedule| schedule.triggers.len() + schedule.backfills.len() > 0)
             .map(|schedule| schedule.name.clone())
             .collect()

@@ -139,13 +139,16 @@ fn item_of(
         !holds(&rule, &context)
     };
     let (step, item) = match all {
-        Value::Object(entries) => {
-            let mut entries = entries.iter().map(|(key, item)| (key.clone(), item));
-            entries.find(|(key, _)| breaks(key.as_str().into()))?
-        }
+        Value::Object(entries) => entries
+            .iter()
+            .map(|(key, item)| (key.clone(), item))
+            .find(|(key, _)| breaks(key.as_str().into()))?,
         list => {
-            let mut items = list.as_array()?.iter().enumerate();
-            let (index, item) = items.find(|(_, item)| breaks(to_cel(&schema["items"], item)))?;
+            let (index, item) = list
+                .as_array()?
+                .iter()
+                .enumerate()
+                .find(|(_, item)| breaks(to_cel(&schema["items"], item)))?;
             (index.to_string(), item)
         }
     };

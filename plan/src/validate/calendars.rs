@@ -62,12 +62,11 @@ pub(super) fn warn_of_missing_years(validated: &mut ValidatedCluster, now: Times
         let last = workdays.last_listed();
         last.is_none_or(|last| last.year() < year)
     });
-    let warnings = outdated.map(|(name, _)| {
+    let warnings: Vec<_> = outdated.map(|(name, _)| {
         format!(
             "calendars[{name}] lists no day of {year}: add its holidays, or schedules run on them"
         )
-    });
-    let warnings: Vec<_> = warnings.collect();
+    }).collect();
     validated.warnings.extend(warnings);
 }
 

@@ -141,15 +141,19 @@ pub(super) fn redis_client(
         (None, None) => None,
     };
     let db = role.db.or(connection.db);
-    let username = role.username.clone().or(connection.username.clone());
-    let username = username.map(OrFile::Value).or_else(|| {
-        let key = connection.secret_key(|keys| &keys.username)?;
-        Some(OrFile::File(secrets.file(
-            connection_name,
-            "username",
-            &key,
-        )))
-    });
+    let username = role
+        .username
+        .clone()
+        .or(connection.username.clone())
+        .map(OrFile::Value)
+        .or_else(|| {
+            let key = connection.secret_key(|keys| &keys.username)?;
+            Some(OrFile::File(secrets.file(
+                connection_name,
+                "username",
+                &key,
+            )))
+        });
     let client = RedisClient {
         endpoint,
         db: db.and_then(|db| u32::try_from(db).ok()).unwrap_or_default(),

@@ -198,9 +198,11 @@ mod tests {
         );
 
         let redis = json!({ "connections": { "main": { "host": "redis" } }, "roles": { "redlock": { "connections": ["main"] } } });
-        let errors =
-            refused(&json!({ "nativeSchedules": "Guard", "app": app(true), "redis": redis }));
-        let errors: Vec<_> = errors.iter().map(ToString::to_string).collect();
+        let errors: Vec<_> =
+            refused(&json!({ "nativeSchedules": "Guard", "app": app(true), "redis": redis }))
+                .iter()
+                .map(ToString::to_string)
+                .collect();
         assert!(
             errors
                 .iter()

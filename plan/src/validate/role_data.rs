@@ -194,8 +194,11 @@ mod tests {
             MovedData::Messages { channel } => channel,
             MovedData::Keys { patterns } => patterns.join(" "),
         };
-        let data = sound(spec).role_data.into_iter();
-        data.map(|entry| (entry.role, text(entry.data))).collect()
+        sound(spec)
+            .role_data
+            .into_iter()
+            .map(|entry| (entry.role, text(entry.data)))
+            .collect()
     }
 
     fn pairs(pairs: &[(&str, &str)]) -> Vec<(String, String)> {

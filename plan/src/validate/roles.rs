@@ -42,8 +42,8 @@ impl ResolvedRole {
 
     /// Returns the path that names each Secret, by its path in the pod.
     pub(crate) fn named_paths(&self) -> BTreeMap<String, String> {
-        let secrets = self.secrets.iter();
-        secrets
+        self.secrets
+            .iter()
             .map(|secret| (secret.path(), named_path(&secret.key.name, &secret.key.key)))
             .collect()
     }

@@ -275,8 +275,12 @@ pub(super) fn check_workloads(spec: &CabloyClusterSpec, errors: &mut Vec<Validat
         .map(|workload| workload.name.as_str())
         .collect();
     for schedule in &spec.schedules {
-        let mut written = schedule.workloads.iter().flatten();
-        if let Some(unknown) = written.find(|name| !names.contains(&name.as_str())) {
+        if let Some(unknown) = schedule
+            .workloads
+            .iter()
+            .flatten()
+            .find(|name| !names.contains(&name.as_str()))
+        {
             let unknown = shortened(unknown);
             let names = some_of(&names);
             errors.push(ValidationError::invalid(

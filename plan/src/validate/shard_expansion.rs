@@ -102,11 +102,12 @@ fn add_shard(
     let (field, data) = match target {
         Target::Http(http) => {
             let query = http.path.split_once('?').map(|(_, query)| query);
-            let mut keys = query
+            if query
                 .unwrap_or_default()
                 .split('&')
-                .filter_map(|parameter| parameter.split('=').next());
-            if keys.any(|key| ["shard", "shards"].contains(&key)) {
+                .filter_map(|parameter| parameter.split('=').next())
+                .any(|key| ["shard", "shards"].contains(&key))
+            {
                 return Err((
                     "http.path",
                     "each run gets the parameters shard and shards: remove them",

@@ -52,10 +52,10 @@ pub(crate) fn validate(
 pub(crate) fn agent_file(validated: &ValidatedCluster) -> Option<AgentFile> {
     let built = cabloy_plan::build(validated, &ObservedState::default(), &Settings::default());
     let config_maps = built.unwrap_or_else(|error| panic!("{error}")).config_maps;
-    let mut files = config_maps
+    let file = config_maps
         .into_iter()
-        .filter_map(|config_map| config_map.data);
-    let file = files.find_map(|mut data| data.remove(AGENT_FILE))?;
+        .filter_map(|config_map| config_map.data)
+        .find_map(|mut data| data.remove(AGENT_FILE))?;
     Some(serde_json::from_str(&file).unwrap_or_else(|error| panic!("{error}: {file}")))
 }
 

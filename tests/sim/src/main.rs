@@ -171,15 +171,17 @@ fn main() -> anyhow::Result<ExitCode> {
     let Some((seed, violation)) = found else {
         return Ok(ExitCode::SUCCESS);
     };
-    let flags = [
+    let flags: String = [
         (args.engine, " --engine"),
         (args.spread, " --spread"),
         (args.nights, " --nights"),
         (args.releases, " --releases"),
         (args.cut_nodes, " --cut-nodes"),
-    ];
-    let flags = flags.iter().filter(|(is_set, _)| *is_set);
-    let flags: String = flags.map(|(_, flag)| *flag).collect();
+    ]
+    .iter()
+    .filter(|(is_set, _)| *is_set)
+    .map(|(_, flag)| *flag)
+    .collect();
     println!("seed {seed}: {violation}; its trace: --seed {seed}{flags}");
     Ok(ExitCode::FAILURE)
 }

@@ -97,8 +97,10 @@ pub fn release() -> Result<Images> {
 /// # Errors
 /// Fails if `make build` has not run, or if the build fails, for example because a source file is not in the context.
 pub fn rehearsal() -> Result<Images> {
-    let built = PROGRAMS.map(process::program);
-    let built = built.into_iter().collect::<Result<Vec<_>>>()?;
+    let built = PROGRAMS
+        .map(process::program)
+        .into_iter()
+        .collect::<Result<Vec<_>>>()?;
     build("rehearsal", &built, |store, context| {
         fs::write(context.join("packaging/notices.sh"), NOTICES)?;
         store.built_base(&built)
@@ -160,14 +162,16 @@ impl Store {
     /// machine's Rust.
     fn rust_base(&self, context: &Path) -> Result<String> {
         let dockerfile = fs::read_to_string(context.join("Dockerfile"))?;
-        let base = dockerfile.lines().find_map(|line| {
-            line.strip_prefix("FROM docker.io/library/rust:")?
-                .strip_suffix(" AS build")
-        });
-        let base = base.context(
-            "the Dockerfile's build stage is no longer FROM \
+        let base = dockerfile
+            .lines()
+            .find_map(|line| {
+                line.strip_prefix("FROM docker.io/library/rust:")?
+                    .strip_suffix(" AS build")
+            })
+            .context(
+                "the Dockerfile's build stage is no longer FROM \
                  docker.io/library/rust:<version>-<suite>",
-        )?;
+            )?;
         let (release, suite) = base
             .split_once('-')
             .context("the Rust image's tag names no Debian suite")?;

@@ -119,8 +119,10 @@ impl Kind {
     /// Returns the kinds of the stand-in. It has no data whose move could be checked.
     #[must_use]
     pub fn of_stand_in() -> Vec<Self> {
-        let all = Self::value_variants().iter().copied();
-        all.filter(|kind| kind.old_server().is_none() && !kind.needs_framework())
+        Self::value_variants()
+            .iter()
+            .copied()
+            .filter(|kind| kind.old_server().is_none() && !kind.needs_framework())
             .collect()
     }
 

@@ -58,15 +58,15 @@ pub fn check(calls: &[Call], steps: &[Step]) -> Result<(), String> {
 
 /// Returns whether a step may cause a message at this second. `earlier` has the seconds of the messages before it.
 fn has_cause(second: i64, earlier: &[i64], steps: &[Step]) -> bool {
-    let mut causes = steps
+    steps
         .iter()
-        .filter(|step| step.operations.iter().any(Operation::may_alert));
-    causes.any(|step| {
-        let previous = earlier.iter().rfind(|sent| **sent <= step.end);
-        let throttled_until = previous.map_or(0, |sent| sent + MIN_INTERVAL);
-        let due = step.end.max(throttled_until);
-        (step.begin..=due.saturating_add(DELIVERY)).contains(&second)
-    })
+        .filter(|step| step.operations.iter().any(Operation::may_alert))
+        .any(|step| {
+            let previous = earlier.iter().rfind(|sent| **sent <= step.end);
+            let throttled_until = previous.map_or(0, |sent| sent + MIN_INTERVAL);
+            let due = step.end.max(throttled_until);
+            (step.begin..=due.saturating_add(DELIVERY)).contains(&second)
+        })
 }
 
 #[cfg(test)]

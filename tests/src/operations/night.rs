@@ -43,8 +43,9 @@ pub fn receiver() -> String {
 
 /// Checks that each of these seconds with a tick is done once, or named. Returns a summary.
 pub fn audit(calls: &[Call], seconds: impl Iterator<Item = i64>) -> Result<String, String> {
-    let messages = calls.iter().filter(|call| call.path == "/message");
-    let messages: Vec<Value> = messages
+    let messages: Vec<Value> = calls
+        .iter()
+        .filter(|call| call.path == "/message")
         .filter_map(|call| serde_json::from_str(call.key.as_ref()?).ok())
         .collect();
     let lines = messages

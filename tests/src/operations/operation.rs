@@ -183,8 +183,10 @@ impl Operations {
 
     /// Returns a step for each kind, in their order.
     pub fn each(mut self) -> impl Iterator<Item = Vec<Operation>> {
-        let kinds = self.kinds.clone().into_iter();
-        kinds.map(move |kind| vec![self.operation(kind)])
+        self.kinds
+            .clone()
+            .into_iter()
+            .map(move |kind| vec![self.operation(kind)])
     }
 
     fn operation(&mut self, kind: Kind) -> Operation {

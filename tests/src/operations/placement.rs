@@ -149,8 +149,11 @@ impl Placement {
             Some(RealApp::Cabloy4) | None => self.masters,
         };
         let mut data = Vec::new();
-        let mut lock_servers = lock_masters.iter().map(|master| self.server_of(master));
-        if lock_servers.any(|lock_server| lock_server == server) {
+        if lock_masters
+            .iter()
+            .map(|master| self.server_of(master))
+            .any(|lock_server| lock_server == server)
+        {
             data.push(Data::Locks);
         }
         if self.server_of("default") == server {

@@ -149,9 +149,13 @@ impl Report {
     pub fn check_progress(&self, since: i64, now: i64) -> Result<(), String> {
         let since = since.max(now - RECENT);
         for probe in Probe::ALL {
-            let users = self.users.iter().filter(|user| user.probe == probe);
-            let verified = users.map(|user| user.verified_at / 1_000).min();
-            let verified = verified.unwrap_or_default();
+            let verified = self
+                .users
+                .iter()
+                .filter(|user| user.probe == probe)
+                .map(|user| user.verified_at / 1_000)
+                .min()
+                .unwrap_or_default();
             if verified < since {
                 let time = checks::time(verified);
                 let findings = self.wrong.iter().chain(&self.failures);

@@ -215,7 +215,7 @@ impl RealApp {
             ),
         };
         let number = release.file_version.to_string();
-        let env = [
+        let env: Value = [
             ("VERSION", release.version),
             ("FILE_VERSION", &number),
             ("FX_EVENTS", "/dev/null"),
@@ -227,10 +227,9 @@ impl RealApp {
             overrides
                 .iter()
                 .map(|(name, value)| (*name, value.as_str())),
-        );
-        let env: Value = env
-            .map(|(name, value)| json!({"name": name, "value": value}))
-            .collect();
+        )
+        .map(|(name, value)| json!({"name": name, "value": value}))
+        .collect();
         let mount = |(key, path)| json!({"name": "code", "subPath": key, "mountPath": format!("{root}/src/module/shop-jobs/{path}")});
         let image = format!("shop:{}", release.version);
         let pod = json!({

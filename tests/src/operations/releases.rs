@@ -43,10 +43,9 @@ pub fn ticks(calls: &[Call], version: &str, until: i64, steps: &[Step]) -> Resul
         .windows(2)
         .filter(|pair| pair[1] - pair[0] >= 2 * EVERY)
     {
-        let mut lost =
-            (pair[0] + EVERY..=pair[1] - EVERY).filter(|second| (second - pair[0]) % EVERY == 0);
-        if let Some(second) =
-            lost.find(|second| !NATIVE_TICKS.is_excused(NATIVE_TICKS.may_be_lost, *second, steps))
+        if let Some(second) = (pair[0] + EVERY..=pair[1] - EVERY)
+            .filter(|second| (second - pair[0]) % EVERY == 0)
+            .find(|second| !NATIVE_TICKS.is_excused(NATIVE_TICKS.may_be_lost, *second, steps))
         {
             wrong.push(format!(
                 "/stock at {} is lost. These ticks ran around it:\n{}",

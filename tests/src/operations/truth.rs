@@ -69,8 +69,9 @@ impl Log {
     pub fn agrees(&self, view: &View, now: i64, may_alarm: bool) -> Result<(), String> {
         let is_flawless = || {
             let recent = now - MINUTE - REPORT_EVERY..=now - REPORT_EVERY;
-            let mut ticks = recent.filter(|second| second % REPORT_EVERY == 0);
-            ticks.all(|tick| self.0.contains(&tick))
+            recent
+                .filter(|second| second % REPORT_EVERY == 0)
+                .all(|tick| self.0.contains(&tick))
         };
         let wrong = match view.says {
             Says::Ok if !self.ran_since(now - REPORT_EVERY - REPORT_WINDOW - MINUTE) => "OK",

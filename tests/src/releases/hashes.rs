@@ -45,8 +45,8 @@ fn read(objects: &Value) -> Result<Hashes> {
     for workload in of_kind("Deployment") {
         let name = text(&workload["metadata"]["name"]);
         let pod = &workload["spec"]["template"]["metadata"];
-        let boot = config_map(text(&pod["annotations"]["cabloy.io/boot"]));
-        let boot = boot.with_context(|| format!("{name} is not injected"))?;
+        let boot = config_map(text(&pod["annotations"]["cabloy.io/boot"]))
+            .with_context(|| format!("{name} is not injected"))?;
         for inputs in ["cabloy.io/redis-inputs", "cabloy.io/workload-inputs"] {
             let hash = boot["metadata"]["annotations"][inputs]
                 .as_str()

@@ -85,10 +85,11 @@ pub async fn record(name: &str) -> Result<()> {
 
 /// Refuses a number that another release has. Nodes would keep the images of that release.
 fn check_version(new: &Entry) -> Result<()> {
-    let mut others = release::entries()
+    if let Some(old) = release::entries()
         .iter()
-        .filter(|old| old.commit != new.commit);
-    if let Some(old) = others.rfind(|old| [&old.version, &old.tag].contains(&&new.version)) {
+        .filter(|old| old.commit != new.commit)
+        .rfind(|old| [&old.version, &old.tag].contains(&&new.version))
+    {
         bail!(
             "release {} has used the number {}: raise the version in Cargo.toml, and commit it",
             old.version,

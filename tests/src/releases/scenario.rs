@@ -96,8 +96,8 @@ async fn migrate_in_second_round(
 ) -> Result<()> {
     let migration_is = |state: &'static str| {
         move |resource: &Value| {
-            let mut tasks = items(&resource["status"]["startups"]);
-            tasks.any(|task| task["name"] == "migrate" && task["state"] == state)
+            items(&resource["status"]["startups"])
+                .any(|task| task["name"] == "migrate" && task["state"] == state)
         }
     };
     pod.app.answer("/migrate", Answer::Status(500));
@@ -139,8 +139,8 @@ async fn switch_over(
 
 fn is_rolled_out(resource: &Value) -> bool {
     ["RolledOut", "DataMoved"].into_iter().all(|name| {
-        let mut conditions = items(&resource["status"]["conditions"]);
-        conditions.any(|condition| condition["type"] == name && condition["status"] == "True")
+        items(&resource["status"]["conditions"])
+            .any(|condition| condition["type"] == name && condition["status"] == "True")
     })
 }
 

@@ -193,8 +193,10 @@ impl RealApp {
     /// Returns how often a pod has started a part of the work.
     #[must_use]
     pub fn count(&self, kind: &str, pod: &str) -> usize {
-        let events = self.work(kind).into_iter();
-        events.filter(|event| event.more["pod"] == pod).count()
+        self.work(kind)
+            .into_iter()
+            .filter(|event| event.more["pod"] == pod)
+            .count()
     }
 
     /// Returns the runs of a schedule. Each names its `tenant` and its `job`.
@@ -208,9 +210,10 @@ impl RealApp {
     /// Returns the ticks of a schedule that the app itself has run for a tenant, in milliseconds.
     #[must_use]
     pub fn ticks(&self, schedule: &str, tenant: &str) -> Vec<i64> {
-        let runs = self.runs(schedule).into_iter();
-        let runs = runs.filter(|run| run.more["tenant"] == tenant && !run.more.contains_key("key"));
-        runs.map(|run| tick_of(run.more["job"].as_str().unwrap_or_default()))
+        self.runs(schedule)
+            .into_iter()
+            .filter(|run| run.more["tenant"] == tenant && !run.more.contains_key("key"))
+            .map(|run| tick_of(run.more["job"].as_str().unwrap_or_default()))
             .collect()
     }
 
@@ -279,8 +282,9 @@ impl RealApp {
     /// Returns whether Redis lists the schedule for any tenant.
     #[must_use]
     pub fn is_stored(&self, name: &str) -> bool {
-        let mut stored = self.stored_schedules().into_iter();
-        stored.any(|schedule| schedule.name == name)
+        self.stored_schedules()
+            .into_iter()
+            .any(|schedule| schedule.name == name)
     }
 
     fn cabloy4_config(&self) -> Value {

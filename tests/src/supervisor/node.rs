@@ -306,8 +306,8 @@ impl<'a> Node<'a> {
             let conditions = status.conditions.unwrap_or_default();
             let ready = conditions
                 .into_iter()
-                .find(|condition| condition.type_ == "Ready");
-            let ready = ready.context("no condition yet")?;
+                .find(|condition| condition.type_ == "Ready")
+                .context("no condition yet")?;
             ensure!(
                 ready.status == "True",
                 "{}",

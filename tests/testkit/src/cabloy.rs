@@ -432,8 +432,10 @@ impl Pod {
                 Ok(Answer { status, .. }) => Err(format!("{status}")),
                 Err(error) => Err(error.to_string()),
             }
-        });
-        let said = said.await.map_err(|error| error.to_string()).flatten();
+        })
+        .await
+        .map_err(|error| error.to_string())
+        .flatten();
         said.unwrap_or_else(|error| panic!("{error}: {}", self.log_tail(40)));
     }
 

@@ -149,20 +149,22 @@ impl Network {
                 Self::server(server)
             ))?;
         }
-        let pods = (0..pods).map(|pod| {
-            let namespace = Namespace::new("pod")?;
-            let address = Self::pod_address(pod);
-            let peer = namespace.pid();
-            hub.run(&format!(
-                "ip link add pod{pod} type veth peer name eth0 netns {peer}
+        let pods = (0..pods)
+            .map(|pod| {
+                let namespace = Namespace::new("pod")?;
+                let address = Self::pod_address(pod);
+                let peer = namespace.pid();
+                hub.run(&format!(
+                    "ip link add pod{pod} type veth peer name eth0 netns {peer}
                 ip link set pod{pod} master hub up"
-            ))?;
-            namespace.run(&format!(
-                "ip address add {address}/24 dev eth0; ip link set eth0 up"
-            ))?;
-            Ok(namespace)
-        });
-        let pods = pods.collect::<anyhow::Result<_>>().context("a pod")?;
+                ))?;
+                namespace.run(&format!(
+                    "ip address add {address}/24 dev eth0; ip link set eth0 up"
+                ))?;
+                Ok(namespace)
+            })
+            .collect::<anyhow::Result<_>>()
+            .context("a pod")?;
         Ok(Self { hub, pods })
     }
 

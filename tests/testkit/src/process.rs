@@ -51,8 +51,9 @@ pub fn program(name: &str) -> anyhow::Result<PathBuf> {
     // With Cargo's setting `build-dir`, the tests lie elsewhere, but the programs stay in `target`.
     let profile = folder.file_name().context("the folder of a profile")?;
     let folders = [folder.to_owned(), checkout().join("target").join(profile)];
-    let mut paths = folders.iter().map(|folder| folder.join(name));
-    paths
+    folders
+        .iter()
+        .map(|folder| folder.join(name))
         .find(|path| path.exists())
         .with_context(|| format!("{name} is not built: run `make build` first"))
 }

@@ -48,8 +48,10 @@ pub fn entries() -> &'static [Entry] {
 }
 
 fn entry(row: &str) -> Option<Entry> {
-    let cells = row.trim_end().strip_prefix('|')?.split_terminator('|');
-    let cells: Vec<_> = cells
+    let cells: Vec<_> = row
+        .trim_end()
+        .strip_prefix('|')?
+        .split_terminator('|')
         .map(|cell| cell.trim_matches([' ', '`']).to_owned())
         .collect();
     let [version, commit, tag] = cells.try_into().ok()?;
@@ -94,8 +96,10 @@ pub fn describe(name: &str) -> Result<Entry, Unavailable> {
     let manifest = git(&["show", &format!("{commit}:Cargo.toml")]).map_err(|_| lacks())?;
     let version = manifest
         .lines()
-        .find_map(|line| line.strip_prefix("version = "));
-    let version = version.ok_or_else(lacks)?.trim_matches('"').to_owned();
+        .find_map(|line| line.strip_prefix("version = "))
+        .ok_or_else(lacks)?
+        .trim_matches('"')
+        .to_owned();
     Ok(Entry {
         tag: version.clone(),
         version,
@@ -141,8 +145,8 @@ impl Release {
         } = describe(name)?;
         let source = made_once(&format!("release-{commit}"), |folder| {
             build(&commit, folder)
-        });
-        let source = source.unwrap_or_else(|error| panic!("{name} does not build: {error:#}"));
+        })
+        .unwrap_or_else(|error| panic!("{name} does not build: {error:#}"));
         Ok(Self {
             version,
             tag,

@@ -394,12 +394,12 @@ pub fn run(config: &Config) -> anyhow::Result<Report> {
         }
     });
     let settled = done.is_ok().then(|| rest.elapsed());
-    let missed = until_led(&pods, schedules.len()).context("at the end")?;
-    let missed = missed
+    let missed: Vec<_> = until_led(&pods, schedules.len())
+        .context("at the end")?
         .iter()
         .filter(|schedule| schedule.missed > 0)
-        .map(|schedule| format!("{} of {} were missed", schedule.missed, schedule.name));
-    let missed: Vec<_> = missed.collect();
+        .map(|schedule| format!("{} of {} were missed", schedule.missed, schedule.name))
+        .collect();
 
     let mut count = count.lock();
     let lost = left(&count)

@@ -70,11 +70,11 @@ impl StallMonitor {
     /// The thread panicked.
     #[must_use]
     pub fn between(self, from: SystemTime, to: SystemTime) -> Duration {
-        let waited = self
+        let waited: Duration = self
             .processes
             .iter()
-            .map(|(process, before)| queued(*process).saturating_sub(*before));
-        let waited: Duration = waited.sum();
+            .map(|(process, before)| queued(*process).saturating_sub(*before))
+            .sum();
         self.ended.store(true, Ordering::Relaxed);
         let late = self
             .thread

@@ -49,8 +49,8 @@ fn native(schedule: &str) -> String {
 }
 
 fn has_problem(shop: &Shop, reason: ProblemKind, words: &str) -> bool {
-    let mut problems = shop.problems();
-    problems.any(|problem| problem.reason == reason && problem.message.contains(words))
+    shop.problems()
+        .any(|problem| problem.reason == reason && problem.message.contains(words))
 }
 
 async fn until_problem(shop: &mut Shop, reason: ProblemKind, words: &str) -> Result<()> {

@@ -284,8 +284,8 @@ async fn nightly_a_killed_test_takes_its_cluster_along() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("this test");
-    let mut lines = BufReader::new(test.stdout.take().expect("a pipe")).lines();
-    let info: Info = lines
+    let info: Info = BufReader::new(test.stdout.take().expect("a pipe"))
+        .lines()
         .find_map(|line| serde_json::from_str(&line.expect("a line")).ok())
         .expect("a cluster");
     assert!(!processes(&info).is_empty());

@@ -50,8 +50,10 @@ fn the_agent_does_without_kubernetes() {
 /// Returns each crate that a selection of packages compiles, with its features.
 fn crates_with_features(selection: &[&str]) -> BTreeSet<String> {
     let tree = cargo_tree(&[selection, &["--format={p} {f}"]].concat());
-    let lines = tree.lines().filter(|line| !line.is_empty());
-    lines.map(|line| line.replace(" (*)", "")).collect()
+    tree.lines()
+        .filter(|line| !line.is_empty())
+        .map(|line| line.replace(" (*)", ""))
+        .collect()
 }
 
 #[test]

@@ -130,8 +130,10 @@ async fn nightly_schedules_run_on_old_pods_while_a_migration_hangs_fails_or_is_s
 
     let calls = assert_each_second_once(&stage, "/tick").await;
     let early = |version: &str| {
-        let mut ticks = calls.iter().filter(|call| call.path == "/tick");
-        ticks.any(|call| call.version == version)
+        calls
+            .iter()
+            .filter(|call| call.path == "/tick")
+            .any(|call| call.version == version)
     };
     assert!(
         !early("2") && !early("3"),

@@ -52,14 +52,15 @@ fn deployment(name: &str, replicas: u32, release: &str, command: &[&str]) -> Val
 async fn prepare(stage: &Testbed, more: &Value) {
     stage.cluster.import_image(&database().unwrap()).await;
     stage.apply(&database_manifest()).await;
-    let files = fs::read_dir(npm::fixture("knex-app").join("app")).unwrap();
-    let files = files.map(|file| {
-        let file = file.unwrap();
-        (
-            file.file_name().into_string().unwrap(),
-            fs::read_to_string(file.path()).unwrap(),
-        )
-    });
+    let files = fs::read_dir(npm::fixture("knex-app").join("app"))
+        .unwrap()
+        .map(|file| {
+            let file = file.unwrap();
+            (
+                file.file_name().into_string().unwrap(),
+                fs::read_to_string(file.path()).unwrap(),
+            )
+        });
     let code = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "code"}, "data": files.collect::<Value>()});
     stage.apply(&code.to_string()).await;
     stage

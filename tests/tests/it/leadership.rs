@@ -159,8 +159,9 @@ async fn nightly_a_run_that_went_with_its_pod_is_not_waited_for() {
     assert_ne!((&second.tick, &second.pod), (&first.tick, &first.pod));
     let over = until("the result of the first run", OPERATOR, async || {
         let schedules = stage.schedules().await.into_iter();
-        let mut results = schedules.flat_map(|schedule| schedule.results);
-        results.find(|result| Some(result.tick.to_string()) == first.tick)
+        schedules
+            .flat_map(|schedule| schedule.results)
+            .find(|result| Some(result.tick.to_string()) == first.tick)
     })
     .await;
     assert_eq!(

@@ -137,8 +137,9 @@ async fn nightly_the_cabloy4_overlay_serves_the_app_and_its_cms_at_the_hosts_of_
     let pod = project.pod("web", &database, redis.addr());
     let pod = overlay
         .app_config()
-        .fold(pod, |pod, config| pod.config(&config));
-    let pod = pod.start().await;
+        .fold(pod, |pod, config| pod.config(&config))
+        .start()
+        .await;
 
     let volumes = tempfile::tempdir().unwrap();
     // The workers of nginx run as another user.

@@ -55,8 +55,10 @@ async fn nightly_the_history_follows_a_new_secret_and_a_wrong_password_replaces_
     until("the end of the edit", 2 * POD, async || {
         let status = stage.shop().await.status.unwrap();
         let is = |type_: &str, value: &str| {
-            let mut conditions = status.conditions.iter();
-            conditions.any(|condition| condition.type_ == type_ && condition.status == value)
+            status
+                .conditions
+                .iter()
+                .any(|condition| condition.type_ == type_ && condition.status == value)
         };
         assert!(
             !is("Stalled", "True") && !is("RedisHealthy", "False"),

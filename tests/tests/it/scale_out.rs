@@ -107,8 +107,10 @@ async fn await_queue(user: &User<'_>, what: &str, enough: impl Fn(&QueueCounts) 
     until(what, POD, async || {
         let (_, said) = user.cabloy(&["queues", "--output=json"]).await;
         let report = serde_json::from_str::<QueueReport>(&said).unwrap_or_default();
-        let mut queues = report.queues.iter();
-        let is_there = queues.any(|queue| queue.name == QUEUE && enough(queue));
+        let is_there = report
+            .queues
+            .iter()
+            .any(|queue| queue.name == QUEUE && enough(queue));
         is_there.then_some(()).ok_or(said)
     })
     .await;
@@ -122,8 +124,9 @@ async fn autoscale(stage: &Testbed, wanted: u64) {
             .as_str()
             .unwrap()
     };
-    let url = setting("url").replace("shop-prod", stage.namespace());
-    let url = url.replace("shop-report.render", QUEUE);
+    let url = setting("url")
+        .replace("shop-prod", stage.namespace())
+        .replace("shop-report.render", QUEUE);
     let get = "http.get(process.argv[1], it => it.pipe(process.stdout)).on('error', console.log)";
     let exec = [
         "exec",
@@ -159,10 +162,9 @@ async fn start(stage: &Testbed) {
     for manifest in [&deployment("shop-web"), &deployment("shop-worker"), service] {
         stage.apply(manifest).await;
     }
-    let mut blocks = GUIDE
+    let workloads = GUIDE
         .split("```yaml")
-        .filter_map(|rest| rest.split("```").next());
-    let workloads = blocks
+        .filter_map(|rest| rest.split("```").next())
         .find(|block| block.contains("elect: false}"))
         .unwrap();
     let workloads: Value = serde_yaml::from_str(workloads).unwrap();

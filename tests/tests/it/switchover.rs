@@ -42,8 +42,9 @@ async fn switch_idle_app(shop: &mut Shop, redis: Value) -> Result<Commit> {
 }
 
 fn has_event(shop: &Shop, reason: &str, text: &str) -> bool {
-    let mut events = shop.events.iter();
-    events.any(|event| event.0 == reason && event.1.contains(text))
+    shop.events
+        .iter()
+        .any(|event| event.0 == reason && event.1.contains(text))
 }
 
 fn get(server: &Redis, key: &str) -> Option<String> {
@@ -61,9 +62,10 @@ fn is_permitted(shop: &Shop) -> bool {
 
 /// Returns whether an agent reports a delay whose message contains `text`.
 fn is_delayed_by(shop: &Shop, text: &str) -> bool {
-    let delays = shop.reports().into_iter();
-    let mut delays = delays.filter_map(|report| report.delay.clone());
-    delays.any(|mut delay: Delay| delay.message_mut().contains(text))
+    shop.reports()
+        .into_iter()
+        .filter_map(|report| report.delay.clone())
+        .any(|mut delay: Delay| delay.message_mut().contains(text))
 }
 
 /// Asserts that the app has seen no wrong result, and that it writes to `server` now.

@@ -84,11 +84,12 @@ async fn nightly_a_vona_app_is_deployed_migrated_scheduled_and_moved() {
     fs::set_permissions(&folder, fs::Permissions::from_mode(0o777)).unwrap();
     // Vona runs its own startups too. Only those of the agent have a run.
     let count = |kind: &str| {
-        let all = events(folder.path()).into_iter();
-        all.filter(|event| {
-            event.kind == kind && (kind == "tally" || event.more.contains_key("run"))
-        })
-        .count()
+        events(folder.path())
+            .into_iter()
+            .filter(|event| {
+                event.kind == kind && (kind == "tally" || event.more.contains_key("run"))
+            })
+            .count()
     };
     let schedules_run = async || {
         for kind in ["report", "tally"] {

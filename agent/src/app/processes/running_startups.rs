@@ -177,8 +177,10 @@ mod tests {
 
     fn lines(processes: &Processes, mut status: AgentStatus, now: Timestamp) -> Vec<String> {
         processes.report_running_startup(&mut status, now);
-        let problems = status.problems.iter().chain(&status.more_problems);
-        problems
+        status
+            .problems
+            .iter()
+            .chain(&status.more_problems)
             .map(|problem| format!("{}: {}", problem.reason, problem.message))
             .collect()
     }

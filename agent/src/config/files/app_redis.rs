@@ -113,8 +113,12 @@ impl AppRedis {
             }
         }
 
-        let app_clients = self.roles.clone().into_iter();
-        roles.extend(app_clients.filter(|(role, _)| role != REDLOCK_ROLE));
+        roles.extend(
+            self.roles
+                .clone()
+                .into_iter()
+                .filter(|(role, _)| role != REDLOCK_ROLE),
+        );
     }
 
     /// Returns the resource's `clients` of a role, or the app's if an edit has given the path of a Secret to another
@@ -186,8 +190,11 @@ impl AppRedis {
     }
 
     pub(crate) fn has(&self, connection: &RoleConnection) -> bool {
-        let mut app_clients = self.roles.get(&connection.role).into_iter().flatten();
-        app_clients.any(|client| client.with_paths(&self.named_paths) == connection.client)
+        self.roles
+            .get(&connection.role)
+            .into_iter()
+            .flatten()
+            .any(|client| client.with_paths(&self.named_paths) == connection.client)
     }
 
     /// Returns a client with the paths of this pod, as far as it mounts the Secrets.
@@ -219,8 +226,9 @@ impl AppRedis {
         for (name, active) in &state.active {
             let own = self.clients.get(name);
             if own.is_some_and(|own| own.location.server != active.location.server) {
-                let server = self.server_at(&active.location);
-                let server = server.map_err(|problem| problem.message);
+                let server = self
+                    .server_at(&active.location)
+                    .map_err(|problem| problem.message);
                 if let Some(server) = server.or_log("read the login of a borrowed server") {
                     borrowed.insert(name.clone(), server);
                 }

@@ -514,8 +514,10 @@ fn an_unusable_file_reports_whether_the_pod_must_wait_for_a_task() {
         let dir = TempDir::new().unwrap();
         std::fs::write(dir.path().join("agent.json"), text).unwrap();
         let problems = load(dir.path()).unwrap_err().problems;
-        let mut reasons = problems.iter().map(|problem| problem.reason);
-        reasons.any(|reason| reason == ProblemKind::StartupFailed)
+        problems
+            .iter()
+            .map(|problem| problem.reason)
+            .any(|reason| reason == ProblemKind::StartupFailed)
     };
     let mut agent = agent();
     agent["app"]["framework"] = json!("FromTheFuture");

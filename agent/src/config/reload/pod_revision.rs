@@ -80,8 +80,11 @@ impl PodRevision {
             tracing::debug!(hash, "waiting for the operator to describe the revision");
         }
 
-        let mut tasks = loaded.file.startups.iter();
-        let has_tasks = tasks.any(|task| task.run == StartupRun::OncePerRevision);
+        let has_tasks = loaded
+            .file
+            .startups
+            .iter()
+            .any(|task| task.run == StartupRun::OncePerRevision);
         let timeout = if has_tasks {
             DESCRIPTION_TIMEOUT
         } else {

@@ -108,8 +108,12 @@ fn apply_secret_tests(
             .flat_map(|loaded| loaded.roles.values());
         roles.flatten().any(|server| *server == client.server())
     };
-    let rejected = tests.rejected.iter().filter(|(client, _)| is_named(client));
-    let rejected: BTreeSet<_> = rejected.map(|(_, problem)| problem.clone()).collect();
+    let rejected: BTreeSet<_> = tests
+        .rejected
+        .iter()
+        .filter(|(client, _)| is_named(client))
+        .map(|(_, problem)| problem.clone())
+        .collect();
     for Problem { message, .. } in rejected.difference(&config.rejected_secrets) {
         tracing::warn!(error = message, "keeps the former contents of a Secret");
     }

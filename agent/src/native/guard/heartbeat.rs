@@ -131,8 +131,12 @@ fn release(pod: &Pod, loaded: &LoadedConfig, phase: AppPhase) -> Option<Release>
     let is_ready = pod.is_ready() && !*pod.draining.borrow();
     let processes = pod.processes.borrow();
     let schedules = if is_ready && (processes.have_started() || phase == AppPhase::Healthy) {
-        let mut reports = processes.reports.values();
-        Some(reports.find_map(|report| report.schedule_digests.clone())?)
+        Some(
+            processes
+                .reports
+                .values()
+                .find_map(|report| report.schedule_digests.clone())?,
+        )
     } else {
         None
     };

@@ -62,8 +62,12 @@ pub(crate) struct QueueFindings {
 impl QueueFindings {
     /// Returns the queues in which jobs have failed in the last hour, the newest failure first.
     pub(crate) fn with_failures(&self) -> Vec<QueueCounts> {
-        let all = self.counts.iter().flat_map(|counts| counts.iter());
-        let mut queues: Vec<_> = all.filter(|queue| queue.failed_last_hour > 0).collect();
+        let mut queues: Vec<_> = self
+            .counts
+            .iter()
+            .flat_map(|counts| counts.iter())
+            .filter(|queue| queue.failed_last_hour > 0)
+            .collect();
         queues.sort_by_key(|queue| Reverse(&queue.last_failure));
         queues.into_iter().take(MAX_WARNINGS).cloned().collect()
     }

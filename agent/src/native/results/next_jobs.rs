@@ -43,17 +43,19 @@ pub(super) async fn read<'a>(
     }
 
     let answers: Vec<(bool, bool, RunCount)> = commands.query_async(connection).await?;
-    let states = late.into_iter().zip(answers);
-    let states = states.map(|((key, tick), (exists, has_finished, count))| {
-        let state = if exists && !has_finished {
-            NextJob::Exists
-        } else if queue.has_reached_limit(key, count) || queue.ends_after(key, tick, now) {
-            NextJob::Ended
-        } else {
-            NextJob::Missing
-        };
-        (key, state)
-    });
+    let states =
+        late.into_iter()
+            .zip(answers)
+            .map(|((key, tick), (exists, has_finished, count))| {
+                let state = if exists && !has_finished {
+                    NextJob::Exists
+                } else if queue.has_reached_limit(key, count) || queue.ends_after(key, tick, now) {
+                    NextJob::Ended
+                } else {
+                    NextJob::Missing
+                };
+                (key, state)
+            });
     Ok(states.collect())
 }
 

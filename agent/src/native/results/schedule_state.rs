@@ -359,8 +359,10 @@ impl ScheduleRecord {
     fn close_complete_runs(&mut self, observed: &Observed, now: Timestamp) {
         let is_complete = |run: &mut OpenRun| {
             if run.awaited.is_empty() {
-                let mut tenants = observed.tenants.keys();
-                tenants.all(|tenant| run.tenants.contains(tenant))
+                observed
+                    .tenants
+                    .keys()
+                    .all(|tenant| run.tenants.contains(tenant))
                     || observed.is_idle_since(run.end, now)
             } else {
                 let age = now.duration_since(run.first_end.unwrap_or(run.end));

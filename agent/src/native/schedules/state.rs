@@ -97,8 +97,9 @@ impl Snapshot {
 
     /// Returns the revisions whose pods run now.
     pub fn running_revisions(&self) -> impl Iterator<Item = &String> {
-        let revisions = self.last_heartbeats.keys();
-        revisions.filter(|hash| self.is_alive(hash, self.now))
+        self.last_heartbeats
+            .keys()
+            .filter(|hash| self.is_alive(hash, self.now))
     }
 
     /// Returns whether pods of a revision that is not a newest one run now.

@@ -121,8 +121,11 @@ pub(crate) enum MasterStatus {
 
 impl Poll {
     fn new(mut replies: Vec<Reply>, sentinel_count: usize) -> Self {
-        let working = replies.iter().filter(|reply| !reply.is_master_down);
-        let working: Vec<_> = working.map(|reply| reply.master.clone()).collect();
+        let working: Vec<_> = replies
+            .iter()
+            .filter(|reply| !reply.is_master_down)
+            .map(|reply| reply.master.clone())
+            .collect();
         // If most sentinels have lost their master, the others may only have missed a failover.
         if 2 * working.len() >= replies.len() {
             replies.retain(|reply| working.contains(&reply.master));

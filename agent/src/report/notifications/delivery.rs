@@ -392,9 +392,8 @@ impl Delivery {
             destination.key.as_ref(),
             self.state.delivered_at,
             Timestamp::now(),
-        );
-        let message = message
-            .map_err(|error| PostError::Files(format!("{name}.secret is invalid: {error}")))?;
+        )
+        .map_err(|error| PostError::Files(format!("{name}.secret is invalid: {error}")))?;
         destination.post(&self.receiver, message).await
     }
 

@@ -97,17 +97,19 @@ pub(super) fn message(
         }
         ReceiverType::Slack => json!({ "text": text, "mrkdwn": false }),
         ReceiverType::Webhook => {
-            let items = items.iter().map(|item| {
-                let mut json = json!(item);
-                if let Some(command) = style.command(item) {
-                    json["command"] = command.into();
-                }
-                if let Some(link) = style.link(item) {
-                    json["link"] = link.into();
-                }
-                json
-            });
-            let items: Vec<_> = items.collect();
+            let items: Vec<_> = items
+                .iter()
+                .map(|item| {
+                    let mut json = json!(item);
+                    if let Some(command) = style.command(item) {
+                        json["command"] = command.into();
+                    }
+                    if let Some(link) = style.link(item) {
+                        json["link"] = link.into();
+                    }
+                    json
+                })
+                .collect();
             json!({
                 "type": "io.cabloy.notification",
                 "cluster": style.cluster,

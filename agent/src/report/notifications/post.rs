@@ -107,10 +107,12 @@ impl Destination {
             ))
         };
         let text = self.url.expose_secret();
-        let url = Url::parse(text).ok().filter(|url| {
-            matches!(url.scheme(), "http" | "https") && !text.contains(char::is_whitespace)
-        });
-        let mut url = url.ok_or_else(invalid)?;
+        let mut url = Url::parse(text)
+            .ok()
+            .filter(|url| {
+                matches!(url.scheme(), "http" | "https") && !text.contains(char::is_whitespace)
+            })
+            .ok_or_else(invalid)?;
         if !message.query.is_empty() {
             url.query_pairs_mut().extend_pairs(&message.query);
         }
@@ -126,9 +128,8 @@ impl Destination {
         let tls = Tls::new(&Certificates {
             ca,
             ..Certificates::default()
-        });
-        let tls =
-            tls.map_err(|error| PostError::Files(format!("{name}.ca is invalid: {error}")))?;
+        })
+        .map_err(|error| PostError::Files(format!("{name}.ca is invalid: {error}")))?;
 
         let response = self.send(name, request, &tls).await?;
         formats::check(*kind, response.status(), response.body()).map_err(|refusal| {

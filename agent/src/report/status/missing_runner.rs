@@ -101,8 +101,11 @@ mod tests {
             error: error.map(Into::into),
         };
         report(&runner, &serde_json::from_value(file).unwrap(), &mut status);
-        let all = status.problems.iter().chain(&status.more_problems);
-        let lines = all.map(|problem| format!("{}: {}", problem.reason, problem.message));
+        let lines = status
+            .problems
+            .iter()
+            .chain(&status.more_problems)
+            .map(|problem| format!("{}: {}", problem.reason, problem.message));
         lines.collect::<Vec<_>>().join("\n")
     }
 

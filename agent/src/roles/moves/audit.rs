@@ -157,18 +157,21 @@ impl Mover {
                 self.renew_lease().await?;
                 let keys;
                 (keys, is_last) = from.scan(&mut scan, pattern).await?;
-                let classified = stream::iter(keys).map(|key| async move {
-                    let class = match subject {
-                        Subject::Jobs(root, version) => {
-                            classify_queue_key(from, root, version, &key).await
-                        }
-                        Subject::Copies(to, copied) => {
-                            classify_copied_key(from, to, copied, &key).await
-                        }
-                    };
-                    class.map(|class| (key, class))
-                });
-                let classified: Vec<_> = classified.buffered(KEYS_AT_ONCE).try_collect().await?;
+                let classified: Vec<_> = stream::iter(keys)
+                    .map(|key| async move {
+                        let class = match subject {
+                            Subject::Jobs(root, version) => {
+                                classify_queue_key(from, root, version, &key).await
+                            }
+                            Subject::Copies(to, copied) => {
+                                classify_copied_key(from, to, copied, &key).await
+                            }
+                        };
+                        class.map(|class| (key, class))
+                    })
+                    .buffered(KEYS_AT_ONCE)
+                    .try_collect()
+                    .await?;
                 for (key, class) in classified {
                     audit.add(&key, class);
                 }

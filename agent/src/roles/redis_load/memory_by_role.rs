@@ -72,8 +72,12 @@ async fn sample(
         for _ in 0..batches {
             for (key, bytes) in method.random_keys(&mut connection).await? {
                 let prefixes = reading.roles.iter().flat_map(|role| {
-                    let prefixes = settings.prefixes.get(role).into_iter().flatten();
-                    prefixes.map(move |prefix| (role.as_str(), prefix))
+                    settings
+                        .prefixes
+                        .get(role)
+                        .into_iter()
+                        .flatten()
+                        .map(move |prefix| (role.as_str(), prefix))
                 });
                 let owner = prefixes
                     .filter(|(_, prefix)| key.starts_with(prefix.as_bytes()))
@@ -136,8 +140,10 @@ async fn pipelined_keys(connection: &mut Connection) -> RedisResult<Vec<(Vec<u8>
     }
     random.ignore_errors();
     let keys: Vec<RedisResult<Option<Vec<u8>>>> = random.query_async(connection).await?;
-    let keys = keys.into_iter().filter_map(Result::transpose);
-    let keys = keys.collect::<RedisResult<Vec<_>>>()?;
+    let keys = keys
+        .into_iter()
+        .filter_map(Result::transpose)
+        .collect::<RedisResult<Vec<_>>>()?;
     if keys.is_empty() {
         return Ok(Vec::new());
     }

@@ -48,8 +48,9 @@ pub(super) async fn read(
     let with_secrets = move || {
         let read = clients.into_iter().map(|(client, roles)| {
             let field = roles.first().map_or("", String::as_str);
-            let server = app_redis.server(&client, field);
-            let server = server.map_err(|problem| problem.message);
+            let server = app_redis
+                .server(&client, field)
+                .map_err(|problem| problem.message);
             (client, roles, server)
         });
         read.collect::<Vec<_>>()
@@ -229,6 +230,8 @@ fn describe((roles, error): &(BTreeSet<String>, NodeError)) -> String {
 /// Returns a number from a field such as `db0:keys=1,expires=0`.
 fn part(info: Option<&InfoDict>, field: &str, name: &str) -> Option<u64> {
     let text: String = info?.get(field)?;
-    let mut parts = text.split(',');
-    parts.find_map(|part| part.strip_prefix(name))?.parse().ok()
+    text.split(',')
+        .find_map(|part| part.strip_prefix(name))?
+        .parse()
+        .ok()
 }

@@ -88,8 +88,10 @@ impl App {
 
     /// Returns the first cache that shares the server with another role.
     fn movable_cache<'a>(&self, load: &'a ServerLoad) -> Option<&'a str> {
-        let mut roles = load.roles.iter().map(String::as_str);
-        roles.find(|role| self.contents(role).is_cache() && load.roles.len() > 1)
+        load.roles
+            .iter()
+            .map(String::as_str)
+            .find(|role| self.contents(role).is_cache() && load.roles.len() > 1)
     }
 
     /// Returns the advice to give a role its own server, with the edit.
@@ -309,9 +311,9 @@ fn cpu_warning(load: &ServerLoad, app: &App, rate: Rate) -> String {
 
 fn clients_warning(load: &ServerLoad, app: &App) -> String {
     // Each process opens connections for each queue of each tenant.
-    let queue =
-        movable_queue(load, app).map(|role| format!(", or {}", app.advise_own_server(role)));
-    let queue = queue.unwrap_or_default();
+    let queue = movable_queue(load, app)
+        .map(|role| format!(", or {}", app.advise_own_server(role)))
+        .unwrap_or_default();
     format!("it accepts few more clients: raise maxclients{queue}")
 }
 

@@ -123,14 +123,18 @@ impl Lineage {
     }
 
     pub(super) fn origin_of(&self, key: &[u8]) -> Origin {
-        let mut copied = self.copied.iter();
-        let prefix = copied.find(|prefix| key.starts_with(prefix.as_bytes()));
+        let prefix = self
+            .copied
+            .iter()
+            .find(|prefix| key.starts_with(prefix.as_bytes()));
         // Such a key may never have been copied, so this server may have its only value.
         if prefix.is_none() && !is_of_limiter(key) {
             return Origin::Unknown;
         }
-        let mut others = self.others.iter();
-        let marker = others.find(|marker| Some(&marker.prefix) == prefix);
+        let marker = self
+            .others
+            .iter()
+            .find(|marker| Some(&marker.prefix) == prefix);
         marker.unwrap_or(&self.main).origin
     }
 

@@ -108,8 +108,8 @@ async fn attempt(
     let spec = &spec;
     let reported = register.inspect(None).await?.prefixes;
     // The watcher reports a shared prefix, and the operator gives the switchover up.
-    let prefixes = Prefixes::new(spec, &reported, &loaded(pod)?.file.app.name);
-    let prefixes = prefixes.map_err(|shared| Error::CheckFailed(shared.to_string()))?;
+    let prefixes = Prefixes::new(spec, &reported, &loaded(pod)?.file.app.name)
+        .map_err(|shared| Error::CheckFailed(shared.to_string()))?;
     let tracked = &prefixes.tracked;
     register.start(permit, tracked, reported.len()).await?;
     tracing::info!(

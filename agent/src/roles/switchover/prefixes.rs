@@ -40,8 +40,7 @@ impl Prefixes {
         // The keys of a cache with a prefix of its own are copied as well. Other data may have the same prefix.
         let queues = format!("bull_{app}:");
         for ReportedPrefix { client, prefix } in reported {
-            let mut clients = spec.clients.iter();
-            let has_keys = clients.any(|known| {
+            let has_keys = spec.clients.iter().any(|known| {
                 known.name == *client && (known.copies_changes || known.emptied.is_some())
             });
             if !has_keys || is_within(prefix, &prefixes.emptied) {
@@ -100,11 +99,13 @@ mod tests {
                 {"name": "model", "role": "model", "emptied": "model_shop:", "copiesChanges": false},
             ],
         });
-        let reported = reported.iter().map(|&(client, prefix)| ReportedPrefix {
-            client: client.to_owned(),
-            prefix: prefix.to_owned(),
-        });
-        let reported: Vec<_> = reported.collect();
+        let reported: Vec<_> = reported
+            .iter()
+            .map(|&(client, prefix)| ReportedPrefix {
+                client: client.to_owned(),
+                prefix: prefix.to_owned(),
+            })
+            .collect();
         Prefixes::new(&serde_json::from_value(spec).unwrap(), &reported, "shop")
     }
 

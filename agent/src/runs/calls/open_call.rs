@@ -118,8 +118,10 @@ impl OpenCall {
         config.mark_unchanged();
         while !self.is_startup() && config.changed().await.is_ok() {
             let loaded = pod.loaded();
-            let mut schedules = loaded.iter().flat_map(|loaded| &loaded.file.schedules);
-            if let Some(schedule) = schedules.find(|schedule| schedule.name == self.call.name)
+            if let Some(schedule) = loaded
+                .iter()
+                .flat_map(|loaded| &loaded.file.schedules)
+                .find(|schedule| schedule.name == self.call.name)
                 && let Some(request) = &schedule.cancel
                 && self.claimed <= request.at
             {

@@ -25,8 +25,10 @@ pub(super) fn explain(actions: &[Action], core: &Core, file: &AgentFile) {
         let Some(ticks) = skipped.remove(status.name.as_str()) else {
             continue;
         };
-        let mut schedules = file.schedules.iter();
-        let schedule = schedules.find(|schedule| schedule.name == status.name);
+        let schedule = file
+            .schedules
+            .iter()
+            .find(|schedule| schedule.name == status.name);
         let open_run = status.runs.first();
         tracing::debug!(
             schedule = status.name,

@@ -454,8 +454,10 @@ async fn the_relay_keeps_its_connections_from_being_idle() {
     let _agent = world.stage.agent("a").start();
     wait::until("pings to the old server", SOON, async || {
         let stats: String = world.old.run(&["INFO", "commandstats"]);
-        let pings = stats.split("cmdstat_ping:calls=").nth(1);
-        let pings = pings.and_then(|rest| rest.split(',').next()?.parse().ok());
+        let pings = stats
+            .split("cmdstat_ping:calls=")
+            .nth(1)
+            .and_then(|rest| rest.split(',').next()?.parse().ok());
         pings >= Some(6)
     })
     .await;

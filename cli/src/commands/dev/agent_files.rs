@@ -95,8 +95,9 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
     }
     // Only worker processes of a cluster need to be warmed up.
     let is_wanted = |target: &Target| !matches!(target, Target::WarmUp(_));
-    let startups = validated.startups.iter();
-    let startups: Vec<_> = startups
+    let startups: Vec<_> = validated
+        .startups
+        .iter()
         .filter(|task| is_wanted(&task.target))
         .cloned()
         .collect();

@@ -170,8 +170,10 @@ impl Agents {
                 Err(error) => tracing::debug!(error, "an agent does not answer"),
             }
         }
-        let known = self.running.iter();
-        let known = known.filter_map(|(name, agent)| Some((name.clone(), agent.status.clone()?)));
+        let known = self
+            .running
+            .iter()
+            .filter_map(|(name, agent)| Some((name.clone(), agent.status.clone()?)));
         known.collect()
     }
 

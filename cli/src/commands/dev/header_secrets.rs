@@ -21,8 +21,8 @@ pub fn resolve(
     let targets = file
         .schedules
         .iter_mut()
-        .map(|schedule| &mut schedule.target);
-    let targets = targets.chain(file.startups.iter_mut().map(|task| &mut task.target));
+        .map(|schedule| &mut schedule.target)
+        .chain(file.startups.iter_mut().map(|task| &mut task.target));
     let target_headers = targets.filter_map(|target| match target {
         Target::Http(http) => Some(&mut http.headers),
         Target::Bean(_)

@@ -240,8 +240,9 @@ impl Log {
         // With Redis, the counts include earlier sessions. So the first poll reports only the missed ticks after which
         // no run has succeeded.
         let last_missed = schedule.missed_ticks.first();
-        let unresolved = last_missed.filter(|range| range.done == schedule.done);
-        let unresolved = unresolved.map_or(0, |range| range.ticks);
+        let unresolved = last_missed
+            .filter(|range| range.done == schedule.done)
+            .map_or(0, |range| range.ticks);
         let (skipped_before, missed_before) = self
             .counts
             .insert(name.clone(), (*skipped, *missed))

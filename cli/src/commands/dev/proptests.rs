@@ -30,8 +30,9 @@ fn object(
             }
         }
     };
-    let fields = required.into_iter().map(field(None));
-    let fields: Vec<_> = fields
+    let fields: Vec<_> = required
+        .into_iter()
+        .map(field(None))
         .chain(optional.into_iter().map(field(Some(0.25))))
         .collect();
     let object =
@@ -156,8 +157,11 @@ fn mounted(cluster: &CabloyCluster) -> TempDir {
     let prepared = build(&validated, &ObservedState::default(), &settings).unwrap();
     let folder = TempDir::new().unwrap();
     let mount = |name: String, path: &str| {
-        let mut maps = prepared.config_maps.iter();
-        let map = maps.find(|map| map.name_any() == name).unwrap();
+        let map = prepared
+            .config_maps
+            .iter()
+            .find(|map| map.name_any() == name)
+            .unwrap();
         let path = folder.path().join(path);
         fs::create_dir_all(&path).unwrap();
         for (file, text) in map.data.iter().flatten() {

@@ -98,8 +98,8 @@ impl Session {
         }
         self.write(cluster)?;
         self.notes = notes;
-        let changes = differences(&before, &self.cluster.spec).into_iter();
-        Ok(changes
+        Ok(differences(&before, &self.cluster.spec)
+            .into_iter()
             .map(|difference| format!("{} {}", difference.path, difference.change))
             .collect())
     }
@@ -151,12 +151,13 @@ impl Session {
     }
 
     fn abandoned(&self) -> impl Iterator<Item = (RequestStatus, Line)> {
-        let all = RequestStatus::of(&self.file.operator_state.requests).into_iter();
-        all.filter_map(|status| {
-            status
-                .hint()
-                .map(|hint| (status, Line::bad("request", hint)))
-        })
+        RequestStatus::of(&self.file.operator_state.requests)
+            .into_iter()
+            .filter_map(|status| {
+                status
+                    .hint()
+                    .map(|hint| (status, Line::bad("request", hint)))
+            })
     }
 
     /// Returns the folder of the agents' files.
@@ -208,8 +209,12 @@ impl Session {
                 Err(error) => Line::bad("app", format!("calls are not signed: {error:#}")),
             });
         }
-        let schedules = self.cluster.spec.schedules.iter();
-        let doubled = schedules.filter(|schedule| schedule.takes_over.is_some());
+        let doubled = self
+            .cluster
+            .spec
+            .schedules
+            .iter()
+            .filter(|schedule| schedule.takes_over.is_some());
         let text = "takesOver has no effect here: the app runs its own schedule too";
         hints.extend(doubled.map(|schedule| Line::bad(&schedule.name, text)));
         hints
@@ -217,9 +222,12 @@ impl Session {
 
     /// Returns whether a schedule or startup task calls a bean, which accepts only signed calls.
     fn calls_beans(&self) -> bool {
-        let schedules = self.file.schedules.iter().map(|schedule| &schedule.target);
-        let mut targets = schedules.chain(self.file.startups.iter().map(|task| &task.target));
-        targets.any(|target| matches!(target, Target::Bean(_)))
+        self.file
+            .schedules
+            .iter()
+            .map(|schedule| &schedule.target)
+            .chain(self.file.startups.iter().map(|task| &task.target))
+            .any(|target| matches!(target, Target::Bean(_)))
     }
 
     fn write(&mut self, cluster: CabloyCluster) -> Result<(), Vec<String>> {

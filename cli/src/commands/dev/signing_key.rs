@@ -18,8 +18,9 @@ pub fn signing_key() -> anyhow::Result<PathBuf> {
     if let Some(file) = set("CABLOY_SIGNING_KEY_FILE") {
         return Ok(std::path::absolute(file)?);
     }
-    let config = set("XDG_CONFIG_HOME").map(PathBuf::from);
-    let config = config.or_else(|| Some(Path::new(&set("HOME")?).join(".config")));
+    let config = set("XDG_CONFIG_HOME")
+        .map(PathBuf::from)
+        .or_else(|| Some(Path::new(&set("HOME")?).join(".config")));
     let folder = config.context("HOME is not set")?.join("cabloy");
     let path = folder.join("dev-key");
     if path.exists() {

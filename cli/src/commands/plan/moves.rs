@@ -85,8 +85,9 @@ fn describe_switchover(open: &Switchover, framework: Framework) -> Vec<(String, 
 
 /// Names the keys that a person must delete, because no agent can prove that they are outdated.
 fn describe_unmarked_return(open: &Switchover) -> Option<String> {
-    let clients = open.clients.iter();
-    let copied: Vec<_> = clients
+    let copied: Vec<_> = open
+        .clients
+        .iter()
         .filter_map(|client| client.copied.as_deref())
         .collect();
     if copied.is_empty() || !open.may_return_to_unmarked_server() {
@@ -265,8 +266,7 @@ mod tests {
             "stage": { "name": "Borrowing" }, "dataSince": 7,
         });
         let mut open: Switchover = serde_json::from_value(open).unwrap();
-        let rows = describe_switchover(&open, Framework::Vona);
-        let rows: Vec<_> = rows
+        let rows: Vec<_> = describe_switchover(&open, Framework::Vona)
             .iter()
             .map(|(role, text)| format!("{role}: {text}"))
             .collect();

@@ -75,8 +75,10 @@ impl<'a> ProgressTracker<'a> {
     pub fn progress(&mut self, app: &App) -> Progress {
         let (name, id) = self.request.run().unwrap_or_default();
         let key = self.request.key();
-        let mut stored = app.requests.iter();
-        let stored = stored.find(|known| Some(&known.request) == key.as_ref());
+        let stored = app
+            .requests
+            .iter()
+            .find(|known| Some(&known.request) == key.as_ref());
         if let Some(hint) = stored.and_then(cabloy_crds::resource::RequestStatus::hint) {
             return Progress::Failed(hint);
         }
@@ -90,11 +92,17 @@ impl<'a> ProgressTracker<'a> {
             |ids: [&Option<String>; 2]| ids.into_iter().flatten().any(|run_id| run_id == id);
         for shard in &shards {
             let seen = self.shards.entry(shard.name.clone()).or_default();
-            let results = shard.results.iter();
-            let ours = results.filter(|run| is_ours([&run.trigger, &run.backfill]));
+            let ours = shard
+                .results
+                .iter()
+                .filter(|run| is_ours([&run.trigger, &run.backfill]));
             seen.runs.extend(ours.map(|run| (run.tick, run.clone())));
-            let counts = shard.backfills.iter().find(|counts| counts.id == id);
-            let counts = counts.cloned().unwrap_or_default();
+            let counts = shard
+                .backfills
+                .iter()
+                .find(|counts| counts.id == id)
+                .cloned()
+                .unwrap_or_default();
             let done = seen
                 .runs
                 .values()
@@ -104,8 +112,10 @@ impl<'a> ProgressTracker<'a> {
         }
         let [all, finished, done] = self.counts();
         let has_ended = stored.is_some_and(|known| known.state == RequestState::Finished);
-        let mut open = shards.iter().flat_map(|shard| &shard.runs);
-        let open = open.rfind(|run| is_ours([&run.trigger, &run.backfill]));
+        let open = shards
+            .iter()
+            .flat_map(|shard| &shard.runs)
+            .rfind(|run| is_ours([&run.trigger, &run.backfill]));
         // Another request may have repaired some of the ticks, so that this one has fewer runs than expected.
         let is_repaired = self.runs.is_some()
             && has_ended
@@ -131,8 +141,10 @@ impl<'a> ProgressTracker<'a> {
 
     /// Returns whether the end of an app may have failed a run whose message does not say so yet.
     pub fn awaits_cause(&self) -> bool {
-        let mut runs = self.shards.values().flat_map(|seen| seen.runs.values());
-        runs.any(|run| may_cause(&run.reason) && !run.terminated)
+        self.shards
+            .values()
+            .flat_map(|seen| seen.runs.values())
+            .any(|run| may_cause(&run.reason) && !run.terminated)
     }
 
     /// Returns the numbers of all runs, of the finished ones, and of those that have succeeded.

@@ -72,9 +72,11 @@ impl UserAccess {
 
 /// Returns the cookies of a request.
 pub fn cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
-    let all = headers.get_all(header::COOKIE).into_iter();
-    let all = all.filter_map(|header| header.to_str().ok());
-    all.flat_map(|text| text.split(';'))
+    headers
+        .get_all(header::COOKIE)
+        .into_iter()
+        .filter_map(|header| header.to_str().ok())
+        .flat_map(|text| text.split(';'))
         .filter_map(|cookie| cookie.trim().split_once('='))
 }
 

@@ -81,8 +81,11 @@ impl SchedulePage {
             }
         }
         let sum = |count: fn(&Schedule) -> u64| view.shards.iter().map(count).sum::<u64>();
-        let shards = view.shards.chunks(1).flat_map(View::all);
-        let shards = shards.filter(|shard| shard.name != view.name);
+        let shards = view
+            .shards
+            .chunks(1)
+            .flat_map(View::all)
+            .filter(|shard| shard.name != view.name);
         let counts = [
             (w.done, sum(|shard| shard.done)),
             (w.failed, sum(|shard| shard.failed)),

@@ -49,8 +49,8 @@ fn problems_of_duties_that_alpha_2_does_not_know_go_to_the_second_list() {
         ProblemKind::NotGuarded,
         ProblemKind::NotTakenOver,
         ProblemKind::QueueStuck,
-    ];
-    let problems = problems.map(|kind| problem(kind, ""));
+    ]
+    .map(|kind| problem(kind, ""));
     let (known, more) = split_duty_problems(problems.to_vec());
     assert_eq!(known, problems[..2]);
     assert_eq!(more, problems[2..]);
@@ -72,8 +72,9 @@ fn a_schedule_is_disabled_if_only_a_problem_of_the_leader_says_so() {
         ],
         ..AgentStatus::default()
     };
-    let reports = reports(&leader).into_iter();
-    let disabled = reports.map(|(name, report)| (name, report.disabled));
+    let disabled = reports(&leader)
+        .into_iter()
+        .map(|(name, report)| (name, report.disabled));
     assert_eq!(
         disabled.collect::<Vec<_>>(),
         [("app/shop.sync", false), ("mail", false), ("pay", true)]

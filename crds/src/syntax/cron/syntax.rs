@@ -207,8 +207,8 @@ fn expand_wrapping_range(item: &str, kind: usize) -> Option<String> {
         return None;
     }
 
-    let values = (start..=end + count).step_by(step.into());
-    let values: Vec<_> = values
+    let values: Vec<_> = (start..=end + count)
+        .step_by(step.into())
         .map(|value| ((value - first) % count + first).to_string())
         .collect();
     Some(values.join(","))

@@ -4,8 +4,11 @@ use super::*;
 
 /// Returns the first tick, the last tick and the number of ticks of each listed range.
 fn ranges(active: &ActiveSchedule) -> Vec<(i64, i64, u64)> {
-    let ranges = active.status().failed_ticks.ranges.into_iter();
-    ranges
+    active
+        .status()
+        .failed_ticks
+        .ranges
+        .into_iter()
         .map(|range| {
             (
                 range.first.as_millisecond(),
@@ -17,8 +20,13 @@ fn ranges(active: &ActiveSchedule) -> Vec<(i64, i64, u64)> {
 }
 
 fn superseded(active: &ActiveSchedule) -> Vec<bool> {
-    let ranges = active.status().failed_ticks.ranges.into_iter();
-    ranges.map(|range| range.superseded).collect()
+    active
+        .status()
+        .failed_ticks
+        .ranges
+        .into_iter()
+        .map(|range| range.superseded)
+        .collect()
 }
 
 fn run_tick(active: &mut ActiveSchedule, ms: i64, kind: OutcomeKind) {

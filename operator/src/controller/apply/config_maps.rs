@@ -123,8 +123,10 @@ fn contains_all(
     current: Option<&BTreeMap<String, String>>,
     wanted: Option<&BTreeMap<String, String>>,
 ) -> bool {
-    let mut entries = wanted.into_iter().flatten();
-    entries.all(|(key, value)| current.and_then(|map| map.get(key)) == Some(value))
+    wanted
+        .into_iter()
+        .flatten()
+        .all(|(key, value)| current.and_then(|map| map.get(key)) == Some(value))
 }
 
 fn has_key(map: &ConfigMap, key: &str) -> bool {
@@ -191,8 +193,10 @@ async fn create(api: &Api<ConfigMap>, wanted: &ConfigMap) -> kube::Result<Option
                 "the ConfigMap exists already"
             );
             let current = api.get_metadata(&wanted.name_any()).await?;
-            let mut labels = wanted.labels().iter();
-            let is_labelled = labels.all(|(name, value)| current.labels().get(name) == Some(value));
+            let is_labelled = wanted
+                .labels()
+                .iter()
+                .all(|(name, value)| current.labels().get(name) == Some(value));
             let has_lost_labels =
                 is_created_by_operator(&current) && !current.labels().contains_key(CLUSTER_LABEL);
             if is_labelled || has_lost_labels {
@@ -302,8 +306,9 @@ async fn boot_maps_in_use(client: &Client, identity: &ClusterRef) -> Result<Vec<
 
 /// A copy of a `ConfigMap` has the same labels, so only the managed fields show who created it.
 fn is_created_by_operator(map: &PartialObjectMeta<ConfigMap>) -> bool {
-    let mut managers = map.managed_fields().iter();
-    managers.any(|entry| entry.manager.as_deref() == Some(FIELD_MANAGER))
+    map.managed_fields()
+        .iter()
+        .any(|entry| entry.manager.as_deref() == Some(FIELD_MANAGER))
 }
 
 /// Deletes a `ConfigMap` if the operator created it. Returns whether it was deleted.

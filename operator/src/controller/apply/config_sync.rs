@@ -161,13 +161,14 @@ mod tests {
             "/api/v1/namespaces/prod/pods/web-0" => fake_api::failure(403, "denied by policy"),
             _ => (200, json!({ "metadata": { "name": "web-1" } })),
         });
-        let pods = names.map(|name| AgentPod {
-            name,
-            namespace: "prod".into(),
-            agent_image: Some("agent:1".into()),
-            ..AgentPod::default()
-        });
-        let pods: Vec<_> = pods.collect();
+        let pods: Vec<_> = names
+            .map(|name| AgentPod {
+                name,
+                namespace: "prod".into(),
+                agent_image: Some("agent:1".into()),
+                ..AgentPod::default()
+            })
+            .collect();
         let pods: Vec<_> = pods.iter().collect();
         sync_pods(&client, &pods, |_| Some("new".into())).await
     }

@@ -27,8 +27,12 @@ pub(super) fn owns_exactly(live: &LiveWorkload, patch: &Value) -> bool {
 
 /// Returns whether a set in the format `FieldsV1` has the same fields and items as a value.
 fn matches(set: &Value, applied: &Value) -> bool {
-    let members = set.as_object().into_iter().flatten();
-    let members: Vec<_> = members.filter(|(key, _)| *key != ".").collect();
+    let members: Vec<_> = set
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(key, _)| *key != ".")
+        .collect();
     let all_match = members.iter().all(|(key, set)| {
         let part = member(applied, key);
         part.is_some_and(|part| matches(set, part))
@@ -60,8 +64,8 @@ fn member<'a>(applied: &'a Value, key: &str) -> Option<&'a Value> {
     let keys = keys.ok()?;
     // The API server fills in keys that have a default, such as the protocol of a port.
     let has_keys = |item: &&Value| {
-        let mut keys = keys.iter();
-        keys.all(|(name, value)| item.get(name).is_none_or(|actual| actual == value))
+        keys.iter()
+            .all(|(name, value)| item.get(name).is_none_or(|actual| actual == value))
     };
     applied.as_array()?.iter().find(has_keys)
 }

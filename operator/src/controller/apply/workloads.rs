@@ -202,8 +202,11 @@ impl Write<'_> {
 /// Returns whether a workload lacks a label or an annotation of the patch.
 fn lacks_metadata(live: &LiveWorkload, patch: &Value) -> bool {
     ["labels", "annotations"].iter().any(|map| {
-        let mut wanted = patch["metadata"][map].as_object().into_iter().flatten();
-        wanted.any(|(name, value)| live.0["metadata"][map][name] != *value)
+        patch["metadata"][map]
+            .as_object()
+            .into_iter()
+            .flatten()
+            .any(|(name, value)| live.0["metadata"][map][name] != *value)
     })
 }
 
@@ -328,11 +331,11 @@ fn merge_patch(before: &Value, after: &Value) -> Value {
     let removed = old.keys().filter(|key| !new.contains_key(*key));
     let changed = new
         .iter()
-        .filter(|(key, value)| old.get(*key) != Some(value));
-    let changed = changed.map(|(key, value)| {
-        let before = old.get(key).unwrap_or(&Value::Null);
-        (key.clone(), merge_patch(before, value))
-    });
+        .filter(|(key, value)| old.get(*key) != Some(value))
+        .map(|(key, value)| {
+            let before = old.get(key).unwrap_or(&Value::Null);
+            (key.clone(), merge_patch(before, value))
+        });
     removed
         .map(|key| (key.clone(), Value::Null))
         .chain(changed)

@@ -43,11 +43,10 @@ pub(super) async fn rollouts(
     revisions: &[ObservedRevision],
 ) -> kube::Result<Option<Vec<(WorkloadRef, Value)>>> {
     let kind = WorkloadKind::Deployment;
-    let mut deployments = workloads
+    let has_empty_deployment = workloads
         .iter()
-        .filter(|(reference, _)| reference.kind == kind);
-    let has_empty_deployment =
-        deployments.any(|(_, live)| live.as_ref().is_some_and(|live| live.replicas(kind) == 0));
+        .filter(|(reference, _)| reference.kind == kind)
+        .any(|(_, live)| live.as_ref().is_some_and(|live| live.replicas(kind) == 0));
     let has_revision = revisions.iter().any(|revision| revision.rollout.is_some());
     if !has_empty_deployment && !has_revision {
         return Ok(Some(Vec::new()));

@@ -118,11 +118,11 @@ fn read_pod(pod: &Pod) -> Option<UngatedPod> {
         is_overdue,
         ..
     } = AgentPod::of(pod, Timestamp::now())?;
-    let mut conditions = pod
+    let ready = pod
         .status
         .iter()
-        .flat_map(|status| status.conditions.iter().flatten());
-    let ready = conditions.find(|condition| condition.type_ == "Ready");
+        .flat_map(|status| status.conditions.iter().flatten())
+        .find(|condition| condition.type_ == "Ready");
     let changed = ready.and_then(|ready| ready.last_transition_time.as_ref());
     Some(UngatedPod {
         name,

@@ -124,10 +124,10 @@ impl ReportedFailures {
 
     fn schedule_failures(&mut self, schedules: &[ScheduleStatus]) -> Vec<FailureEvent> {
         // A schedule has counts only after a leader has reported on it.
-        let schedules = schedules
+        let schedules: Vec<_> = schedules
             .iter()
-            .filter(|schedule| schedule.failed.is_some());
-        let schedules: Vec<_> = schedules.collect();
+            .filter(|schedule| schedule.failed.is_some())
+            .collect();
         if schedules.is_empty() {
             return Vec::new();
         }

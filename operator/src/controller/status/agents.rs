@@ -34,8 +34,11 @@ pub(super) fn answers(observed: &ObservedState) -> impl Iterator<Item = (&AgentP
 
 /// Returns whether the pod was started with an earlier configuration, so that another pod takes its place.
 pub(super) fn is_outdated(observed: &ObservedState, pod: &AgentPod) -> bool {
-    let workloads = observed.workloads.values().flatten();
-    let mut current = workloads.filter_map(LiveWorkload::boot);
+    let mut current = observed
+        .workloads
+        .values()
+        .flatten()
+        .filter_map(LiveWorkload::boot);
     let pod_boot = pod.boot_config_map.as_deref();
     pod_boot.is_some_and(|pod_boot| current.all(|boot| boot != pod_boot))
 }
@@ -52,8 +55,9 @@ pub(super) fn know_masters(observed: &ObservedState) -> bool {
 
 /// Returns whether any agent knows the startup tasks. One without usable files does not.
 pub(super) fn know_startups(observed: &ObservedState) -> bool {
-    let mut statuses = answers(observed).map(|(_, status)| status);
-    statuses.any(|status| !status.startups.is_empty())
+    answers(observed)
+        .map(|(_, status)| status)
+        .any(|status| !status.startups.is_empty())
 }
 
 /// Returns whether an agent names a leader that has neither answered nor failed to answer.
@@ -74,8 +78,9 @@ pub(super) fn findings(observed: &ObservedState, needs_leader: bool) -> Vec<Find
     for (pod, status) in answers(observed) {
         // During a move, agents still use the former masters. They report problems of the new ones only in `next`.
         let next = status.election.iter().flat_map(|election| &election.next);
-        let next = next.flat_map(|next| &next.masters);
-        let next = next.filter_map(|master| master.problem.as_ref());
+        let next = next
+            .flat_map(|next| &next.masters)
+            .filter_map(|master| master.problem.as_ref());
         // An agent up to release 0.3.0 tries the new masters even if only new pods have their Secret.
         let next = next.filter(|problem| {
             problem.reason != ProblemKind::WrongPassword || !is_outdated(observed, pod)
@@ -148,8 +153,7 @@ pub(super) fn changed_images(
     observed: &ObservedState,
     validated: &ValidatedCluster,
 ) -> impl Iterator<Item = Finding> {
-    let changed = cabloy_plan::changed_images(validated, observed).into_iter();
-    changed.map(|ChangedImage { task, pod, image }| {
+    cabloy_plan::changed_images(validated, observed).into_iter().map(|ChangedImage { task, pod, image }| {
         let id = TaskId::Startup(&task);
         let message = format!(
             "pod {pod} runs another build of {image} than task {task} has run on: give all pods \
@@ -199,8 +203,9 @@ fn from_problem(problem: &Problem, pods: &[&AgentPod], observed: &ObservedState)
         };
     }
     let pod = pods.first().map_or("", |pod| &pod.name);
-    let cause = recent_end(problem, pods, observed).map(|end| format!("{}; ", end.message));
-    let cause = cause.unwrap_or_default();
+    let cause = recent_end(problem, pods, observed)
+        .map(|end| format!("{}; ", end.message))
+        .unwrap_or_default();
     Finding::from(&Problem {
         message: format!("{cause}{} (pod {pod}{others})", problem.message),
         ..problem.clone()
@@ -231,11 +236,12 @@ fn recent_end<'a>(
 }
 
 fn unreachable(observed: &ObservedState) -> Option<Finding> {
-    let failed = expected(observed).filter_map(|pod| match observed.reports.get(&pod.uid) {
-        Some(PollResult::Failed(error)) => Some((pod, error)),
-        _ => None,
-    });
-    let failed: Vec<_> = failed.collect();
+    let failed: Vec<_> = expected(observed)
+        .filter_map(|pod| match observed.reports.get(&pod.uid) {
+            Some(PollResult::Failed(error)) => Some((pod, error)),
+            _ => None,
+        })
+        .collect();
     // A network policy would block all pods of a workload. If others answer, the cause is in this pod or its node.
     let is_alone = |pod: &AgentPod| {
         answers(observed).any(|(other, _)| other.boot_config_map == pod.boot_config_map)
@@ -264,19 +270,27 @@ pub(super) fn lost_pod_advice(pod: &AgentPod) -> String {
 
 fn no_leader(observed: &ObservedState) -> Finding {
     let elections = answers(observed).filter_map(|(_, status)| status.election.as_ref());
-    let healthy = answers(observed).filter(|(_, status)| status.app.healthy);
-    let healthy: Vec<_> = healthy.map(|(_, status)| status).collect();
-    let mut tasks = healthy.iter().flat_map(|status| &status.startups);
-    let unfinished = tasks.find(|task| task.state != StartupState::Done);
+    let healthy: Vec<_> = answers(observed)
+        .filter(|(_, status)| status.app.healthy)
+        .map(|(_, status)| status)
+        .collect();
+    let unfinished = healthy
+        .iter()
+        .flat_map(|status| &status.startups)
+        .find(|task| task.state != StartupState::Done);
     let is_unreachable = |name: &&String| {
-        let mut pods = observed.pods.iter().filter(|pod| pod.name == **name);
-        pods.any(|pod| matches!(observed.reports.get(&pod.uid), Some(PollResult::Failed(_))))
+        observed
+            .pods
+            .iter()
+            .filter(|pod| pod.name == **name)
+            .any(|pod| matches!(observed.reports.get(&pod.uid), Some(PollResult::Failed(_))))
     };
     let elections: Vec<_> = elections.collect();
-    let mut leaders = elections
+    if let Some(leader) = elections
         .iter()
-        .filter_map(|election| election.leader.as_ref());
-    if let Some(leader) = leaders.find(is_unreachable) {
+        .filter_map(|election| election.leader.as_ref())
+        .find(is_unreachable)
+    {
         let message = format!("the leader, pod {leader}, does not answer the operator");
         return Finding::new(ProblemKind::NoLeader, message);
     }

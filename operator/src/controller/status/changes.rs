@@ -32,8 +32,11 @@ pub(super) fn update(
         if live.replicas(reference.kind) == 0 {
             continue;
         }
-        let mut revisions = observed.revisions.iter();
-        let Some(newest) = revisions.rfind(|revision| revision.owner == live.uid()) else {
+        let Some(newest) = observed
+            .revisions
+            .iter()
+            .rfind(|revision| revision.owner == live.uid())
+        else {
             continue;
         };
         let workload = Some(reference.to_string());
@@ -80,9 +83,12 @@ fn edited_roles(before: &[RoleStatus], after: &[RoleStatus]) -> Option<String> {
 }
 
 fn first_pod(revision: &ObservedRevision, observed: &ObservedState) -> Option<Timestamp> {
-    let pods = observed.pods.iter();
-    let pods = pods.filter(|pod| pod.boot_config_map == revision.boot && !pod.terminating);
-    pods.map(|pod| pod.created).min()
+    observed
+        .pods
+        .iter()
+        .filter(|pod| pod.boot_config_map == revision.boot && !pod.terminating)
+        .map(|pod| pod.created)
+        .min()
 }
 
 fn images(revision: &ObservedRevision) -> String {

@@ -260,11 +260,12 @@ pub(super) fn replace_conditions(
     });
     let mut conditions: Vec<_> = dated.collect();
     let is_summary = |type_: &str| matches!(type_, "Ready" | "Reconciling" | "Stalled");
-    let kept = std::mem::take(&mut status.conditions).into_iter();
-    let kept = kept.filter(|old| {
-        !is_summary(&old.type_) && !conditions.iter().any(|new| new.type_ == old.type_)
-    });
-    let kept: Vec<_> = kept.collect();
+    let kept: Vec<_> = std::mem::take(&mut status.conditions)
+        .into_iter()
+        .filter(|old| {
+            !is_summary(&old.type_) && !conditions.iter().any(|new| new.type_ == old.type_)
+        })
+        .collect();
     conditions.extend(kept);
     status.conditions = conditions;
     status.observed_generation = Some(identity.generation);

@@ -30,10 +30,10 @@ pub(super) fn repeat(
     findings: &[Finding],
     observed: &ObservedState,
 ) -> Draft {
-    let matching = findings
+    let matching: Vec<_> = findings
         .iter()
-        .filter(|finding| condition.problems.contains(&finding.kind()));
-    let matching: Vec<_> = matching.collect();
+        .filter(|finding| condition.problems.contains(&finding.kind()))
+        .collect();
     let evidence = if types.contains(&condition.evidence) {
         condition.evidence
     } else {

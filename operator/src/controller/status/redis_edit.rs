@@ -24,8 +24,10 @@ pub(super) fn test_finding(validated: &ValidatedCluster, now: Timestamp) -> Opti
         return Some(Finding::new(ProblemKind::RedisNotChecked, message));
     }
     let test = edit.state.test.as_ref()?;
-    let entries = edit.unverified.iter();
-    let mut open = entries.filter(|entry| !entry.withdrawn && !entry.is_borrowed);
+    let mut open = edit
+        .unverified
+        .iter()
+        .filter(|entry| !entry.withdrawn && !entry.is_borrowed);
     let mut roles: Vec<_> = open
         .clone()
         .map(|entry| entry.connection.role.as_str())

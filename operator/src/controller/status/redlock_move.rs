@@ -95,15 +95,15 @@ fn waits_for_masters(observed: &ObservedState, newest: &MasterSet) -> String {
         .reports
         .values()
         .filter_map(|report| report.status()?.election.as_ref());
-    let next = elections
+    let mut next: Vec<_> = elections
         .filter_map(|election| election.next.as_ref())
-        .filter(|next| next.epoch == newest.epoch);
-    let mut next: Vec<_> = next.collect();
+        .filter(|next| next.epoch == newest.epoch)
+        .collect();
     next.sort_by_key(|next| !next.stuck);
     let Some(next) = next.first() else {
         return AWAITS_LEADER.to_owned();
     };
-    let problems = next
+    let problems: Vec<_> = next
         .masters
         .iter()
         .filter(|master| !master.reachable)
@@ -113,8 +113,8 @@ fn waits_for_masters(observed: &ObservedState, newest: &MasterSet) -> String {
                 .as_ref()
                 .map_or("cannot be reached", |problem| &problem.message);
             format!("{}: {problem}", master.address)
-        });
-    let problems: Vec<_> = problems.collect();
+        })
+        .collect();
     if !problems.is_empty() {
         format!(
             "the election stays on the former masters until the new ones answer: {}",
@@ -140,11 +140,11 @@ fn waits_for_agents(
     let waits = observed
         .pods
         .iter()
-        .filter(|pod| pod.may_use_former_masters());
-    let waits = waits.filter(|pod| match observed.reports.get(&pod.uid) {
-        Some(PollResult::Answered(status)) => !status.election.as_ref().is_none_or(&done),
-        Some(PollResult::Failed(_)) | None => true,
-    });
+        .filter(|pod| pod.may_use_former_masters())
+        .filter(|pod| match observed.reports.get(&pod.uid) {
+            Some(PollResult::Answered(status)) => !status.election.as_ref().is_none_or(&done),
+            Some(PollResult::Failed(_)) | None => true,
+        });
     let pods: Vec<_> = waits.take(5).map(|pod| pod.name.as_str()).collect();
     if pods.is_empty() {
         "no agent uses the former masters: the operator abandons them".to_owned()

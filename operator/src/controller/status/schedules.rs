@@ -104,8 +104,10 @@ pub(super) fn update(
     let worst = ScheduleView::all(&evaluated).map(|schedule| schedule.worst.health());
     status.schedule_summary = schedule_state::summary(worst);
     if let Some(leader) = &observed.leader {
-        let removed = leader.removed_runs.iter();
-        let removed = removed.map(|run| last_run(&run.schedule, Some(&run.result)));
+        let removed = leader
+            .removed_runs
+            .iter()
+            .map(|run| last_run(&run.schedule, Some(&run.result)));
         status.removed_runs = removed.collect();
     }
     if let Some(file) = &observed.agent_file {
@@ -153,8 +155,8 @@ fn findings(evaluated: &[Shard<'_>], identity: &ClusterRef, has_leader: bool) ->
             Some(kind) => {
                 let shards = schedule
                     .count(evaluation.health)
-                    .filter(|(same, _)| *same > 1);
-                let shards = shards.map(|(same, all)| format!("{same} of {all} shards, such as "));
+                    .filter(|(same, _)| *same > 1)
+                    .map(|(same, all)| format!("{same} of {all} shards, such as "));
                 let advice = shards.unwrap_or_default() + &evaluation.advice(name, place);
                 Some(Finding::of_task(
                     kind,
@@ -168,10 +170,11 @@ fn findings(evaluated: &[Shard<'_>], identity: &ClusterRef, has_leader: bool) ->
     findings.dedup();
     // The first of equally severe findings becomes the reason, and a known problem helps more than a missing report.
     findings.sort_by_key(|finding| finding.kind() == ProblemKind::NotReported);
-    let suspended = evaluated
+    let suspended: Vec<_> = evaluated
         .iter()
-        .filter(|shard| shard.1.health == Health::Suspended);
-    let suspended: Vec<_> = suspended.map(Evaluated::name).collect();
+        .filter(|shard| shard.1.health == Health::Suspended)
+        .map(Evaluated::name)
+        .collect();
     match suspended.len() {
         0 => {}
         all if all == evaluated.len() => findings.push(Finding::new(

@@ -44,10 +44,11 @@ pub(super) fn stuck_pod(
 /// Returns the name of the pod's `ReplicaSet`, if it belongs to a Deployment. That would replace a deleted pod by an
 /// old one.
 fn replica_set(pod: &AgentPod, observed: &ObservedState) -> Option<String> {
-    let mut revisions = observed.revisions.iter();
-    let revision = revisions.find(|revision| revision.hash == pod.revision)?;
-    let mut workloads = observed.workloads.keys();
-    let workload = workloads.find(|reference| {
+    let revision = observed
+        .revisions
+        .iter()
+        .find(|revision| revision.hash == pod.revision)?;
+    let workload = observed.workloads.keys().find(|reference| {
         let live = observed.live(reference);
         live.is_some_and(|live| live.uid() == revision.owner)
     })?;

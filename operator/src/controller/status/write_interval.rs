@@ -40,8 +40,9 @@ pub fn write_interval(
 ///
 /// Messages are not included, because they may contain counts or durations.
 fn urgent_fields(status: &CabloyClusterStatus) -> impl PartialEq + '_ {
-    let conditions = status.conditions.iter();
-    let conditions: Vec<_> = conditions
+    let conditions: Vec<_> = status
+        .conditions
+        .iter()
         .map(|condition| (&condition.type_, &condition.status, &condition.reason))
         .collect();
     let overdue = Some(Health::Overdue.as_str());

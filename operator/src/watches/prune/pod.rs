@@ -40,8 +40,11 @@ fn pruned_spec(pod: &Pod) -> Option<PodSpec> {
         return Some(pruned);
     };
 
-    let mut containers = status.container_statuses.iter().flatten();
-    if containers.any(|container| !container.ready || last_end(container).is_some())
+    if status
+        .container_statuses
+        .iter()
+        .flatten()
+        .any(|container| !container.ready || last_end(container).is_some())
         && let Some(app) = app_container(pod)
     {
         pruned.containers = vec![Container {

@@ -17,9 +17,10 @@ pub(super) fn updates_agent_now(
     observed: &ObservedState,
 ) -> bool {
     let validated = target.validated;
-    let pods = observed.pods.iter();
-    let mut pods =
-        pods.filter(|pod| !pod.terminating && pod.boot_config_map.as_deref() == live.boot());
+    let mut pods = observed
+        .pods
+        .iter()
+        .filter(|pod| !pod.terminating && pod.boot_config_map.as_deref() == live.boot());
     let restarted_at = live.restarted_at();
     let is_restarting = pods.any(|pod| pod.restarted_at < restarted_at);
     let update = validated.agent.as_ref().map(|agent| agent.update);

@@ -35,8 +35,8 @@ pub(super) fn hints(
         ..
     } = *target;
     let mut notes = Vec::new();
-    let mut env = items_of(&container["env"]);
-    let database = env.find(|variable| has_name(variable, "REDIS_DEFAULT_DB"));
+    let database =
+        items_of(&container["env"]).find(|variable| has_name(variable, "REDIS_DEFAULT_DB"));
     if let Some(db) = database.and_then(|variable| variable["value"].as_str()?.parse().ok())
         && db != 0
         && validated.app.framework == Framework::Vona
@@ -111,9 +111,10 @@ fn of_migrations(target: &Target<'_>, live: &LiveWorkload, app: &Value) -> Vec<W
 
 /// Returns the list that the last deploy has emptied, so that the operator had to add its items again.
 fn emptied_list(live: &LiveWorkload, observed: &ObservedState) -> Option<String> {
-    let revisions = observed.revisions.iter();
-    let revisions =
-        revisions.filter(|revision| revision.owner == live.uid() && revision.rollout.is_none());
+    let revisions = observed
+        .revisions
+        .iter()
+        .filter(|revision| revision.owner == live.uid() && revision.rollout.is_none());
     // The deploy and the operator's repair have each added a revision.
     revisions
         .rev()
@@ -126,15 +127,17 @@ fn has_node_options(live: &LiveWorkload, container: &str) -> bool {
         .containers()
         .iter()
         .filter(|app| app["name"] == container);
-    let mut variables = apps.filter_map(|app| app["env"].as_array()).flatten();
-    variables.any(|variable| variable["name"] == "NODE_OPTIONS")
+    apps.filter_map(|app| app["env"].as_array())
+        .flatten()
+        .any(|variable| variable["name"] == "NODE_OPTIONS")
 }
 
 /// Returns whether the first rollout with the injected fields is still to finish.
 fn is_first_injection(workload: &Workload, live: &LiveWorkload, observed: &ObservedState) -> bool {
-    let revisions = observed.revisions.iter();
-    let injected =
-        revisions.filter(|revision| revision.owner == live.uid() && revision.boot.is_some());
+    let injected = observed
+        .revisions
+        .iter()
+        .filter(|revision| revision.owner == live.uid() && revision.boot.is_some());
     match injected.count() {
         0 => true,
         1 => !live.is_rolled_out(workload.reference.kind),

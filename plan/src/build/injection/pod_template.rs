@@ -79,8 +79,9 @@ impl Target<'_> {
     /// If the result changes, all pods restart. So a new field must be absent unless the user has set it.
     fn redis_inputs(&self) -> Value {
         let spec = &self.validated.spec;
-        let schedules = spec.schedules.iter();
-        let takes_over: BTreeSet<_> = schedules
+        let takes_over: BTreeSet<_> = spec
+            .schedules
+            .iter()
             .filter_map(|schedule| schedule.takes_over.as_ref())
             .collect();
         let mut redis = spec.redis.clone().expand();
@@ -138,21 +139,24 @@ impl Target<'_> {
             return Vec::new();
         }
 
-        let headers = validated.header_secrets().into_iter().enumerate();
-        let headers = headers.map(|(index, name)| AgentSecret {
-            name,
-            volume: format!("{HEADER_SECRET_VOLUME}{index}"),
-            dir: format!("{HEADER_SECRETS_DIR}/{name}"),
-        });
+        let headers = validated
+            .header_secrets()
+            .into_iter()
+            .enumerate()
+            .map(|(index, name)| AgentSecret {
+                name,
+                volume: format!("{HEADER_SECRET_VOLUME}{index}"),
+                dir: format!("{HEADER_SECRETS_DIR}/{name}"),
+            });
         let notify = validated
             .notifications
             .iter()
-            .flat_map(|notifications| &notifications.secret);
-        let notify = notify.map(|name| AgentSecret {
-            name,
-            volume: NOTIFY_VOLUME.to_owned(),
-            dir: NOTIFY_DIR.to_owned(),
-        });
+            .flat_map(|notifications| &notifications.secret)
+            .map(|name| AgentSecret {
+                name,
+                volume: NOTIFY_VOLUME.to_owned(),
+                dir: NOTIFY_DIR.to_owned(),
+            });
         headers.chain(notify).collect()
     }
 

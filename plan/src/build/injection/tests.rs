@@ -788,12 +788,13 @@ fn a_proxy_that_is_added_in_front_does_not_take_the_configuration() {
                 .collect(),
             ..ObservedRevision::default()
         }];
-        let mut files = world
+        let file = world
             .plan(&validated)
             .1
             .into_iter()
-            .filter_map(|map| map.data);
-        let file = files.find_map(|mut data| data.remove(AGENT_FILE)).unwrap();
+            .filter_map(|map| map.data)
+            .find_map(|mut data| data.remove(AGENT_FILE))
+            .unwrap();
         serde_json::from_str::<Value>(&file).unwrap()["revisions"]["h"]["startups"]["m"].clone()
     };
     let mut world = World::with_app(&json!({}));
@@ -871,12 +872,13 @@ fn ports(
         number,
         ..ObservedRevision::default()
     });
-    let mut files = world
+    let file = world
         .plan(validated)
         .1
         .into_iter()
-        .filter_map(|map| map.data);
-    let file = files.find_map(|mut data| data.remove(AGENT_FILE)).unwrap();
+        .filter_map(|map| map.data)
+        .find_map(|mut data| data.remove(AGENT_FILE))
+        .unwrap();
     let file = world
         .observed
         .agent_file

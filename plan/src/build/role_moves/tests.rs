@@ -120,8 +120,10 @@ impl World {
         if sound(&self.spec).agent.is_some() {
             self.observed.agent_file = Some(agent_file(&prepared));
         }
-        let maps = prepared.config_maps.into_iter();
-        let maps = maps.map(|map| (map.name_any(), map));
+        let maps = prepared
+            .config_maps
+            .into_iter()
+            .map(|map| (map.name_any(), map));
         self.observed.config_maps.extend(maps);
         self.observed.at += SignedDuration::from_secs(1);
         self.notices.extend(prepared.moves.notices);

@@ -13,8 +13,8 @@ use crate::validate::RoleData;
 
 impl Planner<'_> {
     pub(super) fn switched_clients(&self, register: &Register) -> Vec<SwitchedClient> {
-        let clients = self.wanted.iter();
-        clients
+        self.wanted
+            .iter()
             .filter(|(name, _)| register.names.contains(name))
             .map(|(name, client)| self.switched_client(name, client))
             .collect()
@@ -23,8 +23,8 @@ impl Planner<'_> {
     /// Returns the sign-ins that a switchover of these clients would copy.
     pub(super) fn sign_ins(&self, clients: &[SwitchedClient]) -> Vec<RoleData> {
         let framework = self.validated.app.framework;
-        let clients = clients.iter();
         clients
+            .iter()
             .filter(|client| client.contents(framework) == RoleContents::SignIns)
             .filter_map(|client| Some(RoleData::keys(&client.role, client.copied.as_ref()?)))
             .collect()

@@ -10,8 +10,10 @@ use super::{MoveNotice, Obstacle, Register};
 fn copied_roles(switchover: &Switchover) -> Option<String> {
     let mut roles = switchover.roles();
     roles.retain(|role| {
-        let mut clients = switchover.clients.iter();
-        clients.any(|client| client.role == *role && client.copies_changes)
+        switchover
+            .clients
+            .iter()
+            .any(|client| client.role == *role && client.copies_changes)
     });
     (!roles.is_empty()).then(|| roles.join(", "))
 }
@@ -86,10 +88,10 @@ pub(super) fn plain_rollout(
     reason: &str,
 ) -> MoveNotice {
     let roles: BTreeSet<_> = clients.iter().map(|client| client.role.as_str()).collect();
-    let caches = clients
+    let caches: Vec<_> = clients
         .iter()
-        .filter_map(|client| client.emptied.as_deref());
-    let caches: Vec<_> = caches.collect();
+        .filter_map(|client| client.emptied.as_deref())
+        .collect();
     let advice = if caches.is_empty() {
         String::new()
     } else {

@@ -59,21 +59,30 @@ impl Planner<'_> {
     pub(super) fn obstacles(&self, settings: &Settings) -> BTreeMap<String, Obstacle> {
         let active = &self.next.state.active;
         if let Some(obstacle) = self.obstacle_of_app(settings) {
-            let all = active.keys().map(|name| (name.clone(), obstacle.clone()));
-            return all.collect();
+            return active
+                .keys()
+                .map(|name| (name.clone(), obstacle.clone()))
+                .collect();
         }
 
         let mut obstacles = BTreeMap::new();
         let is_master = |name: &&String| {
-            let boots = self.boots.iter().map(|boot| &boot.clients);
-            let mut known = boots.chain([self.wanted]).filter_map(|all| all.get(*name));
-            known.any(|client| client.role == REDLOCK_ROLE)
+            self.boots
+                .iter()
+                .map(|boot| &boot.clients)
+                .chain([self.wanted])
+                .filter_map(|all| all.get(*name))
+                .any(|client| client.role == REDLOCK_ROLE)
         };
         let masters: Vec<_> = active.keys().filter(is_master).collect();
         for register in self.wanted_registers() {
             if let Some(obstacle) = self.obstacle_of(&register) {
-                let all = register.names.into_iter();
-                obstacles.extend(all.map(|name| (name, obstacle.clone())));
+                obstacles.extend(
+                    register
+                        .names
+                        .into_iter()
+                        .map(|name| (name, obstacle.clone())),
+                );
             }
         }
         // If only some masters switched, one could borrow a server that another one uses, and vote twice.
@@ -83,8 +92,12 @@ impl Planner<'_> {
             .find_map(|name| obstacles.get(*name))
             .cloned();
         if let Some(obstacle) = of_master.or(has_other_count.then_some(Obstacle::OtherMasters)) {
-            let all = masters.into_iter().cloned();
-            obstacles.extend(all.map(|name| (name, obstacle.clone())));
+            obstacles.extend(
+                masters
+                    .into_iter()
+                    .cloned()
+                    .map(|name| (name, obstacle.clone())),
+            );
         }
 
         // A process stops borrowing for all clients of a register at once. So they are given up together.
@@ -96,8 +109,12 @@ impl Planner<'_> {
         // Each pass reaches at least one more register, if any is left.
         for _ in &joined {
             for register in &joined {
-                let mut names = register.names.iter();
-                let Some(obstacle) = names.find_map(|name| obstacles.get(name)).cloned() else {
+                let Some(obstacle) = register
+                    .names
+                    .iter()
+                    .find_map(|name| obstacles.get(name))
+                    .cloned()
+                else {
                     continue;
                 };
                 for name in &register.names {
@@ -126,11 +143,15 @@ impl Planner<'_> {
 
     fn obstacle_of(&self, register: &Register) -> Option<Obstacle> {
         // Pods that cannot borrow use their own server. That is fine if it is the active one.
-        let direct = self.boots.iter().filter(|boot| !boot.can_borrow);
-        let mut direct = direct.flat_map(|boot| &boot.clients);
-        if direct.any(|(name, client)| {
-            register.names.contains(name) && client.location.server != register.from.server
-        }) {
+        if self
+            .boots
+            .iter()
+            .filter(|boot| !boot.can_borrow)
+            .flat_map(|boot| &boot.clients)
+            .any(|(name, client)| {
+                register.names.contains(name) && client.location.server != register.from.server
+            })
+        {
             return Some(Obstacle::EarlierAgents);
         }
 
@@ -186,9 +207,9 @@ impl Planner<'_> {
         }
 
         let is_removed = |prefix: &String| {
-            let removed = clients.iter();
-            let mut removed =
-                removed.flat_map(|client| client.copied.iter().chain(&client.emptied));
+            let mut removed = clients
+                .iter()
+                .flat_map(|client| client.copied.iter().chain(&client.emptied));
             removed.any(|removed| removed.starts_with(prefix) || prefix.starts_with(removed))
         };
         let (role, _) = in_use.iter().find(|(_, prefix)| is_removed(prefix))?;
@@ -230,8 +251,9 @@ impl Planner<'_> {
             {
                 continue;
             }
-            let obstacle = self.obstacle_of_app(settings);
-            let obstacle = obstacle.or_else(|| obstacles.get(role).cloned());
+            let obstacle = self
+                .obstacle_of_app(settings)
+                .or_else(|| obstacles.get(role).cloned());
             inexact.insert(role.clone(), obstacle.unwrap_or(Obstacle::NoActiveServer));
         }
         inexact
@@ -241,8 +263,10 @@ impl Planner<'_> {
 /// Returns the servers that do the work of a role, sorted.
 fn servers(connections: &[RoleConnection], role: &str, framework: Framework) -> Vec<String> {
     let listed = connections.iter().filter(|listed| listed.role == role);
-    let clients = listed.map(|listed| &listed.client);
-    let clients = clients.chain(server_for_role(connections, role, framework));
+    let clients =
+        listed
+            .map(|listed| &listed.client)
+            .chain(server_for_role(connections, role, framework));
     let mut servers: Vec<_> = clients.map(RedisClient::server).collect();
     servers.sort();
     servers.dedup();

@@ -48,8 +48,10 @@ pub(super) fn registers(
             register.key = format!("{},{name}@{number}", register.key);
             register.names.push(name.clone());
         } else {
-            let prefix = client.prefix.clone();
-            let prefix = prefix.unwrap_or_else(|| format!("{name}_{app}:"));
+            let prefix = client
+                .prefix
+                .clone()
+                .unwrap_or_else(|| format!("{name}_{app}:"));
             registers.push(Register {
                 key: format!("{prefix}cabloy-agent:switchover:{name}@{number}"),
                 names: vec![name.clone()],

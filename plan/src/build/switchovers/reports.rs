@@ -41,15 +41,17 @@ impl<'a> SwitchoverReports<'a> {
     }
 
     fn is_void(&self, permit: &str) -> bool {
-        let mut reports = self.0.iter();
-        reports.any(|report| report.void_permit.as_deref() == Some(permit))
+        self.0
+            .iter()
+            .any(|report| report.void_permit.as_deref() == Some(permit))
     }
 
     /// Returns the incarnation of the register. If it is outdated, agents report the permit as void.
     pub(super) fn incarnation(&self) -> Option<&'a str> {
-        let reported = self.0.iter();
-        let mut reported = reported.filter_map(|report| report.incarnation.as_deref());
-        reported.find(|incarnation| !self.is_void(incarnation))
+        self.0
+            .iter()
+            .filter_map(|report| report.incarnation.as_deref())
+            .find(|incarnation| !self.is_void(incarnation))
     }
 
     /// Records in `open` since when no agent has had contact with each server. Agents end with their pods, so none of
@@ -79,8 +81,10 @@ impl<'a> SwitchoverReports<'a> {
 
     /// Returns why new pods cannot use the old server, although it is not dead.
     pub(super) fn old_server_refusal(&self) -> Option<String> {
-        let mut reports = self.0.iter();
-        let reported = reports.find_map(|report| report.old_server_refusal.clone());
+        let reported = self
+            .0
+            .iter()
+            .find_map(|report| report.old_server_refusal.clone());
         // Agents of release 0.3.0 report only the outage.
         reported.or_else(|| Some(self.old_server_outage().filter(is_lasting_refusal)?.error))
     }
@@ -94,8 +98,10 @@ impl<'a> SwitchoverReports<'a> {
     /// Returns the longest outage of the old server that any agent reports.
     #[must_use]
     pub fn longest_old_server_outage(&self) -> Option<&'a Outage> {
-        let outages = self.0.iter();
-        let outages = outages.filter_map(|report| report.old_server_outage.as_ref());
+        let outages = self
+            .0
+            .iter()
+            .filter_map(|report| report.old_server_outage.as_ref());
         outages.max_by_key(|outage| outage.seconds)
     }
 
@@ -112,8 +118,8 @@ impl<'a> SwitchoverReports<'a> {
         outage_of: impl Fn(&'a SwitchoverProgress) -> Option<&'a Outage>,
     ) -> Option<Outage> {
         let outages: Option<Vec<_>> = self.0.iter().copied().map(outage_of).collect();
-        let outages = outages?.into_iter();
-        outages
+        outages?
+            .into_iter()
             .max_by_key(|outage| (outage.cause, outage.seconds))
             .cloned()
     }

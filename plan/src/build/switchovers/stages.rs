@@ -18,9 +18,12 @@ impl Planner<'_> {
         let has_new_pod = pods > in_the_way;
         let is_dead = reports.is_old_server_dead(open, self.observed.at);
         let is_forced = has_new_pod && (self.is_abandoned(open) || is_dead);
-        let mut unverified = self.validated.redis_edit.unverified.iter();
-        let is_unverified =
-            unverified.any(|entry| entry.blocks == Blocks::Pods && !entry.withdrawn);
+        let is_unverified = self
+            .validated
+            .redis_edit
+            .unverified
+            .iter()
+            .any(|entry| entry.blocks == Blocks::Pods && !entry.withdrawn);
         let may_copy = has_new_pod && in_the_way == 0 && !is_unverified;
 
         match (&open.stage, reports.incarnation()) {
@@ -56,6 +59,9 @@ pub fn pods_in_the_way<'a>(
         let boot = pod.boot_config_map.as_deref();
         boot.is_some_and(|boot| joining.contains_key(boot))
     };
-    let pods = observed.pods.iter();
-    pods.filter(|pod| !pod.is_lost && !joins(pod)).collect()
+    observed
+        .pods
+        .iter()
+        .filter(|pod| !pod.is_lost && !joins(pod))
+        .collect()
 }

@@ -251,8 +251,10 @@ impl TestCluster {
 
     /// Returns the node of each such command so far.
     pub(super) fn sent_to(&self, filter: Filter) -> Vec<NodeId> {
-        let sent = self.sent.iter();
-        let selected = sent.filter(|(node, request)| filter(*node, request));
+        let selected = self
+            .sent
+            .iter()
+            .filter(|(node, request)| filter(*node, request));
         selected.map(|(node, _)| *node).collect()
     }
 

@@ -469,8 +469,7 @@ impl Simulation {
     }
 
     fn has_candidate_with_new_files(&self) -> bool {
-        let mut pods = self.pods.iter().enumerate();
-        pods.any(|(id, pod)| {
+        self.pods.iter().enumerate().any(|(id, pod)| {
             pod.alive && pod.candidacy.is_candidate() && self.masters.behind != Some(id)
         })
     }

@@ -70,8 +70,11 @@ impl Simulation {
 
     /// Returns whether such a request is held back.
     pub(crate) fn holds(&self, stream: Stream, which: fn(&Request) -> bool) -> bool {
-        let held = self.held.get(&stream).into_iter().flatten();
-        held.into_iter()
+        self.held
+            .get(&stream)
+            .into_iter()
+            .flatten()
+            .into_iter()
             .any(|due| matches!(due, Due::Request { request, .. } if which(request)))
     }
 

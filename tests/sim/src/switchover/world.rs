@@ -304,8 +304,10 @@ impl World {
     }
 
     fn remove_silent(&mut self, id: MemberId, rules: Rules) -> Option<()> {
-        let mut registers = self.registers.iter_mut();
-        let (name, register) = registers.find(|(_, register)| register.has_member(id))?;
+        let (name, register) = self
+            .registers
+            .iter_mut()
+            .find(|(_, register)| register.has_member(id))?;
         let may_still_write = match self.pods.get(id) {
             Some(pod) => pod.is_some_and(|pod| pod.uses_lease(*name)),
             None => self.orphan.is_some(),

@@ -94,8 +94,10 @@ fn invariants_hold_in_every_state_of_a_switchover() {
 #[ignore = "e2e"]
 fn a_switchover_needs_each_of_its_rules() {
     for (rule, name) in switchover::CONTROLS {
-        let mut scenarios = switchover::SCENARIOS.iter();
-        let scenario = scenarios.find(|scenario| scenario.name == *name).unwrap();
+        let scenario = switchover::SCENARIOS
+            .iter()
+            .find(|scenario| scenario.name == *name)
+            .unwrap();
         let report = switchover::explore(scenario, Some(*rule));
         let (invariant, steps) = report
             .broken

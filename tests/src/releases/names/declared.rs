@@ -80,8 +80,7 @@ fn help(program: &Path, command: &[&str], names: &mut Names) -> Result<()> {
         let kind = format!("flag {name} {}", &flag[2]);
         let details = details
             .captures_iter(&flag[3])
-            .filter_map(|detail| detail.get(1).or(detail.get(2)));
-        let details = details
+            .filter_map(|detail| detail.get(1).or(detail.get(2)))
             .chain(flag.get(1))
             .flat_map(|detail| detail.as_str().split(','));
         names.extend(details.map(|detail| format!("{kind} {}", detail.trim())));

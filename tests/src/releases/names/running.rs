@@ -145,9 +145,10 @@ fn of_requests(pod: &SamplePod) -> Result<Names> {
     let mut names = Names::new();
     for (kind, path) in [("header", "/hangs"), ("webhook-header", "/hook")] {
         for call in pod.app.calls_of(path) {
-            let headers = call.headers.keys();
-            let own =
-                headers.filter(|name| !["connection", "content-length"].contains(&name.as_str()));
+            let own = call
+                .headers
+                .keys()
+                .filter(|name| !["connection", "content-length"].contains(&name.as_str()));
             names.extend(own.map(|name| format!("{kind} {name}")));
         }
     }

@@ -291,9 +291,9 @@ fn part(network: &Network, world: &World, fault: &Fault, pod: usize) -> anyhow::
     let servers = world.servers.len();
     // Each pod loses a different set of servers, of the same size.
     let cut = |pod: usize, turn: usize, lost: Lost| {
-        let mut struck =
-            (0..servers).filter(|server| fault.strikes((server + turn) % servers, servers));
-        struck.try_for_each(|server| network.cut(pod, server, lost))
+        (0..servers)
+            .filter(|server| fault.strikes((server + turn) % servers, servers))
+            .try_for_each(|server| network.cut(pod, server, lost))
     };
     match fault.cut {
         Cut::Pod(lost) => cut(pod, 0, lost),

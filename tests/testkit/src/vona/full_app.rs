@@ -118,8 +118,9 @@ impl Project {
         database: &MariaDb,
         redis: SocketAddr,
     ) -> Pod {
-        let pod = self.spawn(name, workers, database, redis, None);
-        let mut pod = pod.unwrap_or_else(|error| panic!("{name}: {error:#}"));
+        let mut pod = self
+            .spawn(name, workers, database, redis, None)
+            .unwrap_or_else(|error| panic!("{name}: {error:#}"));
         pod.until_ready().await;
         pod
     }

@@ -76,8 +76,10 @@ async fn entries_before_total(shop: &mut Shop, round: usize) -> Result<usize> {
     })
     .await?;
     let taken = |kind| {
-        let runs = shop.app.work(kind).into_iter();
-        runs.map(|run| run.more["taken"].as_i64().unwrap())
+        shop.app
+            .work(kind)
+            .into_iter()
+            .map(|run| run.more["taken"].as_i64().unwrap())
     };
     let total = taken("total").next_back().unwrap();
     Ok(taken("entry").filter(|entry| *entry <= total).count())

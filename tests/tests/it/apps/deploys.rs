@@ -211,8 +211,9 @@ pub async fn runs_on(shop: &mut Shop, name: &str, tag: &str, timetable: &str) ->
             let last = ticks.last_chunk::<2>();
             last.is_some_and(|last| last.iter().all(|tick| fits(*tick)))
         });
-        let mut runs = of_release(shop.app.runs(name), tag).into_iter();
-        let has_run = runs.any(|run| fits(tick_of(run.more["job"].as_str().unwrap())));
+        let has_run = of_release(shop.app.runs(name), tag)
+            .into_iter()
+            .any(|run| fits(tick_of(run.more["job"].as_str().unwrap())));
         (follow && has_run).then_some(()).ok_or(json!(ticks))
     })
     .await
@@ -220,8 +221,11 @@ pub async fn runs_on(shop: &mut Shop, name: &str, tag: &str, timetable: &str) ->
 
 pub fn assert_nothing_has_failed(shop: &Shop, pod: &str) {
     let status = shop.status(pod).unwrap();
-    let mut problems = status.problems.iter().chain(&status.more_problems);
-    let has_only_hints = problems.all(|problem| problem.reason.severity() == Severity::Hint);
+    let has_only_hints = status
+        .problems
+        .iter()
+        .chain(&status.more_problems)
+        .all(|problem| problem.reason.severity() == Severity::Hint);
     let has_no_failure = status.all_schedules().all(|schedule| schedule.failed == 0);
     assert!(has_only_hints && has_no_failure, "{}", json!(status));
     assert_eq!(status.guard.as_ref().map_or(0, |guard| guard.restored), 0);

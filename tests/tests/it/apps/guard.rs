@@ -113,8 +113,10 @@ async fn without_the_guard_a_quick_replacement_loses_both(framework: Framework) 
     // Vona keeps a schedule with another interval, but skips its ticks.
     let is_kept = |name: &str| framework == Framework::Vona && CHANGED.contains(&name);
     shop.until_within(soon(shop), "the old schedules to go", |shop| {
-        let mut stored = shop.app.stored_schedules().into_iter();
-        stored.all(|schedule| is_kept(&schedule.name))
+        shop.app
+            .stored_schedules()
+            .into_iter()
+            .all(|schedule| is_kept(&schedule.name))
     })
     .await?;
     assert!(shop.app.stored_schedules().is_disjoint(&wanted(shop, 2)));
@@ -212,8 +214,8 @@ fn soon(shop: &Shop) -> Duration {
 
 /// Waits until exactly the schedules of a release have run twice more.
 async fn until_all_run_twice(shop: &mut Shop, number: u64) -> Result<()> {
-    let wanted = wanted(shop, number).into_iter();
-    let wanted: BTreeSet<_> = wanted
+    let wanted: BTreeSet<_> = wanted(shop, number)
+        .into_iter()
         .map(|one| json!([one.tenant, one.name]).to_string())
         .collect();
     let before = shop.app.work("tick").len();

@@ -62,8 +62,9 @@ async fn until_both_tenants_run(shop: &mut Shop) -> Result<()> {
     let before = shop.app.runs("report").len();
     shop.until("runs of both tenants", |shop| {
         let runs = shop.app.runs("report").split_off(before);
-        let mut tenants = shop.app.tenants();
-        tenants.all(|tenant| runs.iter().any(|run| run.more["tenant"] == tenant))
+        shop.app
+            .tenants()
+            .all(|tenant| runs.iter().any(|run| run.more["tenant"] == tenant))
     })
     .await
 }
@@ -71,8 +72,10 @@ async fn until_both_tenants_run(shop: &mut Shop) -> Result<()> {
 async fn a_failed_startup_keeps_the_pod_unready(shop: &mut Shop) -> Result<()> {
     const WORDS: &str = "startup shop-release:tenant failed: ";
     shop.until("the error", |shop| {
-        let mut problems = shop.status(POD)?.problems.iter();
-        problems.position(|problem| problem.message.contains(WORDS))
+        shop.status(POD)?
+            .problems
+            .iter()
+            .position(|problem| problem.message.contains(WORDS))
     })
     .await?;
     let status = shop.status(POD).unwrap();
@@ -186,8 +189,8 @@ async fn schedules_return_to_an_empty_redis(shop: &mut Shop) -> Result<()> {
 async fn another_name_in_the_build_is_reported(shop: &mut Shop) -> Result<()> {
     let name = std::mem::replace(&mut shop.spec["app"]["name"], json!("typo"));
     shop.until("a warning", |shop| {
-        let mut problems = shop.problems();
-        problems.any(|problem| problem.message.contains("write it in app.name"))
+        shop.problems()
+            .any(|problem| problem.message.contains("write it in app.name"))
     })
     .await?;
     shop.spec["app"]["name"] = name;

@@ -74,8 +74,9 @@ async fn schedules_end_at_their_limit_or_date(framework: Framework) -> Result<()
     let (shop, _ledger) = &mut start(framework, &schedules).await?;
     until_report(shop, "report", Health::Ended, |_| true).await?;
     shop.until("the end date", |shop| {
-        let mut schedules = shop.leader()?.all_schedules();
-        schedules.position(|schedule| schedule.name == native("tally") && schedule.ended)
+        shop.leader()?
+            .all_schedules()
+            .position(|schedule| schedule.name == native("tally") && schedule.ended)
     })
     .await?;
     assert_eq!(shop.app.runs("report").len(), 2);

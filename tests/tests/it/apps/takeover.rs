@@ -71,8 +71,10 @@ async fn a_takeover_puts_one_tick_at_risk(framework: Framework) -> Result<()> {
     let is_added = |shop: &Shop, name: &str| {
         let entries: Vec<(String, Vec<String>)> =
             shop.app.redis.run(&["XRANGE", &events, &since, "+"]);
-        let mut added = entries.iter().map(|(_, fields)| fields.join(" "));
-        added.any(|entry| entry.starts_with("event added") && entry.ends_with(name))
+        entries
+            .iter()
+            .map(|(_, fields)| fields.join(" "))
+            .any(|entry| entry.starts_with("event added") && entry.ends_with(name))
     };
     shop.deploy(&Release::new("2").schedules(&json!({"night": night, "other": rare})));
     let new = shop.add_ready_pod("web").await?;
@@ -105,8 +107,10 @@ async fn removed(agent: &Agent) -> f64 {
 
 /// Returns the ticks that agents have called for a tenant.
 fn called_ticks(shop: &Shop, tenant: &str) -> Vec<i64> {
-    let runs = shop.app.runs("night").into_iter();
-    let ticks = runs
+    let ticks = shop
+        .app
+        .runs("night")
+        .into_iter()
         .filter(|run| run.more["tenant"] == tenant)
         .filter_map(|run| {
             let (_, tick) = run.more.get("key")?.as_str()?.rsplit_once('@')?;
@@ -123,8 +127,10 @@ async fn until_more_ticks(
     let counts = |shop: &Shop| TENANTS.map(|tenant| ticks(shop, tenant).len());
     let before = counts(shop);
     shop.until_within(TICKS, "more ticks of each tenant", |shop| {
-        let mut counts = counts(shop).into_iter().zip(before);
-        counts.all(|(now, before)| now >= before + count)
+        counts(shop)
+            .into_iter()
+            .zip(before)
+            .all(|(now, before)| now >= before + count)
     })
     .await
 }

@@ -232,14 +232,16 @@ async fn with_the_team(stage: &Testbed) {
     mei.expect(&["run", "fails"], 1, "no ink").await;
     let link = until("a message", POD, async || {
         let log = log(stage).await;
-        let message = log
+        let message: Option<Value> = log
             .lines()
-            .find(|line| line.contains("io.cabloy.notification") && line.contains("no ink"));
-        let message: Option<Value> = message.map(|line| serde_json::from_str(line).unwrap());
+            .find(|line| line.contains("io.cabloy.notification") && line.contains("no ink"))
+            .map(|line| serde_json::from_str(line).unwrap());
         // The message can have other lines too.
         let link = message.and_then(|message| {
-            let mut items = message["items"].as_array()?.iter();
-            let item = items.find(|item| item["name"] == "fails")?;
+            let item = message["items"]
+                .as_array()?
+                .iter()
+                .find(|item| item["name"] == "fails")?;
             Some(item["link"].as_str()?.to_owned())
         });
         link.ok_or(log)

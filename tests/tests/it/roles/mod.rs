@@ -90,8 +90,9 @@ async fn a_real_app_has_each_role_where_the_resource_says_and_works_without_a_vi
         POD,
         async || {
             let events = events(&stage).await;
-            let done = events.iter().filter(|event| event["kind"] == "queue.done");
-            let done: BTreeSet<_> = done
+            let done: BTreeSet<_> = events
+                .iter()
+                .filter(|event| event["kind"] == "queue.done")
                 .filter_map(|event| event["data"]["for"].as_str())
                 .collect();
             if done.len() == 2 {

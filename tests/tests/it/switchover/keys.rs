@@ -130,8 +130,9 @@ async fn a_client_with_its_own_prefix_keeps_its_keys_and_neither_blpop_nor_watch
 async fn fields_keep_their_expiry_and_a_key_that_an_older_server_cannot_take_is_named() {
     let program = require!(Version::V8.program());
     let [old, new] = [(); 2].map(|()| Redis::builder().binary(&program).start());
-    let older = Redis::builder().binary(require!(Version::V6_2.program()));
-    let older = older.start();
+    let older = Redis::builder()
+        .binary(require!(Version::V6_2.program()))
+        .start();
     let fill = "for i = 1, ARGV[1] do redis.call('HSET', KEYS[1], i, 'code') end
         redis.call('HEXPIRE', KEYS[1], 600, 'FIELDS', 1, 2)";
     let hashes = [("default_shop:small", "3"), ("default_shop:big", "3000")];

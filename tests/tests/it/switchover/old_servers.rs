@@ -24,8 +24,11 @@ async fn assert_plain_rollout(shop: &mut Shop, new: &Redis, reason: &str) -> Res
 
     drop(shop.pods.remove(0));
     shop.until("the end of the copy", |shop| {
-        let mut moves = shop.file().into_iter().flat_map(|file| &file.moves);
-        !moves.any(|open| open.is_optional)
+        !shop
+            .file()
+            .into_iter()
+            .flat_map(|file| &file.moves)
+            .any(|open| open.is_optional)
     })
     .await?;
     shop.add_pod(AppMode::Checking).await?;
@@ -85,18 +88,27 @@ async fn each_server_gets_only_its_own_password() -> Result<()> {
     let pod = shop.pods[2].name.clone();
     shop.until("the new agent to reach all listed masters", |shop| {
         let new_agent = shop.agents().filter(|agent| agent.pod == pod);
-        let mut elections = new_agent.filter_map(|agent| agent.election.as_ref());
-        elections.any(|election| {
-            let next = election.next.iter().flat_map(|next| &next.masters);
-            let mut all = election.masters.iter().chain(next);
-            all.all(|master| master.reachable)
-        })
+        new_agent
+            .filter_map(|agent| agent.election.as_ref())
+            .any(|election| {
+                let next = election.next.iter().flat_map(|next| &next.masters);
+                election
+                    .masters
+                    .iter()
+                    .chain(next)
+                    .all(|master| master.reachable)
+            })
     })
     .await?;
     for election in shop.agents().filter_map(|agent| agent.election.as_ref()) {
-        let next = election.next.iter().flat_map(|next| &next.masters);
-        let mut problems = next.filter_map(|master| master.problem.as_ref());
-        assert!(problems.all(|problem| problem.reason != ProblemKind::WrongPassword));
+        assert!(
+            election
+                .next
+                .iter()
+                .flat_map(|next| &next.masters)
+                .filter_map(|master| master.problem.as_ref())
+                .all(|problem| problem.reason != ProblemKind::WrongPassword)
+        );
     }
 
     shop.stop_pod(0).await?;

@@ -128,8 +128,10 @@ fn results(observed: &Observed, jobs: &[(&str, i64, JobOutcome)], now: i64) -> V
         record = serde_json::from_value(serde_json::json!(record)).unwrap();
     }
     record.observe(observed, at(now));
-    let results = record.status.results.iter();
-    results
+    record
+        .status
+        .results
+        .iter()
         .map(|run| {
             format!("{:?} {}", run.verdict, run.message)
                 .trim()

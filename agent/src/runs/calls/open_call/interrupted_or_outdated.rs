@@ -110,8 +110,10 @@ impl OpenCall {
         if self.is_startup() {
             return false;
         }
-        let mut schedules = self.loaded.file.schedules.iter();
-        schedules
+        self.loaded
+            .file
+            .schedules
+            .iter()
             .find(|schedule| schedule.name == self.call.name)
             .is_some_and(|schedule| schedule.on_interrupt == OnInterrupt::Retry)
     }

@@ -285,8 +285,8 @@ fn a_new_role_and_a_new_prefix_are_named_as_not_exact() {
     let mut world = World::running(&json!({}));
     let roles = json!({ "summer": { "host": "b" }, "io": { "keyPrefix": "ws:" } });
     world.edit_field("/redis/roles", roles);
-    let inexact = [("io", Obstacle::OtherPrefix), ("summer", Obstacle::NewRole)];
-    let inexact = inexact.map(|(role, obstacle)| (role.to_owned(), obstacle));
+    let inexact = [("io", Obstacle::OtherPrefix), ("summer", Obstacle::NewRole)]
+        .map(|(role, obstacle)| (role.to_owned(), obstacle));
     assert_eq!(world.planned.switchovers.inexact, inexact.into());
 }
 
@@ -315,9 +315,12 @@ fn a_finished_switchover_forgets_a_role_that_has_left_its_server() {
 #[test]
 fn a_pod_with_other_settings_withdraws_the_permit_and_a_lost_one_does_not() {
     let mut world = World::permitted();
-    let boots = world.observed.config_maps.keys();
-    let mut boots = boots.filter(|name| name.contains("-boot-"));
-    let old = boots.find(|name| Some(*name) != world.observed.pods[0].boot_config_map.as_ref());
+    let old = world
+        .observed
+        .config_maps
+        .keys()
+        .filter(|name| name.contains("-boot-"))
+        .find(|name| Some(*name) != world.observed.pods[0].boot_config_map.as_ref());
     world.observed.pods.push(AgentPod {
         boot_config_map: old.cloned(),
         is_lost: true,

@@ -364,8 +364,10 @@ fn agents_test_only_the_old_servers_that_a_role_leaves() {
     let redis = json!({ "host": "main", "roles": { "io": { "host": "a" } } });
     let mut world = World::running(&json!({ "redis": redis })).with_tests();
     world.edit_field("/redis/roles/io/host", json!("b"));
-    let entries = world.file().unverified.iter();
-    let tested: Vec<_> = entries
+    let tested: Vec<_> = world
+        .file()
+        .unverified
+        .iter()
         .map(|entry| (entry.connection.client.server(), entry.is_borrowed))
         .collect();
     assert_eq!(

@@ -167,8 +167,8 @@ fn requests_about_an_edit_of_redis_are_listed_by_their_kind() {
 #[test]
 fn reruns_of_different_tasks_can_stand_beside_other_runs() {
     let mut validated = sound(&shop());
-    let annotations = [(TRIGGER, "often/a"), (RERUN, "migrate/a,seed/a")];
-    let annotations = annotations.map(|(name, text)| (name.into(), text.into()));
+    let annotations = [(TRIGGER, "often/a"), (RERUN, "migrate/a,seed/a")]
+        .map(|(name, text)| (name.into(), text.into()));
     apply(&mut validated, &annotations.into(), &[], today("12:00:00"));
     assert_refusal(&validated, None);
     assert_eq!(validated.requests.runs.len(), 3);

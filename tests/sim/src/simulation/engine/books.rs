@@ -118,8 +118,7 @@ impl Simulation {
         };
         let shards = host
             .calls()
-            .filter(|call| TaskId::parse(&call.name).shard().is_some());
-        let shards = shards
+            .filter(|call| TaskId::parse(&call.name).shard().is_some())
             .filter(|call| *call == start || host.app.running.contains_key(&call.attempt.nonce));
         if TaskId::parse(&start.name).shard().is_some()
             && !schedule.is_spread()

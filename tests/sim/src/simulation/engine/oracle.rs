@@ -559,10 +559,9 @@ impl Simulation {
         let others = runs.filter(
             |(id, _)| matches!(RecordId::parse_run(id), Some((of, RunKey::Tick(_))) if of == name),
         );
-        let busy = others
+        let busy: Vec<_> = others
             .flat_map(|(id, run)| run.attempts.iter().map(move |attempt| (id, attempt)))
-            .filter(|(_, attempt)| attempt.runs);
-        let busy: Vec<_> = busy
+            .filter(|(_, attempt)| attempt.runs)
             .map(|(id, attempt)| (id.clone(), attempt.deadline))
             .collect();
         for (other, deadline) in busy {
@@ -803,8 +802,10 @@ impl Simulation {
                     format!("the gate of pod {pod} opens before {id} is done there"),
                 );
             }
-            let mut shared = tasks().filter(|task| task.run == StartupRun::OncePerRevision);
-            if let Some(id) = shared.find_map(|task| self.missing_run(pod, &task.name)) {
+            if let Some(id) = tasks()
+                .filter(|task| task.run == StartupRun::OncePerRevision)
+                .find_map(|task| self.missing_run(pod, &task.name))
+            {
                 return broken(
                     Invariant::GateWaits,
                     format!("the gate of pod {pod} opens before {id} is done"),

@@ -141,8 +141,9 @@ impl Simulation {
         let soon = oracle::time(self.now_by_median() + self.slack() + i128::from(ASKS_WITHIN));
         let untold = self.hosts[leader]
             .calls()
-            .filter(|call| !call.target.is_idempotent() || call.attempt.deadline < soon);
-        let untold = untold.map(|call| call.attempt.nonce.clone()).collect();
+            .filter(|call| !call.target.is_idempotent() || call.attempt.deadline < soon)
+            .map(|call| call.attempt.nonce.clone())
+            .collect();
         self.run_oracle.are_unreported(&untold);
         self.restart_agent(leader, 5 * MS);
         self.until(2 * ttl, |world| world.leader().is_some())

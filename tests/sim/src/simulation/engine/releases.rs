@@ -235,8 +235,12 @@ impl Simulation {
         self.deploy(self.revision);
         self.roll_out(ttl)?;
         self.gates_are_open()?;
-        let mut missing_routes = self.releases.missing_routes.iter();
-        match missing_routes.find(|(_, count)| **count > 1) {
+        match self
+            .releases
+            .missing_routes
+            .iter()
+            .find(|(_, count)| **count > 1)
+        {
             Some((id, count)) => broken(
                 Invariant::AskedOnce,
                 format!("the worker has answered {id} {count} times with 404"),
@@ -265,12 +269,16 @@ impl Simulation {
     /// Returns whether a pod reports the failure of a task without retries, which only a person can repeat.
     fn has_failed_for_good(&self) -> bool {
         let has_one_attempt = |name: &str| {
-            let mut tasks = self.file.startups.iter();
-            tasks.any(|task| task.name == name && task.retry.limit == 0)
+            self.file
+                .startups
+                .iter()
+                .any(|task| task.name == name && task.retry.limit == 0)
         };
-        let hosts = self.hosts.iter().enumerate();
-        let mut tasks = hosts.flat_map(|(pod, host)| host.gate.tasks(self.time_by_masters(pod)));
-        tasks.any(|task| task.state == StartupState::Failed && has_one_attempt(&task.name))
+        self.hosts
+            .iter()
+            .enumerate()
+            .flat_map(|(pod, host)| host.gate.tasks(self.time_by_masters(pod)))
+            .any(|task| task.state == StartupState::Failed && has_one_attempt(&task.name))
     }
 
     fn gates_are_open(&self) -> Result<(), Violation> {
@@ -344,8 +352,11 @@ impl Simulation {
 
     /// Checks that only the creation of a pod gives a task further attempts, and only if it has retries.
     pub(super) fn count_startup_call(&mut self, start: &CallRequest) -> Result<(), Violation> {
-        let mut tasks = self.file.startups.iter();
-        let task = tasks.find(|task| *task.name == *start.name);
+        let task = self
+            .file
+            .startups
+            .iter()
+            .find(|task| *task.name == *start.name);
         let round = task.map_or(0, |task| task.retry.limit + 1);
         let pods = self.releases.pods.get(&start.run).copied();
         let further_rounds = if round > 1 {

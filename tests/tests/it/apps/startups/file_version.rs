@@ -103,8 +103,11 @@ fn release(tag: &str, file_version: u32) -> Release {
 
 fn reports(shop: &Shop, pod: &str, reason: ProblemKind, words: &str) -> bool {
     shop.status(pod).is_some_and(|status| {
-        let mut problems = status.problems.iter().chain(&status.more_problems);
-        problems.any(|problem| problem.reason == reason && problem.message.contains(words))
+        status
+            .problems
+            .iter()
+            .chain(&status.more_problems)
+            .any(|problem| problem.reason == reason && problem.message.contains(words))
     })
 }
 

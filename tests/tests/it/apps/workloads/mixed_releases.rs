@@ -121,8 +121,12 @@ async fn a_schedule_that_changes_its_queue_leaves_the_old_one(framework: Framewo
         shop.deploy(&Release::new(tag).schedules(&schedules));
         shop.roll_out().await?;
         shop.until("only the new timetables", |shop| {
-            let stored = shop.app.stored_schedules().into_iter();
-            let timetables: BTreeSet<_> = stored.map(|schedule| schedule.timetable).collect();
+            let timetables: BTreeSet<_> = shop
+                .app
+                .stored_schedules()
+                .into_iter()
+                .map(|schedule| schedule.timetable)
+                .collect();
             let is_clean = timetables == [pattern, rare].map(str::to_owned).into();
             is_clean.then_some(()).ok_or(json!(timetables))
         })
@@ -146,12 +150,13 @@ async fn a_paused_worker_loses_no_tick(shop: &mut Shop) -> Result<()> {
     let since = Timestamp::now().as_millisecond();
     for (name, offset) in [("extra", 0), ("prices", 0), ("stock", 1_000)] {
         for tenant in shop.app.tenants() {
-            let ticks = shop.until("six ticks", |shop| {
-                let mut ticks = shop.app.ticks(name, tenant);
-                ticks.retain(|tick| *tick > since);
-                ticks.first_chunk::<6>().copied()
-            });
-            let ticks = ticks.await?;
+            let ticks = shop
+                .until("six ticks", |shop| {
+                    let mut ticks = shop.app.ticks(name, tenant);
+                    ticks.retain(|tick| *tick > since);
+                    ticks.first_chunk::<6>().copied()
+                })
+                .await?;
             let found = (ticks[0] % 2_000, ticks[5] - ticks[0]);
             assert_eq!(found, (offset, 10_000), "{name}: {ticks:?}");
         }
