@@ -150,7 +150,7 @@ fn a_misspelled_role_is_refused_and_an_own_one_is_not() {
         let all = refusals(&role(name));
         assert_eq!(all.len(), 1, "{all:?}");
         let message = format!("redis.roles.{name}: there is no such role: did you mean {meant}?");
-        let advice = "If it is a custom client of the app, write its keyPrefix";
+        let advice = "If it is a custom client of the app, write its keyPrefix, and a name that differs in two letters";
         assert_eq!(all[0].to_string(), format!("{message} {advice}"));
     }
     for name in ["auth", "sessions", "report", "mine", "redis"] {

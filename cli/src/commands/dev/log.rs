@@ -99,7 +99,8 @@ impl Log {
             .iter()
             .map(|schedule| &schedule.target)
             .chain(file.startups.iter().map(|task| &task.target));
-        let needs_app = !file.lacks_port("") || targets.any(|target| target.needs_port());
+        let needs_app =
+            !file.lacks_port("") || targets.any(cabloy_crds::agent_config::Target::needs_port);
         let app = agents
             .values()
             .find_map(|agent| app(agent, &address))

@@ -755,8 +755,6 @@ data:
     }
   clients.cjs: |
     the preload script
-  commands.cjs: |
-    the preload script
   connect-gate.cjs: |
     the preload script
   debounce.cjs: |
@@ -812,6 +810,8 @@ data:
         "$file": "/etc/cabloy/secrets/default/password"
       }
     }
+  redis-commands.cjs: |
+    the preload script
   redis-options.cjs: |
     the preload script
   redlock.json: |

@@ -439,8 +439,6 @@ data:
     }
   clients.cjs: |
     the preload script
-  commands.cjs: |
-    the preload script
   connect-gate.cjs: |
     the preload script
   debounce.cjs: |
@@ -483,6 +481,8 @@ data:
       "port": 6379,
       "db": 0
     }
+  redis-commands.cjs: |
+    the preload script
   redis-options.cjs: |
     the preload script
   redlock.json: |

@@ -260,8 +260,6 @@ data:
     the preload script
   clients.cjs: |
     the preload script
-  commands.cjs: |
-    the preload script
   connect-gate.cjs: |
     the preload script
   debounce.cjs: |
@@ -298,6 +296,8 @@ data:
       "port": 6379,
       "db": 0
     }
+  redis-commands.cjs: |
+    the preload script
   redis-options.cjs: |
     the preload script
   report.lua: |

@@ -316,8 +316,6 @@ data:
     the preload script
   clients.cjs: |
     the preload script
-  commands.cjs: |
-    the preload script
   connect-gate.cjs: |
     the preload script
   debounce.cjs: |
@@ -347,6 +345,8 @@ data:
   own-jobs.cjs: |
     the preload script
   preload.cjs: |
+    the preload script
+  redis-commands.cjs: |
     the preload script
   redis-options.cjs: |
     the preload script
