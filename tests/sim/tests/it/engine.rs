@@ -197,6 +197,11 @@ fn a_report_from_before_the_clock_jumped_back_ends_no_new_attempt() {
 }
 
 #[test]
+fn ticks_that_a_clock_jump_makes_due_before_an_edit_arrives_follow_the_former_timetable() {
+    holds_with_seed(1_799_055_052_109_940);
+}
+
+#[test]
 fn a_late_success_lets_no_other_release_migrate_beside_the_retry() {
     holds_with_seed(1_798_824_816_001_519);
 }

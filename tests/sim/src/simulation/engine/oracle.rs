@@ -81,6 +81,20 @@ struct Timetable {
     every: Option<u64>,
     /// There were no faults, so all agents got the edit at once.
     calm: bool,
+    /// Time by which the masters' clocks have jumped ahead while the edit could still be on its way.
+    jumped: i128,
+}
+
+impl Timetable {
+    /// Returns the time by the masters' clocks at which each leader has the edit. Files arrive within one ttl, and no
+    /// agent is paused for more than three.
+    fn arrival(&self, ttl: i128) -> i128 {
+        if self.calm {
+            self.since
+        } else {
+            self.since + self.jumped + 4 * ttl
+        }
+    }
 }
 
 /// The true history of a run.
@@ -136,6 +150,7 @@ impl RunOracle {
                     since: 0,
                     every: schedule.every_ms,
                     calm: false,
+                    jumped: 0,
                 }],
             )
         };
@@ -215,7 +230,12 @@ impl RunOracle {
         self.timetables
             .entry(name.to_owned())
             .or_default()
-            .push(Timetable { since, every, calm });
+            .push(Timetable {
+                since,
+                every,
+                calm,
+                jumped: 0,
+            });
         if calm {
             let goes_on = |run: &&mut Run| run.edited == Edits::Claimed && run.over.is_none();
             self.ticks_of(name)
@@ -305,14 +325,30 @@ impl Simulation {
 
     /// Returns the median that the nodes' clocks would have without these jumps.
     fn median_without(&self, set_backs: &[SetBack]) -> i128 {
-        let clock = |node| {
+        self.median_with_offsets(|node| {
             let own = set_backs.iter().filter(|set_back| set_back.node == node);
-            let lost: Time = own.map(|set_back| set_back.by).sum();
-            i128::from(self.shows(node).as_nanos()) + i128::from(lost)
-        };
+            own.map(|set_back| i128::from(set_back.by)).sum()
+        })
+    }
+
+    fn median_with_offsets(&self, offset: impl Fn(NodeId) -> i128) -> i128 {
+        let clock = |node| i128::from(self.shows(node).as_nanos()) + offset(node);
         let mut clocks: Vec<_> = self.ledger_set().map(clock).collect();
         clocks.sort_unstable();
         clocks[clocks.len() / 2]
+    }
+
+    /// Records a jump ahead. It makes ticks of the former timetable due, and brings no edit sooner.
+    fn delay_edits(&mut self, node: NodeId, by: i64) {
+        let before =
+            self.median_with_offsets(|other| if other == node { -i128::from(by) } else { 0 });
+        let jump = self.median_without(&[]) - before;
+        let ttl = i128::from(nanos(self.plan.ttl));
+        for table in self.run_oracle.timetables.values_mut().flatten() {
+            if before <= table.arrival(ttl) {
+                table.jumped += jump;
+            }
+        }
     }
 
     /// Returns how far an agent's time of day may be ahead of the median: the drift between two replies.
@@ -330,6 +366,9 @@ impl Simulation {
     /// Records the jump of a clock. If it is set back, the leader uses its old time until the next reply, for one lease
     /// at most. Meanwhile that time forms a majority with each other clock that is ahead, or jumps ahead.
     pub(crate) fn clock_has_jumped(&mut self, node: NodeId, by: i64) {
+        if by > 0 {
+            self.delay_edits(node, by);
+        }
         let now = self.now;
         let set_backs = &mut self.run_oracle.set_backs;
         set_backs.retain(|set_back| set_back.noticed_at > now);
@@ -610,9 +649,8 @@ impl Simulation {
         Ok(())
     }
 
-    /// Checks that a tick belongs to the current timetable, or to one that the leader still had to use. Files arrive
-    /// within one ttl, and no agent is paused for more than three. After a pause of the whole machine, the leader's
-    /// clock is behind by this time until the next reply.
+    /// Checks that a tick belongs to the current timetable, or to one that the leader still had to use. After a pause
+    /// of the whole machine, the leader's clock is behind by that pause until the next reply.
     fn is_in_force(
         &self,
         name: &str,
@@ -627,7 +665,7 @@ impl Simulation {
         }
         let slack = self.slack();
         let way = i128::from(nanos(self.plan.ttl));
-        let until = |next: &Timetable| next.since + slack + if next.calm { 0 } else { 4 * way };
+        let until = |next: &Timetable| next.arrival(way) + slack;
         // Only the pause of a machine, which lasts up to three leases, lets a leader's clock fall behind.
         let behind = if self.plan.clocks == Clocks::Kept {
             way
