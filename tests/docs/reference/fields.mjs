@@ -1,4 +1,5 @@
 // Renders the fields of the CustomResourceDefinition.
+import assert from 'node:assert/strict';
 import { load } from 'js-yaml';
 import { read } from '../manual.mjs';
 import { code, table } from './table.mjs';
@@ -13,10 +14,16 @@ import { code, table } from './table.mjs';
  * @property {Schema} [additionalProperties]
  */
 
-const HEAD = ['Field', 'Type', 'Meaning'];
+const HEAD = ['Field', 'Meaning'];
 
 /** Types of Kubernetes itself. Their fields need no rows. */
 const WELL_KNOWN = /Ref$|^resources$/;
+
+/** Fields of a connection that `redis` and each role have too. Only their `host` needs a row of its own. */
+const OF_CONNECTION = ['db', 'passwordSecretRef', 'port', 'tls', 'username'];
+
+const LEGEND =
+  'A list is marked with `[]`, and a map with `.*`. `kubectl explain cabloycluster.spec.FIELD` shows each type.';
 
 /** @type {{spec: Schema, status: Schema}} */
 export const SCHEMA = load(read('crds/cabloyclusters.yaml')).spec.versions[0].schema.openAPIV3Schema.properties;
@@ -34,18 +41,17 @@ const entry = schema => schema.items ?? schema.additionalProperties ?? schema;
 export const children = schema =>
   Object.entries(entry(schema).properties ?? {}).filter(([, it]) => !it.description?.startsWith('Deprecated'));
 
-/** @param {Schema} schema */
-const typeOf = schema => (schema.items ? 'list' : schema.additionalProperties ? 'map' : (schema.type ?? 'any'));
-
 /**
- * Returns the type with the names of its fields, such as `{key, name}`.
- * @param {Schema} schema
+ * Returns the name of a field, with the mark of a list or a map.
+ * @param {[string, Schema]} field
  */
-function outline(schema) {
-  const names = children(schema).map(([name]) => name);
-  if (names.length === 0) return typeOf(schema);
-  return `${schema.items ? 'list of ' : ''}${code(`{${names.join(', ')}}`)}`;
+function marked([name, schema]) {
+  if (schema.items) return `${name}[]`;
+  return schema.additionalProperties ? `${name}.*` : name;
 }
+
+/** @param {Schema} schema */
+const meaningOf = schema => schema.description?.replace(/\sDefault:\snone\./, '') ?? '';
 
 /**
  * Returns the rows of a field and of all fields in it.
@@ -55,28 +61,56 @@ function outline(schema) {
  * @param {Map<string, string>} seen first path of each set of fields
  * @returns {string[][]}
  */
-function rows([name, schema], parent, prefix, seen) {
-  const path = prefix + name;
-  const required = entry(parent).required?.includes(name) ? ', required' : '';
-  /** @param {string} type */
-  const row = type => [code(path), type + required, schema.description?.replace(/\sDefault:\snone\./, '') ?? ''];
+function rows(field, parent, prefix, seen) {
+  const [name, schema] = field;
+  const path = prefix + marked(field);
+  if (/^redis\.(roles\.\*\.)?$/.test(prefix) && OF_CONNECTION.includes(name)) return [];
+
+  const required = entry(parent).required?.includes(name) ? 'Required. ' : '';
+  const meaning = required + meaningOf(schema);
   const inner = children(schema);
-  const isFlat = inner.every(([, it]) => !it.properties);
-  if (inner.length === 0 || (WELL_KNOWN.test(name) && isFlat)) return [row(outline(schema))];
+  if (inner.length === 0) return [[code(path), meaning]];
+  if (path === 'redis.connections.*') return [[code(path), `${meaning} Each is [a connection](#a-connection).`]];
+  if (WELL_KNOWN.test(name) && inner.every(([, it]) => !it.properties)) {
+    const names = inner.map(([innerName]) => innerName);
+    return [[code(`${path}: {${names.join(', ')}}`), meaning]];
+  }
 
   const shape = JSON.stringify(inner);
   const first = seen.get(shape);
-  if (first) return [row(`as ${code(first)}`)];
+  if (first) return [[code(path), `${meaning} Fields as in ${code(first)}.`]];
   seen.set(shape, path);
-  const step = schema.items ? '[].' : schema.additionalProperties ? '.*.' : '.';
-  return [row(typeOf(schema)), ...inner.flatMap(it => rows(it, schema, path + step, seen))];
+  return [[code(path), meaning], ...inner.flatMap(it => rows(it, schema, `${path}.`, seen))];
+}
+
+/**
+ * Returns the paragraphs about a connection to Redis.
+ * @param {Schema} redis
+ */
+function connection(redis) {
+  const { connections, roles } = redis.properties ?? {};
+  for (const holder of [redis, roles, connections]) {
+    const missing = OF_CONNECTION.filter(name => !entry(holder).properties?.[name]);
+    assert.deepEqual(missing, [], 'redis, a role and a connection no longer share these fields');
+  }
+  const seen = new Map();
+  const ownRows = children(connections).flatMap(it => rows(it, connections, '', seen));
+  const shared = [
+    `You can also write these fields beside \`redis.host\`, or in a role: ${OF_CONNECTION.map(code).join(', ')}.`,
+    'A role without its own `host` takes their defaults from its connection.',
+  ];
+  return ['### A connection', table(HEAD, ownRows), shared.join('\n')];
 }
 
 /** Returns one section for each field of the spec, and one for the status. */
 export function fields() {
   const seen = new Map();
-  const spec = children(SCHEMA.spec).flatMap(it => [`## ${it[0]}`, table(HEAD, rows(it, SCHEMA.spec, '', seen))]);
-  const status = children(SCHEMA.status).map(([name, it]) => [code(name), outline(it), it.description ?? '']);
+  const spec = children(SCHEMA.spec).flatMap(field => {
+    const [name, schema] = field;
+    const section = [`## ${name}`, table(HEAD, rows(field, SCHEMA.spec, '', seen))];
+    return name === 'redis' ? [...section, ...connection(schema)] : section;
+  });
+  const status = children(SCHEMA.status).map(field => [code(marked(field)), meaningOf(field[1])]);
   const hint = '`kubectl explain cabloycluster.status.FIELD` describes the inner fields.';
-  return [...spec, '## status', hint, table(HEAD, status)].join('\n\n');
+  return [LEGEND, ...spec, '## status', hint, table(HEAD, status)].join('\n\n');
 }
