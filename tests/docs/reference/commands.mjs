@@ -1,6 +1,6 @@
 // Renders the help of the programs.
 import assert from 'node:assert/strict';
-import { run } from '../manual.mjs';
+import { captures, run } from '../manual.mjs';
 import { code, table } from './table.mjs';
 
 const HEAD = ['Argument', 'Meaning'];
@@ -10,6 +10,15 @@ const AGENT_TOOLS = ['probe'];
 
 /** Options that most commands of `cabloy` share. */
 const SHARED = /--(namespace|context|app|kubeconfig) /;
+
+/** Commands of `cabloy` that have a section, because other pages link to it. The others share one table. */
+const WITH_SECTION = ['dev'];
+
+/** Meaning of the option `--output` in most commands that have it. */
+const USUAL_OUTPUT = /^Output format\. Later versions/;
+
+/** Meaning of `NAME` in most commands that have it. */
+const USUAL_NAME = /^Names? of (a schedule|schedules)$/;
 
 /**
  * Parses the short help of a command. Each entry is a subcommand or an argument, with its meaning.
@@ -50,26 +59,77 @@ function row([name, meaning]) {
 const subcommands = program => help([program]).entries.map(([name]) => name);
 
 /**
+ * Returns the help of a subcommand, without the options of all commands that use a cluster.
+ * @param {string} program
+ * @param {string} name
+ */
+function describe(program, name) {
+  const { about, usage, entries } = help([program, name]);
+  const shares = entries.filter(([it]) => SHARED.test(it)).length === 4;
+  return { name, about, usage, entries: entries.filter(([it]) => !(shares && SHARED.test(it))) };
+}
+
+/**
  * Returns the paragraphs about these subcommands.
  * @param {string} program
  * @param {string[]} names
  */
 function sections(program, names) {
   return names.flatMap(name => {
-    const { about, usage, entries } = help([program, name]);
-    const shares = entries.filter(([it]) => SHARED.test(it)).length === 4;
-    const own = entries.filter(([it]) => !(shares && SHARED.test(it)));
+    const { about, usage, entries } = describe(program, name);
     const text = [`## ${program} ${name}`, `\`\`\`text\n${usage}\n  ${about}\n\`\`\``];
-    return own.length > 0 ? [...text, table(HEAD, own.map(row))] : text;
+    return entries.length > 0 ? [...text, table(HEAD, entries.map(row))] : text;
   });
+}
+
+/**
+ * Returns a bold row for each command, and below it the rows of its own arguments.
+ * @param {ReturnType<typeof describe>[]} described
+ */
+function commandRows(described) {
+  /** @type {Map<string, string>} first command with each list of arguments */
+  const seen = new Map();
+  return described.flatMap(({ name, about, usage, entries }) => {
+    const positionals = captures(usage.replace('[OPTIONS]', ''), /([<[]\S+)/g);
+    const title = [`**${code(`cabloy ${name}`)}**`, ...positionals.map(code)].join(' ');
+    const own = entries.filter(([, meaning]) => !USUAL_OUTPUT.test(meaning) && !USUAL_NAME.test(meaning));
+    if (own.length === 0) return [[title, about]];
+
+    const shape = JSON.stringify(own);
+    const first = seen.get(shape);
+    if (first) return [[title, `${about}. Arguments as for ${code(first)}`]];
+    seen.set(shape, name);
+    return [[title, about], ...own.map(row)];
+  });
+}
+
+/**
+ * Returns the rows of the options that several commands have.
+ * @param {ReturnType<typeof describe>[]} described
+ */
+function sharedRows(described) {
+  const { entries } = help(['cabloy', 'status']);
+  const ofCluster = entries.filter(([name]) => SHARED.test(name));
+  const output = entries.find(([, meaning]) => USUAL_OUTPUT.test(meaning));
+  assert.ok(output, 'the help of --output has changed');
+  const [option, meaning] = row(output);
+  const users = described.filter(command => command.entries.some(([, it]) => it === output[1]));
+  return [...ofCluster.map(row), [option, `${meaning}. For ${users.map(it => code(it.name)).join(', ')}`]];
 }
 
 /** Returns the commands that people run. Users configure the operator through its chart. */
 export function commands() {
-  const shared = help(['cabloy', 'status']).entries.filter(([name]) => SHARED.test(name));
-  const common = ['## Options of all commands that use a cluster', table(HEAD, shared.map(row))];
-  const own = sections('cabloy', subcommands('cabloy'));
-  return [...common, ...own, ...sections('cabloy-agent', AGENT_TOOLS)].join('\n\n');
+  const names = subcommands('cabloy').filter(name => !WITH_SECTION.includes(name));
+  const described = names.map(name => describe('cabloy', name));
+  return [
+    '## Options of the commands that use a cluster',
+    table(HEAD, sharedRows(described)),
+    '## Commands and their arguments',
+    '`NAME` is the name of a schedule, unless it has a row below its command.',
+    table(['Command or argument', 'Meaning'], commandRows(described)),
+    ...sections('cabloy', WITH_SECTION),
+    ...sections('cabloy-agent', AGENT_TOOLS),
+  ].join('\n\n');
 }
 
 /** Returns the commands of the agent that only the operator uses. */
