@@ -9,9 +9,17 @@ import { LONGER_ADVICE } from './problems-chinese.mjs';
 /** @typedef {{ name: string, severity: string, meaning: string, advice: string }} Kind */
 
 const COLUMNS = 120;
+const MAX_LINK_WORDS = 4;
 
 /** A doc comment names a page or a section by its path, because rustdoc could not follow a link to it. */
 const PAGE_PATH = /`(docs\/[^`]+)`/g;
+
+/** Advice that many problems share. Their entries only say "Wait", and the page has the rest once. */
+const USUAL_WAIT = /Wait, because this usually ends by itself\.(\sIf\sit\slasts,\srun\s`cabloy\sdoctor`\.)?/;
+const ABOUT_WAITING =
+  'If the advice is only "Wait", the problem usually ends by itself. If it lasts, run `cabloy doctor`.';
+const CHINESE_USUAL_WAIT = /^通常稍后就会完成。(如果一直如此，请运行 cabloy doctor。)?/;
+const CHINESE_ABOUT_WAITING = '如果处理办法只有“请等待”，问题通常会自行消失。如果一直如此，请运行 `cabloy doctor`。';
 
 /** @type {Record<string, string>} */
 const CHINESE_SEVERITIES = { Error: '错误', Transient: '暂时', Warning: '警告', Hint: '提示' };
@@ -23,7 +31,10 @@ const CHINESE_SEVERITIES = { Error: '错误', Transient: '暂时', Warning: '警
  */
 function kindsOf(rows) {
   return [...rows.matchAll(/((?: +\/\/\/.*\n)+) +(\w+)(?: in \w+)?: (\w+),/g)].map(([, comment, name, severity]) => {
-    const paragraphs = comment.replace(/^ +\/\/\/ ?/gm, '').trim().split('\n\n');
+    const paragraphs = comment
+      .replace(/^ +\/\/\/ ?/gm, '')
+      .trim()
+      .split('\n\n');
     assert.equal(paragraphs.length, 2, `the comment of ${name} needs two paragraphs: its meaning, and what to do`);
     const [meaning, advice] = paragraphs;
     return { name, severity, meaning, advice };
@@ -54,32 +65,42 @@ const headingsOf = page => captures(prose(page), /^#+ (.+)/gm);
  * Returns the anchor that GitHub gives a heading.
  * @param {string} heading
  */
-const anchorOf = heading => heading.toLowerCase().replace(/[^\p{L}\p{N} _-]/gu, '').replaceAll(' ', '-');
+const anchorOf = heading =>
+  heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N} _-]/gu, '')
+    .replaceAll(' ', '-');
 
 /**
- * Returns a link whose text is the heading of its target.
+ * Returns a link whose text is the heading of its section, or the title of its page if that heading is long.
  * @param {string} path English page, with or without an anchor
+ * @param {string[]} paths all links of the entry. Two links to one page need their headings
  * @param {string} [target] that page or its translation, which has the same headings in the same order
  */
-function link(path, target) {
+function link(path, paths, target) {
   const [english, anchor] = path.split('#');
   const page = target ?? english;
   const file = posix.relative('docs/reference', page);
-  if (!anchor) return `[${headingsOf(page)[0]}](${file})`;
+  const [title] = headingsOf(page);
+  if (!anchor) return `[${title}](${file})`;
   // Counts from the end, because the generated part of one of the two pages of problems may be outdated.
   const anchors = headingsOf(english).map(anchorOf);
   assert.ok(anchors.includes(anchor), `${path} does not exist`);
   const heading = headingsOf(page).at(anchors.indexOf(anchor) - anchors.length) ?? '';
-  return `[${heading}](${file}#${anchorOf(heading)})`;
+  const isOnlyLink = paths.filter(it => it.startsWith(english)).length === 1;
+  const isLong = anchor.split('-').length > MAX_LINK_WORDS && heading.length > title.length;
+  const text = isOnlyLink && isLong ? title : heading;
+  return `[${text}](${file}#${anchorOf(heading)})`;
 }
 
 /**
  * Returns a link to the translation of a page, or to the English page if it has none.
  * @param {string} path
+ * @param {string[]} paths all links of the entry
  */
-function chineseLink(path) {
+function chineseLink(path, paths) {
   const translation = path.replace(/\.md.*/, '.zh-CN.md');
-  return existsSync(join(ROOT, translation)) ? link(path, translation) : `${link(path)}（英文）`;
+  return existsSync(join(ROOT, translation)) ? link(path, paths, translation) : `${link(path, paths)}（英文）`;
 }
 
 /**
@@ -98,10 +119,12 @@ function wrap(text) {
 
 /** Returns the English entries. */
 export function problems() {
-  return sections('Found only by the command', ({ severity, meaning, advice }) => {
-    const linked = advice.replace(PAGE_PATH, (_, path) => link(path));
+  const entries = sections('Found only by the command', ({ severity, meaning, advice }) => {
+    const paths = captures(advice, PAGE_PATH);
+    const linked = advice.replace(USUAL_WAIT, 'Wait.').replace(PAGE_PATH, (_, path) => link(path, paths));
     return `${wrap(`**${severity}.** ${meaning}`)}\n\n${wrap(linked)}`;
   });
+  return `${ABOUT_WAITING}\n\n${entries}`;
 }
 
 /**
@@ -111,7 +134,9 @@ export function problems() {
 function chineseTexts(name) {
   const [body] = captures(read('crds/src/texts/chinese.rs'), new RegExp(`fn ${name}\\(([^]*?)^\\}`, 'gm'));
   const arms = [...body.matchAll(/((?:\w*Kind::\w+[\s|]*)+)=> \{?\s*"((?:.*\\\n)*.*)"/g)];
-  return new Map(arms.flatMap(([, kinds, text]) => captures(kinds, /::(\w+)/g).map(kind => [kind, text.replace(/\\\n */g, '')])));
+  return new Map(
+    arms.flatMap(([, kinds, text]) => captures(kinds, /::(\w+)/g).map(kind => [kind, text.replace(/\\\n */g, '')])),
+  );
 }
 
 /** Returns the Chinese entries, with one sentence in each line. */
@@ -120,12 +145,14 @@ export function chineseProblems() {
   const shortAdvice = chineseTexts('advice');
   const unknown = Object.keys(LONGER_ADVICE).filter(name => !titles.has(name));
   assert.deepEqual(unknown, [], 'problems-chinese.mjs names kinds that do not exist');
-  return sections('只有命令能发现的问题', ({ name, severity, advice }) => {
+  const entries = sections('只有命令能发现的问题', ({ name, severity, advice }) => {
     const text = LONGER_ADVICE[name] ?? shortAdvice.get(name);
     assert.ok(titles.has(name) && text, `${name} lacks its Chinese name or advice`);
-    const links = captures(advice, PAGE_PATH).map(chineseLink);
-    const lines = text.split(/(?<=。)/);
+    const paths = captures(advice, PAGE_PATH);
+    const links = paths.map(path => chineseLink(path, paths));
+    const lines = text.replace(CHINESE_USUAL_WAIT, '请等待。').split(/(?<=。)/);
     if (links.length > 0) lines.push(`参见：${links.join('、\n')}。`);
     return `**${CHINESE_SEVERITIES[severity]}**：${titles.get(name)}。\n\n${lines.join('\n')}`;
   });
+  return `${CHINESE_ABOUT_WAITING}\n\n${entries}`;
 }
