@@ -38,6 +38,8 @@ export const LONGER_ADVICE = {
     '如果提示信息中有 `OOMKilled`，请调大应用的内存上限。否则请查看应用的日志，并检查 `app.port` 和 `app.healthPath`。不使用 CabloyJS 的应用需要设置 `framework: generic`。',
   QueueStuck: '某个作业已等待 5 分钟，而且没有 worker 领取作业。请启动运行 worker 的工作负载，或者修复该租户的启动项。',
   JobsFailing: '排除故障后，请重试失败的作业。',
+  JobStalling: '某个作业至少两次失去了 worker，它可能导致了进程退出。请用 `cabloy cancel QUEUE JOB` 让它失败，再修复原因后重试，或将其删除。',
+  LongJob: '某个作业已执行 5 分钟以上，其他作业在它后面等待了同样久。长作业可能是正常的。如果它已卡住，请重启它的 Pod。',
   QueuesUnknown: `leader 无法统计队列，或无法删除旧作业。${COUNTING}`,
   QueuesNotCounted: COUNTING,
   TickUnknown: '请查看应用的日志，确认工作是否完成。通常是在 `timeout` 之内没有得到结果：请调大它，或者缩短任务的耗时。',
