@@ -47,7 +47,7 @@ pub fn tick(tick: Timestamp, zone: &TimeZone, local: &TimeZone) -> String {
     format!("{text}{}", tick.to_zoned(zone.clone()).strftime("%:z"))
 }
 
-/// Replaces the times in messages of the operator and the agents, which are in UTC.
+/// Replaces all times in UTC. The text must be wholly ours: `OwnTimes` converts one that quotes.
 pub fn in_zone(text: &str, zone: &TimeZone) -> String {
     let words = text.split(' ').map(|word| {
         let utc = word.trim_end_matches([':', ',', ';', ')', '\n']);

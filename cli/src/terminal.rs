@@ -1,6 +1,7 @@
 //! Text for the terminal. It is plain ASCII, because Chinese terminals draw some other characters two cells wide.
 
-use std::fmt::Write as _;
+mod styled;
+
 use std::io::{self, IsTerminal as _, Write as _};
 
 use cabloy_crds::finished_run::Verdict;
@@ -9,8 +10,8 @@ use clap::ValueEnum;
 use serde::Serialize;
 
 use crate::exit_code::Failure;
-use crate::format::{in_zone, local_zone};
 
+pub use self::styled::Styled;
 pub use cabloy_crds::shell::quoted;
 
 /// Output of a command for scripts.
@@ -36,57 +37,19 @@ impl Output {
     }
 }
 
-/// Returns the word for a state, as `texts` has it. Capitals mark what needs attention.
-pub fn word(text: &str, emphasis: Emphasis) -> String {
-    match emphasis {
-        Emphasis::Alarm => text.to_uppercase(),
-        Emphasis::Plain => text.to_lowercase(),
-    }
-}
-
 /// Returns the word for the result of a run.
-pub fn verdict(verdict: Verdict) -> String {
-    let emphasis = if verdict.is_failure() {
-        Emphasis::Alarm
+pub fn verdict(verdict: Verdict) -> Styled {
+    let word = EN.verdict(verdict);
+    if verdict.is_failure() {
+        Styled::alarm(word)
     } else {
-        Emphasis::Plain
-    };
-    word(EN.verdict(verdict), emphasis)
-}
-
-/// How a word stands out.
-#[derive(Clone, Copy)]
-pub enum Emphasis {
-    Plain,
-    Alarm,
-}
-
-/// Words that are red on a terminal. Colour only repeats what the words say.
-const ALARMS: [&str; 11] = [
-    "STUCK",
-    "FAILED",
-    "UNKNOWN",
-    "MISSED",
-    "OVERDUE",
-    "NO POD",
-    "FAIL ",
-    "ATTENTION",
-    "NOT READY",
-    "PAUSED",
-    "DISABLED",
-];
-
-/// Space between two columns.
-const GAP: usize = 3;
-
-/// Prints `text` with colours, if the terminal supports them and `NO_COLOR` is not set.
-pub fn print(text: &str) {
-    let mut text = in_zone(&sanitize(text), &local_zone());
-    for alarm in ALARMS {
-        text = text.replace(alarm, &format!("\x1b[31m{alarm}\x1b[0m"));
+        word.to_lowercase().into()
     }
-    // The reader may have gone, as with `| head`.
-    let _ = anstream::stdout().write_all(text.as_bytes());
+}
+
+/// Prints `text` without the characters that control the terminal. [`Styled`] has colours.
+pub fn print(text: &str) {
+    Styled::from(text).print();
 }
 
 /// Returns whether a person reads the output and can answer a question.
@@ -140,27 +103,15 @@ pub fn print_json(value: &impl Serialize) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Aligns the columns of a table.
+/// Aligns the columns of a table without colours.
 pub fn table(rows: &[Vec<String>]) -> String {
-    let columns = rows.iter().map(Vec::len).max().unwrap_or_default();
-    let width = |column: usize| {
-        rows.iter()
-            .filter_map(|row| row.get(column))
-            .map(|cell| cell.chars().count())
-            .max()
-            .unwrap_or_default()
-    };
-    let widths: Vec<_> = (0..columns).map(width).collect();
-    let mut text = String::new();
-    for row in rows {
-        let mut line = String::new();
-        for (cell, width) in row.iter().zip(&widths) {
-            let _ = write!(line, "{cell:width$}", width = width + GAP);
-        }
-        text.push_str(line.trim_end());
-        text.push('\n');
-    }
-    text
+    let rows: Vec<_> = rows.iter().map(cells).collect();
+    Styled::table(&rows).to_string()
+}
+
+/// Returns a row without colours.
+pub fn cells(texts: impl IntoIterator<Item = impl AsRef<str>>) -> Vec<Styled> {
+    texts.into_iter().map(|text| text.as_ref().into()).collect()
 }
 
 /// Returns a progress bar with its percentage.

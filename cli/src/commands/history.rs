@@ -13,7 +13,7 @@ use crate::exit_code::Failure;
 use crate::format::{self, duration, zone_name};
 use crate::model::app::App;
 use crate::model::history::activity;
-use crate::terminal::{self, Output};
+use crate::terminal::{self, Output, Styled};
 
 /// Options of `cabloy history`.
 #[derive(Debug, Args)]
@@ -57,7 +57,7 @@ pub async fn run(args: HistoryArgs) -> Result<(), Failure> {
         if let Some(output) = output {
             return output.print(&history);
         }
-        terminal::print(&table(&history.rows, &app.zone_of(&name, &zone), &zone));
+        table(&history.rows, &app.zone_of(&name, &zone), &zone).print();
         history.problem
     } else {
         let query = Query {
@@ -72,7 +72,7 @@ pub async fn run(args: HistoryArgs) -> Result<(), Failure> {
                 "rows": all.rows, "omitted": all.omitted, "problem": all.problem,
             }));
         }
-        terminal::print(&table_of_all(&app, &all.rows, &zone));
+        table_of_all(&app, &all.rows, &zone).print();
         if all.omitted > 0 {
             let omitted = fill(EN.older_runs, &[&all.omitted]);
             eprintln!("{omitted} To see them, add --failed or the name of a schedule.");
@@ -108,23 +108,23 @@ fn parse_since(text: &str, now: Timestamp, zone: &TimeZone) -> Result<Timestamp,
 const TITLES: [&str; 6] = ["START", "DURATION", "ATTEMPTS", "POD", "RESULT", "REASON"];
 
 /// Returns the runs of all schedules, each in the zone of its schedule.
-fn table_of_all(app: &App, rows: &[NamedRow], local: &TimeZone) -> String {
+fn table_of_all(app: &App, rows: &[NamedRow], local: &TimeZone) -> Styled {
     if rows.is_empty() {
-        return format!("{}\n", EN.no_such_run);
+        return format!("{}\n", EN.no_such_run).into();
     }
     let titles = ["NAME", "ZONE", "TICK"].into_iter().chain(TITLES);
-    let mut lines = vec![titles.map(str::to_owned).collect()];
+    let mut lines = vec![terminal::cells(titles)];
     for NamedRow { name, row } in rows {
         let zone = app.zone_of(name, local);
-        let subject = vec![name.clone(), zone_name(&zone).to_owned()];
+        let subject = terminal::cells([name.as_str(), zone_name(&zone)]);
         lines.push([subject, cells(row, &zone, local)].concat());
     }
-    terminal::table(&lines)
+    Styled::table(&lines)
 }
 
-fn table(rows: &[Row], zone: &TimeZone, local: &TimeZone) -> String {
+fn table(rows: &[Row], zone: &TimeZone, local: &TimeZone) -> Styled {
     if rows.is_empty() {
-        return format!("{}\n", EN.no_such_run);
+        return format!("{}\n", EN.no_such_run).into();
     }
     let first = if rows.iter().any(|row| row.tick.is_some()) {
         "TICK"
@@ -132,20 +132,20 @@ fn table(rows: &[Row], zone: &TimeZone, local: &TimeZone) -> String {
         "REVISION"
     };
     let titles = [first].into_iter().chain(TITLES);
-    let mut lines: Vec<Vec<_>> = vec![titles.map(str::to_owned).collect()];
+    let mut lines = vec![terminal::cells(titles)];
     lines.extend(rows.iter().map(|row| cells(row, zone, local)));
     if rows.iter().any(|row| row.shard.is_some()) {
         let shards = rows.iter().map(|row| row.shard.as_deref().unwrap_or("-"));
         for (line, shard) in lines.iter_mut().zip(std::iter::once("SHARD").chain(shards)) {
-            line.insert(1, shard.to_owned());
+            line.insert(1, shard.into());
         }
     }
     let times_in = fill(EN.times_in, &[&zone_name(zone)]);
-    format!("{}{times_in}\n", terminal::table(&lines))
+    Styled::table(&lines).then(times_in).then("\n")
 }
 
-fn cells(row: &Row, zone: &TimeZone, local: &TimeZone) -> Vec<String> {
-    let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
+fn cells(row: &Row, zone: &TimeZone, local: &TimeZone) -> Vec<Styled> {
+    let or_dash = |text: Option<String>| Styled::from(text.as_deref().unwrap_or("-"));
     let reason = match row.result {
         Verdict::Done => None,
         Verdict::Missed => Some(match row.ticks {
@@ -187,7 +187,7 @@ fn cells(row: &Row, zone: &TimeZone, local: &TimeZone) -> Vec<String> {
         or_dash((row.attempts > 0).then(|| row.attempts.to_string())),
         or_dash(row.pod.clone()),
         terminal::verdict(row.result),
-        one_line(&notes.into_iter().flatten().collect::<Vec<_>>().join(" ")),
+        one_line(&notes.into_iter().flatten().collect::<Vec<_>>().join(" ")).into(),
     ]
 }
 

@@ -163,7 +163,7 @@ fn headline(name: &str, row: &Row, zone: &TimeZone) -> String {
     if row.attempts > 1 {
         parts.push(format!("{} attempts", row.attempts));
     }
-    let mut result = vec![terminal::verdict(row.result)];
+    let mut result = vec![terminal::verdict(row.result).to_string()];
     if row.result.is_failure() {
         result.extend([row.reason.clone(), one_line(&row.message)]);
     }

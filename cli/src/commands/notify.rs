@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use crate::cluster::ClusterArgs;
 use crate::exit_code::Failure;
 use crate::leader_wait::{MAX_WAIT, wait_before_poll, warn_if_operator_is_down};
-use crate::terminal;
+use crate::terminal::Styled;
 use crate::user_request::UserRequest;
 
 /// Options of `cabloy notify`.
@@ -79,10 +79,14 @@ fn print_answers(receivers: &[ReceiverStatus]) -> Result<(), Failure> {
         name, kind, error, ..
     } in receivers
     {
-        let answer = error.as_ref().map_or("delivered".to_owned(), |error| {
-            format!("FAILED {}", terminal::sanitize(error))
-        });
-        terminal::print(&format!("{name} ({kind}): {answer}\n"));
+        let answer = match error {
+            Some(error) => Styled::alarm("failed").then(format!(" {error}")),
+            None => "delivered".into(),
+        };
+        Styled::from(format!("{name} ({kind}): "))
+            .then(answer)
+            .then("\n")
+            .print();
     }
     if receivers.iter().any(|receiver| receiver.error.is_some()) {
         return Err(Failure::Shown);

@@ -10,7 +10,7 @@ use crate::exit_code::Failure;
 use crate::format::number;
 use crate::model::app::App;
 use crate::model::redis_load::{advice, cells, cpu_by_kind, memory_by_role, why_unknown};
-use crate::terminal::{self, Output};
+use crate::terminal::{self, Output, Styled};
 
 /// Options of `cabloy redis`.
 #[derive(Debug, Args)]
@@ -39,14 +39,14 @@ pub async fn run(args: RedisArgs) -> Result<(), Failure> {
     if let Some(output) = args.output {
         return output.print(&json!({"servers": app.redis_servers, "advice": advice(&app)}));
     }
-    terminal::print(&table(&app));
+    table(&app).print();
     Ok(())
 }
 
-fn table(app: &App) -> String {
+fn table(app: &App) -> Styled {
     let titles = ["SERVER", "ROLES", "CPU", "MEMORY", "CLIENTS", "POLICY"];
     let mut rows = vec![titles.map(str::to_owned).to_vec()];
-    let mut details = vec![Vec::new()];
+    let mut details = vec![Styled::default()];
     for load in &app.redis_servers {
         rows.push(
             [
@@ -63,19 +63,23 @@ fn table(app: &App) -> String {
             ),
             ("finished jobs:", load.finished_jobs.map(number)),
         ];
-        let errors = load
-            .errors
-            .iter()
-            .map(|error| ("UNKNOWN:", Some(error.clone())));
-        let lines = lines
-            .into_iter()
-            .chain(errors)
-            .filter_map(|(title, text)| Some(format!("  {title:<16}{}\n", text?)));
-        details.push(lines.collect());
+        let mut below = Styled::default();
+        for (title, text) in lines {
+            if let Some(text) = text {
+                let _ = writeln!(below, "  {title:<16}{text}");
+            }
+        }
+        for error in &load.errors {
+            below.push("  ");
+            below.push(Styled::alarm("unknown"));
+            let _ = writeln!(below, ":        {error}");
+        }
+        details.push(below);
     }
-    let mut text = String::new();
+    let mut text = Styled::default();
     for (row, details) in terminal::table(&rows).lines().zip(details) {
-        let _ = write!(text, "{row}\n{}", details.concat());
+        let _ = writeln!(text, "{row}");
+        text.push(details);
     }
     for advice in advice(app) {
         let _ = match advice.edit {

@@ -25,7 +25,7 @@ use crate::leader_wait::{
 use crate::model::app::App;
 use crate::model::failed_ticks::Repair;
 use crate::model::schedule::Schedule;
-use crate::terminal::{self, Output, quoted};
+use crate::terminal::{self, Output, Styled, quoted};
 use crate::user_request::{self, UserRequest};
 
 /// Time after which the command says why the run has not started.
@@ -82,8 +82,15 @@ fn parse_timeout(text: &str) -> Result<Duration, InvalidDuration> {
 impl RunArgs {
     /// Prints a line with the time of this computer.
     fn print(&self, text: &str) {
+        self.print_styled(text.into());
+    }
+
+    fn print_styled(&self, text: Styled) {
         if self.output.is_none() {
-            terminal::print(&format!("{}  {text}\n", clock(Timestamp::now())));
+            Styled::from(format!("{}  ", clock(Timestamp::now())))
+                .then(text)
+                .then("\n")
+                .print();
         }
     }
 
@@ -208,6 +215,9 @@ async fn follow(
     request: &Request,
     mut tracker: ProgressTracker<'_>,
 ) -> Result<(), Failure> {
+    if args.output.is_none() {
+        tracker.zone = Some(format::local_zone());
+    }
     let requested_at = Instant::now();
     let doctor = args.cluster.command("doctor");
     let (_, id) = request.run().unwrap_or_default();
@@ -248,7 +258,7 @@ async fn follow(
                     return args.print_result(id, "Done", "");
                 }
                 Progress::Failed(why) => {
-                    print(&format!("FAILED {why}"));
+                    args.print_styled(Styled::alarm("failed").then(format!(" {why}")));
                     let log = args.cluster.command(&log_arguments(&args.name));
                     print(&format!("{}: {log}", EN.to_read_log));
                     args.print_result(id, "Failed", why)?;
@@ -269,7 +279,9 @@ async fn follow(
 /// Explains why the run of a request has not started.
 fn waiting_cause(app: &App, name: &str) -> String {
     let shards = app.shards(name).unwrap_or_default();
-    let reported = shards.iter().find_map(|shard| shard.retry.clone());
+    let reported = shards
+        .iter()
+        .find_map(|shard| shard.retry_in(&format::local_zone()));
     match (reported, &app.leader) {
         (Some(cause), _) => cause,
         (None, Some(leader)) => format!("the agent in pod {} has not read the request", leader.pod),

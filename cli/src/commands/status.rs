@@ -15,7 +15,7 @@ use crate::exit_code::Failure;
 use crate::format;
 use crate::lookup::find;
 use crate::model::app::App;
-use crate::terminal::{self, Output};
+use crate::terminal::{self, Output, Styled};
 
 /// Interval at which `--watch` reads the state.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
@@ -46,7 +46,7 @@ pub struct StatusArgs {
 
 /// State for people and for scripts.
 struct Report {
-    text: String,
+    text: Styled,
     value: Value,
 }
 
@@ -60,7 +60,7 @@ pub async fn run(args: StatusArgs) -> Result<(), Failure> {
             if args.watch && std::io::stdout().is_terminal() {
                 terminal::print_plain(CLEAR_SCREEN);
             }
-            terminal::print(&report.text);
+            report.text.print();
         }
         if !args.watch {
             return Ok(());
@@ -110,7 +110,8 @@ async fn read(cluster: &Cluster, args: &StatusArgs) -> Result<Report, Failure> {
     }
 
     let mut apps = Vec::new();
-    let mut texts = Vec::new();
+    let mut text = Styled::default();
+    let zone = format::local_zone();
     for resource in &resources {
         let mut cluster = cluster.clone();
         let mut cluster_args = args.cluster.clone();
@@ -122,14 +123,17 @@ async fn read(cluster: &Cluster, args: &StatusArgs) -> Result<Report, Failure> {
         if resources.len() > 1 {
             cluster_args.app = Some(app.name.clone());
         }
-        texts.push(render::status(&app, &format::local_zone(), &cluster_args));
+        if !apps.is_empty() {
+            text.push("\n\n");
+        }
+        text.push(render::status(&app, &zone, &cluster_args));
         apps.push(app);
     }
     Ok(Report {
         text: if args.short {
-            short::table(&apps)
+            short::table(&apps, &zone)
         } else {
-            texts.join("\n\n")
+            text
         },
         value: match &apps[..] {
             [app] if !args.all_namespaces => json!(app),
@@ -144,7 +148,7 @@ fn report_of_one(app: &App, name: &str, cluster: &ClusterArgs) -> Result<Report,
         let tasks = app.startups.iter().map(|task| (task.name.as_str(), task));
         let task = find("startup task", tasks, name)?;
         return Ok(Report {
-            text: render::task(task, cluster),
+            text: render::task(task, &format::local_zone(), cluster),
             value: json!(task),
         });
     }

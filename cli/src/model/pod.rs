@@ -13,6 +13,7 @@ use k8s_openapi::api::{core::v1 as core, events::v1::Event};
 use kube::ResourceExt as _;
 use serde::Serialize;
 
+use crate::model::own_times::OwnTimes;
 use crate::model::run_log::log_container;
 
 /// Time for which the views mention the end of a container.
@@ -37,6 +38,9 @@ pub struct Pod {
     /// What the pod waits for, such as a startup task, and problems of its agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<String>,
+    /// Our times in these problems.
+    #[serde(skip)]
+    pub own_times: OwnTimes,
     /// The one of these problems that quotes Kubernetes.
     #[serde(skip)]
     pub fault: Option<PodFault>,
@@ -94,7 +98,12 @@ pub fn pod(
     let fault = pod_fault::find(pod, events, agent, now);
     let mut problems = Vec::from_iter(fault.as_ref().map(PodFault::to_string));
     problems.extend(agent.into_iter().flat_map(pod_problems));
+    let times = agent
+        .iter()
+        .flat_map(|agent| &agent.startups)
+        .filter_map(|task| task.until);
     Some(Pod {
+        own_times: OwnTimes::These(times.collect()),
         ready: status
             .iter()
             .flat_map(|status| status.conditions.iter().flatten())

@@ -22,6 +22,7 @@ use jiff::{Timestamp, tz::TimeZone};
 use serde::Serialize;
 
 use crate::format::zoned;
+use crate::model::own_times::OwnTimes;
 
 /// Number of coming ticks that are shown.
 const NEXT_TICKS: usize = 5;
@@ -52,6 +53,9 @@ pub struct Schedule {
     state: &'static str,
     #[serde(flatten, serialize_with = "serialize_problem")]
     pub evaluation: Evaluation,
+    /// Our times in the message of the evaluation.
+    #[serde(skip)]
+    pub own_times: OwnTimes,
     /// Who has suspended it, if that was done with `cabloy` or the dashboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suspension: Option<Suspension>,
@@ -61,6 +65,9 @@ pub struct Schedule {
     /// Progress of an open run whose first attempt did not succeed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry: Option<String>,
+    /// Time of its next attempt.
+    #[serde(skip)]
+    pub retry_at: Option<Timestamp>,
     /// Number of ticks that wait for a run to finish.
     pub waiting: u64,
     /// Last results, newest first.
@@ -216,6 +223,7 @@ impl Schedule {
         ]
         .contains(&evaluation.health)
             || evaluation.problem == Some(ProblemKind::ClockAhead);
+        let own_times = OwnTimes::of_evaluation(name, &evaluation, &status);
         let (when, time_zone) = match status.timetable {
             Some(NativeTimetable::Cron { pattern, time_zone }) => (pattern, time_zone),
             Some(NativeTimetable::Every(interval)) => {
@@ -238,6 +246,7 @@ impl Schedule {
             }),
             state: state_name(&evaluation, !status.results.is_empty()),
             evaluation,
+            own_times,
             suspension: None,
             next: match plan {
                 _ if is_stopped => Vec::new(),
@@ -247,6 +256,7 @@ impl Schedule {
             },
             runs: status.runs,
             retry: status.retry,
+            retry_at: status.retry_at,
             waiting: status.waiting,
             results: status.results,
             missed_ticks: status.missed_ticks,

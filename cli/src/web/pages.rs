@@ -21,8 +21,9 @@ pub use self::schedule::SchedulePage;
 use super::language::Words;
 use super::layout::Page;
 use super::widgets::{Choice, path_of, result_style, run_link, times};
-use crate::format::{in_zone, zoned};
+use crate::format::zoned;
 use crate::model::app::{App, AppState, MoveBar};
+use crate::model::own_times::OwnTimes;
 use crate::model::schedule::{Past, Schedule};
 
 type View<'a> = ScheduleView<'a, Schedule>;
@@ -274,7 +275,7 @@ impl SchedulesPage {
             startups: app
                 .startups
                 .iter()
-                .map(|startup| task(w, startup))
+                .map(|startup| task(w, startup, zone))
                 .collect(),
             receivers: app.receivers.iter().map(with_delivery).collect(),
             page,
@@ -385,11 +386,12 @@ fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
     for finding in shown(&app.diagnosis) {
         let kind = finding.kind();
         let is_fault = !finding.is_hint() && !finding.is_progress();
+        let text = OwnTimes::of_finding(app, finding).convert(&finding.text(w), zone);
         let mut problem = Problem {
             class: if is_fault { "failed" } else { "none" },
             title: w.reason(&finding.reason).to_owned(),
             link: None,
-            message: w.advised(&finding.reason, &in_zone(&finding.text(w), zone)),
+            message: w.advised(&finding.reason, &text),
         };
         // The usual advice would contradict the cause that Kubernetes names.
         if finding.pod.is_some() {
@@ -472,9 +474,11 @@ fn cause(w: &Words, schedule: &Schedule, local: &TimeZone) -> Option<String> {
     let is_run_problem = evaluation.problem.map(ProblemKind::advice) == Some(Advice::RunLog);
     let message = match schedule.results.iter().find(|run| run.has_failed()) {
         Some(failed) if is_run_problem => w.explain(&failed.reason, &failed.message),
-        _ => evaluation.advice(&schedule.name, Place::Namespace(&schedule.namespace)),
+        _ => {
+            let place = Place::Namespace(&schedule.namespace);
+            schedule.in_zone(&evaluation.advice(&schedule.name, place), local)
+        }
     };
-    let message = in_zone(&message, &schedule.zone(local));
     Some(w.advised(evaluation.problem.map_or("", ProblemKind::as_str), &message))
         .filter(|text| !text.is_empty())
 }
@@ -579,7 +583,7 @@ fn has_state(view: &View<'_>, key: &str) -> bool {
     }
 }
 
-fn task(w: &'static Words, task: &StartupStatus) -> Task {
+fn task(w: &'static Words, task: &StartupStatus, zone: &TimeZone) -> Task {
     let class = match task.state {
         StartupState::Pending | StartupState::Running => "none",
         StartupState::Done => "done",
@@ -592,7 +596,8 @@ fn task(w: &'static Words, task: &StartupStatus) -> Task {
         detail: String::new(),
         link: None,
         is_finished: matches!(task.state, StartupState::Done | StartupState::Failed),
-        message: task.message.clone().unwrap_or_default(),
+        message: OwnTimes::of_startups(std::slice::from_ref(task))
+            .convert(task.message.as_deref().unwrap_or_default(), zone),
         // A task that runs once per pod has no revision.
         can_repeat: task
             .revision

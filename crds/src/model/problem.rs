@@ -102,6 +102,8 @@ pub enum Trait {
     Urgent,
     /// It is a hint that can cost data, so the status shows it too.
     Caution,
+    /// Its message has times, and quotes nobody. So views show each time in the reader's zone.
+    OwnTimes,
 }
 
 /// Row of the table.
@@ -361,7 +363,7 @@ problems! {
         /// `timeout` of its attempt, and for a step of `fileVersion` at most `progressDeadlineSeconds` of the workload.
         ///
         /// Wait. If the migration hangs, and the edit would repair that, delete the pod that the message names.
-        AwaitingMigration: Transient, Pods, Operator, ClusterNotReady, None, [Progress];
+        AwaitingMigration: Transient, Pods, Operator, ClusterNotReady, None, [Progress, OwnTimes];
         /// Pods are being replaced.
         ///
         /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`.
@@ -409,7 +411,7 @@ problems! {
         ///
         /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
         /// `docs/guides/troubleshooting.md#a-node-is-lost`.
-        StartupSilent: Warning, App, Agent, WorkAtRisk, None;
+        StartupSilent: Warning, App, Agent, WorkAtRisk, None, [OwnTimes];
         /// A pod runs a new build under an old image tag, so a startup task has not run for it.
         ///
         /// Run `kubectl rollout restart`, so that all pods have the new build, and then `cabloy run startup/NAME`. Give
@@ -501,7 +503,7 @@ problems! {
         ///
         /// Check the work of the runs around that time. A master needs `appendonly yes` and `appendfsync always` to
         /// keep its data over a restart. See `docs/operate/backup.md#when-masters-lose-data`.
-        StateLost: Warning, Redis, Agent, WorkAtRisk, None;
+        StateLost: Warning, Redis, Agent, WorkAtRisk, None, [OwnTimes];
         /// Most masters have lost their data, and some are unreachable. The election waits until all masters can be
         /// reached.
         ///
@@ -614,7 +616,7 @@ problems! {
         ///
         /// If the agent was `OOMKilled`, raise `agent.resources.limits.memory`. See
         /// `docs/reference/limits.md#optional-tasks` and `docs/reference/limits.md#raise-the-memory`.
-        AgentTaskPaused: Warning, Pods, Agent, WorkAtRisk, None;
+        AgentTaskPaused: Warning, Pods, Agent, WorkAtRisk, None, [OwnTimes];
         /// A pod still leads or has an open run, although it should have ended. Its node is probably lost.
         ///
         /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
@@ -706,12 +708,12 @@ problems! {
         ///
         /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
         /// `docs/guides/troubleshooting.md#a-node-is-lost`.
-        RunSilent: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
+        RunSilent: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
         /// A tick did not run, and no run has succeeded since. No pod could start the tick in time.
         ///
         /// Run it with the command that `cabloy status` prints. A longer `catchUp.window` prevents this. See
         /// `docs/reference/runs.md#missed-ticks`.
-        TicksMissed: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
+        TicksMissed: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
         /// A tick is due, and nothing shows that it has started.
         ///
         /// Fix the cause that the message names, such as no leader, an unreachable app, or too many calls at once. See
@@ -721,7 +723,7 @@ problems! {
         /// ahead".
         ///
         /// Correct the clock, and then run `cabloy rewind`. See `docs/reference/runs.md#clocks`.
-        ClockAhead: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
+        ClockAhead: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
         /// The workloads have no pod that could run schedules.
         ///
         /// Scale a workload up.
@@ -805,7 +807,7 @@ problems! {
     ///
     /// Repeat them with `cabloy run NAME --failed`, or dismiss them. See
     /// `docs/reference/runs.md#failed-or-missed-ticks`.
-    TicksNotRepeated in SchedulesHealthy: Hint, Schedules, Schedule, None, None;
+    TicksNotRepeated in SchedulesHealthy: Hint, Schedules, Schedule, None, None, [OwnTimes];
 }
 
 #[cfg(test)]

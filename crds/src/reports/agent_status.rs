@@ -411,6 +411,9 @@ pub struct ScheduleStatus {
     pub delayed: Option<DelayedTick>,
     /// Progress of an open run whose first attempt did not succeed.
     pub retry: Option<String>,
+    /// Time of the next attempt that `retry` names. Agents up to 0.5.0 leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry_at: Option<Timestamp>,
     /// What the leader has done about requests. Agents before 0.2.0 leave it out.
     pub requests: Option<RequestReport>,
     /// Timetable of a native schedule. The resource has those of the others.
@@ -578,6 +581,14 @@ pub struct StartupStatus {
     /// Deadline of the running attempt. No other attempt starts earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Timestamp>,
+    /// Time that `message` names: a deadline, or that of the next attempt. Agents up to 0.5.0
+    /// leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<Timestamp>,
+    /// Reason of the last attempt of a failed task, such as `ConnectionBroke`. Agents up to 0.5.0
+    /// leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
     /// Whether the agent of that attempt has stopped sending heartbeats.
     #[serde(default, skip_serializing_if = "is_default")]
     pub silent: bool,

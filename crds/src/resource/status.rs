@@ -375,6 +375,8 @@ pub struct StartupStatus {
     pub attempt: Option<i32>,
     /// Reason why the task waits or has failed.
     pub message: Option<String>,
+    /// Deadline of the attempt for which the task waits, or time of its next one, in RFC 3339.
+    pub until: Option<String>,
 }
 
 /// State of a request for runs.

@@ -24,6 +24,7 @@ impl ActiveSchedule {
             NO_MEMORY_CAUSE.clone_into(&mut delayed.cause);
         }
         status.retry = Some(NO_MEMORY_CAUSE.to_owned());
+        status.retry_at = None;
         status
     }
 
@@ -68,6 +69,7 @@ impl ActiveSchedule {
                 pod: open.run.awaited_pod().map(|awaited| awaited.pod.clone()),
             })
         });
+        let (retry, retry_at) = self.open.values().find_map(|open| self.retry(open)).unzip();
         ScheduleStatus {
             timetable: None,
             ended: false,
@@ -100,7 +102,8 @@ impl ActiveSchedule {
                 .unwrap_or_default(),
             delayed: self.delayed(),
             requests: Some(self.request_report()),
-            retry: self.open.values().find_map(|open| self.retry(open)),
+            retry,
+            retry_at: retry_at.flatten(),
         }
     }
 
@@ -117,21 +120,24 @@ impl ActiveSchedule {
         })
     }
 
-    /// Describes a run whose first attempt did not succeed.
-    fn retry(&self, open: &OpenRun) -> Option<String> {
+    /// Describes a run whose first attempt did not succeed, with the time of its next one.
+    fn retry(&self, open: &OpenRun) -> Option<(String, Option<Timestamp>)> {
         let number = open.run.attempt()?.number;
         match (
             open.run.outcome(),
             open.run.next(&self.policy, Timestamp::MIN),
         ) {
-            (Some(outcome), NextStep::Wait(until)) => Some(format!(
-                "attempt {number}: {}: {}; the next one is at {until}",
-                outcome.reason, outcome.message
-            )),
-            _ if open.run.live_attempt().is_none() => {
-                Some(format!("attempt {} waits for its turn", number + 1))
+            (Some(outcome), NextStep::Wait(until)) => {
+                let text = format!(
+                    "attempt {number}: {}: {}; the next one is at {until}",
+                    outcome.reason, outcome.message
+                );
+                Some((text, Some(until)))
             }
-            _ => (number > 1).then(|| format!("attempt {number} runs")),
+            _ if open.run.live_attempt().is_none() => {
+                Some((format!("attempt {} waits for its turn", number + 1), None))
+            }
+            _ => (number > 1).then(|| (format!("attempt {number} runs"), None)),
         }
     }
 }

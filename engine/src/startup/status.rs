@@ -27,6 +27,8 @@ impl Task {
             pod: run.origin().map(|(_, pod)| pod.to_owned()),
             start: None,
             deadline: None,
+            until: None,
+            reason: None,
             message: String::new(),
         }
     }
@@ -83,6 +85,13 @@ impl Task {
             _ => (run, run.running()),
         };
         let silent = awaited.is_silent() && awaited.is_open(now);
+        let deadline = attempt.map(|attempt| attempt.deadline);
+        let (until, reason) = match step {
+            TaskStep::Own(NextStep::Wait(until)) => (Some(*until), None),
+            TaskStep::Own(NextStep::Finished(summary)) => (None, Some(summary.reason.clone())),
+            TaskStep::RetryAt(_, summary) => (None, Some(summary.reason.clone())),
+            _ => (deadline, None),
+        };
 
         StartupStatus {
             state,
@@ -91,7 +100,9 @@ impl Task {
             delegated: matches!(step, TaskStep::Delegated(_)),
             timed_out,
             start: run.running().and(run.origin()).map(|(at, _)| at),
-            deadline: attempt.map(|attempt| attempt.deadline),
+            deadline,
+            until,
+            reason,
             message,
             ..self.done_status(run)
         }

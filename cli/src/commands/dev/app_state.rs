@@ -55,6 +55,7 @@ fn startup(task: &StartupStatus) -> resource::StartupStatus {
         state: task.state,
         attempt: i32::try_from(task.attempt).ok(),
         message: Some(task.message.clone()),
+        until: task.until.map(|until| until.to_string()),
     }
 }
 

@@ -37,7 +37,7 @@ impl Printer {
 
     pub fn remark(&mut self, text: &str) {
         if self.remarks.insert(text.to_owned()) {
-            eprintln!("# {}", sanitize(&in_zone(text, &self.zone)));
+            eprintln!("# {}", sanitize(text));
         }
     }
 
@@ -52,7 +52,7 @@ impl Printer {
         let mut last_lines = VecDeque::<String>::new();
         let mut cursors = std::mem::take(&mut self.cursors);
         let mut take = |entry: Entry| match entry {
-            Entry::Remark(text) => self.remark(&text),
+            Entry::Remark(text) => self.remark(&in_zone(&text, &self.zone)),
             Entry::Line { pod, text } => {
                 self.has_lines = true;
                 let mut line = sanitize(&text.replace('\t', "    "));

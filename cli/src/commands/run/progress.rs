@@ -9,8 +9,10 @@ use cabloy_crds::task_id::TaskRevision;
 use cabloy_crds::termination::may_cause;
 use cabloy_engine::schedule::Timetable;
 use jiff::Timestamp;
+use jiff::tz::TimeZone;
 
 use crate::exit_code::Failure;
+use crate::format::zoned;
 use crate::model::app::App;
 use crate::terminal;
 use crate::user_request;
@@ -37,6 +39,8 @@ pub struct ProgressTracker<'a> {
     /// Number of all runs of a repair, whose shards differ.
     runs: Option<usize>,
     shards: BTreeMap<String, Seen>,
+    /// Zone in which a person reads the ticks. Scripts get them in RFC 3339.
+    pub zone: Option<TimeZone>,
 }
 
 #[derive(Default)]
@@ -59,6 +63,7 @@ impl<'a> ProgressTracker<'a> {
             ticks,
             runs: None,
             shards: BTreeMap::new(),
+            zone: None,
         })
     }
 
@@ -171,7 +176,10 @@ impl<'a> ProgressTracker<'a> {
                 .filter(|run| run.verdict != Verdict::Done)
             {
                 let shard = (shard != name).then(|| format!("{shard} "));
-                let tick = (self.ticks > 1).then(|| format!("{} ", run.tick));
+                let tick = (self.ticks > 1).then(|| match &self.zone {
+                    Some(zone) => format!("{} ", zoned(run.tick, zone)),
+                    None => format!("{} ", run.tick),
+                });
                 let which: String = shard.into_iter().chain(tick).collect();
                 parts.push(format!("{which}{}: {}", run.reason, run.message));
             }

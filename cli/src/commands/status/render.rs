@@ -17,13 +17,14 @@ use jiff::tz::TimeZone;
 use crate::cluster::ClusterArgs;
 use crate::format::{self, in_zone, span, zoned};
 use crate::model::app::{App, AppState, MoveBar};
+use crate::model::own_times::OwnTimes;
 use crate::model::queue_cells;
 use crate::model::schedule::{Past, Schedule};
 use crate::next_command::{next_command, text_of, with_context};
-use crate::terminal::{self, Emphasis, quoted, table, word};
+use crate::terminal::{self, Styled, cells, quoted};
 
 /// Returns the output of `cabloy status`. `command` returns another command for the same app.
-pub fn status(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> String {
+pub fn status(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
     let mut text = headline(app);
     if let Some(steps) = app.edit_steps(&EN) {
         let _ = writeln!(text, "{steps}");
@@ -34,42 +35,41 @@ pub fn status(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> String {
     if let Some(why) = &app.summary_only {
         let _ = writeln!(text, "Details are missing: {why}");
     }
-    text.push_str(&app_problems(app, cluster));
+    text.push(app_problems(app, zone, cluster));
     if !app.schedules.is_empty() {
-        let _ = write!(text, "\n{}", schedules(&app.schedules, app.read_at));
+        text.push(schedules(&app.schedules, app.read_at));
     }
     if !app.startups.is_empty() {
-        let titles = ["STARTUP TASK", "RESULT"].map(str::to_owned);
-        let mut rows = vec![titles.to_vec()];
+        let mut rows = vec![cells(["STARTUP TASK", "RESULT"])];
         rows.extend(app.startups.iter().map(startup));
-        let _ = write!(text, "\n{}", table(&rows));
+        text.push(paragraph(&rows));
     }
     if !app.receivers.is_empty() {
-        let titles = ["RECEIVER", "TYPE", "LAST DELIVERY"].map(str::to_owned);
-        let mut rows = vec![titles.to_vec()];
+        let mut rows = vec![cells(["RECEIVER", "TYPE", "LAST DELIVERY"])];
         rows.extend(
             app.receivers
                 .iter()
                 .map(|status| receiver(status, app.read_at)),
         );
-        let _ = write!(text, "\n{}", table(&rows));
+        text.push(paragraph(&rows));
     }
     let bars = app.move_bars();
     if !bars.is_empty() {
-        let titles = ["MOVE", "PROGRESS", "JOBS", "TIME LEFT"].map(str::to_owned);
-        let mut rows = vec![titles.to_vec()];
+        let mut rows = vec![cells(["MOVE", "PROGRESS", "JOBS", "TIME LEFT"])];
         rows.extend(bars.iter().map(|bar| move_row(bar, app.read_at)));
-        let _ = write!(text, "\n{}", table(&rows));
+        text.push(paragraph(&rows));
     }
-    let details = app_details(app, zone, cluster);
-    if !details.is_empty() {
-        let _ = write!(text, "\n{}", table(&details));
+    text.push(paragraph(&app_details(app, zone, cluster)));
+    let recent: Vec<_> = last_hour(app, cluster).iter().map(cells).collect();
+    text.then(paragraph(&recent))
+}
+
+/// Returns a table after an empty line, or nothing if it has no rows.
+fn paragraph(rows: &[Vec<Styled>]) -> Styled {
+    if rows.is_empty() {
+        return Styled::default();
     }
-    let recent = last_hour(app, cluster);
-    if !recent.is_empty() {
-        let _ = write!(text, "\n{}", table(&recent));
-    }
-    text
+    Styled::from("\n").then(Styled::table(rows))
 }
 
 /// Returns the exits of pods and the failures of jobs. They are no problems, but they often explain a complaint.
@@ -101,8 +101,8 @@ fn last_hour(app: &App, cluster: &ClusterArgs) -> Vec<Vec<String>> {
 
 /// Returns the problems that concern more than one schedule. They come before all tables, because they often explain
 /// those of the schedules.
-fn app_problems(app: &App, cluster: &ClusterArgs) -> String {
-    let mut text = String::new();
+fn app_problems(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
+    let mut text = Styled::default();
     let mut findings = app.problems.iter().chain(&app.diagnosis);
     let is_explained = findings
         .any(|finding| !finding.message.is_empty() && app.message.contains(&finding.message));
@@ -122,7 +122,7 @@ fn app_problems(app: &App, cluster: &ClusterArgs) -> String {
             continue;
         }
         let line = if is_of_app(app, finding) {
-            text_of(finding, cluster)
+            OwnTimes::of_finding(app, finding).convert(&text_of(finding, cluster), zone)
         } else if let Some(fault) = as_pod_fault(app, finding)
             && named_pods.insert(fault.pod.clone())
         {
@@ -135,10 +135,8 @@ fn app_problems(app: &App, cluster: &ClusterArgs) -> String {
             next_command(app, finding, cluster).map(|command| vec![String::new(), command]),
         );
     }
-    if !rows.is_empty() {
-        let _ = write!(text, "\n{}", table(&rows));
-    }
-    text
+    let rows: Vec<_> = rows.iter().map(cells).collect();
+    text.then(paragraph(&rows))
 }
 
 /// Describes a failed run as a fault of its pod, if Kubernetes knows that its app has ended.
@@ -176,7 +174,7 @@ fn is_of_app(app: &App, finding: &Finding) -> bool {
 }
 
 /// Returns the rows below the tables, which explain the states of schedules and pods.
-fn app_details(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Vec<String>> {
+fn app_details(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Vec<Styled>> {
     let mut details: Vec<_> = app
         .schedules
         .iter()
@@ -190,7 +188,7 @@ fn app_details(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Vec<Str
             _ => format!("FAILED {}: {}", run.result.reason, run.result.message),
         };
         let text = format!("{tick}, renamed or removed during the run: {result}");
-        vec![run.schedule.clone(), text.replace('\n', " ")]
+        cells([run.schedule.clone(), text.replace('\n', " ")])
     }));
     let is_new = |text: &str| {
         app.diagnosis
@@ -199,10 +197,10 @@ fn app_details(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Vec<Str
     };
     for pod in app.pods.iter().filter(|pod| !pod.draining) {
         if let Some(error) = pod.app_error.as_ref().filter(|error| is_new(error)) {
-            details.push(vec![
+            details.push(cells([
                 pod.name.clone(),
                 format!("the app is unhealthy: {error}"),
-            ]);
+            ]));
         }
         // The problems of the app include those of ready pods.
         if !pod.ready {
@@ -214,7 +212,7 @@ fn app_details(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Vec<Str
                     .is_some_and(|fault| fault.to_string() == *problem)
                     && findings.any(|finding| finding.pod.as_ref() == Some(&pod.name));
                 if !is_quoted {
-                    details.push(vec![pod.name.clone(), problem.clone()]);
+                    details.push(cells([&pod.name, &pod.own_times.convert(problem, zone)]));
                 }
             }
         }
@@ -223,16 +221,14 @@ fn app_details(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Vec<Str
 }
 
 /// Returns the output of `cabloy status NAME`.
-pub fn schedule(app: &App, schedule: &Schedule, zone: &TimeZone, cluster: &ClusterArgs) -> String {
+pub fn schedule(app: &App, schedule: &Schedule, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
     let name = &schedule.name;
     let now = app.read_at;
     let own = schedule.zone(zone);
-    let mut text = headline(app) + &app_problems(app, cluster);
-    let _ = write!(
-        text,
-        "\n{}\n",
-        schedules(std::slice::from_ref(schedule), now)
-    );
+    let mut text = headline(app)
+        .then(app_problems(app, zone, cluster))
+        .then(schedules(std::slice::from_ref(schedule), now))
+        .then("\n");
     for line in schedule
         .description
         .iter()
@@ -242,13 +238,13 @@ pub fn schedule(app: &App, schedule: &Schedule, zone: &TimeZone, cluster: &Clust
     }
     if !schedule.runs.is_empty() {
         let titles = ["OPEN RUN", "START", "ATTEMPT", "POD", "DEADLINE"];
-        let mut rows = vec![titles.map(str::to_owned).to_vec()];
+        let mut rows = vec![cells(titles)];
         let clock = |at: Timestamp| at.to_zoned(own.clone()).strftime("%T").to_string();
         rows.extend(schedule.runs.iter().map(|run| {
             let start = run
                 .start
                 .map(|at| format!("{} ({} ago)", clock(at), span(at, now)));
-            vec![
+            cells([
                 run.trigger
                     .clone()
                     .unwrap_or_else(|| format::tick(run.tick, &own, zone)),
@@ -259,14 +255,14 @@ pub fn schedule(app: &App, schedule: &Schedule, zone: &TimeZone, cluster: &Clust
                     || "-".to_owned(),
                     |at| format!("{} (in {})", clock(at), span(now, at)),
                 ),
-            ]
+            ])
         }));
         let times_in = fill(EN.times_in, &[&format::zone_name(&own)]);
-        let _ = writeln!(text, "\n{}{times_in}", table(&rows));
+        text.push(paragraph(&rows).then(times_in).then("\n"));
     }
     let mut lines: Vec<_> = details(app, schedule, zone, cluster)
         .into_iter()
-        .filter_map(|mut row| row.pop())
+        .filter_map(|row| row.last().map(ToString::to_string))
         .collect();
     lines.push(match &app.summary_only {
         _ if schedule.is_open() && cabloy_crds::task_id::is_native(name) => {
@@ -286,86 +282,85 @@ pub fn schedule(app: &App, schedule: &Schedule, zone: &TimeZone, cluster: &Clust
         cluster.command("history"),
         quoted(name)
     ));
-    format!("{text}\n{}\n", lines.join("\n"))
+    text.then(format!("\n{}\n", lines.join("\n")))
 }
 
-fn schedules(schedules: &[Schedule], now: Timestamp) -> String {
+fn schedules(schedules: &[Schedule], now: Timestamp) -> Styled {
     let last = format!("LAST {MAX_RESULTS}");
     let titles = ["SCHEDULE", "RUNS", "LAST", "RESULT", "NEXT", &last];
-    let mut rows = vec![titles.map(str::to_owned).to_vec()];
+    let mut rows = vec![cells(titles)];
     rows.extend(ScheduleView::all(schedules).map(|view| row_of_shards(&view, now)));
-    table(&rows)
+    paragraph(&rows)
 }
 
 /// Returns one row for all shards of a schedule. It counts those that are ok, and shows the worst one.
-fn row_of_shards(view: &ScheduleView<'_, Schedule>, now: Timestamp) -> Vec<String> {
+fn row_of_shards(view: &ScheduleView<'_, Schedule>, now: Timestamp) -> Vec<Styled> {
     let mut cells = row(view.worst, now);
     if let Some((ok, all)) = view.count(Health::Ok) {
-        view.name.clone_into(&mut cells[0]);
+        cells[0] = view.name.into();
         let open = view.shards.iter().filter(|shard| shard.is_open()).count();
         cells[3] = match (view.worst.evaluation.health, open) {
-            (Health::Ok, 0) => format!("{ok}/{ok} ok"),
-            (Health::Ok, _) => format!("{ok}/{ok} ok, {open} open"),
-            _ => format!("{ok}/{all} ok, {}", cells[3]),
+            (Health::Ok, 0) => format!("{ok}/{ok} ok").into(),
+            (Health::Ok, _) => format!("{ok}/{ok} ok, {open} open").into(),
+            _ => Styled::from(format!("{ok}/{all} ok, ")).then(cells[3].clone()),
         };
     }
     cells
 }
 
 /// Returns the output of `cabloy status NAME` for a schedule with shards.
-pub fn shards(app: &App, shards: &[Schedule], zone: &TimeZone, cluster: &ClusterArgs) -> String {
+pub fn shards(app: &App, shards: &[Schedule], zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
     let last = format!("LAST {MAX_RESULTS}");
     let titles = ["SHARD", "RUNS", "LAST", "RESULT", "NEXT", &last, "POD"];
-    let mut rows = vec![titles.map(str::to_owned).to_vec()];
+    let mut rows = vec![cells(titles)];
     for shard in shards {
-        let pod = shard.pod().unwrap_or("-").to_owned();
+        let pod = shard.pod().unwrap_or("-").into();
         rows.push([row(shard, app.read_at), vec![pod]].concat());
     }
     let details: Vec<_> = shards
         .iter()
         .flat_map(|shard| details(app, shard, zone, cluster))
         .collect();
-    let gap = if details.is_empty() { "" } else { "\n" };
-    format!(
-        "{}\n{}{gap}{}",
-        headline(app) + &app_problems(app, cluster),
-        table(&rows),
-        table(&details)
-    )
+    headline(app)
+        .then(app_problems(app, zone, cluster))
+        .then(paragraph(&rows))
+        .then(paragraph(&details))
 }
 
 /// Returns the last delivery to a receiver. The problems of the app have its error.
-fn receiver(receiver: &ReceiverStatus, now: Timestamp) -> Vec<String> {
+fn receiver(receiver: &ReceiverStatus, now: Timestamp) -> Vec<Styled> {
     let last = receiver
         .delivered_at
         .map(|at| format!("{} ago", span(at, now)));
-    let last = last.unwrap_or_else(|| "none yet".to_owned());
-    let failed = receiver.error.as_ref().map_or("", |_| "; FAILED since");
+    let mut last = Styled::from(last.as_deref().unwrap_or("none yet"));
+    if receiver.error.is_some() {
+        last = last.then("; ").then(Styled::alarm("failed")).then(" since");
+    }
     vec![
-        receiver.name.clone(),
-        receiver.kind.clone(),
-        format!("{last}{failed}"),
+        receiver.name.as_str().into(),
+        receiver.kind.as_str().into(),
+        last,
     ]
 }
 
-fn move_row(bar: &MoveBar, now: Timestamp) -> Vec<String> {
-    vec![
+fn move_row(bar: &MoveBar, now: Timestamp) -> Vec<Styled> {
+    cells([
         bar.role.clone(),
         terminal::bar(bar.moved.unsigned_abs(), bar.all.unsigned_abs()),
         format!("{}/{}", bar.moved, bar.all),
         bar.end.map_or_else(|| "-".to_owned(), |end| span(now, end)),
-    ]
+    ])
 }
 
-pub fn app_state(app: &App) -> String {
+pub fn app_state(app: &App) -> Styled {
     match app.state {
-        AppState::Ok => word(EN.ok, Emphasis::Plain),
-        AppState::Attention => word(EN.attention, Emphasis::Alarm),
-        AppState::NotReady => word(EN.not_ready, Emphasis::Alarm),
+        AppState::Ok => EN.ok.to_lowercase().into(),
+        AppState::Attention => Styled::alarm(EN.attention),
+        AppState::NotReady => Styled::alarm(EN.not_ready),
     }
 }
 
-fn headline(app: &App) -> String {
+fn headline(app: &App) -> Styled {
     let state = app_state(app);
     let ready = app.pods.iter().filter(|pod| pod.ready).count();
     let leader = match &app.leader {
@@ -378,16 +373,18 @@ fn headline(app: &App) -> String {
     };
     let context = app.context.as_ref();
     let context = context.map(|context| format!("context {context}, "));
-    format!(
-        "{}   {state}   {ready} of {} pods ready   {leader}   ({}namespace {})\n",
-        app.name,
+    let rest = format!(
+        "   {ready} of {} pods ready   {leader}   ({}namespace {})\n",
         app.pods.len(),
         context.unwrap_or_default(),
         app.namespace
-    )
+    );
+    Styled::from(format!("{}   ", app.name))
+        .then(state)
+        .then(rest)
 }
 
-fn row(schedule: &Schedule, now: Timestamp) -> Vec<String> {
+fn row(schedule: &Schedule, now: Timestamp) -> Vec<Styled> {
     let last = schedule.results.first();
     let health = schedule.evaluation.health;
     let evaluation = &schedule.evaluation;
@@ -398,12 +395,11 @@ fn row(schedule: &Schedule, now: Timestamp) -> Vec<String> {
                 Some(ProblemKind::TickFailed | ProblemKind::TickUnknown)
             ) =>
         {
-            format!("{} {}", health.words().to_uppercase(), run.reason)
+            Styled::alarm(&health.words()).then(format!(" {}", run.reason))
         }
-        _ if evaluation.needs_attention() || health == Health::Suspended => {
-            health.words().to_uppercase()
-        }
-        _ => health.words(),
+        _ if evaluation.needs_attention() => Styled::alarm(&health.words()),
+        _ if health == Health::Suspended => health.words().to_uppercase().into(),
+        _ => health.words().into(),
     };
     let running = if schedule.runs.is_empty() || health == Health::Running {
         ""
@@ -417,36 +413,40 @@ fn row(schedule: &Schedule, now: Timestamp) -> Vec<String> {
     let dash = || "-".to_owned();
     let zone = schedule.time_zone.as_ref();
     let zone = zone.map(|zone| format!(" ({zone})"));
+    let symbols: String = schedule.last_outcomes().into_iter().map(symbol).collect();
     vec![
-        schedule.name.clone(),
-        format!("{}{}", schedule.when, zone.unwrap_or_default()),
-        last.map_or_else(dash, |last| format!("{} ago", span(last.at, now))),
-        format!("{result}{running}{waiting}"),
+        schedule.name.as_str().into(),
+        format!("{}{}", schedule.when, zone.unwrap_or_default()).into(),
+        last.map_or_else(dash, |last| format!("{} ago", span(last.at, now)))
+            .into(),
+        result.then(running).then(waiting),
         schedule
             .next
             .first()
-            .map_or_else(dash, |next| format!("in {}", span(now, *next))),
-        schedule.last_outcomes().into_iter().map(symbol).collect(),
+            .map_or_else(dash, |next| format!("in {}", span(now, *next)))
+            .into(),
+        symbols.into(),
     ]
 }
 
 /// Returns the name that `cabloy run` accepts, and the state.
-fn startup(task: &StartupStatus) -> Vec<String> {
-    let emphasis = match task.state {
-        StartupState::Failed => Emphasis::Alarm,
-        _ => Emphasis::Plain,
+fn startup(task: &StartupStatus) -> Vec<Styled> {
+    let word = EN.startup(task.state);
+    let state = match task.state {
+        StartupState::Failed => Styled::alarm(word),
+        _ => word.to_lowercase().into(),
     };
-    vec![
-        TaskId::Startup(&task.name).to_string(),
-        word(EN.startup(task.state), emphasis),
-    ]
+    vec![TaskId::Startup(&task.name).to_string().into(), state]
 }
 
 /// Returns the output of `cabloy status startup/NAME`.
-pub fn task(task: &StartupStatus, cluster: &ClusterArgs) -> String {
+pub fn task(task: &StartupStatus, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
     let mut row = startup(task);
-    row.extend(task.message.clone());
-    let mut text = table(&[row]);
+    if let Some(message) = &task.message {
+        let times = OwnTimes::of_startups(std::slice::from_ref(task));
+        row.push(times.convert(message, zone).into());
+    }
+    let mut text = Styled::table(&[row]);
     if task.state == StartupState::Failed {
         let arguments = log_arguments(&TaskId::Startup(&task.name).to_string());
         let _ = writeln!(text, "{}: {}", EN.to_read_log, cluster.command(&arguments));
@@ -487,7 +487,7 @@ fn details(
     schedule: &Schedule,
     zone: &TimeZone,
     cluster: &ClusterArgs,
-) -> Vec<Vec<String>> {
+) -> Vec<Vec<Styled>> {
     let name = &schedule.name;
     let own = schedule.zone(zone);
     let mut findings =
@@ -495,7 +495,7 @@ fn details(
     let finding = findings.find(|finding| finding.task.as_ref() == Some(name));
     let evaluation = &schedule.evaluation;
     let run = cluster.command("run");
-    let message = in_zone(&evaluation.message.replace('\n', " "), &own);
+    let message = schedule.in_zone(&evaluation.message.replace('\n', " "), zone);
     let failed = schedule.results.iter().find(|run| run.has_failed());
     let failure = failed.map_or_else(|| message.clone(), |run| describe_failure(run, &own));
 
@@ -557,14 +557,14 @@ fn details(
         None => Vec::new(),
     };
     if !evaluation.needs_attention() && !evaluation.message.is_empty() {
-        lines.insert(0, in_zone(&evaluation.message, &own));
+        lines.insert(0, schedule.in_zone(&evaluation.message, zone));
     }
     lines.extend(schedule.suspended_by(&EN, zone));
     lines.extend(finding.and_then(|finding| next_command(app, finding, cluster)));
     let names = std::iter::once(name.clone()).chain(std::iter::repeat(String::new()));
     names
         .zip(lines)
-        .map(|(name, line)| vec![name, line])
+        .map(|(name, line)| cells([name, line]))
         .collect()
 }
 
@@ -752,5 +752,16 @@ queue   [#####---------------] 25%   50000/200000   12s
         let text = status(&app, &zone(), &ClusterArgs::default());
         let expected = format!("TickFailed   pod web-0, during nightly-report: {cause}");
         assert_eq!(text.lines().nth(2), Some(expected.as_str()), "{text}");
+    }
+
+    #[test]
+    fn the_command_of_a_schedule_is_shown_as_the_user_wrote_it() {
+        let command = "node export.js --since 2026-12-01T00:00:00Z --state NOT_FAILED";
+        let mut app = state(&json!({}));
+        app.schedules[0].target = command.into();
+        let text = schedule(&app, &app.schedules[0], &zone(), &ClusterArgs::default());
+        let printed = text.with_colours();
+        assert!(printed.contains(&format!("Calls {command}\n")), "{printed}");
+        assert!(printed.contains("\x1b[31mFAILED\x1b[0m ServerError"));
     }
 }

@@ -2,34 +2,37 @@
 
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::texts::EN;
+use jiff::tz::TimeZone;
 
 use super::render::app_state;
 use crate::model::app::{App, AppState};
-use crate::terminal;
+use crate::model::own_times::OwnTimes;
+use crate::terminal::{Styled, cells};
 
-pub fn table(apps: &[App]) -> String {
+pub fn table(apps: &[App], zone: &TimeZone) -> Styled {
     let titles = ["NAMESPACE", "NAME", "STATE", "READY", "PROBLEM"];
-    let mut rows = vec![titles.map(str::to_owned).to_vec()];
-    rows.extend(apps.iter().map(row));
-    terminal::table(&rows)
+    let mut rows = vec![cells(titles)];
+    rows.extend(apps.iter().map(|app| row(app, zone)));
+    Styled::table(&rows)
 }
 
-fn row(app: &App) -> Vec<String> {
+fn row(app: &App, zone: &TimeZone) -> Vec<Styled> {
     let ready = app.pods.iter().filter(|pod| pod.ready).count();
     let problem = match app.diagnosis.iter().find(|finding| !finding.is_hint()) {
         Some(finding) => {
             let (reason, line) = app.problem_line(finding, &EN);
+            let line = OwnTimes::of_finding(app, finding).convert(&line, zone);
             format!("{reason}: {line}")
         }
         None if app.state == AppState::NotReady => app.message.clone(),
         None => "-".to_owned(),
     };
     vec![
-        app.namespace.clone(),
-        app.name.clone(),
+        app.namespace.as_str().into(),
+        app.name.as_str().into(),
         app_state(app),
-        format!("{ready}/{}", app.pods.len()),
-        one_line(&problem),
+        format!("{ready}/{}", app.pods.len()).into(),
+        one_line(&problem).into(),
     ]
 }
 
@@ -49,7 +52,10 @@ mod tests {
             diagnosis: Vec::new(),
             ..failing.clone()
         };
-        let rows: Vec<_> = table(&[failing, healthy]).lines().map(one_line).collect();
+        let rows: Vec<_> = table(&[failing, healthy], &TimeZone::UTC)
+            .lines()
+            .map(one_line)
+            .collect();
         assert_eq!(rows.len(), 3);
         assert!(rows[1].starts_with(&start), "{rows:?}");
         assert_eq!(rows[2], "shop shop ok 1/2 -");

@@ -112,7 +112,7 @@ impl SchedulePage {
                 .flat_map(|shard| open_runs(w, app, shard, zone))
                 .collect(),
             retry: if schedule.runs.is_empty() {
-                schedule.retry.clone()
+                schedule.retry_in(zone)
             } else {
                 None
             },

@@ -344,6 +344,7 @@ fn startup(task: agent_status::StartupStatus) -> StartupStatus {
         revision: Some(task.revision).filter(|revision| !revision.is_empty()),
         state: task.state,
         attempt: i32::try_from(task.attempt).ok(),
+        until: task.until.map(|until| until.to_string()),
         message: Some(task.message).filter(|message| !message.is_empty()),
     }
 }

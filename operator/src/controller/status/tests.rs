@@ -118,6 +118,8 @@ fn warm() -> agent_status::StartupStatus {
         lost_pod: None,
         delegated: false,
         timed_out: false,
+        until: None,
+        reason: None,
         name: "warm-up".into(),
         revision: String::new(),
         state: StartupState::Done,

@@ -148,6 +148,8 @@ fn a_task_that_a_pod_has_left_to_another_workload_is_no_success_of_its_own() {
             lost_pod: None,
             delegated,
             timed_out: false,
+            until: None,
+            reason: None,
             message: String::new(),
         };
         let mut status = AgentStatus {
