@@ -12,7 +12,7 @@ use redis::{RedisError, RedisResult};
 use super::script::{self, Keys};
 use crate::redis::Server;
 use crate::redis::dial::{self, Connection};
-use crate::redis::error::{NodeError, classify};
+use crate::redis::error::{Detail, NodeError, classify};
 use crate::redis::info::{Info, OLDEST_VERSION};
 use cabloy_crds::names::KEY_PREFIX;
 
@@ -71,10 +71,11 @@ pub(super) async fn check_writes(
         .map_err(|error| explain_permission_error(&error))?;
     match denied_command {
         None => Ok(WriteCheck { run_id, is_full }),
-        Some(command) => Err(NodeError {
-            kind: ErrorKind::NoPermission,
-            message: format!("+{command} {}", acl_patterns()),
-        }),
+        Some(command) => Err(NodeError::new(
+            ErrorKind::NoPermission,
+            format!("+{command} {}", acl_patterns()),
+        )
+        .with_detail(Detail::DeniedCommand)),
     }
 }
 
@@ -86,8 +87,7 @@ fn acl_patterns() -> String {
 /// Names the missing permission if the user may run scripts but not access the keys.
 fn explain_permission_error(error: &RedisError) -> NodeError {
     let mut error = classify(error);
-    if error.kind == ErrorKind::NoPermission && !error.message.starts_with('+') {
-        // A message that starts with `+` already names a command that the user may not run.
+    if error.detail == Detail::DeniedKeys {
         error.message = acl_patterns();
     }
     error

@@ -136,10 +136,10 @@ impl ServerIdentities {
                 return Ok(());
             }
             // A majority could rest on a master that has forgotten its promise.
-            return Err(NodeError {
-                kind: ErrorKind::NoPermission,
-                message: "+info in scripts, which only a single master can do without".to_owned(),
-            });
+            return Err(NodeError::new(
+                ErrorKind::NoPermission,
+                "+info in scripts, which only a single master can do without",
+            ));
         };
         let mut known = self.known.lock();
         known.remove(&(node, lane as usize));
@@ -149,10 +149,7 @@ impl ServerIdentities {
                 (true, false) => "two servers answer at this address".to_owned(),
                 (false, true) => format!("it is the same server as master {}", other + 1),
             };
-            return Err(NodeError {
-                kind: ErrorKind::Protocol,
-                message,
-            });
+            return Err(NodeError::new(ErrorKind::Protocol, message));
         }
         known.insert((node, lane as usize), run_id.clone());
         Ok(())
@@ -435,10 +432,7 @@ impl CommandConnection {
                     }
                     Err(missed) => {
                         self.missed_timeout = Some(missed);
-                        let error = NodeError {
-                            kind: ErrorKind::Timeout,
-                            message: "no answer".into(),
-                        };
+                        let error = NodeError::new(ErrorKind::Timeout, "no answer");
                         self.answer(call, Err(error.kind));
                         self.record_command_error(&error);
                         if has_sentinels {
@@ -607,10 +601,7 @@ fn configuration_warning(eviction_policy: Option<&str>, hides_restarts: bool) ->
 }
 
 fn full_error() -> NodeError {
-    NodeError {
-        kind: ErrorKind::OutOfMemory,
-        message: "OOM".to_owned(),
-    }
+    NodeError::new(ErrorKind::OutOfMemory, "OOM")
 }
 
 fn closed_error() -> NodeError {
@@ -675,10 +666,10 @@ impl WakeSubscriber {
     }
 
     fn report_no_permission(&self, master: &Server) {
-        let error = NodeError {
-            kind: ErrorKind::NoPermission,
-            message: format!("+subscribe &{KEY_PREFIX}*"),
-        };
+        let error = NodeError::new(
+            ErrorKind::NoPermission,
+            format!("+subscribe &{KEY_PREFIX}*"),
+        );
         let before = self.health.lock().wake_error.replace(error.clone());
         if before.is_none() {
             warn!(node = master.name, %error, "cannot subscribe");

@@ -41,10 +41,10 @@ pub(super) fn error_if_too_slow(round_trip: Duration, timeout: Duration) -> Opti
     };
     let measured = round_trip.as_millis();
     let limit = timeout.as_millis();
-    (measured >= limit).then(|| NodeError {
-        kind: ErrorKind::Timeout,
-        message: format!(
-            "a round trip takes {measured} ms, and the lease allows {limit} ms: {fix}"
-        ),
+    (measured >= limit).then(|| {
+        NodeError::new(
+            ErrorKind::Timeout,
+            format!("a round trip takes {measured} ms, and the lease allows {limit} ms: {fix}"),
+        )
     })
 }

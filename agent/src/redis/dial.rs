@@ -31,7 +31,7 @@ use self::sentinel::Sentinels;
 use self::server_error::refusal_despite_password;
 pub(crate) use self::server_error::refusal_text;
 use super::Server;
-use super::error::{MAX_CLIENTS, NodeError, classify_io};
+use super::error::{NodeError, classify_io};
 use super::reply_limit::{Buffered, Limited};
 use super::silence;
 use super::tcp::tcp;
@@ -130,10 +130,7 @@ pub(crate) async fn with_connect_timeout<T>(
     let result = match resolve(server).await {
         Ok(()) => match tokio::time::timeout(CONNECT_TIMEOUT, attempt).await {
             Ok(result) => result,
-            Err(_elapsed) => Err(NodeError {
-                kind: ErrorKind::Timeout,
-                message: "no connection".into(),
-            }),
+            Err(_elapsed) => Err(NodeError::new(ErrorKind::Timeout, "no connection")),
         },
         Err(error) => Err(error),
     };
@@ -263,10 +260,7 @@ async fn open(
                 )
                 && has_too_many_clients(address).await =>
         {
-            Err(NodeError {
-                kind: ErrorKind::Unreachable,
-                message: MAX_CLIENTS.to_owned(),
-            })
+            Err(NodeError::max_clients())
         }
         // A server with TLS closes the connection at the first plain command, without a reason.
         Err(error)
@@ -274,20 +268,20 @@ async fn open(
                 && error.kind == ErrorKind::Unreachable
                 && tls::answers_in_tls(address).await =>
         {
-            Err(NodeError {
-                kind: ErrorKind::Tls,
-                message: "the port needs TLS: add tls: {} to the connection".to_owned(),
-            })
+            Err(NodeError::new(
+                ErrorKind::Tls,
+                "the port needs TLS: add tls: {} to the connection",
+            ))
         }
         Err(error)
             if error.kind == ErrorKind::WrongPassword
                 && login.username().is_none()
                 && needs_no_password(address, tls).await =>
         {
-            Err(NodeError {
-                kind: ErrorKind::WrongPassword,
-                message: "the server has no password: remove passwordSecretRef".to_owned(),
-            })
+            Err(NodeError::new(
+                ErrorKind::WrongPassword,
+                "the server has no password: remove passwordSecretRef",
+            ))
         }
         Err(error) if error.kind == ErrorKind::WrongPassword => {
             Err(refusal_despite_password(address, tls, login)

@@ -14,19 +14,9 @@ use cabloy_redlock::ErrorKind;
 use redis::RedisError;
 use tokio_rustls::rustls::{self, AlertDescription, CertificateError};
 
-/// Error of a connection with TLS to a port without it.
-pub(super) const PLAIN_PORT: &str = "the port speaks no TLS: name the TLS port, or remove tls";
-
 /// Error of a server that keeps only a part of the keys.
 const IN_CLUSTER: &str =
     "it is part of a Redis Cluster; CabloyJS needs a server without cluster mode";
-
-/// Error of a server that executes no command until a script has ended.
-const BUSY: &str = "BUSY: it runs a slow script";
-
-/// Error of a server that accepts no further connection.
-pub(super) const MAX_CLIENTS: &str =
-    "it has reached its maxclients: raise it, or close other clients";
 
 /// Texts with which versions of Redis deny a command of a script.
 const SCRIPT_DENIALS: [&str; 2] = [
@@ -51,21 +41,67 @@ const WRITE_REFUSALS: [(&str, &str); 4] = [
 pub struct NodeError {
     /// Category of the error.
     pub kind: ErrorKind,
-    /// Error code of Redis or of the operating system.
+    /// Case within that category.
+    pub detail: Detail,
+    /// Cause for people. Code decides by `kind` and `detail`.
     pub message: String,
 }
 
+/// Cases of errors that callers treat in a way of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Detail {
+    /// The user may not run a command. The message names it.
+    DeniedCommand,
+    /// The user may not access a key or channel. In a script, Redis 7.0 reports a denied command
+    /// in the same way.
+    DeniedKeys,
+    /// The server lacks a command.
+    UnknownCommand,
+    /// The server executes no command until a script has ended.
+    Busy,
+    /// The server accepts no further connection.
+    MaxClients,
+    /// A connection with TLS has reached a port without it.
+    PlainPort,
+    /// The category says all that callers need.
+    Other,
+}
+
 impl NodeError {
+    /// Creates an error without a special case.
+    pub(crate) fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
+        Self {
+            kind,
+            detail: Detail::Other,
+            message: message.into(),
+        }
+    }
+
+    pub(crate) fn with_detail(self, detail: Detail) -> Self {
+        Self { detail, ..self }
+    }
+
+    pub(super) fn max_clients() -> Self {
+        let message = "it has reached its maxclients: raise it, or close other clients";
+        Self::new(ErrorKind::Unreachable, message).with_detail(Detail::MaxClients)
+    }
+
+    pub(super) fn plain_port() -> Self {
+        let message = "the port speaks no TLS: name the TLS port, or remove tls";
+        Self::new(ErrorKind::Tls, message).with_detail(Detail::PlainPort)
+    }
+
     /// Returns whether the server has not answered at all.
     pub(crate) fn is_silence(&self) -> bool {
         matches!(self.kind, ErrorKind::Unreachable | ErrorKind::Timeout)
-            && self.message != MAX_CLIENTS
+            && self.detail != Detail::MaxClients
     }
 
     /// Returns whether the server has executed nothing, and is likely to accept the same command later.
     #[must_use]
     pub fn is_temporary_refusal(&self) -> bool {
-        matches!(self.kind, ErrorKind::Loading | ErrorKind::OutOfMemory) || self.message == BUSY
+        matches!(self.kind, ErrorKind::Loading | ErrorKind::OutOfMemory)
+            || self.detail == Detail::Busy
     }
 }
 
@@ -109,7 +145,7 @@ impl From<RedisError> for NodeError {
 pub(crate) fn classify_io(error: &io::Error) -> NodeError {
     let tls = error.get_ref().and_then(|inner| inner.downcast_ref());
     if let Some(error) = tls {
-        return tls_error(describe_tls(error));
+        return classify_tls(error);
     }
     let (kind, message) = match error.kind() {
         io::ErrorKind::TimedOut => (ErrorKind::Timeout, "no answer".to_owned()),
@@ -124,11 +160,11 @@ pub(crate) fn classify_io(error: &io::Error) -> NodeError {
         // The host name cannot be resolved.
         _ => (ErrorKind::Unreachable, error.to_string()),
     };
-    NodeError { kind, message }
+    NodeError::new(kind, message)
 }
 
-/// Returns what a person can do about an error of TLS.
-fn describe_tls(error: &rustls::Error) -> String {
+/// Returns an error of TLS with what a person can do about it.
+fn classify_tls(error: &rustls::Error) -> NodeError {
     use AlertDescription as Alert;
     use CertificateError as Bad;
     let text = match error {
@@ -142,7 +178,7 @@ fn describe_tls(error: &rustls::Error) -> String {
         }) => {
             let expected = expected.to_str();
             let names: Vec<_> = presented.iter().map(|name| bare_name(name)).collect();
-            return if names.is_empty() {
+            return tls_error(if names.is_empty() {
                 format!("the server's certificate has no subjectAltName: issue one for {expected}")
             } else {
                 let names = names.join(", ");
@@ -150,7 +186,7 @@ fn describe_tls(error: &rustls::Error) -> String {
                     "the server's certificate is not for {expected}: write one of its names \
                      in tls.serverName: {names}"
                 )
-            };
+            });
         }
         rustls::Error::InvalidCertificate(Bad::Expired | Bad::ExpiredContext { .. }) => {
             "the server's certificate has expired"
@@ -164,15 +200,15 @@ fn describe_tls(error: &rustls::Error) -> String {
             | Alert::CertificateUnknown
             | Alert::CertificateExpired,
         ) => "the server refuses the client certificate",
-        rustls::Error::InvalidMessage(_) => PLAIN_PORT,
+        rustls::Error::InvalidMessage(_) => return NodeError::plain_port(),
         // For example, the certificate is of X.509 version 1.
         rustls::Error::InvalidCertificate(Bad::Other(_) | Bad::BadEncoding) => {
             "the server's certificate is not one of a server: issue one with CA:FALSE and a \
              subjectAltName, signed by the authority in tls.caSecretRef"
         }
-        error => return error.to_string(),
+        error => return tls_error(error.to_string()),
     };
-    text.to_owned()
+    tls_error(text.to_owned())
 }
 
 /// Returns the name in `DnsName("redis")` or `IpAddress(10.0.0.1)`.
@@ -185,10 +221,7 @@ fn bare_name(name: &str) -> &str {
 
 /// Returns an error of a TLS connection.
 pub(super) fn tls_error(message: String) -> NodeError {
-    NodeError {
-        kind: ErrorKind::Tls,
-        message,
-    }
+    NodeError::new(ErrorKind::Tls, message)
 }
 
 /// Returns the command between `before` and a quotation mark in an error text.
@@ -237,10 +270,7 @@ pub(crate) fn classify(error: &RedisError) -> NodeError {
     let first = errors.and_then(|errors| Some(RedisError::from(errors.first()?.1.clone())));
     let error = first.as_ref().unwrap_or(error);
     if is_of_cluster(error) {
-        return NodeError {
-            kind: ErrorKind::Protocol,
-            message: IN_CLUSTER.to_owned(),
-        };
+        return NodeError::new(ErrorKind::Protocol, IN_CLUSTER);
     }
     let text = error.to_string();
     let code = error.code().unwrap_or_default();
@@ -270,39 +300,41 @@ pub(crate) fn classify(error: &RedisError) -> NodeError {
         ErrorKind::Protocol
     };
     let unknown = ["unknown command '", "unknown command `"];
-    let message = if let Some(command) = refused {
-        format!("+{command}")
+    let with = |detail, message: &str| NodeError::new(kind, message).with_detail(detail);
+    let other = |message: &str| NodeError::new(kind, message);
+    if let Some(command) = refused {
+        with(Detail::DeniedCommand, &format!("+{command}"))
     } else if kind == ErrorKind::NoPermission {
-        "access to these keys or channels".to_owned()
+        with(Detail::DeniedKeys, "access to these keys or channels")
     } else if let Some((_, reason)) = refuses_writes {
-        (*reason).to_owned()
+        other(reason)
     } else if needs_password {
-        "the server needs a password: write passwordSecretRef".to_owned()
+        other("the server needs a password: write passwordSecretRef")
     } else if has("NEWERFORMAT") {
         let number = text.split(' ').next_back().unwrap_or("?");
         let supported = Format::NUMBER;
-        format!(
+        other(&format!(
             "a newer version wrote its ledger in format {number}, and this version reads up \
              to format {supported}"
-        )
+        ))
     } else if code == "BUSY" || text.contains(" is busy running a ") {
         // A refused `SELECT` has no code, only the text.
-        BUSY.to_owned()
+        with(Detail::Busy, "BUSY: it runs a slow script")
     } else if text.contains("refused to switch database") {
-        "it does not have this database: write another db, such as 0".to_owned()
+        other("it does not have this database: write another db, such as 0")
     } else if let Some(command) = unknown
         .iter()
         .find_map(|before| named_command(&text, before))
     {
-        format!("it does not know the command {command}")
+        let message = format!("it does not know the command {command}");
+        with(Detail::UnknownCommand, &message)
     } else if code.is_empty() {
-        error.category().to_owned()
+        other(error.category())
     } else if kind == ErrorKind::Protocol {
-        first_sentence(code, error.detail().unwrap_or_default()).into()
+        other(&first_sentence(code, error.detail().unwrap_or_default()))
     } else {
-        code.to_owned()
-    };
-    NodeError { kind, message }
+        other(code)
+    }
 }
 
 #[cfg(test)]
@@ -315,5 +347,29 @@ mod tests {
             first_sentence("ERR", "This instance can't run 'AUTH s3cret'. Sorry"),
             "ERR This instance can't run"
         );
+    }
+
+    #[test]
+    fn each_answer_that_callers_treat_in_its_own_way_has_its_detail() {
+        for (answer, detail) in [
+            (
+                "NOPERM User a has no permissions to run the 'set' command",
+                Detail::DeniedCommand,
+            ),
+            ("NOPERM No permissions to access a key", Detail::DeniedKeys),
+            (
+                "ERR unknown command 'UNLINK', with args",
+                Detail::UnknownCommand,
+            ),
+            ("BUSY Redis is busy running a script.", Detail::Busy),
+            (
+                "ERR the proxy does not know the command +set",
+                Detail::Other,
+            ),
+        ] {
+            let value = redis::parse_redis_value(format!("-{answer}\r\n").as_bytes());
+            let error = value.and_then(redis::Value::extract_error).unwrap_err();
+            assert_eq!(classify(&error).detail, detail, "{answer}");
+        }
     }
 }

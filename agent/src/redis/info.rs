@@ -92,13 +92,13 @@ impl Info {
         let version = self.version.as_deref().unwrap_or_default();
         let mut numbers = version.split('.').map(str::parse::<u32>);
         match (numbers.next(), numbers.next()) {
-            (Some(Ok(major)), Some(Ok(minor))) if (major, minor) < oldest => Err(NodeError {
-                kind: ErrorKind::Protocol,
-                message: format!(
+            (Some(Ok(major)), Some(Ok(minor))) if (major, minor) < oldest => Err(NodeError::new(
+                ErrorKind::Protocol,
+                format!(
                     "it is Redis {major}.{minor}, which is too old: use version {}.{} or later",
                     oldest.0, oldest.1
                 ),
-            }),
+            )),
             _ => Ok(()),
         }
     }

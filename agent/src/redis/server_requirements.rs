@@ -14,7 +14,7 @@ use redis::Cmd;
 
 use super::Server;
 use super::dial::Connection;
-use super::error::NodeError;
+use super::error::{Detail, NodeError};
 use super::info::{Info, OLDEST_VERSION, Version};
 use super::role_connections::connect;
 
@@ -90,13 +90,13 @@ impl Requirements {
     /// Fails if the server may evict keys that the role needs.
     pub(crate) fn check_policy(&self, info: &Info) -> Result<(), NodeError> {
         match info.evicting_policy() {
-            Some(policy) if self.keeps_keys => Err(NodeError {
-                kind: ErrorKind::Protocol,
-                message: format!(
+            Some(policy) if self.keeps_keys => Err(NodeError::new(
+                ErrorKind::Protocol,
+                format!(
                     "it may evict the role's data, because its maxmemory-policy is {policy}: \
                      set it to noeviction"
                 ),
-            }),
+            )),
             _ => Ok(()),
         }
     }
@@ -128,15 +128,10 @@ async fn connect_to_master(server: &Server, needs: &Requirements) -> Result<Conn
     let written = needs.noop_write().exec_async(&mut connection).await;
     match written.map_err(NodeError::from) {
         Err(error) if error.kind == ErrorKind::NoPermission && needs.only_publishes => {}
-        Err(error) if refuses_keys(&error) && needs.prefix.is_none() => {}
+        Err(error) if error.detail == Detail::DeniedKeys && needs.prefix.is_none() => {}
         written => written?,
     }
     Ok(connection)
-}
-
-/// Returns whether the user may run the command, but not with these keys.
-fn refuses_keys(error: &NodeError) -> bool {
-    error.kind == ErrorKind::NoPermission && !error.message.starts_with('+')
 }
 
 async fn check_two_keys(
@@ -159,7 +154,7 @@ async fn check_two_keys(
         .map_err(NodeError::from)
     {
         // The write has tested the keys.
-        Err(error) if refuses_keys(&error) => Ok(()),
+        Err(error) if error.detail == Detail::DeniedKeys => Ok(()),
         Err(error) if error.kind == ErrorKind::NoPermission && !needs.runs_scripts => Ok(()),
         result => result,
     }
@@ -180,18 +175,15 @@ async fn check_further_connections(
             Err(error) if error.kind == ErrorKind::ReadOnly => {
                 let message =
                     "some connections reach a replica: name the master alone, or its sentinels";
-                return Err(NodeError {
-                    kind: error.kind,
-                    message: message.to_owned(),
-                });
+                return Err(NodeError::new(error.kind, message));
             }
             connected => connected?,
         };
         if first.run_id.is_some() && Info::read(&connection).await?.run_id != first.run_id {
-            return Err(NodeError {
-                kind: ErrorKind::Protocol,
-                message: "several servers answer at this address: name one of them".to_owned(),
-            });
+            return Err(NodeError::new(
+                ErrorKind::Protocol,
+                "several servers answer at this address: name one of them",
+            ));
         }
     }
     Ok(())

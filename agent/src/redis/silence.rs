@@ -75,7 +75,7 @@ mod tests {
         ] {
             tokio::time::advance(Duration::from_secs(after)).await;
             let message = String::new();
-            record(&server, Some(&NodeError { kind, message }));
+            record(&server, Some(&NodeError::new(kind, message)));
             assert_eq!(duration(&server).as_secs(), expected, "{kind:?}");
         }
     }

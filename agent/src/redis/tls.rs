@@ -22,7 +22,7 @@ use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::client::WebPkiServerVerifier;
 use tokio_rustls::{TlsConnector, rustls};
 
-use super::error::{NodeError, PLAIN_PORT, classify_io, tls_error};
+use super::error::{Detail, NodeError, classify_io, tls_error};
 use super::self_signed::Verifier;
 use super::tcp::tcp;
 use cabloy_crds::digest;
@@ -169,7 +169,7 @@ impl Tls {
         let handshake = TlsConnector::from(Arc::clone(&self.config)).connect(name, tcp);
         tokio::select! {
             done = handshake => done.map_err(|error| classify_io(&error)),
-            () = until_plain_answer(address) => Err(tls_error(PLAIN_PORT.to_owned())),
+            () = until_plain_answer(address) => Err(NodeError::plain_port()),
         }
     }
 }
@@ -213,6 +213,6 @@ pub(super) async fn answers_in_tls(address: &HostPort) -> bool {
     };
     match tls.handshake(address, tcp).await {
         Ok(_) => true,
-        Err(error) => error.kind == ErrorKind::Tls && error.message != PLAIN_PORT,
+        Err(error) => error.kind == ErrorKind::Tls && error.detail != Detail::PlainPort,
     }
 }

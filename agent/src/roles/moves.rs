@@ -303,8 +303,7 @@ impl Mover {
         result: Result<(), Error>,
         servers: &[&OpenServer],
     ) -> Result<(), Error> {
-        if let Err(Error::Refused(address, reason)) = &result
-            && !reason.contains('+')
+        if let Err(Error::Refused(address, _)) = &result
             && let Some(server) = servers.iter().find(|server| server.address() == *address)
         {
             checks::check_commands(server, &self.key("scratch")).await?;

@@ -221,10 +221,10 @@ impl Lists {
                 self.memory = self.measure().await?;
             }
             if self.memory.is_short() {
-                return Err(NodeError {
-                    kind: ErrorKind::OutOfMemory,
-                    message: "more than 90 % of maxmemory is used".to_owned(),
-                });
+                return Err(NodeError::new(
+                    ErrorKind::OutOfMemory,
+                    "more than 90 % of maxmemory is used",
+                ));
             }
             if index == 0 {
                 // A user who may push but not trim would let the lists grow without end.

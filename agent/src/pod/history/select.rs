@@ -114,10 +114,10 @@ async fn run(
 
         let (read, newest): Reply = call.invoke_async(&mut lists.connection).await?;
         if read.is_empty() {
-            return Err(NodeError {
-                kind: ErrorKind::Protocol,
-                message: "the script has read no history".to_owned(),
-            });
+            return Err(NodeError::new(
+                ErrorKind::Protocol,
+                "the script has read no history",
+            ));
         }
         histories.extend(read);
         ends.extend(newest);

@@ -246,10 +246,7 @@ impl Sentinels {
         }
         let mut deadline = Instant::now() + CONNECT_TIMEOUT;
         let mut replies = Vec::new();
-        let mut failure = NodeError {
-            kind: ErrorKind::Timeout,
-            message: "no sentinel answers".to_owned(),
-        };
+        let mut failure = NodeError::new(ErrorKind::Timeout, "no sentinel answers");
         while let Ok(Some((address, reply))) = timeout_at(deadline, pending.next()).await {
             match reply {
                 Ok(reply) => {
@@ -261,13 +258,10 @@ impl Sentinels {
                     };
                     deadline = deadline.min(Instant::now() + max_wait);
                 }
-                Err(NodeError { kind, message }) => {
+                Err(NodeError { kind, message, .. }) => {
                     // The other sentinels can hide this failure. Polls are too frequent for DEBUG.
                     tracing::trace!(sentinel = %address, error = message, "a sentinel fails");
-                    failure = NodeError {
-                        kind,
-                        message: format!("sentinel {address}: {message}"),
-                    };
+                    failure = NodeError::new(kind, format!("sentinel {address}: {message}"));
                 }
             }
         }
@@ -302,10 +296,10 @@ impl Sentinels {
             .await?;
         *idle.lock() = Some(connection);
         let Some((host, port)) = master? else {
-            return Err(NodeError {
-                kind: ErrorKind::Protocol,
-                message: format!("it knows no master with the name {}", self.name),
-            });
+            return Err(NodeError::new(
+                ErrorKind::Protocol,
+                format!("it knows no master with the name {}", self.name),
+            ));
         };
         // An access control list may allow only the first command.
         Ok(Reply::new(

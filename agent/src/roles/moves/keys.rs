@@ -87,7 +87,9 @@ impl Mover {
         let mut write = script(WRITE_ORIGINALS_MARKER, &[self.key("originals")]);
         match from.query(write.arg(millis(RETENTION))).await {
             // Nobody deletes keys on a server that takes no writes.
-            Err(error @ Error::Refused(..)) if self.spec.is_optional => {
+            Err(error @ (Error::Refused(..) | Error::CommandDenied(..)))
+                if self.spec.is_optional =>
+            {
                 tracing::debug!(%error, "copies keys without a marker");
                 Ok(())
             }

@@ -173,6 +173,7 @@ async fn give_up(register: &Register, error: &Error, failures: u32) {
         | Error::Unconfirmed(..)
         | Error::CheckFailed(_)
         | Error::Refused(..)
+        | Error::CommandDenied(..)
         | Error::TooLarge(..) => Delay::Stuck(message),
     };
     tracing::warn!(%error, "cannot switch the app to another server");

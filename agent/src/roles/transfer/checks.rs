@@ -8,7 +8,7 @@ use cabloy_redlock::ErrorKind;
 use redis::{RedisResult, Value};
 
 use super::server::{Error, OpenServer, command, script};
-use crate::redis::error::{NodeError, classify};
+use crate::redis::error::{Detail, NodeError, classify};
 use crate::redis::info::Info;
 use crate::redis::server_requirements::{Requirements, check_server};
 
@@ -40,7 +40,7 @@ pub(crate) async fn check_commands(server: &OpenServer, scratch: &str) -> Result
         let Err(error) = answer.map_err(|error| classify(&error)) else {
             continue;
         };
-        if error.message.starts_with('+') || error.message.contains("does not know the command") {
+        if matches!(error.detail, Detail::DeniedCommand | Detail::UnknownCommand) {
             refused.push(format!("+{}", name.to_lowercase()));
         } else if error.kind == ErrorKind::NoPermission {
             let keys = scratch.split("cabloy-agent:").next().unwrap_or_default();

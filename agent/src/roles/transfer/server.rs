@@ -12,7 +12,7 @@ use crate::bullmq::scan::Scan;
 use crate::limits;
 use crate::redis::Server;
 use crate::redis::dial::{Connection, FAILOVER, MasterStatus};
-use crate::redis::error::{NodeError, classify, classify_io};
+use crate::redis::error::{Detail, NodeError, classify, classify_io};
 use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::{RoleConnections, connect_to_read};
 
@@ -28,6 +28,9 @@ pub(crate) enum Error {
     NoConnection(String, NodeError),
     #[error("{0} refused a command ({1})")]
     Refused(String, String),
+    /// The error names the permission that the user lacks.
+    #[error("{0} refused a command ({1})")]
+    CommandDenied(String, NodeError),
     #[error("{0} may no longer be the master, because {1}")]
     Unconfirmed(String, &'static str),
     #[error("a job or key on {0} cannot move, because {1}")]
@@ -48,6 +51,7 @@ impl Error {
             Self::CheckFailed(_) | Self::OwnershipUnclear(..) => WaitReason::CheckFailed,
             Self::NoConnection(..)
             | Self::Refused(..)
+            | Self::CommandDenied(..)
             | Self::Unconfirmed(..)
             | Self::TooLarge(..) => WaitReason::ServerFailed,
         }
@@ -149,6 +153,7 @@ impl OpenServer {
             ErrorKind::OutOfMemory => {
                 Error::Refused(address, "it is full: raise its maxmemory".to_owned())
             }
+            _ if error.detail == Detail::DeniedCommand => Error::CommandDenied(address, error),
             _ => Error::Refused(address, error.to_string()),
         }
     }

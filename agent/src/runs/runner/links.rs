@@ -187,10 +187,7 @@ impl Link {
                 |process| format!("{channel}:{process}"),
             )
         };
-        let failure = |kind, message: &str| NodeError {
-            kind,
-            message: message.to_owned(),
-        };
+        let failure = |kind, message: &str| NodeError::new(kind, message);
         let direct_channel = channel_for(Some(&self.process));
         let channels = [channel, &direct_channel];
         let opened = async {
