@@ -1,6 +1,7 @@
 //! Turns the advice in the table of problems into a command for the user's cluster. This module does no I/O.
 
 use cabloy_crds::diagnosis::Finding;
+use cabloy_crds::former;
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::problem::Advice;
 use cabloy_crds::texts::EN;
@@ -49,14 +50,37 @@ pub fn next_command(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Opti
 /// Returns the text of a problem. The command in the description of a pod gets the user's context.
 pub fn text_of(finding: &Finding, cluster: &ClusterArgs) -> String {
     let text = finding.text(&EN);
-    if finding.pod.is_none() {
-        return text;
+    match former::command_of(finding) {
+        Some(command) => text.replacen(command, &with_context(command, cluster), 1),
+        None => text,
     }
-    with_context(&text, cluster)
 }
 
-/// Adds the user's context to the command in a text.
-pub fn with_context(text: &str, cluster: &ClusterArgs) -> String {
-    let options = cluster.connection_options();
-    text.replacen(" --namespace ", &format!("{options} --namespace "), 1)
+/// Adds the user's context to a command of `kubectl`.
+pub fn with_context(command: &str, cluster: &ClusterArgs) -> String {
+    format!("{command}{}", cluster.connection_options())
+}
+
+#[cfg(test)]
+mod tests {
+    use cabloy_crds::problem::ProblemKind;
+
+    use super::*;
+
+    #[test]
+    fn only_our_command_gets_the_context_and_not_one_that_the_message_quotes() {
+        let command = "kubectl describe pod web-0 --namespace shop";
+        let quoted = "probe kubectl get --namespace a failed";
+        let finding = Finding {
+            pod: Some("web-0".into()),
+            command: Some(command.into()),
+            ..Finding::new(ProblemKind::AppUnhealthy, format!("{quoted}; {command}"))
+        };
+        let mut cluster = ClusterArgs::default();
+        cluster.context = Some("prod".into());
+        assert_eq!(
+            text_of(&finding, &cluster),
+            format!("{quoted}; {command} --context prod")
+        );
+    }
 }

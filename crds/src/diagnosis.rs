@@ -29,6 +29,10 @@ pub struct Finding {
     pub task: Option<String>,
     /// Pod whose status in Kubernetes the message quotes.
     pub pod: Option<String>,
+    /// Location of the problem, such as a file or the address of a server. The message has it too.
+    pub path: Option<String>,
+    /// Command of `kubectl` that shows more about the pod. The message has it too.
+    pub command: Option<String>,
     /// Reason of the problem that causes this one.
     pub caused_by: Option<String>,
     /// Number of schedules that cannot run because of this problem.
@@ -100,6 +104,7 @@ impl From<&Problem> for Finding {
         };
         Self {
             task: TaskId::from_path(path).map(|task| task.to_string()),
+            path: Some(path.clone()),
             ..Self::new(problem.reason, format!("{path}: {}", problem.message))
         }
     }
@@ -454,6 +459,7 @@ mod tests {
             });
             assert_eq!(finding.kind(), TickFailed);
             assert_eq!(finding.message, message);
+            assert_eq!(finding.path.as_deref(), path);
             assert_eq!(finding.task.as_deref(), task);
         }
     }

@@ -3,12 +3,18 @@
 //! Resources and files of 0.1.0-alpha.1 (format 1) are translated when they are read. Agents and operators of
 //! 0.1.0-alpha.2 run beside new ones, so reports are translated in both directions.
 
+mod messages;
+
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use serde::de::Error as _;
 use serde_json::{Value, json};
 
+pub use self::messages::{
+    BEFORE_EDIT, command_of, is_missing_program, path_of, reason_of_failed_startup, split_edit,
+    split_stored_error,
+};
 #[cfg(feature = "crd")]
 pub use self::resource::{Former, task_text};
 #[cfg(feature = "crd")]

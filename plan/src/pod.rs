@@ -16,7 +16,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 use kube_core::ResourceExt as _;
 
-use crate::pod_fault::{dated_eviction, describe, has_ended, last_end};
+use crate::pod_fault::{self, dated_eviction, has_ended, last_end};
 use crate::pod_fields::{revision, was_ready};
 
 /// Delay after which a pod that has not terminated in time counts as lost.
@@ -58,6 +58,8 @@ pub struct AgentPod {
     pub agent_image: Option<String>,
     /// Why the pod does not work, if Kubernetes knows that.
     pub fault: Option<String>,
+    /// Command of `kubectl` that `fault` ends with.
+    pub fault_command: Option<String>,
     /// Whether the agent's container runs.
     pub agent_runs: bool,
     /// Whether the agent's container has ended and restarts. It then uses the pod's files, which may be old.
@@ -110,6 +112,7 @@ impl AgentPod {
             .and_then(|status| status.container_statuses.as_ref())
             .into_iter()
             .flatten();
+        let fault = pod_fault::find(pod, &[], None, now);
         Some(Self {
             name: pod.name_any(),
             uid: pod.uid().unwrap_or_default(),
@@ -130,7 +133,8 @@ impl AgentPod {
             }),
             was_ready: status.is_some_and(was_ready),
             agent_image: agent.and_then(|agent| agent.image.clone()),
-            fault: describe(pod, now),
+            fault: fault.as_ref().map(ToString::to_string),
+            fault_command: fault.map(|fault| fault.command),
             agent_runs,
             agent_restarts: !agent_runs && agent_state.and_then(last_end).is_some(),
             synced_config_hash: pod.annotations().get(CONFIG_SYNCED).cloned(),
@@ -156,10 +160,12 @@ impl AgentPod {
     #[must_use]
     pub fn recently_evicted(pod: &Pod, now: Timestamp) -> Option<Self> {
         let (at, _) = dated_eviction(pod)?;
+        let fault = pod_fault::find(pod, &[], None, now);
         (now.duration_since(at) < REPLACEMENT_TIME).then(|| Self {
             name: pod.name_any(),
             revision: revision(pod).to_owned(),
-            fault: describe(pod, now),
+            fault: fault.as_ref().map(ToString::to_string),
+            fault_command: fault.map(|fault| fault.command),
             ..Self::default()
         })
     }

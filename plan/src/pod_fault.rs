@@ -61,7 +61,11 @@ pub struct PodFault {
     /// Kubernetes' word for the fault, such as `CrashLoopBackOff`.
     pub reason: String,
     cause: String,
-    /// Command that shows more, after its purpose.
+    /// The same cause for a view that shows the reason beside it.
+    short_cause: String,
+    /// What the command shows, such as `its log`.
+    pub purpose: &'static str,
+    /// Command of `kubectl` that shows more.
     pub command: String,
 }
 
@@ -70,16 +74,26 @@ impl PodFault {
         Self {
             pod: pod.name_any(),
             reason: reason.unwrap_or("NotReady").to_owned(),
+            short_cause: cause.clone(),
             cause,
-            command: describe_command(pod),
+            purpose: "more",
+            command: describe_command(&pod.name_any(), &pod.namespace().unwrap_or_default()),
         }
+    }
+
+    /// Creates a fault of which Kubernetes' reason and message say all.
+    fn quoted(pod: &Pod, reason: Option<&str>, message: Option<&str>) -> Self {
+        let mut fault = Self::new(pod, reason, quote(reason, message));
+        if message.is_some() {
+            fault.short_cause = quote(None, message);
+        }
+        fault
     }
 
     /// Returns the fault for a view that shows reason and command beside it.
     #[must_use]
     pub fn line(&self) -> String {
-        let cause = self.cause.replacen(&format!("{}: ", self.reason), "", 1);
-        format!("pod {}: {cause}", self.pod)
+        format!("pod {}: {}", self.pod, self.short_cause)
     }
 }
 
@@ -87,8 +101,8 @@ impl fmt::Display for PodFault {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
-            "pod {}: {}; {}",
-            self.pod, self.cause, self.command
+            "pod {}: {}; {}: {}",
+            self.pod, self.cause, self.purpose, self.command
         )
     }
 }
@@ -254,8 +268,11 @@ fn unschedulable(pod: &Pod, now: Timestamp) -> Option<PodFault> {
     {
         return None;
     }
-    let cause = quote(scheduled.reason.as_deref(), scheduled.message.as_deref());
-    Some(PodFault::new(pod, scheduled.reason.as_deref(), cause))
+    Some(PodFault::quoted(
+        pod,
+        scheduled.reason.as_deref(),
+        scheduled.message.as_deref(),
+    ))
 }
 
 fn time_without_sandbox(pod: &Pod, now: Timestamp) -> Option<SignedDuration> {
@@ -276,11 +293,7 @@ fn missing_sandbox(pod: &Pod, events: &[Event], now: Timestamp) -> Option<PodFau
     };
     if let Some(warning) = events::newest_warning(events, pod, delay) {
         let reason = warning.reason.as_deref();
-        return Some(PodFault::new(
-            pod,
-            reason,
-            quote(reason, warning.note.as_deref()),
-        ));
+        return Some(PodFault::quoted(pod, reason, warning.note.as_deref()));
     }
     if waited < SANDBOX_TIME {
         return None;
@@ -381,13 +394,6 @@ fn container_fault(
         return None;
     }
 
-    let prefix = if state.waiting.is_some() {
-        "CrashLoopBackOff: "
-    } else if container.ready {
-        "restarts repeatedly: "
-    } else {
-        ""
-    };
     let reason = if state.waiting.is_some() {
         Some("CrashLoopBackOff")
     } else if is_killed {
@@ -395,13 +401,23 @@ fn container_fault(
     } else {
         end.reason.as_deref()
     };
-    let cause = format!("{prefix}{}", describe_end(pod, container, end, events));
-    let mut fault = PodFault::new(pod, reason, cause);
+    let how = describe_end(pod, container, end, events);
+    let mut fault = if state.waiting.is_some() {
+        PodFault {
+            cause: format!("CrashLoopBackOff: {how}"),
+            ..PodFault::new(pod, reason, how)
+        }
+    } else if container.ready {
+        PodFault::new(pod, reason, format!("restarts repeatedly: {how}"))
+    } else {
+        PodFault::new(pod, reason, how)
+    };
     if !is_sigkill(end) && !is_killed {
         // While a container does not run, kubelet serves its last log.
         let previous = if is_running { " --previous" } else { "" };
+        fault.purpose = "its log";
         fault.command = format!(
-            "its log: kubectl logs {} --container {}{previous} --namespace {}",
+            "kubectl logs {} --container {}{previous} --namespace {}",
             pod.name_any(),
             container.name,
             pod.namespace().unwrap_or_default()
@@ -447,12 +463,13 @@ fn cannot_start(
         ""
     };
     let reason = waiting.reason.as_deref();
-    let cause = quote(reason, waiting.message.as_deref());
-    PodFault::new(
-        pod,
-        reason,
-        format!("{} cannot start: {cause}{advice}", subject(pod, container)),
-    )
+    let quoted = PodFault::quoted(pod, reason, waiting.message.as_deref());
+    let sentence = |why: &str| format!("{} cannot start: {why}{advice}", subject(pod, container));
+    PodFault {
+        cause: sentence(&quoted.cause),
+        short_cause: sentence(&quoted.short_cause),
+        ..quoted
+    }
 }
 
 /// Returns the last end of a container.
@@ -540,12 +557,10 @@ fn subject(pod: &Pod, container: &ContainerStatus) -> String {
     }
 }
 
-pub(crate) fn describe_command(pod: &Pod) -> String {
-    let namespace = pod.namespace().unwrap_or_default();
-    format!(
-        "more: kubectl describe pod {} --namespace {namespace}",
-        pod.name_any()
-    )
+/// Returns the command that shows the state and the Events of a pod.
+#[must_use]
+pub fn describe_command(pod: &str, namespace: &str) -> String {
+    format!("kubectl describe pod {pod} --namespace {namespace}")
 }
 
 fn false_condition<'a>(pod: &'a Pod, type_: &str) -> Option<&'a PodCondition> {

@@ -102,7 +102,8 @@ fn container_end(pod: &Pod, events: &[Event]) -> Option<(Timestamp, String)> {
     if is_planned || is_crash_loop(container, end, at) {
         return None;
     }
-    Some((at, format!("{cause} [{}]", describe_command(pod))))
+    let command = describe_command(&pod.name_any(), &pod.namespace().unwrap_or_default());
+    Some((at, format!("{cause} [more: {command}]")))
 }
 
 fn is_crash_loop(

@@ -24,7 +24,7 @@ const OUTPUT_MS = 500;
 
 /**
  * @typedef {(Quote & ({end: 'exited', code: number} | {end: 'killed', signal: string, memory?: Shortage}
- *   | {end: 'stopped', cause: StopCause})) | {end: 'cannotStart', error: string}} Ending
+ *   | {end: 'stopped', cause: StopCause})) | {end: 'cannotStart', error: string, notFound?: boolean}} Ending
  */
 
 /** macOS has no /proc. Its init removes ended processes, so there a signal shows whether a group is alive. */
@@ -51,7 +51,11 @@ class Command {
     this.key = env.CABLOY_IDEMPOTENCY_KEY;
     this.isStartup = String(env.CABLOY_NAME).startsWith('startup/');
     /** @type {Promise<Ending>} It resolves when no process of the group is left. */
-    this.ended = this.run(argv, env, new Output(fifos)).catch(error => ({ end: 'cannotStart', error: error.message }));
+    this.ended = this.run(argv, env, new Output(fifos)).catch(error => ({
+      end: 'cannotStart',
+      error: error.message,
+      notFound: error.code === 'ENOENT' && error.path === argv[0],
+    }));
   }
 
   /** @type {(argv: string[], env: NodeJS.ProcessEnv, output: Output) => Promise<Ending>} */

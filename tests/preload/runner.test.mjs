@@ -113,7 +113,7 @@ describe('the runner', { concurrency: true }, () => {
     const pod = await start(context, { fails: ['sh', '-c', 'echo no ink >&2; exit 3'], dies: ['sh', '-c', 'kill -9 $$'], typo: ['knexx'] });
     assert.deepEqual(await pod.run({ command: 'fails' }), { end: 'exited', code: 3, line: 'no ink' });
     assert.deepEqual(await pod.run({ command: 'dies' }), { end: 'killed', signal: 'SIGKILL', line: '' });
-    assert.deepEqual(await pod.run({ command: 'typo' }), { end: 'cannotStart', error: 'spawn knexx ENOENT' });
+    assert.deepEqual(await pod.run({ command: 'typo' }), { end: 'cannotStart', error: 'spawn knexx ENOENT', notFound: true });
   });
 
   for (const [cause, stop] of Object.entries({

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use cabloy_crds::former;
 use cabloy_crds::problem::{Advice, Layer};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use kube::Api;
@@ -23,10 +24,8 @@ impl Cluster {
             if kind.layer() != Layer::Redis || kind.advice() == Advice::None {
                 continue;
             }
-            let is_subject = |host: &&&str| finding.message.starts_with(&format!("{host}:"));
-            if let Some((name, namespace)) = hosts
-                .iter()
-                .find(is_subject)
+            if let Some((name, namespace)) = former::path_of(finding)
+                .and_then(|address| hosts.get(address.split_once(':')?.0))
                 .and_then(|host| service_of(host))
                 && self.lacks_pods(name, namespace).await
             {

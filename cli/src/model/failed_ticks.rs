@@ -1,7 +1,7 @@
 //! Finds what `cabloy run --failed` repeats, and what `cabloy dismiss` dismisses. This module does no I/O.
 
 use anyhow::anyhow;
-use cabloy_crds::agent_status::Feature;
+use cabloy_crds::agent_status::{Feature, FinishedRun};
 use cabloy_crds::failed_ticks::FailedTickRange;
 use cabloy_crds::request::person_of;
 use cabloy_crds::task_id::TaskId;
@@ -99,6 +99,19 @@ impl<'a> Repair<'a> {
 
     /// Returns one line for each range, with its last error if the leader still has that.
     pub fn lines(&self, texts: &Texts, zone: &TimeZone) -> Vec<String> {
+        self.lines_without(None, texts, zone)
+    }
+
+    /// Does the same, but leaves out the error of a run that the reader has seen.
+    pub fn lines_without(
+        &self,
+        seen: Option<&FinishedRun>,
+        texts: &Texts,
+        zone: &TimeZone,
+    ) -> Vec<String> {
+        let is_new = |run: &&FinishedRun| {
+            seen.is_none_or(|seen| (&seen.reason, &seen.message) != (&run.reason, &run.message))
+        };
         let lines = self.0.iter().map(|(shard, range)| {
             let own = shard.zone(zone);
             let ticks = range.text(|tick| format::tick(tick, &own, zone));
@@ -112,7 +125,11 @@ impl<'a> Repair<'a> {
                     .as_deref()
                     .map(|id| format!("({})", person_of(id))),
             );
-            let result = shard.results.iter().find(|run| run.tick == range.last);
+            let result = shard
+                .results
+                .iter()
+                .find(|run| run.tick == range.last)
+                .filter(is_new);
             parts.extend(result.map(|run| format!("{}: {}", run.reason, run.message)));
             if range.superseded {
                 parts.push(texts.may_be_covered.to_owned());

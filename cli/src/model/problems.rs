@@ -126,6 +126,7 @@ impl Observations<'_> {
             return;
         };
 
+        let command = fault.command.clone();
         let fault = &fault.to_string();
         let mut finding = Finding::new(ProblemKind::RollingOut, fault);
         let agent = self.agents.iter().find(|agent| agent.pod == pod.name);
@@ -143,6 +144,7 @@ impl Observations<'_> {
             finding = Finding::new(kind, fault);
         }
         finding.pod = Some(pod.name.clone());
+        finding.command = Some(command);
         findings.push(finding);
     }
 

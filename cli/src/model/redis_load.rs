@@ -1,8 +1,10 @@
 //! Describes the load of the Redis servers and the edit that helps, for the terminal and the dashboard.
 
+use cabloy_crds::diagnosis::Finding;
+use cabloy_crds::former;
 use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
 use cabloy_crds::problem::{self, ConditionType};
-use cabloy_crds::redis_load::{BEFORE_EDIT, ServerLoad, UNKNOWN};
+use cabloy_crds::redis_load::{ServerLoad, UNKNOWN};
 use serde::Serialize;
 
 use crate::format::number;
@@ -18,7 +20,7 @@ const NEARLY_EMPTY: u64 = 16 << 20;
 #[derive(Debug, Serialize)]
 pub struct Advice<'a> {
     pub reason: &'a str,
-    pub message: &'a str,
+    pub message: String,
     /// YAML for the `spec` of the resource.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub edit: Option<&'a str>,
@@ -39,24 +41,37 @@ pub fn why_unknown(app: &App) -> String {
 
 /// Returns the problems of all Redis servers.
 pub fn advice(app: &App) -> Vec<Advice<'_>> {
-    let advice = app.problems.iter().filter_map(|problem| {
-        let kind = problem.kind();
-        if kind.condition() != ConditionType::RedisHealthy {
-            return None;
-        }
-        let (message, edit) = match problem.message.split_once(BEFORE_EDIT) {
-            Some((message, edit)) if kind.advice() == problem::Advice::Load => {
-                (message, Some(edit))
-            }
-            _ => (problem.message.as_str(), None),
+    app.problems
+        .iter()
+        .filter(|problem| problem.kind().condition() == ConditionType::RedisHealthy)
+        .map(|problem| Advice::of(app, problem))
+        .collect()
+}
+
+impl<'a> Advice<'a> {
+    /// Separates the message of a problem from the edit that it advises.
+    pub fn of(app: &'a App, problem: &'a Finding) -> Self {
+        let reported = app
+            .redis_servers
+            .iter()
+            .filter(|load| problem.path.as_ref() == Some(&load.server))
+            .flat_map(|load| load.edits.iter().map(move |edit| (&load.server, edit)))
+            .find(|(_, edit)| edit.reason == problem.reason);
+        let (message, edit) = if let Some((server, edit)) = reported {
+            (format!("{server}: {}", edit.advice), Some(&*edit.edit))
+        } else if problem.kind().advice() == problem::Advice::Load
+            && let Some((advice, edit)) = former::split_edit(&problem.message)
+        {
+            (advice.to_owned(), Some(edit))
+        } else {
+            (problem.message.clone(), None)
         };
-        Some(Advice {
+        Self {
             reason: &problem.reason,
             message,
             edit,
-        })
-    });
-    advice.collect()
+        }
+    }
 }
 
 /// Returns CPU, memory, clients and policy. An unknown one is `?`.
@@ -127,7 +142,11 @@ pub fn cpu_by_kind(load: &ServerLoad, scripts: &str, others: &str) -> Option<Str
         .map(String::as_str)
         .partition(|role| SCRIPT_ROLES.contains(role));
     let group = |name: &str, share: u64, roles: &[&str]| {
-        format!("{name} {share}% ({})", roles.join(", ")).replace(" ()", "")
+        if roles.is_empty() {
+            format!("{name} {share}%")
+        } else {
+            format!("{name} {share}% ({})", roles.join(", "))
+        }
     };
     Some(format!(
         "{}, {}",
@@ -163,5 +182,21 @@ mod tests {
         assert!(why_unknown(&app).contains("has not reported it yet"));
         app.leader = None;
         assert!(why_unknown(&app).starts_with("no pod leads"));
+    }
+
+    #[test]
+    fn the_edit_comes_from_its_field_whatever_the_message_says() {
+        let mut app = crate::fixtures::loaded();
+        for problem in &mut app.problems {
+            problem.message = "in other words".into();
+        }
+        let edits = json!([{ "reason": "RedisFull", "advice": "it is full", "edit": "a: b" }]);
+        app.redis_servers[0].edits = serde_json::from_value(edits).unwrap();
+        let all = advice(&app);
+        let full = all.iter().find(|advice| advice.edit.is_some()).unwrap();
+        assert_eq!(
+            (full.reason, &*full.message, full.edit),
+            ("RedisFull", "redis-main:6379: it is full", Some("a: b"))
+        );
     }
 }

@@ -9,7 +9,7 @@ use cabloy_crds::{
     duration::Duration,
     enums::Overlap,
     one_line::one_line,
-    problem::ProblemKind,
+    problem::{Advice, ProblemKind},
     resource::{self, Target},
     schedule_state::{Evaluation, Evidence, Health, evaluate},
     schedule_view::Evaluated,
@@ -39,6 +39,9 @@ pub struct Schedule {
     pub description: Option<String>,
     /// Cron expression, or an interval such as `every 30s`.
     pub when: String,
+    /// That interval, if the schedule has no cron expression.
+    #[serde(skip)]
+    pub every: Option<String>,
     /// Time zone of the cron expression.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
@@ -164,6 +167,11 @@ impl Schedule {
                 (None, Some(every)) => format!("every {every}"),
                 (None, None) => String::new(),
             },
+            every: spec
+                .every
+                .as_ref()
+                .filter(|_| spec.cron.is_none())
+                .map(ToString::to_string),
             time_zone: spec
                 .cron
                 .as_ref()
@@ -172,6 +180,22 @@ impl Schedule {
             target: target(&spec.target),
             ..Self::reported(name, sources, now)
         }
+    }
+
+    /// Returns the run whose failure is the problem of the schedule.
+    pub fn failed_run(&self) -> Option<&FinishedRun> {
+        if self.evaluation.problem?.advice() != Advice::RunLog {
+            return None;
+        }
+        self.results.iter().find(|run| run.has_failed())
+    }
+
+    /// Counts the failed or missed ticks that have not run again.
+    pub fn not_repeated(&self, texts: &Texts, local: &TimeZone) -> Option<String> {
+        let last = zoned(self.failed_ticks.ranges.last()?.last, &self.zone(local));
+        let count = self.failed_ticks.count();
+        let ticks = fill(texts.ticks[usize::from(count != 1)], &[&count]);
+        Some(fill(texts.not_repeated, &[&ticks, &last]))
     }
 
     /// Describes a schedule without its spec. A native schedule has none.
@@ -224,18 +248,20 @@ impl Schedule {
         .contains(&evaluation.health)
             || evaluation.problem == Some(ProblemKind::ClockAhead);
         let own_times = OwnTimes::of_evaluation(name, &evaluation, &status);
-        let (when, time_zone) = match status.timetable {
-            Some(NativeTimetable::Cron { pattern, time_zone }) => (pattern, time_zone),
+        let (when, every, time_zone) = match status.timetable {
+            Some(NativeTimetable::Cron { pattern, time_zone }) => (pattern, None, time_zone),
             Some(NativeTimetable::Every(interval)) => {
-                (format!("every {}", Duration::from_millis(interval)), None)
+                let every = Duration::from_millis(interval).to_string();
+                (format!("every {every}"), Some(every), None)
             }
-            None => (String::new(), None),
+            None => (String::new(), None, None),
         };
         Self {
             name: name.to_owned(),
             namespace: namespace.to_string(),
             description: None,
             when,
+            every,
             time_zone,
             calendar: None,
             target: "its bean, for each tenant".to_owned(),

@@ -62,11 +62,11 @@ impl Words {
         fill(text, &[&count, &self.time_units[unit]])
     }
 
-    /// Translates when a schedule runs. Cron expressions stay as they are.
-    pub fn when(&self, when: &str) -> String {
-        match when.strip_prefix(EN.every) {
+    /// Says when a schedule runs.
+    pub fn when(&self, schedule: &Schedule) -> String {
+        match &schedule.every {
             Some(interval) => format!("{}{}", self.every, self.duration(interval)),
-            None => when.to_owned(),
+            None => self.cron(schedule),
         }
     }
 

@@ -8,7 +8,7 @@ use askama::Template;
 use cabloy_crds::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
 use cabloy_crds::diagnosis::{Finding, shown};
 use cabloy_crds::history::History;
-use cabloy_crds::problem::{Advice, ProblemKind, Source};
+use cabloy_crds::problem::{ProblemKind, Source};
 use cabloy_crds::resource::StartupStatus;
 use cabloy_crds::schedule_state::{Health, Place};
 use cabloy_crds::schedule_view::ScheduleView;
@@ -398,7 +398,7 @@ fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
             let (reason, line) = app.problem_line(finding, w);
             let command = app
                 .fault_of(finding)
-                .map(|fault| format!("\n{}", fault.command));
+                .map(|fault| format!("\n{}: {}", fault.purpose, fault.command));
             w.reason(reason).clone_into(&mut problem.title);
             problem.message = line + &command.unwrap_or_default();
         }
@@ -455,13 +455,7 @@ fn state(w: &'static Words, health: Health) -> (&'static str, &'static str) {
 /// Returns the state of a schedule that needs attention, with its cause. Otherwise it counts the failed ticks.
 fn why(w: &'static Words, schedule: &Schedule, local: &TimeZone) -> String {
     if !schedule.evaluation.needs_attention() {
-        let last = schedule
-            .failed_ticks
-            .ranges
-            .last()
-            .map(|range| zoned(range.last, &schedule.zone(local)));
-        let ticks = w.ticks(schedule.failed_ticks.count());
-        return fill(w.not_repeated, &[&ticks, &last.unwrap_or_default()]);
+        return schedule.not_repeated(w, local).unwrap_or_default();
     }
     let (_, state) = state(w, schedule.evaluation.health);
     let cause = cause(w, schedule, local).map(|cause| format!("{}{cause}", w.colon));
@@ -471,10 +465,9 @@ fn why(w: &'static Words, schedule: &Schedule, local: &TimeZone) -> String {
 /// Explains why a schedule needs attention, or why its run is retried.
 fn cause(w: &Words, schedule: &Schedule, local: &TimeZone) -> Option<String> {
     let evaluation = &schedule.evaluation;
-    let is_run_problem = evaluation.problem.map(ProblemKind::advice) == Some(Advice::RunLog);
-    let message = match schedule.results.iter().find(|run| run.has_failed()) {
-        Some(failed) if is_run_problem => w.explain(&failed.reason, &failed.message),
-        _ => {
+    let message = match schedule.failed_run() {
+        Some(failed) => w.explain(&failed.reason, &failed.message),
+        None => {
             let place = Place::Namespace(&schedule.namespace);
             schedule.in_zone(&evaluation.advice(&schedule.name, place), local)
         }
@@ -507,7 +500,7 @@ fn row(w: &'static Words, view: &View<'_>, now: Timestamp, zone: &TimeZone) -> R
     }
     let when = match &schedule.time_zone {
         Some(zone) => format!("{} ({zone})", w.cron(schedule)),
-        None => w.when(&w.cron(schedule)),
+        None => w.when(schedule),
     };
     let marks = schedule.last_outcomes().into_iter();
     let results: Vec<_> = marks.map(|past| result_style(w, past.verdict())).collect();

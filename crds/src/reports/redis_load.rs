@@ -11,8 +11,7 @@ pub const OTHER: &str = "other";
 /// Name for the memory that a sample does not explain. It appears only if it is more than half.
 pub const UNKNOWN: &str = "unknown";
 
-/// Text between the advice of a warning and its edit of the resource.
-pub const BEFORE_EDIT: &str = ". Write ";
+pub use crate::former::BEFORE_EDIT;
 
 /// Field `redisLoad` of `agent.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,6 +54,21 @@ pub struct ServerLoad {
     pub finished_jobs: Option<u64>,
     /// Reasons why numbers are unknown.
     pub errors: Vec<String>,
+    /// Edits that the warnings about this server advise. Agents up to 0.5.0 leave them out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub edits: Vec<AdvisedEdit>,
+}
+
+/// Parts of a warning that advises an edit of the resource.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct AdvisedEdit {
+    /// Kind of the warning, such as `RedisFull`.
+    pub reason: String,
+    /// Its message without the edit.
+    pub advice: String,
+    /// YAML for the `spec` of the resource.
+    pub edit: String,
 }
 
 impl ServerLoad {

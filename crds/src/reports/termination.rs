@@ -41,11 +41,16 @@ pub fn may_cause(reason: &str) -> bool {
     REASONS.contains(&reason)
 }
 
+/// Returns the one of these ends that has interrupted a run.
+#[must_use]
+pub fn cause_of<'a>(terminations: &'a [Termination], run: &FinishedRun) -> Option<&'a Termination> {
+    let times = times_of_cause(run.verdict, run.tick, run.at);
+    find(terminations, &run.reason, run.pod.as_deref(), times)
+}
+
 /// Puts the cause before the message of a run that one of these ends has interrupted.
 pub fn explain_run(terminations: &[Termination], run: &mut FinishedRun) {
-    let times = times_of_cause(run.verdict, run.tick, run.at);
-    let found = find(terminations, &run.reason, run.pod.as_deref(), times);
-    if let Some(termination) = found {
+    if let Some(termination) = cause_of(terminations, run) {
         run.message = termination.before(&run.message);
         run.terminated = true;
     }

@@ -321,7 +321,7 @@ impl ScheduleStatus {
     pub fn result(&self) -> Option<FinishedRun> {
         let tick = self.last_tick.as_ref()?.parse().ok()?;
         let text = self.message.as_deref().unwrap_or_default();
-        let (reason, message) = text.split_once(": ").unwrap_or((text, ""));
+        let (reason, message) = crate::former::split_stored_error(text);
         Some(FinishedRun {
             verdict: self.last_result?.with_reason(reason),
             reason: reason.to_owned(),

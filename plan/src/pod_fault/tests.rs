@@ -419,3 +419,25 @@ fn a_long_chain_of_errors_keeps_what_failed_and_why() {
     );
     assert_eq!(shortened("a: b: c"), "a: b: c");
 }
+
+#[test]
+fn the_short_line_is_a_whole_sentence_also_if_the_reason_stands_in_its_middle() {
+    let mut app = restarted(2, 30, 1);
+    app["ready"] = json!(true);
+    app["lastState"]["terminated"]["reason"] = json!("OOMKilled");
+    let evicted = json!({"phase": "Failed", "reason": "Evicted", "message": "low on memory"});
+    let waiting = json!({"name": "app",
+        "state": {"waiting": {"reason": "ErrImagePull", "message": "denied"}}});
+    for (pod, expected) in [
+        (
+            with_container(&app),
+            "restarts repeatedly: the app was OOMKilled: it has no memory limit, so its node was \
+             full",
+        ),
+        (pod(&evicted), "the pod was Evicted: low on memory"),
+        (with_container(&waiting), "the app cannot start: denied"),
+    ] {
+        let fault = find(&pod, &[], None, NOW).unwrap();
+        assert_eq!(fault.line(), format!("pod web-0: {expected}"));
+    }
+}

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::CommandsFile;
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::former;
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::runs::{
     COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, Outcome, OutcomeKind,
@@ -118,11 +119,12 @@ pub(super) enum Ending {
     },
     CannotStart {
         error: String,
+        /// Whether the program is missing. Runners of 0.5.0 leave it out.
+        #[serde(rename = "notFound")]
+        not_found: Option<bool>,
     },
     /// The runner has not started it, but may do that later.
-    Deferred {
-        why: String,
-    },
+    Deferred { why: String },
     /// The pod has started before the resource got this command.
     UnknownCommand,
     /// The runner is newer than the attempt, and has ended all that was left of it.
@@ -234,12 +236,14 @@ impl Ending {
                 CONNECTION_BROKE,
                 "ended with the app's container or with its runner",
             ),
-            Self::CannotStart { error } if error.ends_with("ENOENT") => {
+            Self::CannotStart { error, not_found }
+                if not_found.unwrap_or_else(|| former::is_missing_program(&error)) =>
+            {
                 let message =
                     format!("{error}: the image has no such program, or its PATH lacks it");
                 outcome_now(OutcomeKind::Rejected, "CommandNotFound", &message)
             }
-            Self::CannotStart { error } => failed("CommandFailed", &error),
+            Self::CannotStart { error, .. } => failed("CommandFailed", &error),
             Self::Deferred { why } => deferred("Busy", &why),
             Self::UnknownCommand => {
                 let message = "this pod has started without the command, and only new pods get it";

@@ -9,7 +9,7 @@ use cabloy_crds::enums::Framework;
 use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::QueueCounts;
-use cabloy_crds::redis_load::{BEFORE_EDIT, OTHER, ServerLoad, UNKNOWN, percent};
+use cabloy_crds::redis_load::{AdvisedEdit, OTHER, ServerLoad, UNKNOWN, percent};
 use cabloy_crds::role_contents::RoleContents;
 
 use super::trend::{Counters, Rate, Trend, WINDOW};
@@ -95,7 +95,7 @@ impl App {
     }
 
     /// Returns the advice to give a role its own server, with the edit.
-    fn advise_own_server(&self, role: &str) -> String {
+    fn advise_own_server(&self, role: &str) -> Warning {
         let contents = self.contents(role);
         let effect = if self.framework == Framework::Generic {
             "It starts empty there".to_owned()
@@ -108,10 +108,34 @@ impl App {
             _ => "",
         };
 
-        format!(
-            "give role {role} its own server. {effect}{BEFORE_EDIT}redis: {{roles: {{{role}: \
-             {{host: NEW-SERVER{more}}}}}}}"
-        )
+        Warning {
+            text: format!("give role {role} its own server. {effect}"),
+            edit: Some(format!(
+                "redis: {{roles: {{{role}: {{host: NEW-SERVER{more}}}}}}}"
+            )),
+        }
+    }
+}
+
+/// Text of a warning, with the edit of the resource that it advises.
+#[derive(Debug, Default)]
+struct Warning {
+    text: String,
+    edit: Option<String>,
+}
+
+impl Warning {
+    fn after(self, start: &str) -> Self {
+        Self {
+            text: format!("{start}{}", self.text),
+            ..self
+        }
+    }
+}
+
+impl From<&str> for Warning {
+    fn from(text: &str) -> Self {
+        Self::default().after(text)
     }
 }
 
@@ -121,7 +145,7 @@ pub(super) struct Advisor {
     trend: Trend,
     failing_since: Option<Duration>,
     /// Warnings after the last answer.
-    warnings: Vec<Problem>,
+    warnings: Vec<(ProblemKind, Warning)>,
 }
 
 impl Advisor {
@@ -161,7 +185,18 @@ impl Advisor {
         } else {
             self.failing_since = None;
         }
-        problems.extend(self.warnings.iter().cloned());
+        for (kind, Warning { text, edit }) in &self.warnings {
+            let Some(edit) = edit else {
+                problems.push(problem(load, *kind, text.clone()));
+                continue;
+            };
+            problems.push(problem(load, *kind, format!("{text}. Write {edit}")));
+            load.edits.push(AdvisedEdit {
+                reason: kind.to_string(),
+                advice: text.clone(),
+                edit: edit.clone(),
+            });
+        }
         problems
     }
 
@@ -171,13 +206,13 @@ impl Advisor {
         load: &ServerLoad,
         app: &App,
         sustained: Option<Rate>,
-    ) -> Vec<Problem> {
+    ) -> Vec<(ProblemKind, Warning)> {
         let share = |used: Option<u64>, limit: Option<u64>| percent(used?, limit?);
         let memory = share(load.memory_bytes, load.max_memory_bytes);
         let clients = share(load.clients, load.max_clients);
 
         let mut warnings = Vec::new();
-        let mut warn = |kind, message| warnings.push(problem(load, kind, message));
+        let mut warn = |kind, message| warnings.push((kind, message));
         if let Some(message) = eviction_warning(load, app) {
             warn(ProblemKind::RedisEvicts, message);
         }
@@ -199,7 +234,7 @@ impl Advisor {
 
     /// Returns whether a share is known and above its limit. The limit of an open warning is lower.
     fn exceeds(&self, kind: ProblemKind, share: Option<u64>, limit: u64) -> bool {
-        let is_open = self.warnings.iter().any(|warning| warning.reason == kind);
+        let is_open = self.warnings.iter().any(|(open, _)| *open == kind);
         let limit = if is_open { limit - HYSTERESIS } else { limit };
         share.is_some_and(|share| share > limit)
     }
@@ -229,7 +264,7 @@ fn eviction_policy(load: &ServerLoad) -> Option<&str> {
         .filter(|policy| *policy != "noeviction")
 }
 
-fn eviction_warning(load: &ServerLoad, app: &App) -> Option<String> {
+fn eviction_warning(load: &ServerLoad, app: &App) -> Option<Warning> {
     let policy = eviction_policy(load)?;
     // The election reports the policy of its own servers.
     let is_at_risk = |role: &&str| {
@@ -246,18 +281,18 @@ fn eviction_warning(load: &ServerLoad, app: &App) -> Option<String> {
     persistent.extend(load.roles.iter().map(String::as_str).filter(is_at_risk));
     let caches = app
         .movable_cache(load)
-        .map(|role| format!(", and {}", app.advise_own_server(role)));
+        .map(|role| app.advise_own_server(role).after(", and "));
     let roles = persistent.join(", ");
     let caches = caches.unwrap_or_default();
     (!persistent.is_empty()).then(|| {
-        format!(
+        caches.after(&format!(
             "maxmemory-policy is {policy}, so Redis may evict the data of role {roles}: set \
-             it to noeviction{caches}"
-        )
+             it to noeviction"
+        ))
     })
 }
 
-fn memory_warning(load: &ServerLoad, app: &App) -> Option<String> {
+fn memory_warning(load: &ServerLoad, app: &App) -> Option<Warning> {
     let may_lose_all = load
         .roles
         .iter()
@@ -275,27 +310,28 @@ fn memory_warning(load: &ServerLoad, app: &App) -> Option<String> {
         jobs.surplus.saturating_mul(share) > jobs.all.saturating_mul(50)
     };
     let advice = match largest {
-        Some((role, share)) if role == app.queue_role && holds_old_jobs(share) => format!(
-            ", mostly with finished jobs: keep fewer{BEFORE_EDIT}queues: {{history: \
-             {{completed: {KEPT_JOBS}, failed: {KEPT_JOBS}}}}}"
-        ),
+        Some((role, share)) if role == app.queue_role && holds_old_jobs(share) => Warning {
+            text: ", mostly with finished jobs: keep fewer".to_owned(),
+            edit: Some(format!(
+                "queues: {{history: {{completed: {KEPT_JOBS}, failed: {KEPT_JOBS}}}}}"
+            )),
+        },
         Some((OTHER, _)) => {
             ", and keys of none of its roles use the most, such as those of other apps or of \
              a role that has moved: raise maxmemory"
-                .to_owned()
+                .into()
         }
         Some((role, _)) if load.roles.len() > 1 && ![UNKNOWN, REDLOCK_ROLE].contains(&role) => {
-            format!(
-                ", and role {role} uses the most: raise maxmemory, or {}",
-                app.advise_own_server(role)
-            )
+            app.advise_own_server(role).after(&format!(
+                ", and role {role} uses the most: raise maxmemory, or "
+            ))
         }
-        _ => ": raise maxmemory".to_owned(),
+        _ => ": raise maxmemory".into(),
     };
-    Some(format!("the memory is nearly full{advice}"))
+    Some(advice.after("the memory is nearly full"))
 }
 
-fn cpu_warning(load: &ServerLoad, app: &App, rate: Rate) -> String {
+fn cpu_warning(load: &ServerLoad, app: &App, rate: Rate) -> Warning {
     let (cause, role) = match rate.script_percent {
         Some(51..) => (", mostly with scripts", movable_queue(load, app)),
         Some(_) => (", mostly with plain commands", app.movable_cache(load)),
@@ -303,18 +339,18 @@ fn cpu_warning(load: &ServerLoad, app: &App, rate: Rate) -> String {
     };
     let advice = match role {
         Some(role) => app.advise_own_server(role),
-        None if load.roles.len() > 1 => "use a faster server, or give a role its own".to_owned(),
-        None => "use a faster server".to_owned(),
+        None if load.roles.len() > 1 => "use a faster server, or give a role its own".into(),
+        None => "use a faster server".into(),
     };
-    format!("the CPU has been busy for 10 minutes{cause}: {advice}")
+    advice.after(&format!("the CPU has been busy for 10 minutes{cause}: "))
 }
 
-fn clients_warning(load: &ServerLoad, app: &App) -> String {
+fn clients_warning(load: &ServerLoad, app: &App) -> Warning {
     // Each process opens connections for each queue of each tenant.
     let queue = movable_queue(load, app)
-        .map(|role| format!(", or {}", app.advise_own_server(role)))
+        .map(|role| app.advise_own_server(role).after(", or "))
         .unwrap_or_default();
-    format!("it accepts few more clients: raise maxclients{queue}")
+    queue.after("it accepts few more clients: raise maxclients")
 }
 
 #[cfg(test)]

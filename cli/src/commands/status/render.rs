@@ -15,7 +15,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use crate::cluster::ClusterArgs;
-use crate::format::{self, in_zone, span, zoned};
+use crate::format::{self, span, zoned};
 use crate::model::app::{App, AppState, MoveBar};
 use crate::model::own_times::OwnTimes;
 use crate::model::queue_cells;
@@ -117,7 +117,14 @@ fn app_problems(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
             if named_pods.insert(Some(fault.pod.clone())) {
                 let (reason, line) = app.problem_line(finding, &EN);
                 rows.push(vec![reason.to_owned(), line]);
-                rows.push(vec![String::new(), with_context(&fault.command, cluster)]);
+                rows.push(vec![
+                    String::new(),
+                    format!(
+                        "{}: {}",
+                        fault.purpose,
+                        with_context(&fault.command, cluster)
+                    ),
+                ]);
             }
             continue;
         }
@@ -543,14 +550,8 @@ fn details(
             [message].into_iter().chain(advice).collect()
         }
         Some(ProblemKind::TicksNotRepeated) => {
-            let text = finding.map_or("", |finding| {
-                finding.message.trim_start_matches(&format!("{name}: "))
-            });
-            vec![format!(
-                "{}; {}: {again}",
-                in_zone(text, &own),
-                EN.to_repair
-            )]
+            let text = schedule.not_repeated(&EN, zone).unwrap_or_default();
+            vec![format!("{text}; {}: {again}", EN.to_repair)]
         }
         Some(_) => vec![message],
         // If it has a problem, `app_problems` has the cause.

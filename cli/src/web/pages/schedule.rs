@@ -62,22 +62,13 @@ impl SchedulePage {
         let w = page.w;
         let schedule = view.worst;
         let failure = cause(w, schedule, zone);
-        let mut failed_ticks = Repair::of(view.shards).lines(w, zone);
         // The error at the top of the page is not repeated below.
-        if let Some(failure) = &failure {
-            for run in past
-                .runs
-                .iter_mut()
-                .filter(|run| failure.contains(&run.message))
-            {
+        let quoted = schedule.failed_run();
+        let failed_ticks = Repair::of(view.shards).lines_without(quoted, w, zone);
+        if let Some(quoted) = quoted {
+            let error = w.explain(&quoted.reason, &quoted.message);
+            for run in past.runs.iter_mut().filter(|run| run.message == error) {
                 run.message.clear();
-            }
-            if let Some(run) = schedule.results.iter().find(|run| run.has_failed()) {
-                let error = format!("  {}: {}", run.reason, run.message);
-                failed_ticks = failed_ticks
-                    .iter()
-                    .map(|line| line.replace(&error, ""))
-                    .collect();
             }
         }
         let sum = |count: fn(&Schedule) -> u64| view.shards.iter().map(count).sum::<u64>();

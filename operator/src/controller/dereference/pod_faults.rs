@@ -38,7 +38,8 @@ pub(super) async fn explain(
             .find(|pod| Some(&pod.uid) == suspect.metadata.uid.as_ref())
         {
             let fault = pod_fault::find(suspect, &events, agent_of(suspect), now);
-            pod.fault = fault.map(|fault| fault.to_string());
+            pod.fault = fault.as_ref().map(ToString::to_string);
+            pod.fault_command = fault.map(|fault| fault.command);
         }
     }
     stored

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use cabloy_crds::{
     CabloyClusterStatus,
     agent_status::{self, AgentStatus, Problem, StartupState},
+    former,
     names::AGENT_PORT,
     problem::{ProblemKind, Source},
     resource::{LeaderStatus, StartupStatus},
@@ -164,13 +165,13 @@ pub(super) fn changed_images(
     })
 }
 
-/// Adds the name of the missing Secret. Agents know only the path of its file, with which their message starts.
+/// Adds the name of the missing Secret. Agents know only the path of its file.
 pub(super) fn add_secret_advice(findings: &mut [Finding], validated: &ValidatedCluster) {
     for finding in findings
         .iter_mut()
         .filter(|finding| finding.kind() == ProblemKind::MissingSecret)
     {
-        let path = finding.message.split(':').next().unwrap_or_default();
+        let path = finding.path.as_deref().unwrap_or_default();
         if let Some(advice) = validated.secret_advice(path) {
             finding.message = format!("{advice}: {}", finding.message);
         }
@@ -188,17 +189,16 @@ fn from_problem(problem: &Problem, pods: &[&AgentPod], observed: &ObservedState)
         String::new()
     };
     if problem.reason == ProblemKind::AppUnhealthy
-        && let Some((pod, fault)) = pods
-            .iter()
-            .find_map(|pod| Some((&pod.name, pod.fault.as_ref()?)))
+        && let Some((pod, fault)) = pods.iter().find_map(|pod| Some((pod, pod.fault.as_ref()?)))
     {
         // The agent may know more, such as the startup whose failure has ended the app.
         let symptom = &problem.message;
         return Finding {
-            pod: Some(pod.clone()),
+            pod: Some(pod.name.clone()),
+            command: pod.fault_command.clone(),
             ..Finding::new(
                 problem.reason,
-                format!("{fault}; {symptom} (pod {pod}{others})"),
+                format!("{fault}; {symptom} (pod {}{others})", pod.name),
             )
         };
     }
@@ -226,13 +226,29 @@ fn recent_end<'a>(
         ProblemKind::AppUnhealthy => {
             ends.find(|end| observed.at.duration_since(end.at) < MAX_BACKOFF)
         }
-        // The task belongs to the start of the pod, so any end since then may have interrupted it. Agents write its
-        // failure as "task: reason: message".
-        ProblemKind::StartupFailed if problem.message.split(": ").nth(1).is_some_and(may_cause) => {
+        // The task belongs to the start of the pod, so any end since then may have interrupted it.
+        ProblemKind::StartupFailed
+            if reason_of_failure(problem, pods, observed).is_some_and(may_cause) =>
+        {
             ends.next()
         }
         _ => None,
     }
+}
+
+/// Returns the reason of the last attempt of the startup task that has failed in these pods.
+fn reason_of_failure<'a>(
+    problem: &'a Problem,
+    pods: &[&AgentPod],
+    observed: &'a ObservedState,
+) -> Option<&'a str> {
+    let failed = problem.path.as_deref().and_then(TaskId::from_path);
+    pods.iter()
+        .filter_map(|pod| observed.reports.get(&pod.uid)?.status())
+        .flat_map(|status| &status.startups)
+        .filter(|task| failed == Some(TaskId::Startup(&task.name)))
+        .find_map(|task| task.reason.as_deref())
+        .or_else(|| former::reason_of_failed_startup(problem))
 }
 
 fn unreachable(observed: &ObservedState) -> Option<Finding> {

@@ -235,6 +235,7 @@ fn with_fault(mut finding: Finding, live: &LiveWorkload, observed: &ObservedStat
         {
             finding.message = format!("{fault}; {}", finding.message);
             finding.pod = Some(pod.name.clone());
+            finding.command.clone_from(&pod.fault_command);
             break;
         }
     }
@@ -261,6 +262,7 @@ pub(super) fn recent_fault(findings: &[Finding], observed: &ObservedState) -> Op
         .find_map(|pod| {
             Some(Finding {
                 pod: Some(pod.name.clone()),
+                command: pod.fault_command.clone(),
                 ..Finding::new(ProblemKind::AppUnhealthy, pod.fault.as_ref()?)
             })
         })

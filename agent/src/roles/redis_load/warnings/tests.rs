@@ -300,3 +300,20 @@ fn a_role_is_unreachable_after_a_minute_and_silence_ends_no_warning() {
         assert_eq!(server.warnings(), crowded);
     }
 }
+
+#[test]
+fn the_load_has_the_edit_of_a_warning_in_a_field() {
+    let mut server = Server::new(&json!({"clients": 99}));
+    let mut load: ServerLoad = serde_json::from_value(server.load.clone()).unwrap();
+    server
+        .advisor
+        .advise(&mut load, None, None, &server.app, Duration::ZERO);
+    let expected = AdvisedEdit {
+        reason: "RedisCrowded".into(),
+        advice: "it accepts few more clients: raise maxclients, or give role queue its own \
+            server. Its jobs move after the rollout"
+            .into(),
+        edit: "redis: {roles: {queue: {host: NEW-SERVER}}}".into(),
+    };
+    assert_eq!(load.edits, [expected]);
+}

@@ -87,3 +87,38 @@ fn an_unhealthy_app_has_the_cause_of_its_recent_end() {
         );
     }
 }
+
+#[test]
+fn the_reason_of_a_failed_task_decides_whether_the_end_of_its_app_explains_it() {
+    for (reason, text, is_named) in [
+        (Some("ConnectionBroke"), "in any words", true),
+        (
+            Some("ServerError"),
+            "migrate: ConnectionBroke: in the app",
+            false,
+        ),
+        (None, "migrate: ConnectionBroke: an agent of 0.5.0", true),
+    ] {
+        let mut failing = leader("web-0");
+        failing.startups.push(agent_status::StartupStatus {
+            name: "migrate".into(),
+            state: StartupState::Failed,
+            reason: reason.map(str::to_owned),
+            ..warm()
+        });
+        failing.problems.push(Problem {
+            reason: ProblemKind::StartupFailed,
+            message: text.into(),
+            path: Some("startups.migrate".into()),
+        });
+        let mut observed = observed(vec![failing]);
+        observed.terminations = vec![Termination {
+            at: now(),
+            pod: "web-0".into(),
+            message: "the app was OOMKilled".into(),
+        }];
+        let status = status_of(&json!({}), &observed, &rolled_out());
+        let message = message(&status, "Ready");
+        assert_eq!(message.contains("OOMKilled"), is_named, "{message}");
+    }
+}
