@@ -1,13 +1,17 @@
-//! Turns the advice in the table of problems into a command for the user's cluster. This module does no I/O.
+//! Turns the advice in the table of problems into a command for the user's cluster, and into a
+//! page of the dashboard. This module does no I/O.
 
 use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::former;
 use cabloy_crds::names::AGENT_CONTAINER;
-use cabloy_crds::problem::Advice;
-use cabloy_crds::texts::EN;
+use cabloy_crds::page::Page;
+use cabloy_crds::problem::{Advice, Source};
+use cabloy_crds::task_id::TaskId;
+use cabloy_crds::texts::{EN, Texts};
 
 use crate::cluster::ClusterArgs;
 use crate::model::app::App;
+use crate::terminal::quoted;
 
 /// Returns the command that shows more about a problem, after its purpose.
 pub fn next_command(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Option<String> {
@@ -26,7 +30,15 @@ pub fn next_command(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Opti
         ))
     };
     Some(match finding.kind().advice() {
-        Advice::None => return None,
+        Advice::None => match page_of(app, finding)? {
+            Page::Queues => format!("all queues: {}", cluster.command("queues")),
+            Page::FailedJobs(queue) => {
+                let list = format!("queues {} --failed", quoted(&queue));
+                format!("list them: {}", cluster.command(&list))
+            }
+            // The status itself shows as much as these pages.
+            Page::Schedule(_) | Page::Activity(_) | Page::Pods => return None,
+        },
         Advice::RunLog => {
             let command = cluster.command(&finding.log_arguments()?);
             format!("{}: {command}", EN.to_read_log)
@@ -47,9 +59,27 @@ pub fn next_command(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Opti
     })
 }
 
-/// Returns the text of a problem. The command in the description of a pod gets the user's context.
+/// Returns the page that shows more about a problem.
+pub fn page_of(app: &App, finding: &Finding) -> Option<Page> {
+    let kind = finding.kind();
+    match &finding.task {
+        Some(task) if kind.source() == Source::Schedule && app.schedule(task).is_ok() => {
+            Some(Page::Schedule(TaskId::parse(task).whole().to_string()))
+        }
+        Some(task) => Some(Page::Activity(task.clone())),
+        None if finding.pod.is_some() => Some(Page::Pods),
+        None => Page::of_problem(kind, former::path_of(finding)),
+    }
+}
+
+/// Returns the English text of a problem, as [`text_in`] does.
 pub fn text_of(finding: &Finding, cluster: &ClusterArgs) -> String {
-    let text = finding.text(&EN);
+    text_in(&EN, finding, cluster)
+}
+
+/// Returns the text of a problem. The command in the description of a pod gets the user's context.
+pub fn text_in(texts: &Texts, finding: &Finding, cluster: &ClusterArgs) -> String {
+    let text = finding.text(texts);
     match former::command_of(finding) {
         Some(command) => text.replacen(command, &with_context(command, cluster), 1),
         None => text,

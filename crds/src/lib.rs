@@ -20,7 +20,7 @@ pub mod texts;
 pub use files::{agent_config, format, master_sets};
 pub use model::{
     condition, enums, failed_ticks, finished_run, lost_pod, names, native_requests, object_names,
-    problem, redis_client, redis_edit, request, retry, role_contents, role_move, suspension,
+    page, problem, redis_client, redis_edit, request, retry, role_contents, role_move, suspension,
     switchover, task_id,
 };
 pub use reports::{activity, agent_status, history, queue_report, redis_load, termination};

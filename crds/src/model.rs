@@ -9,6 +9,7 @@ pub mod lost_pod;
 pub mod names;
 pub mod native_requests;
 pub mod object_names;
+pub mod page;
 pub mod problem;
 pub mod redis_client;
 pub mod redis_edit;

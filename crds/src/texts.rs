@@ -50,6 +50,8 @@ texts! {
     namespace: "Namespace", "命名空间";
     updated: "Updated", "更新于";
     not_updated_since: "Not updated since", "未能更新，数据截至";
+    last_read: "Last read {0}", "上次读取于 {0}";
+    no_answer_in_time: "The cluster does not answer in time.", "集群未能及时响应。";
     details_missing: "Details are missing:", "缺少详细信息：";
     read_only: "You may look, not act: you lack the right to patch this resource.",
         "你只能查看，不能操作：你没有修改此资源的权限。";
@@ -254,6 +256,10 @@ texts! {
         that do.",
         "此控制台为只读。各任务页面列出了可用的操作命令。";
     last_exit: "Last exit", "上次退出";
+    exited: "{0} ago: {1}", "{0} 前退出：{1}";
+    app_is_unhealthy: "the app is unhealthy: {0}", "应用不健康：{0}";
+    removed_during_run: "{0}, renamed or removed during the run: {1}",
+        "{0}，运行期间被改名或删除：{1}";
     failed_in_hour: "failed jobs in the last hour: {0}; the last {1} ago", "过去一小时失败的作业：{0}；最近一次在 \
         {1} 前";
     edit_code: "The app declares it. To change it, edit the app's code.", "此任务由应用声明。如需修改，请编辑应用代码。";
@@ -338,6 +344,8 @@ texts! {
     are_ok: "{0} of {1} schedules ok.", "{1} 个任务中有 {0} 个正常。";
     shards_ok: "{0} of {1} shards ok", "{1} 个分片中有 {0} 个正常";
     pods_ready: "{0} of {1} pods ready.", "{1} 个 Pod 中有 {0} 个就绪。";
+    pods_ready_without_agent: "{0} of {1} pods ready, {2} of them without the agent.",
+        "{1} 个 Pod 中有 {0} 个就绪，其中 {2} 个没有 Agent。";
     agents_ready: "{0} of {1} agents ready.", "{1} 个 agent 中有 {0} 个就绪。";
     guarded: "{0} schedules of the app itself are guarded. Lost ones were restored {1} times.",
         "正在守护应用自带的 {0} 个定时任务，已恢复 {1} 次。";

@@ -7,6 +7,7 @@ use std::{
 
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::redis_edit::RoleConnection;
+use cabloy_crds::resource::WorkloadKind;
 use cabloy_crds::termination::Termination;
 use cabloy_crds::{
     agent_config::{AgentFile, Incident},
@@ -177,6 +178,29 @@ impl ObservedState {
             .collect();
         pods.sort_by_key(|pod| std::cmp::Reverse(pod.created));
         pods
+    }
+
+    /// Returns the number of ready pods of a workload that lack the injected fields.
+    ///
+    /// Nobody watches those pods. They are the part of the workload's own counts for which the pods
+    /// of the resource do not account. A pod that was ready once counts as ready, so the number is
+    /// rather too low than too high.
+    #[must_use]
+    pub fn ready_without_agent(&self, live: &LiveWorkload, kind: WorkloadKind) -> usize {
+        if live.is_injected() && live.is_observed() && !live.is_rolling(kind) {
+            return 0;
+        }
+        let is_of_workload = |pod: &&AgentPod| {
+            self.revisions
+                .iter()
+                .any(|revision| revision.owner == live.uid() && revision.hash == pod.revision)
+        };
+        let injected: Vec<_> = self.pods.iter().filter(is_of_workload).collect();
+        let ready = injected.iter().filter(|pod| pod.was_ready).count();
+        let progress = live.progress(kind);
+        let beyond =
+            |all: i64, known| usize::try_from(all).map_or(0, |all| all.saturating_sub(known));
+        beyond(progress.available, ready).min(beyond(progress.total, injected.len()))
     }
 
     /// Returns the error of the app's health check, if the pod's agent reports it as a problem.

@@ -60,7 +60,8 @@ pub struct PodFault {
     pub pod: String,
     /// Kubernetes' word for the fault, such as `CrashLoopBackOff`.
     pub reason: String,
-    cause: String,
+    /// What is wrong, with that word.
+    pub cause: String,
     /// The same cause for a view that shows the reason beside it.
     short_cause: String,
     /// What the command shows, such as `its log`.

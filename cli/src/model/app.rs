@@ -51,6 +51,9 @@ pub struct App {
     /// Context of the kubeconfig.
     pub context: Option<String>,
     pub state: AppState,
+    /// Reason of the condition `Ready`, whose message follows.
+    #[serde(skip)]
+    pub reason: String,
     pub message: String,
     pub leader: Option<Leader>,
     pub read_at: Timestamp,
@@ -70,6 +73,9 @@ pub struct App {
     #[serde(skip)]
     pub framework: Framework,
     pub pods: Vec<Pod>,
+    /// Number of ready pods that have no agent, as during the first rollout. `pods` lacks them.
+    #[serde(skip_serializing_if = "cabloy_crds::is_default")]
+    pub pods_without_agent: usize,
     pub roles: Vec<RoleStatus>,
     /// Step of an edit of Redis that is under way.
     pub redis_edit: Option<EditStep>,
@@ -136,6 +142,13 @@ impl App {
                 .map(|schedule| (schedule.name.as_str(), schedule)),
             name,
         )
+    }
+
+    /// Returns the number of pods that serve, with or without the agent, and that of all pods.
+    pub fn ready_pods(&self) -> (usize, usize) {
+        let ready = self.pods.iter().filter(|pod| pod.ready).count();
+        let others = self.pods_without_agent;
+        (ready + others, self.pods.len() + others)
     }
 
     /// Returns whether the leader itself has answered.
@@ -379,6 +392,7 @@ pub fn app_with(
         namespace: cluster.namespace().unwrap_or_default(),
         context: None,
         state: AppState::NotReady,
+        reason: ready.map(|ready| ready.reason.clone()).unwrap_or_default(),
         message: ready.map_or_else(
             || {
                 let doctor = format!("`{} doctor` with the same options says why", command_name());
@@ -406,6 +420,7 @@ pub fn app_with(
         requests: status.requests.clone(),
         removed_runs: leading.map_or_else(Vec::new, |(agent, _)| agent.removed_runs.clone()),
         pods,
+        pods_without_agent: pods_without_agent(status, operator),
         roles: status.roles.clone(),
         redis_edit: status.redis_edit,
         moves: status.moves.clone(),
@@ -426,6 +441,18 @@ pub fn app_with(
         };
     }
     app
+}
+
+/// Only the operator sees these pods. While it is down, the rollout may have replaced them.
+fn pods_without_agent(status: &CabloyClusterStatus, operator: &Operator) -> usize {
+    if !matches!(operator, Operator::Present) {
+        return 0;
+    }
+    status
+        .workloads
+        .iter()
+        .filter_map(|workload| usize::try_from(workload.ready_without_agent?).ok())
+        .sum()
 }
 
 fn leader(

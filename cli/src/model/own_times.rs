@@ -4,7 +4,7 @@
 //! it is. So a time is converted only if the message quotes nobody, or if a field says that the
 //! time is ours. This module does no I/O.
 
-use cabloy_crds::agent_status::ScheduleStatus;
+use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus};
 use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::problem::{ProblemKind, Source, Trait};
 use cabloy_crds::resource::StartupStatus;
@@ -46,6 +46,16 @@ impl OwnTimes {
             .iter()
             .filter_map(|task| task.until.as_ref()?.parse().ok());
         Self::These(times.collect())
+    }
+
+    pub fn of_agent(agent: &AgentStatus) -> Self {
+        Self::These(
+            agent
+                .startups
+                .iter()
+                .filter_map(|task| task.until)
+                .collect(),
+        )
     }
 
     pub fn of_evaluation(name: &str, evaluation: &Evaluation, status: &ScheduleStatus) -> Self {
@@ -109,7 +119,7 @@ mod tests {
 
     const TICK: &str = "2026-12-16T19:00:00Z";
 
-    fn app_of(leader: cabloy_crds::agent_status::AgentStatus) -> App {
+    fn app_of(leader: AgentStatus) -> App {
         let agents = BTreeMap::from([(leader.pod.clone(), leader)]);
         crate::model::app::app(&shop(&json!({})), Some(&pods()), &agents, now())
     }

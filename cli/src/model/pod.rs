@@ -58,6 +58,14 @@ pub struct Pod {
     pub agent_release: Option<String>,
 }
 
+impl Pod {
+    /// Returns its problems without the fault, which stands first.
+    pub fn problems_of_agent(&self) -> &[String] {
+        let faults = usize::from(self.fault.is_some());
+        self.problems.get(faults..).unwrap_or_default()
+    }
+}
+
 /// Returns what a pod waits for, and the problems of its agent that concern no other pod.
 pub fn pod_problems(agent: &AgentStatus) -> Vec<String> {
     let tasks = agent.startups.iter().filter_map(|task| {
@@ -98,12 +106,8 @@ pub fn pod(
     let fault = pod_fault::find(pod, events, agent, now);
     let mut problems = Vec::from_iter(fault.as_ref().map(PodFault::to_string));
     problems.extend(agent.into_iter().flat_map(pod_problems));
-    let times = agent
-        .iter()
-        .flat_map(|agent| &agent.startups)
-        .filter_map(|task| task.until);
     Some(Pod {
-        own_times: OwnTimes::These(times.collect()),
+        own_times: agent.map_or(OwnTimes::These(Vec::new()), OwnTimes::of_agent),
         ready: status
             .iter()
             .flat_map(|status| status.conditions.iter().flatten())

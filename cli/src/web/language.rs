@@ -179,14 +179,20 @@ mod tests {
 
     #[test]
     fn intervals_are_translated() {
-        for (when, translated) in [
-            ("every 10s", "每 10 秒"),
-            ("every 500ms", "每 500 毫秒"),
-            ("every 1h30m", "每 1h30m"),
-            ("@hourly", "@hourly"),
+        let mut schedule = crate::fixtures::state(&serde_json::json!({}))
+            .schedules
+            .remove(1);
+        assert_eq!(ZH_CN.when(&schedule), "每 30 秒");
+        for (every, when, translated) in [
+            (Some("10s"), "every 10s", "每 10 秒"),
+            (Some("500ms"), "every 500ms", "每 500 毫秒"),
+            (Some("1h30m"), "every 1h30m", "每 1h30m"),
+            (None, "every day", "every day"),
         ] {
-            assert_eq!(ZH_CN.when(when), translated);
-            assert_eq!(EN.when(when), when);
+            schedule.every = every.map(str::to_owned);
+            schedule.when = when.to_owned();
+            assert_eq!(ZH_CN.when(&schedule), translated);
+            assert_eq!(EN.when(&schedule), when);
         }
     }
 

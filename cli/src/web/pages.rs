@@ -1,14 +1,15 @@
 //! Pages of the dashboard. This module does no I/O.
 
 mod schedule;
+mod summary;
 
 use std::collections::BTreeSet;
 
 use askama::Template;
 use cabloy_crds::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
-use cabloy_crds::diagnosis::{Finding, shown};
+use cabloy_crds::diagnosis::shown;
 use cabloy_crds::history::History;
-use cabloy_crds::problem::{ProblemKind, Source};
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::resource::StartupStatus;
 use cabloy_crds::schedule_state::{Health, Place};
 use cabloy_crds::schedule_view::ScheduleView;
@@ -18,18 +19,16 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 pub use self::schedule::SchedulePage;
+use self::summary::{Summary, app_state, summary};
 use super::language::Words;
 use super::layout::Page;
-use super::widgets::{Choice, path_of, result_style, run_link, times};
+use super::widgets::{Choice, result_style, run_link, times};
 use crate::format::zoned;
 use crate::model::app::{App, AppState, MoveBar};
 use crate::model::own_times::OwnTimes;
 use crate::model::schedule::{Past, Schedule};
 
 type View<'a> = ScheduleView<'a, Schedule>;
-
-/// Maximum number of schedules whose problem stands at the top of the page.
-const MAX_PROBLEMS: usize = 5;
 
 /// Number of schedules from which on the page has a filter.
 const MANY_SCHEDULES: usize = 6;
@@ -65,23 +64,6 @@ pub struct SchedulesPage {
     startups: Vec<Task>,
     /// Receivers of messages, each with its last delivery.
     receivers: Vec<(ReceiverStatus, String)>,
-}
-
-struct Summary {
-    class: &'static str,
-    state: &'static str,
-    text: String,
-    problems: Vec<Problem>,
-}
-
-/// Problem, or a deployment that is under way.
-struct Problem {
-    class: &'static str,
-    /// Name of a schedule, or kind of the problem.
-    title: String,
-    /// Page with more about it.
-    link: Option<String>,
-    message: String,
 }
 
 /// Schedule in one line.
@@ -333,112 +315,6 @@ pub fn past_ticks(w: &'static Words, schedule: &Schedule, zone: &TimeZone) -> Ve
         }
     };
     ticks.zip(texts).map(tick).collect()
-}
-
-/// Returns the class and the word for the state of an app.
-fn app_state(w: &'static Words, app: &App) -> (&'static str, &'static str) {
-    let mut problems = app.problems.iter();
-    let is_deploying = !app.problems.is_empty() && problems.all(Finding::is_progress);
-    match app.state {
-        AppState::Ok => ("done", w.ok),
-        AppState::Attention => ("warn", w.attention),
-        AppState::NotReady if is_deploying => ("warn", w.not_ready),
-        AppState::NotReady => ("failed", w.not_ready),
-    }
-}
-
-fn summary(page: &Page, app: &App, is_laptop: bool, zone: &TimeZone) -> Summary {
-    let w = page.w;
-    let (class, state) = app_state(w, app);
-    let views = || View::all(&app.schedules);
-    let bad = || views().filter(|view| view.worst.evaluation.needs_attention());
-    let ok = views().filter(|view| view.worst.evaluation.health == Health::Ok);
-    let has_failed_ticks = app
-        .schedules
-        .iter()
-        .any(|schedule| !schedule.failed_ticks.is_empty());
-    let schedules = match (bad().count(), ok.count(), views().count()) {
-        (.., 0) => String::new(),
-        (0, ok, all) if ok == all && !has_failed_ticks => w.all_well.to_owned(),
-        (0, ok, all) => fill(w.are_ok, &[&ok, &all]),
-        (bad, _, all) => fill(w.need_attention[usize::from(bad != 1)], &[&bad, &all]),
-    };
-    let ready = app.pods.iter().filter(|pod| pod.ready).count();
-    let pods = if is_laptop {
-        w.agents_ready
-    } else {
-        w.pods_ready
-    };
-    let text = [schedules, fill(pods, &[&ready, &app.pods.len()])].join(w.space);
-    Summary {
-        class,
-        state,
-        text: text.trim_start().to_owned(),
-        problems: problems(page, app, zone),
-    }
-}
-
-/// Returns the lines at the top of the page, in the order of the diagnosis.
-fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
-    let w = page.w;
-    let mut problems = Vec::new();
-    let mut listed = BTreeSet::new();
-    for finding in shown(&app.diagnosis) {
-        let kind = finding.kind();
-        let is_fault = !finding.is_hint() && !finding.is_progress();
-        let text = OwnTimes::of_finding(app, finding).convert(&finding.text(w), zone);
-        let mut problem = Problem {
-            class: if is_fault { "failed" } else { "none" },
-            title: w.reason(&finding.reason).to_owned(),
-            link: None,
-            message: w.advised(&finding.reason, &text),
-        };
-        // The usual advice would contradict the cause that Kubernetes names.
-        if finding.pod.is_some() {
-            let (reason, line) = app.problem_line(finding, w);
-            let command = app
-                .fault_of(finding)
-                .map(|fault| format!("\n{}: {}", fault.purpose, fault.command));
-            w.reason(reason).clone_into(&mut problem.title);
-            problem.message = line + &command.unwrap_or_default();
-        }
-        match finding
-            .task
-            .as_deref()
-            .map(|task| (task, app.schedule(task)))
-        {
-            Some((_, Ok(schedule))) if kind.source() == Source::Schedule => {
-                // The shards of a schedule share a line, and the list below has all schedules.
-                let name = TaskId::parse(&schedule.name).whole().to_string();
-                if listed.len() >= MAX_PROBLEMS || !listed.insert(name.clone()) {
-                    continue;
-                }
-                problem.message = why(w, schedule, zone);
-                problem.link = Some(path_of(&page.base, "schedules", &name));
-                problem.title = name;
-            }
-            Some((task, _)) => {
-                let query = form_urlencoded::byte_serialize(task.as_bytes()).collect::<String>();
-                problem.link = Some(format!("{}/activity?q={query}&period=week", page.base));
-            }
-            None => {}
-        }
-        problems.push(problem);
-    }
-
-    let remark = |class, title: &str, message: &str| Problem {
-        class,
-        title: title.to_owned(),
-        link: None,
-        message: message.to_owned(),
-    };
-    if app.state == AppState::NotReady && app.problems.is_empty() {
-        problems.insert(0, remark("failed", w.not_ready, &app.message));
-    }
-    if let Some(why) = &app.summary_only {
-        problems.push(remark("none", w.details_missing, why));
-    }
-    problems
 }
 
 /// Returns the class and the word for the state of a schedule.

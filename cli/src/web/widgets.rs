@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::finished_run::Verdict;
+use cabloy_crds::page::Page;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -62,6 +63,18 @@ pub fn result_style(
 /// Returns the path of a page about a schedule or startup task. The app chooses the names of native schedules.
 pub fn path_of(base: &str, page: &str, name: &str) -> String {
     format!("{base}/{page}/{}", url_path(name))
+}
+
+/// Returns the link to a page of the app whose paths start with `base`.
+pub fn link_to(base: &str, page: &Page) -> String {
+    let path = url_path(&page.segments().join("/"));
+    let fields = form_urlencoded::Serializer::new(String::new())
+        .extend_pairs(page.query())
+        .finish();
+    if fields.is_empty() {
+        return format!("{base}/{path}");
+    }
+    format!("{base}/{path}?{fields}")
 }
 
 /// Returns the link to the page of a run. Its end tells it from the other runs of its schedule.

@@ -181,6 +181,8 @@ pub struct WorkloadStatus {
     pub replicas: Option<i32>,
     /// Number of pods of the newest revision that are ready.
     pub updated: Option<i32>,
+    /// Number of ready pods that have no agent, as during the first rollout. Absent if none.
+    pub ready_without_agent: Option<i32>,
     /// ConfigMap with the configuration that new pods read at startup.
     pub boot: Option<String>,
     /// Version of the agents.

@@ -143,6 +143,17 @@ fn current_problems<'a>(
     current
 }
 
+impl Item {
+    /// Returns kind and location of the problem that a line is about. Its name is a stored key,
+    /// which is all that remains of a problem that has ended.
+    #[must_use]
+    pub fn problem(&self) -> Option<(ProblemKind, Option<&str>)> {
+        let (reason, path) = self.name.split_once(' ').unzip();
+        let kind = ProblemKind::named(reason.unwrap_or(&self.name))?;
+        (self.kind == Kind::Problem).then_some((kind, path))
+    }
+}
+
 /// Returns the problem with this key, without a state.
 pub(super) fn problem_subject(key: &str) -> Subject {
     let name = key.trim_start_matches(PROBLEM_PREFIX);

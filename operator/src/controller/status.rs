@@ -335,7 +335,7 @@ fn record_applied(
 
     status.accepted_requests = validated.requests.accepted.iter().cloned().collect();
     status.roles = roles(validated);
-    status.workloads = workloads::statuses(applied);
+    status.workloads = workloads::statuses(applied, observed);
     findings
 }
 

@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 
 use cabloy_crds::cron;
 use cabloy_crds::enums::Language;
+use cabloy_crds::page::Page;
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::{Evaluated, ScheduleView};
 use cabloy_crds::texts::{EN, Texts, ZH, fill};
@@ -65,6 +66,18 @@ pub(super) struct Style<'a> {
     pub escape: fn(&str) -> String,
 }
 
+/// Returns the page of a failed run, below the address of its app.
+fn run_link(mut url: url::Url, item: &Item) -> Option<String> {
+    url.path_segments_mut()
+        .ok()?
+        .push("runs")
+        .extend(item.name.split('/'));
+    if let Some(tick) = item.tick {
+        url.set_query(Some(&format!("tick={}", tick.as_millisecond())));
+    }
+    Some(url.into())
+}
+
 impl Style<'_> {
     /// Returns the text of a message. Users enter its start as the keyword of their robot.
     pub(super) fn text(&self, items: &[Item]) -> String {
@@ -100,20 +113,23 @@ impl Style<'_> {
         item.command_line(namespace, name)
     }
 
-    /// Returns the page of the run that a line is about, or else that of its schedule or of the app.
+    /// Returns the page of the run that a line is about, or else that of its subject or of the app.
     pub(super) fn link(&self, item: &Item) -> Option<String> {
         let mut url = url::Url::parse(self.dashboard?).ok()?;
         let page = match item.kind {
-            Kind::Schedule | Kind::Startup if item.is_failed_run() => "runs",
-            Kind::Schedule => "schedules",
-            Kind::Startup | Kind::Problem | Kind::Receiver => return Some(format!("{url}/")),
+            Kind::Schedule | Kind::Startup if item.is_failed_run() => return run_link(url, item),
+            Kind::Schedule => Some(Page::Schedule(item.name.clone())),
+            Kind::Problem => item
+                .problem()
+                .and_then(|(kind, path)| Page::of_problem(kind, path)),
+            Kind::Startup | Kind::Receiver => None,
         };
-        url.path_segments_mut()
-            .ok()?
-            .push(page)
-            .extend(item.name.split('/'));
-        if let Some(tick) = item.tick.filter(|_| item.is_failed_run()) {
-            url.set_query(Some(&format!("tick={}", tick.as_millisecond())));
+        let Some(page) = page else {
+            return Some(format!("{url}/"));
+        };
+        url.path_segments_mut().ok()?.extend(page.segments());
+        for (name, value) in page.query() {
+            url.query_pairs_mut().append_pair(name, value);
         }
         Some(url.into())
     }

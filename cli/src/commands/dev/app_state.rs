@@ -9,6 +9,7 @@ use jiff::Timestamp;
 
 use super::log::leads;
 use crate::model::app::{self, App, AppState};
+use crate::model::own_times::OwnTimes;
 use crate::model::pod::{Pod, pod_problems};
 use crate::model::problems::Operator;
 
@@ -69,6 +70,7 @@ fn pod(agent: &AgentStatus) -> Pod {
         draining: agent.draining,
         app_error: (!agent.app.healthy).then(|| agent.app.message.clone().unwrap_or_default()),
         problems: pod_problems(agent),
+        own_times: OwnTimes::of_agent(agent),
         agent_version: Some(agent.version.clone()),
         container: None,
         fault: None,

@@ -1,6 +1,5 @@
 //! Renders the tables and explanations of `cabloy status`. This module does no I/O.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use cabloy_crds::agent_status::{FinishedRun, MAX_RESULTS, ReceiverStatus, StartupState, Verdict};
@@ -17,10 +16,10 @@ use jiff::tz::TimeZone;
 use crate::cluster::ClusterArgs;
 use crate::format::{self, span, zoned};
 use crate::model::app::{App, AppState, MoveBar};
+use crate::model::facts::{Fact, Topic, facts};
 use crate::model::own_times::OwnTimes;
-use crate::model::queue_cells;
 use crate::model::schedule::{Past, Schedule};
-use crate::next_command::{next_command, text_of, with_context};
+use crate::next_command::next_command;
 use crate::terminal::{self, Styled, cells, quoted};
 
 /// Returns the output of `cabloy status`. `command` returns another command for the same app.
@@ -32,10 +31,8 @@ pub fn status(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
     for line in app.recent_switchovers(&EN) {
         let _ = writeln!(text, "{line}");
     }
-    if let Some(why) = &app.summary_only {
-        let _ = writeln!(text, "Details are missing: {why}");
-    }
-    text.push(app_problems(app, zone, cluster));
+    let facts = facts(app, &EN, zone, cluster);
+    text.push(app_problems(&facts));
     if !app.schedules.is_empty() {
         text.push(schedules(&app.schedules, app.read_at));
     }
@@ -59,9 +56,14 @@ pub fn status(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
         rows.extend(bars.iter().map(|bar| move_row(bar, app.read_at)));
         text.push(paragraph(&rows));
     }
-    text.push(paragraph(&app_details(app, zone, cluster)));
-    let recent: Vec<_> = last_hour(app, cluster).iter().map(cells).collect();
-    text.then(paragraph(&recent))
+    let mut below: Vec<_> = app
+        .schedules
+        .iter()
+        .flat_map(|schedule| details(app, schedule, zone, cluster))
+        .collect();
+    below.extend(rows_of(&facts, Section::BelowTables));
+    text.then(paragraph(&below))
+        .then(paragraph(&rows_of(&facts, Section::End)))
 }
 
 /// Returns a table after an empty line, or nothing if it has no rows.
@@ -72,159 +74,63 @@ fn paragraph(rows: &[Vec<Styled>]) -> Styled {
     Styled::from("\n").then(Styled::table(rows))
 }
 
-/// Returns the exits of pods and the failures of jobs. They are no problems, but they often explain a complaint.
-fn last_hour(app: &App, cluster: &ClusterArgs) -> Vec<Vec<String>> {
-    let mut rows = Vec::new();
-    for exit in app.pods.iter().flat_map(|pod| &pod.last_exit) {
-        let text = format!("{} ago: {}", span(exit.at, app.read_at), exit.message);
-        rows.push(vec![exit.pod.clone(), text]);
+/// Returns the facts that concern more than one schedule. They come before all tables, because they
+/// often explain the states of the schedules.
+fn app_problems(facts: &[Fact]) -> Styled {
+    let mut text = Styled::default();
+    for fact in facts
+        .iter()
+        .filter(|fact| fact.topic == Topic::DetailsMissing)
+    {
+        let _ = writeln!(text, "{} {}", fact.title, fact.text);
     }
-    for queue in &app.queues_with_failures {
-        let Some(failure) = &queue.last_failure else {
-            continue;
-        };
-        let count = fill(
-            EN.failed_in_hour,
-            &[&queue_cells::failed(queue), &span(failure.at, app.read_at)],
-        );
-        rows.push(vec![
-            queue.name.clone(),
-            format!("{count}: {}", EN.job_error(failure)),
-        ]);
-        if queue.failed > 0 {
-            let list = cluster.command(&format!("queues {} --failed", quoted(&queue.name)));
-            rows.push(vec![String::new(), format!("list them: {list}")]);
+    for fact in facts.iter().filter(|fact| fact.topic == Topic::NotReady) {
+        let _ = writeln!(text, "{}", fact.text);
+    }
+    text.then(paragraph(&rows_of(facts, Section::AboveTables)))
+}
+
+/// Place of a fact in the output.
+#[derive(Clone, Copy, PartialEq)]
+enum Section {
+    Headline,
+    AboveTables,
+    /// [`details`] explains it, with the runs of its schedule.
+    Schedules,
+    BelowTables,
+    End,
+}
+
+fn section(topic: Topic) -> Section {
+    match topic {
+        Topic::NotReady | Topic::DetailsMissing => Section::Headline,
+        Topic::Problem | Topic::PodFault => Section::AboveTables,
+        Topic::Schedule => Section::Schedules,
+        Topic::Detail => Section::BelowTables,
+        Topic::Recent => Section::End,
+    }
+}
+
+/// Returns a row for each fact of a section, and one for its command.
+fn rows_of(facts: &[Fact], wanted: Section) -> Vec<Vec<Styled>> {
+    let facts: Vec<_> = facts
+        .iter()
+        .filter(|fact| section(fact.topic) == wanted)
+        .collect();
+    let mut rows = Vec::new();
+    for (index, fact) in facts.iter().enumerate() {
+        rows.push(cells([&fact.title, &fact.text]));
+        // Neighbours with the same command share it.
+        let next = facts.get(index + 1).and_then(|next| next.command.as_ref());
+        if let Some(command) = fact
+            .command
+            .as_ref()
+            .filter(|command| Some(*command) != next)
+        {
+            rows.push(cells(["", command]));
         }
     }
     rows
-}
-
-/// Returns the problems that concern more than one schedule. They come before all tables, because they often explain
-/// those of the schedules.
-fn app_problems(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
-    let mut text = Styled::default();
-    let mut findings = app.problems.iter().chain(&app.diagnosis);
-    let is_explained = findings
-        .any(|finding| !finding.message.is_empty() && app.message.contains(&finding.message));
-    if app.state == AppState::NotReady && !is_explained {
-        let _ = writeln!(text, "{}", app.message);
-    }
-    let mut rows = Vec::new();
-    // One end can interrupt many runs. The rows below the tables have them all.
-    let mut named_pods = BTreeSet::new();
-    for finding in shown(&app.diagnosis) {
-        if let Some(fault) = app.fault_of(finding) {
-            if named_pods.insert(Some(fault.pod.clone())) {
-                let (reason, line) = app.problem_line(finding, &EN);
-                rows.push(vec![reason.to_owned(), line]);
-                rows.push(vec![
-                    String::new(),
-                    format!(
-                        "{}: {}",
-                        fault.purpose,
-                        with_context(&fault.command, cluster)
-                    ),
-                ]);
-            }
-            continue;
-        }
-        let line = if is_of_app(app, finding) {
-            OwnTimes::of_finding(app, finding).convert(&text_of(finding, cluster), zone)
-        } else if let Some(fault) = as_pod_fault(app, finding)
-            && named_pods.insert(fault.pod.clone())
-        {
-            text_of(&fault, cluster)
-        } else {
-            continue;
-        };
-        rows.push(vec![finding.reason.clone(), line]);
-        rows.extend(
-            next_command(app, finding, cluster).map(|command| vec![String::new(), command]),
-        );
-    }
-    let rows: Vec<_> = rows.iter().map(cells).collect();
-    text.then(paragraph(&rows))
-}
-
-/// Describes a failed run as a fault of its pod, if Kubernetes knows that its app has ended.
-fn as_pod_fault(app: &App, finding: &Finding) -> Option<Finding> {
-    let kind = finding.kind();
-    if !matches!(
-        kind,
-        ProblemKind::TickFailed | ProblemKind::TickUnknown | ProblemKind::SchedulePaused
-    ) {
-        return None;
-    }
-    let name = finding.task.as_ref()?;
-    let schedule = app.schedule(name).ok()?;
-    let run = schedule.results.iter().find(|run| run.has_failed())?;
-    if !run.terminated {
-        return None;
-    }
-    let pod = run.pod.as_ref()?;
-    // The run's own message also has a command and the symptom. The rows below the tables show it.
-    let mut exits = app.pods.iter().flat_map(|known| &known.last_exit);
-    let exit = exits.find(|exit| exit.pod == *pod && run.message.starts_with(&exit.message));
-    let cause = exit
-        .map_or(&run.message, |exit| &exit.message)
-        .replace('\n', " ");
-    Some(Finding {
-        pod: Some(pod.clone()),
-        ..Finding::new(kind, format!("pod {pod}, during {name}: {cause}"))
-    })
-}
-
-fn is_of_app(app: &App, finding: &Finding) -> bool {
-    let task = finding.task.as_ref();
-    finding.kind().source() != Source::Schedule
-        || task.is_none_or(|task| app.schedule(task).is_err())
-}
-
-/// Returns the rows below the tables, which explain the states of schedules and pods.
-fn app_details(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Vec<Styled>> {
-    let mut details: Vec<_> = app
-        .schedules
-        .iter()
-        .flat_map(|schedule| details(app, schedule, zone, cluster))
-        .collect();
-    details.extend(app.removed_runs.iter().map(|run| {
-        let tick = zoned(run.result.tick, zone);
-        let result = match run.result.verdict {
-            Verdict::Done => "ok".to_owned(),
-            Verdict::Cancelled => "cancelled".to_owned(),
-            _ => format!("FAILED {}: {}", run.result.reason, run.result.message),
-        };
-        let text = format!("{tick}, renamed or removed during the run: {result}");
-        cells([run.schedule.clone(), text.replace('\n', " ")])
-    }));
-    let is_new = |text: &str| {
-        app.diagnosis
-            .iter()
-            .all(|finding| !finding.message.contains(text))
-    };
-    for pod in app.pods.iter().filter(|pod| !pod.draining) {
-        if let Some(error) = pod.app_error.as_ref().filter(|error| is_new(error)) {
-            details.push(cells([
-                pod.name.clone(),
-                format!("the app is unhealthy: {error}"),
-            ]));
-        }
-        // The problems of the app include those of ready pods.
-        if !pod.ready {
-            for problem in pod.problems.iter().filter(|problem| is_new(problem)) {
-                let mut findings = app.diagnosis.iter();
-                let is_quoted = pod
-                    .fault
-                    .as_ref()
-                    .is_some_and(|fault| fault.to_string() == *problem)
-                    && findings.any(|finding| finding.pod.as_ref() == Some(&pod.name));
-                if !is_quoted {
-                    details.push(cells([&pod.name, &pod.own_times.convert(problem, zone)]));
-                }
-            }
-        }
-    }
-    details
 }
 
 /// Returns the output of `cabloy status NAME`.
@@ -233,7 +139,7 @@ pub fn schedule(app: &App, schedule: &Schedule, zone: &TimeZone, cluster: &Clust
     let now = app.read_at;
     let own = schedule.zone(zone);
     let mut text = headline(app)
-        .then(app_problems(app, zone, cluster))
+        .then(app_problems(&facts(app, &EN, zone, cluster)))
         .then(schedules(std::slice::from_ref(schedule), now))
         .then("\n");
     for line in schedule
@@ -329,7 +235,7 @@ pub fn shards(app: &App, shards: &[Schedule], zone: &TimeZone, cluster: &Cluster
         .flat_map(|shard| details(app, shard, zone, cluster))
         .collect();
     headline(app)
-        .then(app_problems(app, zone, cluster))
+        .then(app_problems(&facts(app, &EN, zone, cluster)))
         .then(paragraph(&rows))
         .then(paragraph(&details))
 }
@@ -369,7 +275,11 @@ pub fn app_state(app: &App) -> Styled {
 
 fn headline(app: &App) -> Styled {
     let state = app_state(app);
-    let ready = app.pods.iter().filter(|pod| pod.ready).count();
+    let (ready, all) = app.ready_pods();
+    let without_agent = match app.pods_without_agent {
+        0 => String::new(),
+        count => format!(", {count} without the agent"),
+    };
     let leader = match &app.leader {
         None => "no leader".to_owned(),
         Some(leader) => {
@@ -381,8 +291,7 @@ fn headline(app: &App) -> Styled {
     let context = app.context.as_ref();
     let context = context.map(|context| format!("context {context}, "));
     let rest = format!(
-        "   {ready} of {} pods ready   {leader}   ({}namespace {})\n",
-        app.pods.len(),
+        "   {ready} of {all} pods ready{without_agent}   {leader}   ({}namespace {})\n",
         context.unwrap_or_default(),
         app.namespace
     );
@@ -764,5 +673,74 @@ queue   [#####---------------] 25%   50000/200000   12s
         let printed = text.with_colours();
         assert!(printed.contains(&format!("Calls {command}\n")), "{printed}");
         assert!(printed.contains("\x1b[31mFAILED\x1b[0m ServerError"));
+    }
+
+    #[test]
+    fn terminal_and_page_show_each_fact_with_its_command_and_its_link() {
+        let mut app = state(&json!({}));
+        let failure = json!({ "at": app.read_at, "message": "no ink" });
+        let queue = json!({ "name": "a&b", "failed": 3, "failedLastHour": 3,
+            "lastFailure": failure });
+        app.queues_with_failures = vec![serde_json::from_value(queue).unwrap()];
+        app.diagnosis.push(Finding {
+            path: Some("queues.mails".into()),
+            ..Finding::new(ProblemKind::JobsFailing, "too large")
+        });
+        app.pods[1].app_error = Some("it answers 503".into());
+        let exit = json!({ "at": app.read_at, "pod": "", "message": "it was OOMKilled" });
+        app.pods[0].last_exit = serde_json::from_value(exit).unwrap();
+
+        let text = status(&app, &zone(), &ClusterArgs::default());
+        let html = SchedulesPage::new(page(), &app, &Filter::default(), false, &zone())
+            .render()
+            .unwrap();
+        for (cause, command, link) in [
+            (
+                "no ink",
+                "cabloy queues 'a&b' --failed",
+                "/failed?name=a%26b",
+            ),
+            (
+                "too large",
+                "cabloy queues mails --failed",
+                "/failed?name=mails",
+            ),
+            (
+                "it answers 503",
+                "kubectl describe pod shop-web-7d9c6-m8r1t",
+                "/pods",
+            ),
+            (
+                "it was OOMKilled",
+                "kubectl describe pod shop-web-7d9c6-k2xq4",
+                "/pods",
+            ),
+            (
+                "ECONNREFUSED",
+                "cabloy run nightly-report",
+                "/schedules/nightly-report",
+            ),
+        ] {
+            let mut lines = text.lines().skip_while(|line| !line.contains(cause));
+            assert!(lines.nth(1).unwrap().contains(command), "{cause}: {text}");
+            let line = html.lines().find(|line| line.contains(cause)).unwrap();
+            assert!(line.contains(&format!("href=\"{link}\"")), "{line}");
+        }
+    }
+
+    #[test]
+    fn the_headline_counts_the_pods_that_serve_without_the_agent() {
+        let mut resource = shop(&json!({}));
+        let workloads = json!([{ "kind": "Deployment", "name": "web", "state": "Applied",
+            "readyWithoutAgent": 2 }]);
+        resource.status.as_mut().unwrap().workloads = serde_json::from_value(workloads).unwrap();
+        let agents = std::collections::BTreeMap::new();
+        let unready = &fixtures::pods()[1..];
+        let app = crate::model::app::app(&resource, Some(unready), &agents, fixtures::now());
+        let line = headline(&app);
+        assert!(
+            line.contains("  2 of 3 pods ready, 2 without the agent  "),
+            "{line}"
+        );
     }
 }

@@ -17,7 +17,7 @@ pub fn table(apps: &[App], zone: &TimeZone) -> Styled {
 }
 
 fn row(app: &App, zone: &TimeZone) -> Vec<Styled> {
-    let ready = app.pods.iter().filter(|pod| pod.ready).count();
+    let (ready, all) = app.ready_pods();
     let problem = match app.diagnosis.iter().find(|finding| !finding.is_hint()) {
         Some(finding) => {
             let (reason, line) = app.problem_line(finding, &EN);
@@ -31,7 +31,7 @@ fn row(app: &App, zone: &TimeZone) -> Vec<Styled> {
         app.namespace.as_str().into(),
         app.name.as_str().into(),
         app_state(app),
-        format!("{ready}/{}", app.pods.len()).into(),
+        format!("{ready}/{all}").into(),
         one_line(&problem).into(),
     ]
 }

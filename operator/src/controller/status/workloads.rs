@@ -296,12 +296,20 @@ fn obstacle(reference: &WorkloadRef, live: &LiveWorkload) -> Option<String> {
 }
 
 /// Returns one entry for each workload.
-pub(super) fn statuses(applied: &Applied) -> Vec<WorkloadStatus> {
+pub(super) fn statuses(applied: &Applied, observed: &ObservedState) -> Vec<WorkloadStatus> {
     applied
         .workloads
         .iter()
-        .map(|(reference, outcome)| status(reference, outcome))
+        .map(|(reference, outcome)| WorkloadStatus {
+            ready_without_agent: ready_without_agent(reference, observed),
+            ..status(reference, outcome)
+        })
         .collect()
+}
+
+fn ready_without_agent(reference: &WorkloadRef, observed: &ObservedState) -> Option<i32> {
+    let count = observed.ready_without_agent(observed.live(reference)?, reference.kind);
+    i32::try_from(count).ok().filter(|count| *count > 0)
 }
 
 fn status(reference: &WorkloadRef, outcome: &WorkloadOutcome) -> WorkloadStatus {
@@ -363,5 +371,42 @@ mod tests {
         assert!(message_of(set, ready).ends_with("OnDelete: delete the old pods"));
         let paused = json!({ "spec": { "paused": true }, "status": { "replicas": 1 } });
         assert!(message_of(WorkloadKind::Deployment, paused).ends_with("resume deployment/web"));
+    }
+
+    #[test]
+    fn old_pods_without_the_agent_count_while_they_serve() {
+        let reference = WorkloadRef {
+            kind: WorkloadKind::Deployment,
+            name: "web".to_owned(),
+        };
+        for (total, available, with_agent, expected) in [
+            (2, 2, &[][..], Some(2)),
+            (3, 2, &[false], Some(2)),
+            (3, 2, &[true, false], Some(1)),
+            (3, 2, &[true, true, false], None),
+            // The workload has seen a pod become ready before the operator has.
+            (2, 2, &[true, false], None),
+        ] {
+            let live = json!({ "metadata": { "uid": "web" },
+                "status": { "replicas": total, "availableReplicas": available } });
+            let pod = |was_ready: &bool| cabloy_plan::AgentPod {
+                was_ready: *was_ready,
+                ..cabloy_plan::AgentPod::default()
+            };
+            let observed = ObservedState {
+                workloads: [(reference.clone(), Some(LiveWorkload(live)))].into(),
+                revisions: vec![cabloy_plan::ObservedRevision {
+                    owner: "web".into(),
+                    ..cabloy_plan::ObservedRevision::default()
+                }],
+                pods: with_agent.iter().map(pod).collect(),
+                ..ObservedState::default()
+            };
+            assert_eq!(
+                ready_without_agent(&reference, &observed),
+                expected,
+                "{with_agent:?}"
+            );
+        }
     }
 }

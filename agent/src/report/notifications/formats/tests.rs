@@ -372,6 +372,27 @@ fn each_line_links_to_its_page_in_the_dashboard() {
             "schedules/pay",
         ),
         (Kind::Problem, "RolloutFailed", Health::Ok, None, ""),
+        (
+            Kind::Problem,
+            "JobsFailing queues.big mails",
+            Health::Ok,
+            None,
+            "failed?name=big+mails",
+        ),
+        (
+            Kind::Problem,
+            "QueueStuck queues.mails",
+            Health::Ok,
+            None,
+            "queues",
+        ),
+        (
+            Kind::Problem,
+            "RedisFull redis:6379",
+            Health::Ok,
+            None,
+            "pods",
+        ),
     ] {
         let item = Item {
             kind,

@@ -1,0 +1,304 @@
+//! The one list of what a person should know about an app. `cabloy status` and the first page of
+//! the dashboard both show all of it, so neither can hide what the other one names.
+//!
+//! To add a fact, write a method of [`Collector`], and call it in [`facts`]. This module does no
+//! I/O.
+
+use std::collections::BTreeSet;
+
+use cabloy_crds::agent_status::Verdict;
+use cabloy_crds::diagnosis::{Finding, shown};
+use cabloy_crds::page::Page;
+use cabloy_crds::problem::{ProblemKind, Source};
+use cabloy_crds::termination::cause_of;
+use cabloy_crds::texts::{Texts, fill};
+use cabloy_plan::pod_fault::{PodFault, describe_command};
+use jiff::tz::TimeZone;
+
+use crate::cluster::ClusterArgs;
+use crate::format::{span, zoned};
+use crate::model::app::{App, AppState};
+use crate::model::own_times::OwnTimes;
+use crate::model::pod::Pod;
+use crate::model::queue_cells;
+use crate::next_command::{next_command, page_of, text_in, with_context};
+use crate::terminal::quoted;
+
+/// Something that a person should know about an app.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Fact {
+    pub topic: Topic,
+    /// Whether somebody should act.
+    pub is_fault: bool,
+    /// Kind of the problem, or name of the schedule, pod or queue.
+    pub title: String,
+    pub text: String,
+    /// Command that shows more, after its purpose.
+    pub command: Option<String>,
+    /// Page that shows more.
+    pub page: Option<Page>,
+}
+
+/// What a fact is about. Each view places it by that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Topic {
+    /// The app is not ready, and no problem says why.
+    NotReady,
+    /// Only the operator's summary could be read.
+    DetailsMissing,
+    /// Problem that concerns more than one schedule.
+    Problem,
+    /// Why a pod does not work, in the words of Kubernetes.
+    PodFault,
+    /// Problem of the schedule or shard in the title. Views add its last run.
+    Schedule,
+    /// State of one pod or run.
+    Detail,
+    /// Event of the last hour. It is no problem, but it often explains a complaint.
+    Recent,
+}
+
+/// Returns the facts, the cause first. Their commands get the options in `cluster`.
+pub fn facts(app: &App, texts: &Texts, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Fact> {
+    let collector = Collector {
+        app,
+        texts,
+        zone,
+        cluster,
+    };
+    let mut facts = Vec::from_iter(collector.unexplained_state());
+    facts.extend(collector.problems());
+    facts.extend(collector.removed_runs());
+    facts.extend(app.pods.iter().flat_map(|pod| collector.state_of(pod)));
+    facts.extend(collector.exits());
+    facts.extend(collector.failed_jobs());
+    facts.extend(collector.missing_details());
+    facts
+}
+
+impl Fact {
+    /// Creates a fact that needs no action, and of which there is no more to see.
+    fn note(topic: Topic, title: &str, text: String) -> Self {
+        Self {
+            topic,
+            is_fault: false,
+            title: title.to_owned(),
+            text,
+            command: None,
+            page: None,
+        }
+    }
+}
+
+struct Collector<'a> {
+    app: &'a App,
+    texts: &'a Texts,
+    zone: &'a TimeZone,
+    cluster: &'a ClusterArgs,
+}
+
+impl Collector<'_> {
+    fn unexplained_state(&self) -> Option<Fact> {
+        let app = self.app;
+        let is_explained = app
+            .diagnosis
+            .iter()
+            .any(|finding| finding.reason == app.reason);
+        (app.state == AppState::NotReady && !is_explained).then(|| Fact {
+            is_fault: true,
+            ..Fact::note(Topic::NotReady, self.texts.not_ready, app.message.clone())
+        })
+    }
+
+    fn missing_details(&self) -> Option<Fact> {
+        let why = self.app.summary_only.clone()?;
+        let title = self.texts.details_missing;
+        Some(Fact::note(Topic::DetailsMissing, title, why))
+    }
+
+    fn problems(&self) -> Vec<Fact> {
+        let mut facts = Vec::new();
+        // One end of a pod can interrupt many runs.
+        let mut named_pods = BTreeSet::new();
+        for finding in shown(&self.app.diagnosis) {
+            if let Some(fault) = self.app.fault_of(finding) {
+                if named_pods.insert(&fault.pod) {
+                    facts.push(self.pod_fault(finding, fault));
+                }
+                continue;
+            }
+            if let Some((pod, fact)) = self.interruption(finding)
+                && named_pods.insert(pod)
+            {
+                facts.push(fact);
+            }
+            facts.push(self.problem(finding));
+        }
+        facts
+    }
+
+    fn problem(&self, finding: &Finding) -> Fact {
+        let task = finding.task.as_deref();
+        let schedule = task
+            .filter(|_| finding.kind().source() == Source::Schedule)
+            .and_then(|task| self.app.schedule(task).ok());
+        let (topic, title) = match schedule {
+            Some(schedule) => (Topic::Schedule, &schedule.name),
+            None if finding.pod.is_some() => (Topic::PodFault, &finding.reason),
+            None => (Topic::Problem, &finding.reason),
+        };
+        let text = text_in(self.texts, finding, self.cluster);
+        Fact {
+            topic,
+            is_fault: !finding.is_hint() && !finding.is_progress(),
+            title: title.clone(),
+            text: OwnTimes::of_finding(self.app, finding).convert(&text, self.zone),
+            command: next_command(self.app, finding, self.cluster),
+            page: page_of(self.app, finding),
+        }
+    }
+
+    fn pod_fault(&self, finding: &Finding, fault: &PodFault) -> Fact {
+        let (reason, text) = self.app.problem_line(finding, self.texts);
+        Fact {
+            title: reason.to_owned(),
+            text,
+            command: Some(self.command_of(fault)),
+            ..self.problem(finding)
+        }
+    }
+
+    /// Describes a failed run as a fault of its pod, if Kubernetes knows that its app has ended.
+    fn interruption(&self, finding: &Finding) -> Option<(&String, Fact)> {
+        if !matches!(
+            finding.kind(),
+            ProblemKind::TickFailed | ProblemKind::TickUnknown | ProblemKind::SchedulePaused
+        ) {
+            return None;
+        }
+        let name = finding.task.as_ref()?;
+        let run = self.app.schedule(name).ok()?.failed_run()?;
+        let pod = run.pod.as_ref().filter(|_| run.terminated)?;
+        // The run's own message also has a command and the symptom. Its schedule shows it.
+        let exits: Vec<_> = self
+            .app
+            .pods
+            .iter()
+            .filter_map(|pod| pod.last_exit.clone())
+            .collect();
+        let cause = cause_of(&exits, run).map_or(&run.message, |exit| &exit.message);
+        let message = format!("pod {pod}, during {name}: {}", cause.replace('\n', " "));
+        let fault = Finding {
+            pod: Some(pod.clone()),
+            command: Some(describe_command(pod, &self.app.namespace)),
+            ..Finding::new(finding.kind(), message)
+        };
+        Some((pod, self.problem(&fault)))
+    }
+
+    fn removed_runs(&self) -> impl Iterator<Item = Fact> {
+        self.app.removed_runs.iter().map(|run| {
+            let (name, run) = (&run.schedule, &run.result);
+            let word = self.texts.verdict(run.verdict);
+            let result = match run.verdict {
+                Verdict::Done | Verdict::Cancelled => word.to_lowercase(),
+                Verdict::Failed | Verdict::Unknown | Verdict::Missed => {
+                    format!("{} {}: {}", word.to_uppercase(), run.reason, run.message)
+                }
+            };
+            let tick = zoned(run.tick, self.zone);
+            let text = fill(self.texts.removed_during_run, &[&tick, &result]);
+            let history = self.cluster.command(&format!("history {}", quoted(name)));
+            Fact {
+                command: Some(format!("past runs: {history}")),
+                page: Some(Page::Activity(name.clone())),
+                ..Fact::note(Topic::Detail, name, text.replace('\n', " "))
+            }
+        })
+    }
+
+    /// Returns what is wrong with a pod, as far as no problem of the app quotes it.
+    fn state_of(&self, pod: &Pod) -> Vec<Fact> {
+        if pod.draining {
+            return Vec::new();
+        }
+        let findings = &self.app.diagnosis;
+        let is_new = |text: &&String| {
+            !findings
+                .iter()
+                .any(|finding| finding.message.contains(*text))
+        };
+        let note = |text| self.about_pod(Topic::Detail, pod, text);
+
+        let mut facts = Vec::new();
+        if let Some(error) = pod.app_error.as_ref().filter(is_new) {
+            facts.push(note(fill(self.texts.app_is_unhealthy, &[error])));
+        }
+        // The problems of the app include those of ready pods.
+        if pod.ready {
+            return facts;
+        }
+        let is_named = findings
+            .iter()
+            .any(|finding| finding.pod.as_ref() == Some(&pod.name));
+        if let Some(fault) = pod.fault.as_ref().filter(|_| !is_named) {
+            facts.push(Fact {
+                command: Some(self.command_of(fault)),
+                ..note(fault.cause.clone())
+            });
+        }
+        let problems = pod.problems_of_agent().iter().filter(is_new);
+        facts.extend(problems.map(|problem| note(pod.own_times.convert(problem, self.zone))));
+        facts
+    }
+
+    fn exits(&self) -> impl Iterator<Item = Fact> {
+        self.app.pods.iter().filter_map(|pod| {
+            let exit = pod.last_exit.as_ref()?;
+            let age = span(exit.at, self.app.read_at);
+            let text = fill(self.texts.exited, &[&age, &exit.message]);
+            Some(self.about_pod(Topic::Recent, pod, text))
+        })
+    }
+
+    fn failed_jobs(&self) -> impl Iterator<Item = Fact> {
+        self.app.queues_with_failures.iter().filter_map(|queue| {
+            let failure = queue.last_failure.as_ref()?;
+            let age = span(failure.at, self.app.read_at);
+            let count = fill(
+                self.texts.failed_in_hour,
+                &[&queue_cells::failed(queue), &age],
+            );
+            let error = self.texts.job_error(failure);
+            let text = format!("{count}{}{error}", self.texts.colon);
+            // With `removeOnFail`, the list of failed jobs is empty.
+            let (command, page) = if queue.failed > 0 {
+                let list = format!("queues {} --failed", quoted(&queue.name));
+                let command = format!("list them: {}", self.cluster.command(&list));
+                (command, Page::FailedJobs(queue.name.clone()))
+            } else {
+                let command = format!("all queues: {}", self.cluster.command("queues"));
+                (command, Page::Queues)
+            };
+            Some(Fact {
+                command: Some(command),
+                page: Some(page),
+                ..Fact::note(Topic::Recent, &queue.name, text)
+            })
+        })
+    }
+
+    fn about_pod(&self, topic: Topic, pod: &Pod, text: String) -> Fact {
+        let describe = describe_command(&pod.name, &self.app.namespace);
+        Fact {
+            command: Some(format!("more: {}", with_context(&describe, self.cluster))),
+            page: Some(Page::Pods),
+            ..Fact::note(topic, &pod.name, text)
+        }
+    }
+
+    fn command_of(&self, fault: &PodFault) -> String {
+        let command = with_context(&fault.command, self.cluster);
+        format!("{}: {command}", fault.purpose)
+    }
+}

@@ -1,0 +1,165 @@
+//! The top of an app's first page: its state, and the facts that explain it.
+
+use std::collections::BTreeSet;
+
+use cabloy_crds::diagnosis::Finding;
+use cabloy_crds::schedule_state::Health;
+use cabloy_crds::task_id::TaskId;
+use cabloy_crds::texts::fill;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use super::{View, why};
+use crate::model::app::{App, AppState};
+use crate::model::facts::{Fact, Topic, facts};
+use crate::web::language::Words;
+use crate::web::layout::Page;
+use crate::web::widgets::link_to;
+
+/// Maximum number of schedules whose problem stands at the top of the page.
+const MAX_PROBLEMS: usize = 5;
+
+pub(super) struct Summary {
+    pub class: &'static str,
+    pub state: String,
+    pub text: String,
+    pub problems: Vec<Problem>,
+}
+
+/// Line for a fact.
+pub(super) struct Problem {
+    pub class: &'static str,
+    pub title: String,
+    /// Page with more about it.
+    pub link: Option<String>,
+    pub message: String,
+}
+
+/// Returns the class and the word for the state of an app.
+pub(super) fn app_state(w: &'static Words, app: &App) -> (&'static str, &'static str) {
+    let is_deploying = !app.problems.is_empty() && app.problems.iter().all(Finding::is_progress);
+    match app.state {
+        AppState::Ok => ("done", w.ok),
+        AppState::Attention => ("warn", w.attention),
+        AppState::NotReady if is_deploying => ("warn", w.not_ready),
+        AppState::NotReady => ("failed", w.not_ready),
+    }
+}
+
+pub(super) fn summary(page: &Page, app: &App, is_laptop: bool, zone: &TimeZone) -> Summary {
+    let w = page.w;
+    let (class, state) = if page.error.is_some() {
+        let age = w.relative(app.read_at, Timestamp::now().max(app.read_at));
+        ("warn", fill(w.last_read, &[&age]))
+    } else {
+        let (class, state) = app_state(w, app);
+        (class, state.to_owned())
+    };
+    let views = || View::all(&app.schedules);
+    let bad = || views().filter(|view| view.worst.evaluation.needs_attention());
+    let ok = views().filter(|view| view.worst.evaluation.health == Health::Ok);
+    let has_failed_ticks = app
+        .schedules
+        .iter()
+        .any(|schedule| !schedule.failed_ticks.is_empty());
+    let schedules = match (bad().count(), ok.count(), views().count()) {
+        (.., 0) => String::new(),
+        (0, ok, all) if ok == all && !has_failed_ticks => w.all_well.to_owned(),
+        (0, ok, all) => fill(w.are_ok, &[&ok, &all]),
+        (bad, _, all) => fill(w.need_attention[usize::from(bad != 1)], &[&bad, &all]),
+    };
+    let (ready, all) = app.ready_pods();
+    let pods = match app.pods_without_agent {
+        _ if is_laptop => fill(w.agents_ready, &[&ready, &all]),
+        0 => fill(w.pods_ready, &[&ready, &all]),
+        without => fill(w.pods_ready_without_agent, &[&ready, &all, &without]),
+    };
+    Summary {
+        class,
+        state,
+        text: [schedules, pods].join(w.space).trim_start().to_owned(),
+        problems: problems(page, app, zone),
+    }
+}
+
+fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
+    let w = page.w;
+    let mut problems = Vec::new();
+    let mut listed = BTreeSet::new();
+    for fact in facts(app, w, zone, &page.cli) {
+        let Fact {
+            topic,
+            is_fault,
+            title,
+            text,
+            command,
+            page: more,
+        } = fact;
+        let (title, message) = match topic {
+            Topic::Problem => (w.reason(&title).to_owned(), w.advised(&title, &text)),
+            // The usual advice would contradict the cause that Kubernetes names. No page has the
+            // log or the Events of a pod, so the command stands here too.
+            Topic::PodFault => {
+                let lines: Vec<_> = [text].into_iter().chain(command).collect();
+                (w.reason(&title).to_owned(), lines.join("\n"))
+            }
+            Topic::Schedule => {
+                // The shards of a schedule share a line, and the list below has all schedules.
+                let name = TaskId::parse(&title).whole().to_string();
+                if listed.len() >= MAX_PROBLEMS || !listed.insert(name.clone()) {
+                    continue;
+                }
+                let schedule = app.schedule(&title);
+                (
+                    name,
+                    schedule.map_or(text, |schedule| why(w, schedule, zone)),
+                )
+            }
+            Topic::NotReady | Topic::DetailsMissing | Topic::Detail | Topic::Recent => {
+                (title, text)
+            }
+        };
+        problems.push(Problem {
+            class: if is_fault { "failed" } else { "none" },
+            title,
+            link: more.map(|more| link_to(&page.base, &more)),
+            message,
+        });
+    }
+    problems
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::fixtures::{state, zone};
+    use crate::web::pages::tests::page;
+
+    #[test]
+    fn an_old_state_has_its_age_in_place_of_the_green() {
+        let mut app = state(&json!({}));
+        app.state = AppState::Ok;
+        app.read_at = Timestamp::now() - jiff::SignedDuration::from_secs(730);
+        let head = |error: Option<&str>| {
+            let page = Page {
+                error: error.map(str::to_owned),
+                ..page()
+            };
+            let summary = summary(&page, &app, false, &zone());
+            format!("{}: {}", summary.class, summary.state)
+        };
+        assert_eq!(head(None), "done: OK");
+        assert_eq!(head(Some("no answer")), "warn: Last read 12 min ago");
+    }
+
+    #[test]
+    fn pods_that_serve_without_the_agent_are_counted() {
+        let mut app = state(&json!({}));
+        app.pods_without_agent = 2;
+        let text = summary(&page(), &app, false, &zone()).text;
+        let expected = "3 of 4 pods ready, 2 of them without the agent.";
+        assert!(text.ends_with(expected), "{text}");
+    }
+}
