@@ -1,6 +1,14 @@
 // Keeps a page current. It changes only the nodes that differ, so focus, selection and scroll position survive.
 const rest = document.currentScript.dataset.every * 1000;
 
+/** Time in which the dashboard answers, even if the cluster hangs. */
+const ANSWER_MS = 10_000;
+
+/** Time after which a request is given up, so that the next one can start. */
+const TIMEOUT_MS = 60_000;
+
+let refreshedAt = Date.now();
+
 /** @type {(node: Node) => boolean} */
 const isSelected = node => !getSelection().isCollapsed && getSelection().containsNode(node, true);
 
@@ -46,12 +54,13 @@ function update(node, next) {
 async function refresh() {
   const address = location.href;
   try {
-    const answer = await fetch(address);
+    const answer = await fetch(address, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (!answer.ok) throw answer.status;
     const next = new DOMParser().parseFromString(await answer.text(), 'text/html');
     // The user has typed another filter in the meantime.
     if (address !== location.href) return;
     for (const part of ['main', 'footer']) update(document.querySelector(part), next.querySelector(part));
+    refreshedAt = Date.now();
     document.body.classList.remove('stale');
   } catch {
     document.body.classList.add('stale');
@@ -62,7 +71,20 @@ async function keepCurrent() {
   if (!document.hidden) await refresh();
   setTimeout(keepCurrent, rest);
 }
-if (rest) setTimeout(keepCurrent, rest);
+
+// A page also ages without an error: its request hangs, its tab is hidden, or the computer sleeps.
+function markIfOld() {
+  if (Date.now() - refreshedAt > rest + ANSWER_MS) document.body.classList.add('stale');
+}
+
+if (rest) {
+  setTimeout(keepCurrent, rest);
+  setInterval(markIfOld, 1000);
+  document.addEventListener('visibilitychange', () => {
+    markIfOld();
+    if (!document.hidden) refresh();
+  });
+}
 
 // Filters the list while the user types. Without JavaScript, Enter does it.
 let typing;

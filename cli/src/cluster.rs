@@ -201,10 +201,7 @@ impl Cluster {
     /// Reads the state of an app for a person who looks for problems. It also checks the operator, and reads
     /// the Events of pods that do not work.
     pub async fn inspect(&self, resource: &CabloyCluster) -> Result<App, Failure> {
-        let operator = match self.operator_outage().await {
-            Some(outage) => Operator::Down(outage.message),
-            None => Operator::Present,
-        };
+        let operator = self.operator_state().await;
         let pods = self.pods(&resource.name_any()).await?;
         let answers = self.agents(resource, &pods, MAX_AGENTS).await;
         let now = Timestamp::now();
@@ -220,6 +217,14 @@ impl Cluster {
         let mut app = self.app_of(resource, &pods, &events, answers, &operator);
         self.explain_redis_problems(&mut app).await;
         Ok(app)
+    }
+
+    /// Checks whether the operator is known to be down.
+    pub async fn operator_state(&self) -> Operator {
+        match self.operator_outage().await {
+            Some(outage) => Operator::Down(outage.message),
+            None => Operator::Present,
+        }
     }
 
     /// Lists the pods of an app.

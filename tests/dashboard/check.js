@@ -114,6 +114,18 @@ async function keepsFocusSelectionAndScrollPosition(browser) {
   await page.context().close();
 }
 
+async function agesWhileRequestsHang(browser) {
+  const page = await open(browser);
+  await page.clock.install();
+  await page.goto(`${base}/shop/`);
+  await page.route('**/shop/', () => {});
+  await page.clock.runFor(15_000);
+  await page.waitForSelector('body.stale');
+  const banner = await page.evaluate(() => getComputedStyle(document.querySelector('main'), '::before').content);
+  assert.match(banner, /Not updated since \d\d:\d\d:\d\d/);
+  await page.context().close();
+}
+
 async function refreshes(browser) {
   const page = await open(browser);
   await page.goto(`${base}/shop/schedules/restock`);
@@ -137,6 +149,7 @@ async function refreshes(browser) {
   await keepsWhatIsTyped(browser);
   await leadsFromTheTimelineToARun(browser);
   await keepsFocusSelectionAndScrollPosition(browser);
+  await agesWhileRequestsHang(browser);
   await refreshes(browser);
   await browser.close();
 })();

@@ -13,13 +13,10 @@ use crate::model::app::App;
 use askama::Template;
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{Html, IntoResponse, Response};
+use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::timeout;
-
-/// Time for which a page waits for a new state, if there is an older one to show.
-const MAX_REFRESH_WAIT: Duration = Duration::from_secs(1);
 
 /// Cookie with the language.
 pub(super) const LANGUAGE: &str = "cabloy-language";
@@ -81,7 +78,7 @@ impl PageContext {
         self.fields.get(name).map_or("", String::as_str)
     }
 
-    /// Returns the state of an app. A slow cluster does not delay a page that was shown before.
+    /// Returns the state of an app. One that is not of the last seconds has an error.
     pub(super) async fn app(&self, name: &str) -> Result<Snapshot, Response> {
         let entry = self
             .shared
@@ -89,16 +86,10 @@ impl PageContext {
             .entry(name.to_owned())
             .or_default()
             .clone();
-        let snapshot = entry.snapshot();
-        let read = tokio::spawn(self.shared.clone().read(name.to_owned(), entry));
-        let read = match snapshot {
-            None => read.await,
-            Some(snapshot) => match timeout(MAX_REFRESH_WAIT, read).await {
-                Ok(read) => read,
-                Err(_) => return Ok(snapshot),
-            },
-        };
-        let read = read.unwrap_or_else(|error| Err(anyhow::Error::from(error).into()));
+        let (shared, key) = (self.shared.clone(), name.to_owned());
+        let source = async move { shared.source.app(&key).await };
+        let max_age = self.shared.source.max_age();
+        let read = entry.state(source, max_age, self.w.no_answer_in_time).await;
         read.map_err(|failure| {
             // Otherwise each misspelt name would keep its entry.
             self.shared.apps().remove(name);
@@ -171,7 +162,6 @@ impl PageContext {
             link: link(page),
             is_current: page == current,
         });
-        let updated = app.read_at.to_zoned(local_zone());
         Page {
             tabs: tabs.collect(),
             every: Some(
@@ -181,17 +171,23 @@ impl PageContext {
                     .max(Duration::from_secs(1))
                     .as_secs(),
             ),
-            updated: Some(format!(
-                "{} {}",
-                updated.strftime("%T"),
-                zone_name(updated.time_zone())
-            )),
+            updated: Some(time_of_day(app.read_at)),
             error: snapshot.error.clone(),
             receipt: self
                 .shared
                 .has_receipt(&self.shared.source.key(app))
                 .then(|| Receipt::new(self.w, app)),
             ..frame
+        }
+    }
+
+    /// Returns the frame of the list of apps. Readers do not share its read, so it refreshes less
+    /// often than other pages.
+    pub(super) fn list_page(&self, read_at: Timestamp) -> Page {
+        Page {
+            every: Some(3 * self.shared.source.max_age().as_secs()),
+            updated: Some(time_of_day(read_at)),
+            ..self.page(self.w.apps, None)
         }
     }
 
@@ -211,6 +207,11 @@ impl PageContext {
         };
         self.message(status, title, &failure.to_string())
     }
+}
+
+fn time_of_day(at: Timestamp) -> String {
+    let at = at.to_zoned(local_zone());
+    format!("{} {}", at.strftime("%T"), zone_name(at.time_zone()))
 }
 
 pub(super) fn render(page: &impl Template) -> Response {

@@ -171,7 +171,7 @@ pub struct MessagePage {
 }
 
 impl AppsPage {
-    pub fn new(page: Page, apps: Vec<App>, key: impl Fn(&App) -> String) -> Self {
+    pub fn new(page: Page, zone: &TimeZone, apps: Vec<App>, key: impl Fn(&App) -> String) -> Self {
         let w = page.w;
         let row = |app: App| {
             let (class, state) = app_state(w, &app);
@@ -180,7 +180,10 @@ impl AppsPage {
                 class,
                 state,
                 message: match shown(&app.diagnosis).next() {
-                    Some(finding) => w.advised(&finding.reason, &finding.text(w)),
+                    Some(finding) => {
+                        let times = OwnTimes::of_finding(&app, finding);
+                        w.advised(&finding.reason, &times.convert(&finding.text(w), zone))
+                    }
                     None if app.state == AppState::NotReady => app.message.clone(),
                     None => String::new(),
                 },

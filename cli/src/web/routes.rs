@@ -63,12 +63,14 @@ fn asset(kind: &'static str, text: &'static str) -> Response {
 
 /// Opens the only app, or lists all.
 async fn index(context: PageContext) -> Response {
+    let read_at = Timestamp::now();
     match context.shared.source.apps().await {
         Ok(apps) if apps.len() == 1 => context
             .shared
             .redirect(&format!("/{}/", context.shared.source.key(&apps[0]))),
         Ok(apps) => render(&AppsPage::new(
-            context.page(context.w.apps, None),
+            context.list_page(read_at),
+            &local_zone(),
             apps,
             |app| context.shared.source.key(app),
         )),

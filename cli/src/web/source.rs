@@ -224,11 +224,13 @@ impl Source {
                     Namespaces::All => cluster.resources_everywhere().await?,
                     Namespaces::These(names) => resources_in(cluster, names).await?,
                 };
+                // Without an operator, the stored states can be of any age.
+                let operator = cluster.operator_state().await;
                 let agents = BTreeMap::new();
                 let now = jiff::Timestamp::now();
                 Ok(apps
                     .iter()
-                    .map(|resource| app::app(resource, None, &agents, now))
+                    .map(|resource| app::app_with(resource, None, &[], &agents, &operator, now))
                     .collect())
             }
             Self::Laptop(laptop) => Ok(vec![laptop.app.borrow().clone()]),
