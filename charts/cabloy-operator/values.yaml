@@ -138,6 +138,8 @@ dashboard:
   url: ""
   # Show the app's log on the page of a run. Everybody with the key can then read it.
   logs: false
+  # Time zone of the pages, such as Asia/Shanghai. A schedule with a cron expression keeps its own.
+  timeZone: UTC
   image:
     # Default: image.repository, with cabloy-cli in place of cabloy-operator.
     repository: ""

@@ -237,6 +237,20 @@ fn the_dashboard_only_reads_and_only_in_the_chart_s_namespaces() {
 }
 
 #[test]
+fn the_dashboard_gets_its_time_zone_from_the_values() {
+    let objects = template(&[DASHBOARD, "dashboard.timeZone=Asia/Shanghai"]);
+    let container = objects
+        .iter()
+        .map(|object| &object["spec"]["template"]["spec"]["containers"][0])
+        .find(|container| container["name"] == "dashboard")
+        .unwrap();
+    assert_eq!(
+        container["env"],
+        json!([{ "name": "TZ", "value": "Asia/Shanghai" }])
+    );
+}
+
+#[test]
 fn the_ingress_gives_the_dashboard_and_the_messages_their_address() {
     let objects = template(&[
         DASHBOARD,

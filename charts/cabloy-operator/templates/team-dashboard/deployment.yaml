@@ -50,6 +50,9 @@ spec:
             {{- range .Values.watchNamespaces }}
             - --watch-namespace={{ . }}
             {{- end }}
+          env:
+            - name: TZ
+              value: {{ $values.timeZone | default "UTC" | quote }}
           ports:
             - name: http
               containerPort: 7099
