@@ -310,7 +310,8 @@ impl Cluster {
         let mut agents = BTreeMap::new();
         for (name, answer) in answers {
             match answer {
-                Ok(status) => {
+                Ok(mut status) => {
+                    cabloy_crds::former::name_missing_features(&mut status);
                     agents.insert(name, status);
                 }
                 Err(message) => {

@@ -4,6 +4,7 @@
 //! 0.1.0-alpha.2 run beside new ones, so reports are translated in both directions.
 
 mod messages;
+mod outdated_agents;
 
 use std::collections::BTreeMap;
 
@@ -15,6 +16,7 @@ pub use self::messages::{
     BEFORE_EDIT, command_of, is_missing_program, path_of, reason_of_failed_startup, split_edit,
     split_stored_error,
 };
+pub use self::outdated_agents::name_missing_features;
 #[cfg(feature = "crd")]
 pub use self::resource::{Former, task_text};
 #[cfg(feature = "crd")]

@@ -331,7 +331,8 @@ where
         .collect()
         .await
         .map_err(PollError::Body)?;
-    let status: AgentStatus = serde_json::from_slice(&body.to_bytes())?;
+    let mut status: AgentStatus = serde_json::from_slice(&body.to_bytes())?;
+    cabloy_crds::former::name_missing_features(&mut status);
     if is_long && leading_token(&status).is_none() {
         return Err(PollError::TooLong);
     }

@@ -660,7 +660,7 @@ problems! {
         /// Read the cause in the message, and check the master's memory and the permissions of the Redis user. See
         /// `docs/reference/runs.md#history` and `docs/reference/redis-acl.md`.
         HistoryNotSaved: Hint, Redis, Agent, None, None;
-        /// The leader is of an earlier release, and ignores fields of the resource.
+        /// The leader or another agent is of an earlier release, and ignores parts of the resource.
         ///
         /// Update the agents with `kubectl rollout restart`. See `docs/operate/upgrade.md#4-update-the-agents`.
         OutdatedLeader: Warning, Pods, Operator, WorkAtRisk, None;

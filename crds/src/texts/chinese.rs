@@ -78,7 +78,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::SpansNotExported => "链路数据无法导出",
         ProblemKind::NotDelivered => "通知未送达",
         ProblemKind::HistoryNotSaved => "执行历史未保存",
-        ProblemKind::OutdatedLeader => "Leader 的 Agent 版本过旧",
+        ProblemKind::OutdatedLeader => "Agent 版本过旧",
         ProblemKind::RoleUnreachable => "无法连接角色的 Redis",
         ProblemKind::RedisEvicts => "Redis 可能淘汰数据",
         ProblemKind::RedisFull => "Redis 内存将满",
