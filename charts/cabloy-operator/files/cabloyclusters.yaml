@@ -2270,8 +2270,16 @@ spec:
                       description: Reason of the problem that causes this one.
                       nullable: true
                       type: string
+                    command:
+                      description: Command of `kubectl` that shows more about the pod. The message has it too.
+                      nullable: true
+                      type: string
                     message:
                       description: Description of the problem.
+                      type: string
+                    path:
+                      description: Location of the problem, such as a file or the address of a server. The message has it too.
+                      nullable: true
                       type: string
                     pod:
                       description: Pod whose status in Kubernetes the message quotes.
@@ -2554,6 +2562,10 @@ spec:
                       - Done
                       - Failed
                       type: string
+                    until:
+                      description: Deadline of the attempt for which the task waits, or time of its next one, in RFC 3339.
+                      nullable: true
+                      type: string
                   required:
                   - name
                   - state
@@ -2618,6 +2630,11 @@ spec:
                     name:
                       description: Name of the workload.
                       type: string
+                    readyWithoutAgent:
+                      description: Number of ready pods that have no agent, as during the first rollout. Absent if none.
+                      format: int32
+                      nullable: true
+                      type: integer
                     replicas:
                       description: Desired number of pods.
                       format: int32
