@@ -2,7 +2,6 @@
 //! I/O.
 
 pub mod app;
-pub mod facts;
 pub mod failed_jobs;
 pub mod failed_ticks;
 pub mod history;

@@ -1,8 +1,9 @@
 //! Turns the advice in the table of problems into a command for the user's cluster, and into a
 //! page of the dashboard. This module does no I/O.
 
+pub mod facts;
+
 use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::former;
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::page::Page;
 use cabloy_crds::problem::{Advice, Source};
@@ -68,7 +69,7 @@ pub fn page_of(app: &App, finding: &Finding) -> Option<Page> {
         }
         Some(task) => Some(Page::Activity(task.clone())),
         None if finding.pod.is_some() => Some(Page::Pods),
-        None => Page::of_problem(kind, former::path_of(finding)),
+        None => Page::of_problem(kind, finding.location()),
     }
 }
 
@@ -80,7 +81,7 @@ pub fn text_of(finding: &Finding, cluster: &ClusterArgs) -> String {
 /// Returns the text of a problem. The command in the description of a pod gets the user's context.
 pub fn text_in(texts: &Texts, finding: &Finding, cluster: &ClusterArgs) -> String {
     let text = finding.text(texts);
-    match former::command_of(finding) {
+    match finding.pod_command() {
         Some(command) => text.replacen(command, &with_context(command, cluster), 1),
         None => text,
     }

@@ -12,9 +12,9 @@ use jiff::Timestamp;
 use serde::de::Error as _;
 use serde_json::{Value, json};
 
+pub(crate) use self::messages::{command_in, path_in};
 pub use self::messages::{
-    BEFORE_EDIT, command_of, is_missing_program, path_of, reason_of_failed_startup, split_edit,
-    split_stored_error,
+    is_missing_program, reason_of_failed_startup, split_edit, split_stored_error,
 };
 pub use self::outdated_agents::name_missing_features;
 #[cfg(feature = "crd")]

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::former;
 use cabloy_crds::problem::{Advice, Layer};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use kube::Api;
@@ -24,7 +23,8 @@ impl Cluster {
             if kind.layer() != Layer::Redis || kind.advice() == Advice::None {
                 continue;
             }
-            if let Some((name, namespace)) = former::path_of(finding)
+            if let Some((name, namespace)) = finding
+                .location()
                 .and_then(|address| hosts.get(address.split_once(':')?.0))
                 .and_then(|host| service_of(host))
                 && self.lacks_pods(name, namespace).await

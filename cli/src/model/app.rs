@@ -11,7 +11,7 @@ use cabloy_crds::{
     enums::Framework,
     former,
     native_requests::JobReceipt,
-    problem::{ConditionStatus, ProblemKind, Source},
+    problem::{ConditionStatus, ProblemKind, Source, Trait},
     queue_report::QueueCounts,
     redis_edit::EditStep,
     resource::{
@@ -33,6 +33,7 @@ use serde::Serialize;
 use crate::exit_code::Failure;
 use crate::invocation::command_name;
 use crate::lookup::{find, select};
+use crate::model::own_times::OwnTimes;
 use crate::model::pod::{Pod, message, pod};
 use crate::model::problems::{Observations, Operator};
 use crate::model::schedule::{Schedule, Sources};
@@ -201,6 +202,21 @@ impl App {
             ..finding.clone()
         };
         (&fault.reason, short.text(texts))
+    }
+
+    /// Returns the times in the message of a problem that are ours.
+    pub fn own_times(&self, finding: &Finding) -> OwnTimes {
+        let kind = finding.kind();
+        let schedule = finding
+            .task
+            .as_ref()
+            .and_then(|task| self.schedule(task).ok());
+        match schedule {
+            _ if kind.has(Trait::OwnTimes) => OwnTimes::All,
+            Some(schedule) if kind.source() == Source::Schedule => schedule.own_times.clone(),
+            _ if kind == ProblemKind::StartupPending => OwnTimes::of_startups(&self.startups),
+            _ => OwnTimes::These(Vec::new()),
+        }
     }
 
     /// Returns why jobs cannot be removed now.

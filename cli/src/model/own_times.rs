@@ -5,8 +5,7 @@
 //! time is ours. This module does no I/O.
 
 use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus};
-use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::problem::{ProblemKind, Source, Trait};
+use cabloy_crds::problem::{ProblemKind, Trait};
 use cabloy_crds::resource::StartupStatus;
 use cabloy_crds::schedule_state::Evaluation;
 use cabloy_crds::task_id::is_native;
@@ -14,8 +13,6 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use crate::format::{in_zone, zoned};
-use crate::model::app::App;
-use crate::model::schedule::Schedule;
 
 /// The times in a message that we have written ourselves.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,20 +24,6 @@ pub enum OwnTimes {
 }
 
 impl OwnTimes {
-    pub fn of_finding(app: &App, finding: &Finding) -> Self {
-        let kind = finding.kind();
-        let schedule = finding
-            .task
-            .as_ref()
-            .and_then(|task| app.schedule(task).ok());
-        match schedule {
-            _ if kind.has(Trait::OwnTimes) => Self::All,
-            Some(schedule) if kind.source() == Source::Schedule => schedule.own_times.clone(),
-            _ if kind == ProblemKind::StartupPending => Self::of_startups(&app.startups),
-            _ => Self::These(Vec::new()),
-        }
-    }
-
     pub fn of_startups(tasks: &[StartupStatus]) -> Self {
         let times = tasks
             .iter()
@@ -95,27 +78,17 @@ impl OwnTimes {
     }
 }
 
-impl Schedule {
-    /// Converts our times in a text that has the message of the evaluation.
-    pub fn in_zone(&self, text: &str, local: &TimeZone) -> String {
-        self.own_times.convert(text, &self.zone(local))
-    }
-
-    /// Describes the progress of a run that waits for its next attempt.
-    pub fn retry_in(&self, local: &TimeZone) -> Option<String> {
-        let times = OwnTimes::These(Vec::from_iter(self.retry_at));
-        Some(times.convert(self.retry.as_ref()?, &self.zone(local)))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
 
+    use cabloy_crds::diagnosis::Finding;
     use serde_json::json;
 
     use super::*;
     use crate::fixtures::{leader, now, pods, shop, state, zone};
+
+    use crate::model::app::App;
 
     const TICK: &str = "2026-12-16T19:00:00Z";
 
@@ -135,7 +108,7 @@ mod tests {
             .find(|finding| finding.kind() == ProblemKind::TickFailed)
             .unwrap();
         assert_eq!(
-            OwnTimes::of_finding(&app, finding).convert(&finding.message, &zone()),
+            app.own_times(finding).convert(&finding.message, &zone()),
             format!(
                 "nightly-report at 2026-12-17 03:00 Asia/Shanghai: ServerError: no rows at {TICK}"
             )
@@ -167,7 +140,7 @@ mod tests {
             (ProblemKind::JobsFailing, TICK),
             (ProblemKind::BadTrigger, TICK),
         ] {
-            let times = OwnTimes::of_finding(&app, &Finding::new(kind, TICK));
+            let times = app.own_times(&Finding::new(kind, TICK));
             assert_eq!(times.convert(TICK, &zone()), expected, "{kind}");
         }
     }

@@ -182,6 +182,17 @@ impl Schedule {
         }
     }
 
+    /// Converts our times in a text that has the message of the evaluation.
+    pub fn in_zone(&self, text: &str, local: &TimeZone) -> String {
+        self.own_times.convert(text, &self.zone(local))
+    }
+
+    /// Describes the progress of a run that waits for its next attempt.
+    pub fn retry_in(&self, local: &TimeZone) -> Option<String> {
+        let times = OwnTimes::These(Vec::from_iter(self.retry_at));
+        Some(times.convert(self.retry.as_ref()?, &self.zone(local)))
+    }
+
     /// Returns the run whose failure is the problem of the schedule.
     pub fn failed_run(&self) -> Option<&FinishedRun> {
         if self.evaluation.problem?.advice() != Advice::RunLog {

@@ -181,7 +181,7 @@ impl AppsPage {
                 state,
                 message: match shown(&app.diagnosis).next() {
                     Some(finding) => {
-                        let times = OwnTimes::of_finding(&app, finding);
+                        let times = app.own_times(finding);
                         w.advised(&finding.reason, &times.convert(&finding.text(w), zone))
                     }
                     None if app.state == AppState::NotReady => app.message.clone(),

@@ -2,37 +2,26 @@
 //!
 //! Released programs do not change their words, so only these functions may search a message.
 
-use crate::diagnosis::Finding;
 use crate::reports::agent_status::Problem;
+use crate::reports::redis_load::BEFORE_EDIT;
 
-/// Text between the advice of a warning and its edit of the resource, up to 0.5.0.
-pub const BEFORE_EDIT: &str = ". Write ";
-
-/// Splits such a warning into its advice and its edit.
+/// Splits a warning of an agent up to 0.5.0 into its advice and its edit of the resource.
 #[must_use]
 pub fn split_edit(message: &str) -> Option<(&str, &str)> {
     message.split_once(BEFORE_EDIT)
 }
 
-/// Returns the location of a problem. Operators up to 0.5.0 have it only in the message.
-#[must_use]
-pub fn path_of(finding: &Finding) -> Option<&str> {
-    let start = || Some(finding.message.split_once(": ")?.0);
-    finding.path.as_deref().or_else(start)
+/// Returns the location with which operators up to 0.5.0 start the message of a problem.
+pub(crate) fn path_in(message: &str) -> Option<&str> {
+    Some(message.split_once(": ")?.0)
 }
 
-/// Returns the command in the description of a pod. Operators up to 0.5.0 have it only there.
-#[must_use]
-pub fn command_of(finding: &Finding) -> Option<&str> {
-    if finding.command.is_some() || finding.pod.is_none() {
-        return finding.command.as_deref();
-    }
-    let (before, after) = finding.message.split_once(" --namespace ")?;
+/// Returns the command that operators up to 0.5.0 have only in the description of a pod.
+pub(crate) fn command_in(message: &str) -> Option<&str> {
+    let (before, after) = message.split_once(" --namespace ")?;
     let start = before.rfind("kubectl ")?;
     let rest = after.trim_start_matches(|char: char| char.is_ascii_alphanumeric() || char == '-');
-    finding
-        .message
-        .get(start..finding.message.len() - rest.len())
+    message.get(start..message.len() - rest.len())
 }
 
 /// Returns the reason of a failed startup task. Agents up to 0.5.0 write `task: reason: message`.
@@ -57,23 +46,6 @@ pub fn is_missing_program(error: &str) -> bool {
 mod tests {
     use super::*;
     use crate::model::problem::ProblemKind;
-
-    #[test]
-    fn a_field_counts_before_the_message_of_an_earlier_operator() {
-        let message = "redis:6379: down; its log: kubectl logs web-0 --namespace my-shop; refused";
-        let mut finding = Finding::new(ProblemKind::AppUnhealthy, message);
-        assert_eq!(command_of(&finding), None);
-
-        finding.pod = Some("web-0".into());
-        assert_eq!(path_of(&finding), Some("redis:6379"));
-        let command = "kubectl logs web-0 --namespace my-shop";
-        assert_eq!(command_of(&finding), Some(command));
-
-        finding.path = Some("a path".into());
-        finding.command = Some("a command".into());
-        assert_eq!(path_of(&finding), Some("a path"));
-        assert_eq!(command_of(&finding), Some("a command"));
-    }
 
     #[test]
     fn the_reason_of_a_task_follows_its_name() {

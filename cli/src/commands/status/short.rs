@@ -6,7 +6,6 @@ use jiff::tz::TimeZone;
 
 use super::render::app_state;
 use crate::model::app::{App, AppState};
-use crate::model::own_times::OwnTimes;
 use crate::terminal::{Styled, cells};
 
 pub fn table(apps: &[App], zone: &TimeZone) -> Styled {
@@ -21,7 +20,7 @@ fn row(app: &App, zone: &TimeZone) -> Vec<Styled> {
     let problem = match app.diagnosis.iter().find(|finding| !finding.is_hint()) {
         Some(finding) => {
             let (reason, line) = app.problem_line(finding, &EN);
-            let line = OwnTimes::of_finding(app, finding).convert(&line, zone);
+            let line = app.own_times(finding).convert(&line, zone);
             format!("{reason}: {line}")
         }
         None if app.state == AppState::NotReady => app.message.clone(),

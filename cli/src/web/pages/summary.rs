@@ -11,7 +11,7 @@ use jiff::tz::TimeZone;
 
 use super::{View, why};
 use crate::model::app::{App, AppState};
-use crate::model::facts::{Fact, Topic, facts};
+use crate::next_command::facts::{Fact, Topic, facts};
 use crate::web::language::Words;
 use crate::web::layout::Page;
 use crate::web::widgets::link_to;

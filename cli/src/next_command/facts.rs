@@ -18,7 +18,6 @@ use jiff::tz::TimeZone;
 use crate::cluster::ClusterArgs;
 use crate::format::{span, zoned};
 use crate::model::app::{App, AppState};
-use crate::model::own_times::OwnTimes;
 use crate::model::pod::Pod;
 use crate::model::queue_cells;
 use crate::next_command::{next_command, page_of, text_in, with_context};
@@ -152,7 +151,7 @@ impl Collector<'_> {
             topic,
             is_fault: !finding.is_hint() && !finding.is_progress(),
             title: title.clone(),
-            text: OwnTimes::of_finding(self.app, finding).convert(&text, self.zone),
+            text: self.app.own_times(finding).convert(&text, self.zone),
             command: next_command(self.app, finding, self.cluster),
             page: page_of(self.app, finding),
         }
