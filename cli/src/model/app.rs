@@ -338,8 +338,8 @@ pub struct Leader {
     pub features: Option<BTreeSet<String>>,
 }
 
-/// Combines the resource, its pods and the answers of their agents. `pods` is `None` if they were not read. `agents`
-/// has the names of the pods as keys.
+/// Calls [`app_with`] for an app without Events whose operator runs.
+#[cfg(test)]
 pub fn app(
     cluster: &CabloyCluster,
     pods: Option<&[core::Pod]>,
@@ -349,7 +349,9 @@ pub fn app(
     app_with(cluster, pods, &[], agents, &Operator::Present, now)
 }
 
-/// Does the same as [`app`], with the Events of the pods and what is known about the operator.
+/// Combines the resource, its pods, their Events, the answers of their agents and what is known
+/// about the operator. `pods` is `None` if they were not read. `agents` has the names of the pods
+/// as keys.
 pub fn app_with(
     cluster: &CabloyCluster,
     pods: Option<&[core::Pod]>,

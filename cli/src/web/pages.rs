@@ -344,12 +344,11 @@ fn why(w: &'static Words, schedule: &Schedule, local: &TimeZone) -> String {
 /// Explains why a schedule needs attention, or why its run is retried.
 fn cause(w: &Words, schedule: &Schedule, local: &TimeZone) -> Option<String> {
     let evaluation = &schedule.evaluation;
-    let message = match schedule.failed_run() {
-        Some(failed) => w.explain(&failed.reason, &failed.message),
-        None => {
-            let place = Place::Namespace(&schedule.namespace);
-            schedule.in_zone(&evaluation.advice(&schedule.name, place), local)
-        }
+    let message = if let Some(failed) = schedule.failed_run() {
+        w.explain(&failed.reason, &failed.message)
+    } else {
+        let place = Place::Namespace(&schedule.namespace);
+        schedule.in_zone(&evaluation.advice(&schedule.name, place), local)
     };
     Some(w.advised(evaluation.problem.map_or("", ProblemKind::as_str), &message))
         .filter(|text| !text.is_empty())

@@ -88,8 +88,9 @@ impl Task {
         let deadline = attempt.map(|attempt| attempt.deadline);
         let (until, reason) = match step {
             TaskStep::Own(NextStep::Wait(until)) => (Some(*until), None),
-            TaskStep::Own(NextStep::Finished(summary)) => (None, Some(summary.reason.clone())),
-            TaskStep::RetryAt(_, summary) => (None, Some(summary.reason.clone())),
+            TaskStep::Own(NextStep::Finished(summary)) | TaskStep::RetryAt(_, summary) => {
+                (None, Some(summary.reason.clone()))
+            }
             _ => (deadline, None),
         };
 

@@ -154,15 +154,17 @@ pub(super) fn changed_images(
     observed: &ObservedState,
     validated: &ValidatedCluster,
 ) -> impl Iterator<Item = Finding> {
-    cabloy_plan::changed_images(validated, observed).into_iter().map(|ChangedImage { task, pod, image }| {
-        let id = TaskId::Startup(&task);
-        let message = format!(
-            "pod {pod} runs another build of {image} than task {task} has run on: give all pods \
-             that build with kubectl rollout restart, then run cabloy run {id}, and give each \
-             build its own tag"
-        );
-        Finding::new(ProblemKind::ImageChanged, message)
-    })
+    cabloy_plan::changed_images(validated, observed)
+        .into_iter()
+        .map(|ChangedImage { task, pod, image }| {
+            let id = TaskId::Startup(&task);
+            let message = format!(
+                "pod {pod} runs another build of {image} than task {task} has run on: give all \
+                 pods that build with kubectl rollout restart, then run cabloy run {id}, and \
+                 give each build its own tag"
+            );
+            Finding::new(ProblemKind::ImageChanged, message)
+        })
 }
 
 /// Adds the name of the missing Secret. Agents know only the path of its file.
