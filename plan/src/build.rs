@@ -19,6 +19,7 @@ mod probes;
 mod role_config_map;
 mod role_moves;
 mod secret_names;
+mod startup_forecast;
 mod startup_images;
 mod startup_revisions;
 mod switchovers;
@@ -38,11 +39,13 @@ use kube_core::ObjectMeta;
 use serde_json::Value;
 
 pub use agent_resources::is_quota_used_up;
+pub use app_port::{UndeclaredPort, undeclared_ports};
 pub(crate) use boot_config_map::wanted_clients;
 pub use boot_config_map::{BootConfig, PRELOAD, RUNNER};
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_config_map::FLAT_KEYS;
 pub use role_moves::{RoleMoves, pods_on_old_server, progress};
+pub use startup_forecast::{DueStartup, due_startups};
 pub use startup_images::{ChangedImage, changed_images};
 pub use switchovers::{Obstacle, SwitchoverReports, Switchovers, pods_in_the_way};
 

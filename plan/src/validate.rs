@@ -10,6 +10,7 @@ mod connection_secrets;
 mod guard;
 mod headers;
 mod history;
+mod named_secrets;
 mod notifications;
 mod queues;
 mod redis_load;

@@ -233,3 +233,55 @@ async fn a_plan_reports_which_pods_restart_and_changes_nothing() {
     assert!(new.text.contains("it does not exist"), "{new:?}");
     assert_eq!(stage.versions().await, before);
 }
+
+impl Answer {
+    /// Asserts exit code 0, and a line that starts with these words.
+    fn assert_row(&self, start: &str) {
+        let has_row = self.text.lines().any(|line| {
+            let words: Vec<_> = line.split_whitespace().collect();
+            words.join(" ").starts_with(start)
+        });
+        assert!(has_row && self.code == Some(0), "{start}: {self:#?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_names_all_that_a_first_apply_does_and_advises_it_only_without_errors() {
+    let stage = Stage::set("first-plan").await;
+    let spec = |port: u16| {
+        let password = json!({ "name": "redis", "key": "password" });
+        shop(&json!({
+            "app": { "framework": "generic", "port": port },
+            "redis": { "host": "redis", "passwordSecretRef": password },
+            "startups": [{ "name": "migrate", "target": { "command": ["knex"] } }],
+        }))
+    };
+    let plan = stage.plan(&spec(80)).await;
+    plan.assert_row("Errors Deployment web it does not exist");
+    plan.assert_row("Secret redis it does not exist: create it with key password");
+    plan.assert_row("Nothing was changed. Fix the errors");
+
+    let mut web = deployment("web");
+    web["spec"]["template"]["spec"]["containers"][0]["ports"] = json!([{ "containerPort": 3000 }]);
+    stage.apply(&web).await;
+    let secret = "create secret generic redis --from-literal=password=x";
+    stage.kubectl(&secret.split(' ').collect::<Vec<_>>()).await;
+    let plan = stage.plan(&spec(80)).await;
+    plan.assert_row("Warnings Deployment web app.port is 80, but its container declares 3000.");
+
+    let plan = stage.plan(&spec(3000)).await;
+    plan.assert_row("Redis default redis:6379/0 (ConfigMap shop-redis-default)");
+    plan.assert_row("Startup tasks migrate runs");
+    plan.assert_row("Containers Deployment web gets container cabloy-agent");
+    plan.assert_row("Pods Deployment web 1 pod restarts");
+    plan.assert_row("Nothing was changed. To apply it: kubectl apply");
+    assert!(!plan.text.contains("Warnings"), "{plan:#?}");
+
+    stage.apply(&spec(3000)).await;
+    stage.await_agent("deployment", "web").await;
+    stage.settle("shop").await;
+    assert!(stage.config_maps().await.contains_key("shop-redis-default"));
+    let plan = stage.plan(&spec(3000)).await;
+    plan.assert_row("Startup tasks migrate has not finished yet");
+    assert!(!plan.text.contains("Containers"), "{plan:#?}");
+}

@@ -12,7 +12,7 @@ use super::{containers, port_detection};
 use crate::{
     observed::ObservedState,
     validate::{ValidatedCluster, Workload},
-    workload::LiveWorkload,
+    workload::{LiveWorkload, WorkloadRef},
 };
 
 /// Returns whether the manifests decide the port.
@@ -97,6 +97,39 @@ pub(super) fn unprobed_ports(
         Some((workload.reference.name.clone(), unprobed))
     };
     validated.workloads.iter().filter_map(unprobed).collect()
+}
+
+/// Workload whose manifest contradicts `app.port`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UndeclaredPort {
+    /// Kind and name of the workload.
+    pub workload: WorkloadRef,
+    /// Value of `app.port`.
+    pub port: u16,
+    /// Ports that the app's container declares.
+    pub declared: Vec<u16>,
+}
+
+/// Returns the workloads whose container declares ports, and names `app.port` nowhere.
+#[must_use]
+pub fn undeclared_ports(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+) -> Vec<UndeclaredPort> {
+    let app = &validated.spec.app;
+    if app.port.is_none() || validated.agent.is_none() {
+        return Vec::new();
+    }
+    let undeclared = |workload: &Workload| {
+        let live = observed.live(&workload.reference)?;
+        let container = containers::of_app(live, workload.container.as_deref(), app)?;
+        Some(UndeclaredPort {
+            workload: workload.reference.clone(),
+            port: app.port(),
+            declared: port_detection::declared_instead(container.manifest, app.port())?,
+        })
+    };
+    validated.workloads.iter().filter_map(undeclared).collect()
 }
 
 /// Returns whether a container beside the app declares this port. It would get the calls while the app starts.

@@ -37,9 +37,6 @@ pub(super) fn of_container(app: &App, container: &Value) -> Option<u16> {
         return Some(app.port());
     }
 
-    let serves_app = |(port, name): &(u16, &str)| {
-        *port != AGENT_PORT && !OTHER_PURPOSES.iter().any(|purpose| name.contains(purpose))
-    };
     let (mut ports, others): (Vec<_>, Vec<_>) = declared(container).partition(serves_app);
     ports.retain(|(port, name)| !name.is_empty() || !TOOL_PORTS.contains(port));
     let named = |name: &str| Some(ports.iter().find(|port| port.1 == name)?.0);
@@ -62,6 +59,24 @@ pub(super) fn of_container(app: &App, container: &Value) -> Option<u16> {
         [(only, _)] => Some(only),
         _ => named("http").or(probed),
     }
+}
+
+fn serves_app((port, name): &(u16, &str)) -> bool {
+    *port != AGENT_PORT && !OTHER_PURPOSES.iter().any(|purpose| name.contains(purpose))
+}
+
+/// Returns the ports that a container declares for the app, if it has some, and nothing names `port`.
+pub(super) fn declared_instead(container: &Value, port: u16) -> Option<Vec<u16>> {
+    let is_named = declared(container)
+        .map(|(declared, _)| declared)
+        .chain(probed(container))
+        .chain(from_environment(container))
+        .any(|named| named == port);
+    let others: Vec<_> = declared(container)
+        .filter(serves_app)
+        .map(|(declared, _)| declared)
+        .collect();
+    (!is_named && !others.is_empty()).then_some(others)
 }
 
 /// Returns the ports to which the probes of a container connect.
@@ -114,6 +129,24 @@ mod tests {
         ] {
             let expected = is_declared.map(|is_declared| UnprobedPort { is_declared });
             assert_eq!(unprobed(&container, 3000), expected, "{container}");
+        }
+    }
+
+    #[test]
+    fn a_manifest_contradicts_a_port_only_if_it_declares_others_for_the_app() {
+        let ports = |port: u16, name: &str| json!([{ "containerPort": port, "name": name }]);
+        let other = ports(3000, "http");
+        let probe = json!({ "tcpSocket": { "port": 80 } });
+        let env = json!([{ "name": "PORT", "value": "80" }]);
+        for (container, expected) in [
+            (json!({ "ports": other }), Some(vec![3000])),
+            (json!({}), None),
+            (json!({ "ports": ports(80, "http") }), None),
+            (json!({ "ports": ports(9100, "metrics") }), None),
+            (json!({ "ports": other, "readinessProbe": probe }), None),
+            (json!({ "ports": other, "env": env }), None),
+        ] {
+            assert_eq!(declared_instead(&container, 80), expected, "{container}");
         }
     }
 

@@ -68,7 +68,17 @@ impl ValidatedCluster {
     /// Returns the names of the Secrets that headers name.
     #[must_use]
     pub fn header_secrets(&self) -> BTreeSet<&str> {
-        let files = self.headers().filter_map(agent_config::Header::file);
-        files.filter_map(|path| path.rsplit('/').nth(1)).collect()
+        self.header_keys().map(|(name, _)| name).collect()
+    }
+
+    /// Returns name and key of the Secret of each header that has one.
+    pub(super) fn header_keys(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.headers()
+            .filter_map(agent_config::Header::file)
+            .filter_map(|path| {
+                let (folder, key) = path.rsplit_once('/')?;
+                let (_, name) = folder.rsplit_once('/')?;
+                Some((name, key))
+            })
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use cabloy_crds::{
     agent_config::{ClientEndpoint, Endpoint, RedisClient, RoleFile},
     former::Former,
-    names::{DEFAULT_CONNECTION, REDLOCK_ROLE},
+    names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
     redis_edit::{RoleConnection, named_path},
     resource::{App, Connection, Framework, Redis, Role},
     role_contents::{CABLOY4_ROLES, VONA_ROLES},
@@ -106,6 +106,17 @@ pub(super) fn resolve(
                 ),
             ));
             continue;
+        }
+        // Earlier releases have accepted such a role, so it is no error.
+        if app.framework == Framework::Generic
+            && !redis.roles.contains_key(QUEUE_ROLE)
+            && misspelled(name, &[QUEUE_ROLE]).is_some()
+            && !is_custom(QUEUE_ROLE)
+        {
+            warnings.push(format!(
+                "redis.roles.{name}: agents watch and move the jobs of role {QUEUE_ROLE}, and not \
+                 those of this one: if it has the app's queues, rename it to {QUEUE_ROLE}"
+            ));
         }
         if has_one_connection(app) && !OTHER_ROLES.contains(&name) {
             errors.push(ValidationError::invalid(

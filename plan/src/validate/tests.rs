@@ -1282,3 +1282,23 @@ pub(crate) fn apply(
         now,
     );
 }
+
+#[test]
+fn a_generic_app_is_warned_of_a_role_that_resembles_queue() {
+    let warnings = |roles: Value| {
+        let redis = json!({ "host": "redis", "roles": roles });
+        sound(&json!({ "app": { "framework": "generic" }, "redis": redis })).warnings
+    };
+    let [warning] = &warnings(json!({ "queues": {} }))[..] else {
+        panic!("not one warning")
+    };
+    assert!(warning.starts_with("redis.roles.queues: "), "{warning}");
+    assert!(warning.ends_with("rename it to queue"), "{warning}");
+    for roles in [
+        json!({ "queue": {} }),
+        json!({ "queue": {}, "queue2": {} }),
+        json!({ "reports": {} }),
+    ] {
+        assert_eq!(warnings(roles.clone()), [""; 0], "{roles}");
+    }
+}

@@ -434,7 +434,7 @@ async fn assert_plan_of_redis_edit(admin: &User<'_>, plan: &[&str]) {
     admin.expect(plan, 0, route).await;
     let risk = "not exact, because a generic app connects to Redis by itself";
     admin.expect(plan, 0, risk).await;
-    let assumption = "only if it reads its Redis settings from the files in /etc/cabloy/boot";
+    let assumption = "must read its Redis settings from the files in /etc/cabloy/boot";
     admin.expect(plan, 0, assumption).await;
 }
 

@@ -12,8 +12,27 @@ use cabloy_crds::{
 };
 use cabloy_plan::{ObservedState, RoleMoves, ValidatedCluster, edit_id};
 
+use super::report::{Row, Section};
+
+/// Returns the moves, with their warnings and hints.
+pub(super) fn rows(
+    before: Option<&ValidatedCluster>,
+    planned: &ValidatedCluster,
+    observed: &ObservedState,
+    moves: &RoleMoves,
+) -> Vec<Row> {
+    let warning = generic_app_warning(planned, moves);
+    let hint = before.and_then(|before| test_hint(before, planned));
+    describe(planned, observed, moves)
+        .into_iter()
+        .map(|(role, text)| Section::Moves.row(role, text))
+        .chain(warning.map(|text| Section::Warnings.row("redis", text)))
+        .chain(hint.map(|text| Section::Hints.row("redis", text)))
+        .collect()
+}
+
 /// Returns the role and the description of each move.
-pub(super) fn describe(
+fn describe(
     planned: &ValidatedCluster,
     observed: &ObservedState,
     moves: &RoleMoves,
@@ -194,7 +213,7 @@ fn describe_move(open: &RoleMove, has_agents: bool) -> String {
 }
 
 /// Returns a warning if the edit relies on an app that the operator cannot configure.
-pub(super) fn generic_app_warning(planned: &ValidatedCluster, moves: &RoleMoves) -> Option<String> {
+fn generic_app_warning(planned: &ValidatedCluster, moves: &RoleMoves) -> Option<String> {
     let changes_server = !moves.switchovers.inexact.is_empty() || !moves.open.is_empty();
     (planned.app.framework == Framework::Generic && changes_server).then(|| {
         format!(
@@ -204,17 +223,25 @@ pub(super) fn generic_app_warning(planned: &ValidatedCluster, moves: &RoleMoves)
     })
 }
 
-/// Returns a hint if agents will test the edit first.
-pub(super) fn test_hint(before: &ValidatedCluster, planned: &ValidatedCluster) -> Option<String> {
+/// Says whether agents test the edit first. They can use only the Secrets that their pods mount.
+fn test_hint(before: &ValidatedCluster, planned: &ValidatedCluster) -> Option<String> {
     let id = edit_id(planned);
     let is_tested = planned.agent.is_some()
         && id != edit_id(before)
         && !planned.requests.skipped_tests.contains(&id);
-    is_tested.then(|| {
-        format!(
+    if !is_tested {
+        return None;
+    }
+    let mounted = before.redis_secrets();
+    Some(match planned.redis_secrets().difference(&mounted).next() {
+        Some((name, key)) => format!(
+            "agents cannot test a connection with key {key} of Secret {name} first, because their \
+             pods lack it: new pods stay unready until they have connected"
+        ),
+        None => format!(
             "agents test the new connections first, unless you add the annotation \
-         {SKIP_REDIS_TEST}={id}"
-        )
+             {SKIP_REDIS_TEST}={id}"
+        ),
     })
 }
 
@@ -245,6 +272,24 @@ mod tests {
         let warning = generic_app_warning(&planned, &moves).unwrap();
         assert!(warning.contains(BOOT_DIR), "{warning}");
         assert!(warning.contains("before this edit"), "{warning}");
+    }
+
+    #[test]
+    fn no_test_is_promised_for_a_secret_that_the_pods_lack() {
+        let with = |host: &str, secret: &str| {
+            let mut resource = shop(&json!({}));
+            let password = json!({ "name": secret, "key": "password" });
+            let redis = json!({ "host": host, "passwordSecretRef": password });
+            resource.spec.redis = serde_json::from_value(redis).unwrap();
+            validated(&resource, now()).unwrap()
+        };
+        let before = with("old", "first");
+        assert_eq!(test_hint(&before, &before), None);
+        let hint = test_hint(&before, &with("new", "first")).unwrap();
+        assert!(hint.starts_with("agents test the new"), "{hint}");
+        let hint = test_hint(&before, &with("new", "second")).unwrap();
+        let start = "agents cannot test a connection with key password of Secret second";
+        assert!(hint.starts_with(start), "{hint}");
     }
 
     #[test]

@@ -4,20 +4,20 @@ use cabloy_crds::agent_config::Target;
 use cabloy_crds::enums::{Framework, Gate, OnInterrupt, StartupRun};
 use cabloy_plan::{DEFAULT_GRACE_PERIOD, ObservedState, ValidatedCluster};
 
-/// Returns rows of the output: title, subject and description.
-pub(super) fn advice(planned: &ValidatedCluster, observed: &ObservedState) -> Vec<[String; 3]> {
+use super::report::{Row, Section};
+
+pub(super) fn advice(planned: &ValidatedCluster, observed: &ObservedState) -> Vec<Row> {
     let mut schedules: Vec<_> = planned.written_schedules().collect();
     schedules.dedup_by_key(|(written, _)| &written.name);
     let mut rows = Vec::new();
     for (written, schedule) in schedules {
-        let mut add =
-            |title: &str, text: &str| rows.push([title, &written.name, text].map(str::to_owned));
+        let mut add = |section: Section, text: &str| rows.push(section.row(&written.name, text));
         let is_narrow = written.catch_up.as_ref().is_none_or(|rule| {
             rule.window.is_none() && rule.policy != cabloy_crds::enums::CatchUpPolicy::None
         });
         if schedule.is_rare() && is_narrow {
             add(
-                "Warnings",
+                Section::Warnings,
                 "one minute without a leader costs it a tick: write catchUp: {policy: Latest, \
                  window: 6h}",
             );
@@ -48,21 +48,20 @@ pub(super) fn advice(planned: &ValidatedCluster, observed: &ObservedState) -> Ve
             );
             add(
                 if schedule.retry.limit == 0 {
-                    "Warnings"
+                    Section::Warnings
                 } else {
-                    "Hints"
+                    Section::Hints
                 },
                 &text,
             );
         }
     }
     rows.extend(early_jobs(planned));
-    rows.sort_by_key(|[title, ..]| title == "Hints");
     rows
 }
 
 /// Nothing holds the workers of a generic app back, other than a command before its start.
-fn early_jobs(planned: &ValidatedCluster) -> Option<[String; 3]> {
+fn early_jobs(planned: &ValidatedCluster) -> Option<Row> {
     if planned.app.framework != Framework::Generic || planned.queues.is_none() {
         return None;
     }
@@ -77,5 +76,5 @@ fn early_jobs(planned: &ValidatedCluster) -> Option<[String; 3]> {
     };
     let text =
         format!("new pods take jobs before this task has finished: if it is a migration, {fix}");
-    Some(["Warnings", &format!("startup/{}", migration.name), &text].map(str::to_owned))
+    Some(Section::Warnings.row(format!("startup/{}", migration.name), text))
 }

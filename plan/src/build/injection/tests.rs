@@ -1,4 +1,5 @@
 mod commands;
+mod forecast;
 mod migrations;
 mod notices;
 mod patches;

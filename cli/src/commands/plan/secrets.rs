@@ -1,0 +1,128 @@
+//! Checks that the Secrets which a resource names exist.
+//!
+//! The operator may not read Secrets, so it finds a missing one only through the pods that lack it.
+//! The user usually may, and can learn of it before any pod restarts.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use cabloy_plan::ValidatedCluster;
+use k8s_openapi::api::core::v1::Secret;
+use kube::Api;
+
+use super::report::{Obstacle, Report, Section};
+use crate::cluster::failure;
+
+/// Secret that does not exist, or lacks keys.
+#[derive(Debug)]
+pub(super) struct MissingSecret {
+    pub name: String,
+    exists: bool,
+    /// Keys that the resource names, and that the Secret lacks.
+    keys: Vec<String>,
+}
+
+impl fmt::Display for MissingSecret {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let keys = self.keys.join(", ");
+        if self.exists {
+            write!(
+                formatter,
+                "it lacks key {keys}: add that, or correct the key in the file"
+            )
+        } else if self.keys.is_empty() {
+            write!(
+                formatter,
+                "it does not exist: create it, or correct its name"
+            )
+        } else {
+            write!(
+                formatter,
+                "it does not exist: create it with key {keys}, or correct its name"
+            )
+        }
+    }
+}
+
+/// Adds an error for each missing Secret, and a warning for each one that the user may not read.
+pub(super) async fn check(secrets: &Api<Secret>, planned: &ValidatedCluster, report: &mut Report) {
+    for (name, keys) in planned.named_secrets() {
+        match secrets.get_opt(name).await {
+            Ok(secret) => {
+                let missing = missing(name, &keys, secret);
+                report.obstacles.extend(missing.map(Obstacle::Secret));
+            }
+            Err(error) => {
+                let text = format!("cannot be checked: {}", failure(error));
+                let warning = Section::Warnings.row(format!("Secret {name}"), text);
+                report.rows.push(warning);
+            }
+        }
+    }
+}
+
+fn missing(name: &str, wanted: &BTreeSet<&str>, secret: Option<Secret>) -> Option<MissingSecret> {
+    let exists = secret.is_some();
+    let data = secret.and_then(|secret| secret.data).unwrap_or_default();
+    let keys: Vec<_> = wanted
+        .iter()
+        .filter(|key| !data.contains_key(**key))
+        .map(|key| (*key).to_owned())
+        .collect();
+    if exists && keys.is_empty() {
+        return None;
+    }
+    Some(MissingSecret {
+        name: name.to_owned(),
+        exists,
+        keys,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::fixtures::{client, now, shop};
+    use crate::model::app::validated;
+
+    /// Returns the output for a resource with a password, if the API server gives this answer.
+    async fn output(code: u16, answer: Value) -> String {
+        let mut resource = shop(&json!({}));
+        let password = json!({ "name": "redis", "key": "password" });
+        let redis = json!({ "host": "redis", "passwordSecretRef": password });
+        resource.spec.redis = serde_json::from_value(redis).unwrap();
+        let secrets = Api::default_namespaced(client(move |_| (code, answer.clone())));
+        let mut report = Report::default();
+        check(&secrets, &validated(&resource, now()).unwrap(), &mut report).await;
+        report.render("kubectl apply")
+    }
+
+    #[tokio::test]
+    async fn a_missing_secret_or_key_is_an_error_and_an_unreadable_secret_is_a_warning() {
+        let status = |code: u16, reason: &str| json!({ "status": "Failure", "code": code, "reason": reason, "message": "no" });
+        let with_key = |key: &str| json!({ "metadata": {}, "data": { key: "eA==" } });
+        for (code, answer, start) in [
+            (200, with_key("password"), "Nothing was changed. To apply"),
+            (
+                200,
+                with_key("pass"),
+                "Errors   Secret redis   it lacks key password: ",
+            ),
+            (
+                404,
+                status(404, "NotFound"),
+                "Errors   Secret redis   it does not exist: create it with key password, ",
+            ),
+            (
+                403,
+                status(403, "Forbidden"),
+                "Warnings   Secret redis   cannot be checked: you lack a right: no\n",
+            ),
+        ] {
+            let output = output(code, answer).await;
+            assert!(output.starts_with(start), "{output}");
+        }
+    }
+}
