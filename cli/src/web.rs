@@ -27,11 +27,16 @@ mod widgets;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use anyhow::Context as _;
+use axum::middleware::from_fn_with_state;
+use cabloy_agent::http::server::{self, Limits};
 use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
 
 use self::access::Access;
+use self::access::sign_in::offer_form;
 use self::access::team::TeamAccess;
 use self::access::user::UserAccess;
 use self::cache::Shared;
@@ -42,6 +47,18 @@ const PORT: u16 = 7099;
 
 /// Number of ports that it tries.
 const PORTS: u16 = 20;
+
+const LIMITS: Limits = Limits {
+    // Each browser opens up to six.
+    connections: 256,
+    // Browsers also send the cookies of login proxies, and of other apps on the same host.
+    head: 64 << 10,
+    // An open page keeps its connection from one refresh to the next.
+    head_timeout: Duration::from_secs(30),
+    age: Duration::from_mins(1),
+    // A page may wait for the API server, and then for an agent or a log.
+    last_answer_timeout: Duration::from_mins(1),
+};
 
 /// Dashboard that listens, but does not answer yet.
 pub struct Dashboard {
@@ -62,7 +79,7 @@ impl Dashboard {
         let free = (PORT..PORT + PORTS).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let addresses = address.map_or_else(|| free.collect(), |address| vec![address]);
         let listener = match address {
-            Some(address) => cabloy_agent::http::server::bind(address).await,
+            Some(address) => server::bind(address).await,
             None => TcpListener::bind(&addresses[..]).await,
         };
         let listener =
@@ -89,11 +106,13 @@ impl Dashboard {
         })
     }
 
-    /// Answers requests.
-    ///
-    /// # Errors
-    /// The listener fails.
-    pub async fn serve(self) -> io::Result<()> {
-        axum::serve(self.listener, routes::router(self.shared)).await
+    /// Answers requests until the future is dropped.
+    pub async fn serve(self) {
+        let pages = routes::router(Arc::clone(&self.shared));
+        let router = match self.shared.access {
+            Access::User(_) => pages,
+            Access::Team(_) => pages.layer(from_fn_with_state(self.shared, offer_form)),
+        };
+        server::serve_within(LIMITS, self.listener, router, CancellationToken::new()).await;
     }
 }

@@ -152,6 +152,9 @@ texts! {
     forbidden: "This page belongs to another start of cabloy. Start the command again, and \
                 open the address that it prints.",
         "此页面属于另一次启动的 cabloy。请重新运行命令，并打开它显示的地址。";
+    team_key: "Key of the dashboard", "管理页面的密钥";
+    wrong_key: "The key is wrong.", "密钥不正确。";
+    sign_in: "Sign in", "登录";
     not_found: "There is no such page, app or schedule.", "没有这个页面、应用或任务。";
     unavailable: "The state cannot be read.", "无法读取状态。";
     refused: "Nothing was changed.", "未做任何更改。";

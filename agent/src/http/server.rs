@@ -20,20 +20,29 @@ use tracing::Instrument as _;
 
 use crate::log::OrLog as _;
 
-/// Maximum number of connections. A further one closes the oldest, so that probes always get through.
-const MAX_CONNECTIONS: usize = 64;
+/// What the clients of a server may use.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// Maximum number of connections. A further one closes the oldest, so that probes get through.
+    pub connections: usize,
+    /// Maximum size of the head of a request, in bytes.
+    pub head: usize,
+    /// Timeout for the head of a request, and for an idle connection.
+    pub head_timeout: Duration,
+    /// Maximum time for which a connection takes requests.
+    pub age: Duration,
+    /// Timeout for the last answer of a connection.
+    pub last_answer_timeout: Duration,
+}
 
-/// Maximum size of the head of a request.
-const MAX_HEAD: usize = 16 << 10;
-
-/// Timeout for the head of a request, and for an idle connection.
-const HEAD_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Maximum time for which a connection takes requests.
-const MAX_AGE: Duration = Duration::from_secs(30);
-
-/// Timeout for the last answer of a connection.
-const LAST_ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Limits of the agent's own ports.
+const LIMITS: Limits = Limits {
+    connections: 64,
+    head: 16 << 10,
+    head_timeout: Duration::from_secs(5),
+    age: Duration::from_secs(30),
+    last_answer_timeout: Duration::from_secs(5),
+};
 
 /// Delay after the process had no file descriptor left for a connection.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
@@ -83,8 +92,18 @@ pub async fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
     socket.listen(1024)
 }
 
-/// Serves routes until `stop`.
+/// Serves routes of the agent until `stop`.
 pub(crate) async fn serve(listener: TcpListener, router: Router, stop: CancellationToken) {
+    serve_within(LIMITS, listener, router, stop).await;
+}
+
+/// Serves routes until `stop`.
+pub async fn serve_within(
+    limits: Limits,
+    listener: TcpListener,
+    router: Router,
+    stop: CancellationToken,
+) {
     let mut tasks = JoinSet::new();
     let mut open: VecDeque<AbortHandle> = VecDeque::new();
     while let Some(accepted) = stop.run_until_cancelled(listener.accept()).await {
@@ -94,14 +113,14 @@ pub(crate) async fn serve(listener: TcpListener, router: Router, stop: Cancellat
         };
         while tasks.try_join_next().is_some() {}
         open.retain(|task| !task.is_finished());
-        if open.len() >= MAX_CONNECTIONS
+        if open.len() >= limits.connections
             && let Some(oldest) = open.pop_front()
         {
             tracing::debug!(%peer, "closing the oldest connection, as too many are open");
             oldest.abort();
         }
         let span = tracing::debug_span!("connection", %peer);
-        let connection = answer(stream, router.clone(), stop.clone()).instrument(span);
+        let connection = answer(limits, stream, router.clone(), stop.clone()).instrument(span);
         open.push_back(tasks.spawn(connection));
         // Let the closed connection free its descriptor and the new one get its answer, before accepting the next.
         tokio::task::yield_now().await;
@@ -110,7 +129,7 @@ pub(crate) async fn serve(listener: TcpListener, router: Router, stop: Cancellat
 }
 
 /// Answers the requests of one connection. Its errors concern only its client.
-async fn answer(stream: TcpStream, router: Router, stop: CancellationToken) {
+async fn answer(limits: Limits, stream: TcpStream, router: Router, stop: CancellationToken) {
     let client = Client::default();
     let endpoints = TowerToHyperService::new(router);
     let service = service_fn(|mut request: hyper::Request<hyper::body::Incoming>| {
@@ -119,24 +138,27 @@ async fn answer(stream: TcpStream, router: Router, stop: CancellationToken) {
     });
     let connection = Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(HEAD_TIMEOUT)
-        .max_buf_size(MAX_HEAD)
+        .header_read_timeout(limits.head_timeout)
+        .max_buf_size(limits.head)
         .serve_connection(TokioIo::new(stream), service);
     tokio::pin!(connection);
     tokio::select! {
         result = &mut connection => {
-            // An idle client also ends with an error, after `HEAD_TIMEOUT`.
+            // An idle client also ends with an error, after `head_timeout`.
             if let Err(error) = result {
                 tracing::trace!(%error, "the connection has ended");
             }
             return;
         }
         () = client.0.cancelled() => return,
-        () = sleep(MAX_AGE) => {}
+        () = sleep(limits.age) => {}
         () = stop.cancelled() => {}
     }
     connection.as_mut().graceful_shutdown();
-    if timeout(LAST_ANSWER_TIMEOUT, connection).await.is_err() {
+    if timeout(limits.last_answer_timeout, connection)
+        .await
+        .is_err()
+    {
         tracing::debug!("closing a connection whose last answer takes too long");
     }
 }
@@ -172,7 +194,7 @@ mod tests {
     async fn a_probe_evicts_the_oldest_unfinished_request() {
         let send = server().await;
         let mut slow = VecDeque::new();
-        for _ in 0..MAX_CONNECTIONS {
+        for _ in 0..LIMITS.connections {
             slow.push_back(send("GET / HTTP/1.1\r\n").await);
         }
         let probe = send("GET / HTTP/1.1\r\nconnection: close\r\n\r\n").await;
@@ -189,7 +211,7 @@ mod tests {
     async fn a_long_head_is_refused() {
         let head = format!(
             "GET / HTTP/1.1\r\nconnection: close\r\nx: {}\r\n\r\n",
-            "x".repeat(2 * MAX_HEAD)
+            "x".repeat(2 * LIMITS.head)
         );
         assert!(!rest(server().await(&head).await).await.ends_with("ok"));
     }

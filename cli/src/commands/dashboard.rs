@@ -71,7 +71,7 @@ pub async fn run(args: DashboardArgs) -> Result<(), Failure> {
         dashboard.address().map_err(anyhow::Error::from)?
     );
     let ended = tokio::select! {
-        served = dashboard.serve() => served,
+        () = dashboard.serve() => Ok(()),
         interrupted = tokio::signal::ctrl_c() => interrupted,
     };
     ended.map_err(|error| anyhow::Error::from(error).into())

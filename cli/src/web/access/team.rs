@@ -1,7 +1,7 @@
-//! Decides who may see the dashboard that a team shares. Without the key, a request gets no page at all.
+//! Decides who may see the dashboard that a team shares. Without the key, a request gets no data.
 //!
-//! A browser asks for the key as a password, so there is no login page. A login proxy may take that header for itself,
-//! so `?key=` works too. Either way, a cookie remembers the key, and a link in a chat then opens its page at once.
+//! People enter the key into the form of [`super::sign_in`]. Scripts send it as a password, or as
+//! `?key=`. A cookie remembers it, so a link in a chat then opens its page at once.
 
 use std::path::PathBuf;
 use std::str::FromStr;

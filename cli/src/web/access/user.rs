@@ -70,13 +70,13 @@ impl UserAccess {
     }
 }
 
-/// Returns the cookies of a request.
+/// Returns the cookies of a request. Other apps on the host add theirs, with any bytes.
 pub fn cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
     headers
         .get_all(header::COOKIE)
         .into_iter()
-        .filter_map(|header| header.to_str().ok())
-        .flat_map(|text| text.split(';'))
+        .flat_map(|header| header.as_bytes().split(|byte| *byte == b';'))
+        .filter_map(|cookie| str::from_utf8(cookie).ok())
         .filter_map(|cookie| cookie.trim().split_once('='))
 }
 
@@ -130,6 +130,16 @@ mod tests {
         ] {
             assert_eq!(get(host, cookie), Err(Refused), "{host} {cookie}");
         }
+    }
+
+    #[test]
+    fn a_cookie_that_is_not_text_hides_no_other() {
+        // The second value is in GBK.
+        let bytes = ["a=小梅; ".as_bytes(), b"b=\xc0\xee; c=1"].concat();
+        let value = header::HeaderValue::from_bytes(&bytes).unwrap();
+        let headers = HeaderMap::from_iter([(header::COOKIE, value)]);
+        let found: Vec<_> = cookies(&headers).collect();
+        assert_eq!(found, [("a", "小梅"), ("c", "1")]);
     }
 
     #[test]

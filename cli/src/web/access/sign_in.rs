@@ -1,0 +1,79 @@
+//! Asks a person for the key of the team's dashboard, with a form.
+//!
+//! A browser keeps one password for an address, and a proxy with basic authentication needs that
+//! one. A key in the address would reach the proxy's log. So the key comes in the body of a form.
+
+use std::sync::Arc;
+
+use askama::Template;
+use axum::body::{Body, to_bytes};
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse as _, Response};
+
+use super::user::text;
+use crate::web::cache::Shared;
+use crate::web::frame::{PageContext, fields, render};
+use crate::web::language::Words;
+use crate::web::widgets::query;
+
+/// Maximum size of a form. Anybody can send one.
+const MAX_FORM: usize = 4 << 10;
+
+/// The page has no style sheet, because that needs the key too.
+#[derive(Template)]
+#[template(path = "sign_in.html")]
+struct SignInPage {
+    w: &'static Words,
+    is_wrong: bool,
+}
+
+/// Passes the key of a form on, and shows the form to a browser that is refused.
+pub async fn offer_form(
+    State(shared): State<Arc<Shared>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let (mut head, body) = request.into_parts();
+    let is_for_person = wants_page(&head.headers);
+    let mut page = SignInPage {
+        w: PageContext::new(shared, &head.headers, &head.uri).w,
+        is_wrong: false,
+    };
+    if head.method == Method::POST
+        && let Some(key) = key_in_form(body).await
+        && let Some(uri) = with_key(&head.uri, key)
+    {
+        head.method = Method::GET;
+        head.uri = uri;
+        page.is_wrong = true;
+    }
+
+    // This dashboard changes nothing, so no route needs a body.
+    let response = next.run(Request::from_parts(head, Body::empty())).await;
+    if response.status() != StatusCode::UNAUTHORIZED || !is_for_person {
+        return response;
+    }
+    // After a 401, a browser would forget the password of the proxy.
+    let (mut refusal, _) = response.into_parts();
+    refusal.headers.remove(header::WWW_AUTHENTICATE);
+    refusal.headers.remove(header::CONTENT_LENGTH);
+    (StatusCode::FORBIDDEN, refusal.headers, render(&page)).into_response()
+}
+
+fn wants_page(headers: &HeaderMap) -> bool {
+    text(headers, &header::ACCEPT).is_some_and(|types| types.starts_with("text/html"))
+}
+
+async fn key_in_form(body: Body) -> Option<String> {
+    let form = to_bytes(body, MAX_FORM).await.ok()?;
+    fields(str::from_utf8(&form).ok()?).remove("key")
+}
+
+/// Returns the address with the field `key`. It stays inside this process.
+fn with_key(uri: &Uri, key: String) -> Option<Uri> {
+    let mut fields = fields(uri.query().unwrap_or_default());
+    fields.insert("key".to_owned(), key);
+    format!("{}{}", uri.path(), query(&fields)).parse().ok()
+}
