@@ -1,6 +1,7 @@
 //! `cabloy`: one command for laptops and clusters.
 
 mod cluster;
+mod command_groups;
 mod commands;
 mod examples;
 mod exit_code;
@@ -92,7 +93,7 @@ fn command_line() -> clap::Command {
     let options = ClusterArgs::augment_args(clap::Command::new("cabloy"));
     let options = options.get_arguments().cloned();
     let command = Cli::command().args(options.map(|option| option.global(true).hide(true)));
-    examples::add(command)
+    command_groups::add(examples::add(command))
 }
 
 /// Suggests `suspend` for the words with which other tools stop a schedule.

@@ -86,10 +86,9 @@ fn help(program: &Path, command: &[&str], names: &mut Names) -> Result<()> {
         names.extend(details.map(|detail| format!("{kind} {}", detail.trim())));
         names.insert(kind);
     }
-    let list = usage
-        .split_once("Commands:\n")
-        .and_then(|(_, rest)| rest.split("\n\n").next());
-    for line in Regex::new(r"(?m)^  ([a-z-]+)")?.captures_iter(list.unwrap_or_default()) {
+    // The commands may stand under several headings.
+    let list = usage.split("\nOptions:\n").next().unwrap_or_default();
+    for line in Regex::new(r"(?m)^  ([a-z][a-z-]*)")?.captures_iter(list) {
         if &line[1] != "help" {
             names.insert(format!("command {name} {}", &line[1]));
             help(program, &[command, &[&line[1]]].concat(), names)?;
