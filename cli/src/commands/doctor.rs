@@ -267,8 +267,9 @@ fn deployed(deployments: &[Deployment]) -> Vec<Check> {
         })
         .collect();
     match deployments {
+        // Helm refuses a CRD that kubectl or another release has created.
         [] => checks.push(Check::Fail(format!(
-            "the resource is known, but no operator runs:\n{INSTALL}"
+            "the resource is known, but no operator runs:\n{INSTALL} --take-ownership"
         ))),
         [_] => {}
         _ => checks.push(Check::Warn(

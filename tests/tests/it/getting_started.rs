@@ -10,6 +10,8 @@ use cabloy_tests::cluster::Cluster;
 use cabloy_tests::require_node;
 use cabloy_tests::testbed::{Testbed, redis_manifest};
 
+use crate::cli::User;
+
 /// An app that knows nothing of the operator, on a port of its own choice.
 const APP: &str = "
 apiVersion: apps/v1
@@ -105,4 +107,35 @@ async fn the_guide_leads_to_a_first_run() {
     let stage = Testbed::new(require_node!(), "guide", &[]).await;
     let cabloy = program("cabloy").unwrap();
     follow(stage.cluster, stage.namespace(), cabloy.parent().unwrap()).await;
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn the_sample_of_the_readme_ends_with_ok() {
+    let stage = Testbed::new(require_node!(), "sample", &[]).await;
+    let blocks = blocks("../README.md", "**3. Give one role its own server.**");
+    let [.., (_, resource), (_, steps)] = &blocks[..] else {
+        panic!("{blocks:?}")
+    };
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("shop.yaml"), resource).unwrap();
+    let script = format!(
+        "cd {}; ln -s {}/examples .; cp $KUBECONFIG config; export KUBECONFIG=$PWD/config
+        kubectl config set-context --current --namespace {}
+        {steps}",
+        folder.path().display(),
+        checkout().display(),
+        stage.namespace(),
+    );
+    _ = stage.cluster.shell(&script).await.success();
+
+    let user = User {
+        kubeconfig: stage.cluster.kubeconfig(),
+        namespace: stage.namespace(),
+    };
+    let status = user.expect(&["status"], 0, "").await;
+    let first_line = status.lines().next().unwrap();
+    let is_ok = first_line.split([' ', ',']).any(|word| word == "ok");
+    assert!(is_ok, "{status}");
+    user.expect(&["doctor"], 0, "no fault").await;
 }

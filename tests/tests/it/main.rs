@@ -17,6 +17,7 @@ mod dist;
 mod getting_started;
 mod helm;
 mod images;
+mod install;
 mod knex_app;
 mod leadership;
 mod logs;
