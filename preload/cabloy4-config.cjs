@@ -54,7 +54,8 @@ function eggConfig(boot) {
 /** Checks the app's name, which CabloyJS reads from package.json. */
 function checkEggName(boot) {
   const file = path.join(process.cwd(), 'package.json');
-  const remedy = `start the app from the project's root, or make a CabloyCluster with the right spec.app.name`;
+  const remedy = `start the app from the project's root, or delete the CabloyCluster ` +
+    'and apply it again with the right spec.app.name';
   const { name } = expectObject(readJson(file, remedy), file, remedy);
   if (name !== boot.app) {
     throw new StartupError(file, `name is ${JSON.stringify(name)}, but the configuration is for the app "${boot.app}"`, remedy);

@@ -33,7 +33,7 @@ function vonaEnv(boot) {
   const name = ENV.APP_NAME;
   if (name && name !== boot.app) {
     throw new StartupError('environment variable APP_NAME', `is "${name}", but the configuration is for the app "${boot.app}"`,
-      'make a CabloyCluster with the right spec.app.name');
+      'delete the CabloyCluster and apply it again with the right spec.app.name');
   }
   if (!boot.configMerge) return vonaDefault(boot);
   const env = { [VONA_CONFIG]: JSON.stringify(vonaConfig(boot)) };

@@ -103,8 +103,8 @@ pub use crate::model::enums::{
          oldSelf.metadata.name)"
     )
     .message(
-        "spec.app.name is immutable, because all Redis keys of the app start with it: make another \
-         CabloyCluster for another app"
+        "spec.app.name is immutable, because all Redis keys of the app start with it: delete the \
+         CabloyCluster, and apply it again with the right name"
     )
 )]
 // The traits of serde translate former names, and then call the derived functions.
@@ -436,6 +436,21 @@ mod tests {
             });
         }
         assert!(faults.is_empty(), "{faults:#?}");
+    }
+
+    #[test]
+    fn the_description_of_a_target_names_each_kind() {
+        let crd = serde_json::json!(<super::CabloyCluster as kube::CustomResourceExt>::crd());
+        let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"];
+        for list in ["schedules", "startups"] {
+            let target = &schema["spec"]["properties"][list]["items"]["properties"]["target"];
+            let text = target["description"].as_str().unwrap();
+            let mut named: Vec<_> = text.split('`').skip(1).step_by(2).collect();
+            named.sort_unstable();
+            let mut kinds: Vec<_> = target["properties"].as_object().unwrap().keys().collect();
+            kinds.sort_unstable();
+            assert_eq!(named, kinds, "{list}");
+        }
     }
 
     #[test]

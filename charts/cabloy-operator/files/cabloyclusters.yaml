@@ -1409,7 +1409,7 @@ spec:
                       - message: must be a schedule of the app's own as <module>.<schedule>, such as shop-report.nightly
                         rule: self.matches('^[A-Za-z0-9_-]+[.][A-Za-z0-9_-]+$')
                     target:
-                      description: 'Target of the schedule: exactly one of `http`, `bean`, `queue` and `broadcast`.'
+                      description: 'Target of the schedule: exactly one of `http`, `command`, `bean`, `queue` and `broadcast`.'
                       properties:
                         bean:
                           description: Bean of the app. The app needs the integration module.
@@ -2662,7 +2662,7 @@ spec:
         x-kubernetes-validations:
         - message: 'metadata.name must be at most 40 characters: the names of ConfigMaps are made from it'
           rule: self.metadata.name.size() <= 40
-        - message: 'spec.app.name is immutable, because all Redis keys of the app start with it: make another CabloyCluster for another app'
+        - message: 'spec.app.name is immutable, because all Redis keys of the app start with it: delete the CabloyCluster, and apply it again with the right name'
           rule: '(has(self.spec.app.name) ? self.spec.app.name : self.metadata.name) == (has(oldSelf.spec.app.name) ? oldSelf.spec.app.name : oldSelf.metadata.name)'
     served: true
     storage: true

@@ -760,8 +760,10 @@ problems! {
         /// The native schedules are not guarded. The guard cannot use the queues in Redis, an older installation uses
         /// them too, or the native schedules exceed the guard's memory.
         ///
-        /// Correct `app.name`, or the permissions of the Redis user. If the message says "too large", raise the agent's
-        /// memory. See `docs/reference/redis-acl.md` and `docs/reference/limits.md#raise-the-memory`.
+        /// If `app.name` is wrong, delete the resource, and apply it again with the right one.
+        /// If the message says "too large", raise the agent's memory. Otherwise correct the
+        /// permissions of the Redis user. See `docs/reference/redis-acl.md` and
+        /// `docs/reference/limits.md#raise-the-memory`.
         NotGuarded: Warning, Schedules, Leader, WorkAtRisk, None;
         /// A part of the native schedules or startups is not watched. The status lacks them, because a limit is
         /// reached, or because another resource guards them.
@@ -790,8 +792,9 @@ problems! {
         ScheduleMissing: Warning, Schedules, Leader, WorkAtRisk, None;
         /// A native schedule was taken over but cannot be removed, so both run.
         ///
-        /// Check `app.name`, and the permissions of the Redis user. See `docs/guides/native-schedules.md#take-one-over`
-        /// and `docs/reference/redis-acl.md`.
+        /// Check the permissions of the Redis user. If `app.name` is wrong, delete the resource,
+        /// and apply it again with the right one. See
+        /// `docs/guides/native-schedules.md#take-one-over` and `docs/reference/redis-acl.md`.
         NotTakenOver: Warning, Schedules, Leader, WorkAtRisk, None;
     }
     // Only `cabloy` finds these, so no condition shows them.

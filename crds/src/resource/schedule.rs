@@ -127,7 +127,7 @@ pub struct Schedule {
     /// `runOn: AnyPod`. Default: all workloads that may lead.
     #[schemars(length(min = 1, max = 16), inner(length(max = 253)))]
     pub workloads: Option<Vec<String>>,
-    /// Target of the schedule: exactly one of `http`, `bean`, `queue` and `broadcast`.
+    /// Target of the schedule: exactly one of `http`, `command`, `bean`, `queue` and `broadcast`.
     pub target: Target,
 }
 

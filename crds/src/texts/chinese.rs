@@ -297,7 +297,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::ScheduleDisabled => "应用返回了 410。请编辑或删除这个任务。",
         Kind::SchedulePaused => "排除故障后，请手动执行一次，或者编辑这个任务。",
         Kind::InstanceLocked => "请在应用中启用或配置该租户。",
-        Kind::NotGuarded | Kind::NotTakenOver => "请检查 app.name 和 Redis 用户的权限。",
+        Kind::NotGuarded | Kind::NotTakenOver => {
+            "请检查 Redis 用户的权限。如果 app.name 写错了，请删除资源，改用正确的名字重新提交。"
+        }
         Kind::NotWatched => "本页不显示这些任务，暂停对它们也无效。",
         Kind::ScheduleWaiting => {
             "旧 Pod 无法执行这个任务。最后一个旧 Pod 结束后，或者等待 45 秒后，它会自动开始。"

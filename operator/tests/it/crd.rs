@@ -1075,7 +1075,7 @@ async fn the_name_of_the_app_cannot_be_changed() {
         .expect_err("the name is immutable")
         .to_string();
     assert!(
-        error.contains("spec.app.name") && error.contains("make another CabloyCluster"),
+        error.contains("spec.app.name") && error.contains("delete the CabloyCluster"),
         "{error}"
     );
 }

@@ -4,7 +4,7 @@ use cabloy_testkit::wait::until;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use crate::harness::{Operator, SOON, Stage, deployment, make_ready, shop, text, workload};
+use crate::harness::{Operator, SOON, Stage, boot, deployment, make_ready, shop, text, workload};
 
 fn migrating(kind: &str) -> Value {
     shop(&json!({
@@ -195,4 +195,37 @@ async fn a_suspension_that_ends_with_a_replaced_resource_is_reported() {
         .write(&["replace", "--force"], &migrating("Deployment"))
         .await;
     await_warning(&stage, "SuspensionLost", "app/shop.pay").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wrong_name_of_the_app_is_corrected_as_the_refusal_of_its_edit_says() {
+    let stage = Stage::set("wrong-name").await;
+    let named = |name: &str| shop(&json!({ "app": { "name": name, "framework": "cabloy4" } }));
+    let name_for_pods = async || {
+        let web = stage.await_agent("deployment", "web").await;
+        let files = stage.get("configmap", &boot(&web)).await;
+        let file: Value = serde_json::from_str(&text(&files["data"]["boot.json"])).unwrap();
+        text(&file["app"])
+    };
+    stage.apply(&deployment("web")).await;
+    stage.apply(&named("typo")).await;
+    assert_eq!(name_for_pods().await, "typo");
+
+    let apply = ["--namespace", &*stage.namespace, "apply", "--filename=-"];
+    let corrected = named("mall");
+    let edit = stage
+        .cluster
+        .kubectl_with(&apply, &corrected.to_string())
+        .await;
+    let advice = "delete the CabloyCluster, and apply it again with the right name";
+    assert!(edit.stderr.contains(advice), "{edit:?}");
+
+    // A person does not wait for the operator between the two commands.
+    stage.kubectl(&["delete", "cabloycluster", "shop"]).await;
+    stage.apply(&corrected).await;
+    stage
+        .await_condition("shop", "WorkloadsApplied", "True", "Applied")
+        .await;
+    stage.settle("shop").await;
+    assert_eq!(name_for_pods().await, "mall");
 }

@@ -42,8 +42,8 @@ fn preload_problem(context: &PollContext<'_>, total: usize) -> Option<Problem> {
         return None;
     }
     let message = format!(
-        "the app's APP_NAME is {name}, so agents do not find its schedules and queues: write it in \
-         app.name"
+        "the app's APP_NAME is {name}, so agents do not find its schedules and queues: delete the \
+         CabloyCluster, and apply it again with that name in app.name"
     );
     Some(problem(ProblemKind::NotGuarded, message))
 }

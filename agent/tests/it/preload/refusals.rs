@@ -82,14 +82,14 @@ const CABLOY4: [Case; 33] = [
         "another app",
         |pod| pod.write("app/package.json", &json!({"name": "other"})),
         "<pod>/app/package.json: name is \"other\", but the configuration is for the app \
-         \"shop\"; start the app from the project's root, or make a CabloyCluster with the \
-         right spec.app.name",
+         \"shop\"; start the app from the project's root, or delete the CabloyCluster and apply \
+         it again with the right spec.app.name",
     ),
     (
         "no package.json",
         |pod| fs::remove_file(pod.path("app/package.json")).unwrap(),
-        "<pod>/app/package.json: is missing; start the app from the project's root, or make a \
-         CabloyCluster with the right spec.app.name",
+        "<pod>/app/package.json: is missing; start the app from the project's root, or delete \
+         the CabloyCluster and apply it again with the right spec.app.name",
     ),
     (
         "no file for a role",

@@ -140,7 +140,8 @@ fn settings_that_the_variables_of_vona_cannot_express_are_rejected() {
             "another app",
             |pod| pod.env("APP_NAME", "other"),
             "environment variable APP_NAME: is \"other\", but the configuration is for the \
-             app \"shop\"; make a CabloyCluster with the right spec.app.name",
+             app \"shop\"; delete the CabloyCluster and apply it again with the right \
+             spec.app.name",
         ),
     ];
     for (what, damage, message) in cases {

@@ -190,7 +190,7 @@ async fn another_name_in_the_build_is_reported(shop: &mut Shop) -> Result<()> {
     let name = std::mem::replace(&mut shop.spec["app"]["name"], json!("typo"));
     shop.until("a warning", |shop| {
         shop.problems()
-            .any(|problem| problem.message.contains("write it in app.name"))
+            .any(|problem| problem.message.contains("again with that name in app.name"))
     })
     .await?;
     shop.spec["app"]["name"] = name;
