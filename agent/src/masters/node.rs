@@ -28,6 +28,7 @@ use crate::redis::Server;
 use crate::redis::dial::CONNECT_TIMEOUT;
 use crate::redis::dial::{self, Connection, Subscription};
 use crate::redis::error::{NodeError, classify, classify_io, needs_reconnect};
+use crate::redis::info::Info;
 use cabloy_crds::names::KEY_PREFIX;
 
 /// Delay before the first reconnect. It doubles up to [`MAX_RECONNECT_DELAY`].
@@ -40,6 +41,9 @@ const PING_DELAY: Duration = Duration::from_millis(500);
 
 /// Delay between two checks of a server that refuses writes.
 const WRITE_CHECK_DELAY: Duration = Duration::from_secs(1);
+
+/// Delay between two checks of a server that may evict keys.
+const POLICY_CHECK_DELAY: Duration = Duration::from_secs(5);
 
 /// Warning about a server that hides its run ID from scripts.
 const HIDES_RESTARTS: &str = "does not tell scripts its run ID, so a failover is not noticed: \
@@ -60,6 +64,8 @@ pub struct Health {
     write_refusal: Option<NodeError>,
     /// Measured round trip, while it exceeds the timeout of the lock's commands.
     slow_round_trip: Option<Duration>,
+    /// Whether the server's policy evicts keys. A person can change that without a restart.
+    evicts: bool,
     /// Reason why wake messages do not arrive.
     wake_error: Option<NodeError>,
     /// Run ID of the server process.
@@ -382,7 +388,15 @@ impl CommandConnection {
         let mut calls = FuturesUnordered::new();
         let mut pings = FuturesUnordered::new();
         let mut write_checks = FuturesUnordered::new();
+        let mut policy_checks = FuturesUnordered::new();
         let broken = loop {
+            if policy_checks.is_empty() && self.health.lock().evicts {
+                let connection = connection.clone();
+                policy_checks.push(async move {
+                    sleep(POLICY_CHECK_DELAY).await;
+                    Info::read(&connection).await
+                });
+            }
             // A follower writes nothing, so it would never see the end of a refusal.
             if write_checks.is_empty() && self.health.lock().write_refusal.is_some() {
                 let connection = connection.clone();
@@ -402,6 +416,7 @@ impl CommandConnection {
             tokio::select! {
                 Some(measured) = pings.next() => self.record_round_trip(measured),
                 Some(checked) = write_checks.next() => self.record_write_check(checked),
+                Some(read) = policy_checks.next() => self.record_policy(read),
                 command = self.commands.recv() => {
                     let Some(command) = command else { break None };
                     let connection = connection.clone();
@@ -450,7 +465,7 @@ impl CommandConnection {
         };
 
         // It is unknown whether these commands were executed. The protocol treats this like a missing response.
-        drop((pings, write_checks, connection));
+        drop((pings, write_checks, policy_checks, connection));
         while let Some((call, result)) = calls.next().await {
             match result {
                 Ok(Ok(reply)) => self.answer(call, Ok(reply)),
@@ -490,6 +505,15 @@ impl CommandConnection {
             }
             Err(error) => debug!(%error, "cannot check whether the server takes writes again"),
         }
+    }
+
+    fn record_policy(&self, read: redis::RedisResult<Info>) {
+        let Some(info) = read.or_log("read the eviction policy of a master") else {
+            return;
+        };
+        let mut health = self.health.lock();
+        health.evicts = info.policy.as_deref().is_some_and(evicts);
+        health.warning = configuration_warning(info.policy.as_deref(), health.run_id.is_none());
     }
 
     fn record_round_trip(&mut self, measured: Option<Duration>) {
@@ -545,6 +569,7 @@ impl CommandConnection {
             known.write_refusal = is_full.then(full_error);
             known.run_id = run_id;
             known.time_offset_ms = Some(offset_ms(time));
+            known.evicts = eviction_policy.as_deref().is_some_and(evicts);
             known.warning.clone_from(&warning);
             (known.is_open(), has_changed)
         };
@@ -583,11 +608,15 @@ impl CommandConnection {
     }
 }
 
+fn evicts(policy: &str) -> bool {
+    policy != "noeviction"
+}
+
 /// Describes the settings of a server that can make a run repeat, if it has any.
 fn configuration_warning(eviction_policy: Option<&str>, hides_restarts: bool) -> Option<String> {
     let mut warnings = Vec::new();
     if let Some(policy) = eviction_policy
-        && policy != "noeviction"
+        && evicts(policy)
     {
         warnings.push(format!(
             "maxmemory-policy is {policy}: Redis may evict the lock and the results of \
