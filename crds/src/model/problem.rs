@@ -525,7 +525,8 @@ problems! {
         /// The memory of a server is nearly full. It is above 80 % of `maxmemory`. The warning ends 10 percentage
         /// points below that. A server that evicts only caches and rate limits may be full.
         ///
-        /// Keep fewer finished jobs, or move the largest role. `cabloy redis` prints the edit. See
+        /// Delete failed jobs with `cabloy remove`, keep fewer finished jobs, or move the largest
+        /// role. `cabloy redis` prints the edit. See
         /// `docs/guides/scale-out.md#give-a-role-its-own-redis`.
         RedisFull: Warning, Redis, Leader, WorkAtRisk, Load;
         /// A server has used most of its CPU time for ten minutes. The average is above 70 % of one core. The warning

@@ -274,9 +274,10 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::SpansNotExported => "请检查链路收集器的地址。",
         Kind::NotDelivered => "请检查接收方的地址、密钥和网络，然后运行 cabloy notify test。",
         Kind::RedisEvicts => "请设置 maxmemory-policy noeviction。",
-        Kind::RedisFull | Kind::RedisBusy | Kind::RedisCrowded => {
-            "请扩容，或者把负载最高的角色迁到单独的服务器。"
+        Kind::RedisFull => {
+            "请扩容，用 cabloy remove 删除失败的作业，或者把占用内存最多的角色迁到单独的服务器。"
         }
+        Kind::RedisBusy | Kind::RedisCrowded => "请扩容，或者把负载最高的角色迁到单独的服务器。",
         Kind::QueueStuck => "请启动运行 worker 的工作负载，或者修复该租户的启动项。",
         Kind::JobsFailing => "排除故障后，请在队列页面重试失败的作业。",
         Kind::BadTrigger => "请改正或删除提示中的注解。",

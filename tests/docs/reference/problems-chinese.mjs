@@ -29,7 +29,7 @@ export const LONGER_ADVICE = {
   RedisEvicts:
     '承担 `queue`、`auth`、`io` 或 Vona 的 `cache` 的服务器，策略不是 `noeviction`。请设置 `maxmemory-policy noeviction`，并迁走只存缓存的角色。' +
     PRINTS_EDIT,
-  RedisFull: `内存超过 \`maxmemory\` 的 80%，只淘汰缓存和限流数据的服务器除外。${LOAD_ENDS}请少保留已结束的作业，或迁走最大的角色。${PRINTS_EDIT}`,
+  RedisFull: `内存超过 \`maxmemory\` 的 80%，只淘汰缓存和限流数据的服务器除外。${LOAD_ENDS}请用 \`cabloy remove\` 删除失败的作业、少保留已结束的作业，或迁走最大的角色。${PRINTS_EDIT}`,
   RedisBusy: `10 分钟内的平均 CPU 超过单核的 70%。${LOAD_ENDS}脚本占大头时请迁走 \`queue\`，否则迁走只存缓存的角色。${PRINTS_EDIT}`,
   RedisCrowded: `连接数超过 \`maxclients\` 的 80%。${LOAD_ENDS}请调大它，或迁走 \`queue\`。${PRINTS_EDIT}`,
   UnreadableFile:

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
-use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
+use cabloy_crds::names::{BOOT_DIR, QUEUE_ROLE, REDLOCK_ROLE};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::QueueCounts;
 use cabloy_crds::redis_load::{AdvisedEdit, OTHER, ServerLoad, UNKNOWN, percent};
@@ -36,6 +36,8 @@ pub(super) struct App {
     framework: Framework,
     /// Role that has the queues.
     queue_role: String,
+    /// Whether the agents know the keys of the queues. Only then do the jobs of a generic app move.
+    knows_queues: bool,
     /// `None` if no queue is known.
     jobs: Option<JobCounts>,
 }
@@ -44,6 +46,7 @@ pub(super) struct App {
 #[derive(Clone, Copy, Debug, Default)]
 struct JobCounts {
     finished: u64,
+    failed: u64,
     /// Finished jobs that the advised limit would remove.
     surplus: u64,
     all: u64,
@@ -70,6 +73,7 @@ impl App {
         for queue in queues {
             let finished = queue.completed + queue.failed;
             jobs.finished += finished;
+            jobs.failed += queue.failed;
             jobs.surplus +=
                 surplus(queue.completed, max_completed) + surplus(queue.failed, max_failed);
             jobs.all += finished + queue.waiting + queue.active + queue.delayed;
@@ -77,6 +81,7 @@ impl App {
 
         Self {
             queue_role: queue_role.to_owned(),
+            knows_queues: file.queues.is_some(),
             framework: file.app.framework,
             jobs: (!queues.is_empty()).then_some(jobs),
         }
@@ -98,7 +103,12 @@ impl App {
     fn advise_own_server(&self, role: &str) -> Warning {
         let contents = self.contents(role);
         let effect = if self.framework == Framework::Generic {
-            "It starts empty there".to_owned()
+            let data = if self.knows_queues && role == self.queue_role {
+                "Only its jobs move there, after the rollout"
+            } else {
+                "It starts empty there"
+            };
+            format!("First let the app read the role's settings from {BOOT_DIR}. {data}")
         } else {
             format!("Its {} {}", contents.name(), contents.transfer().effect())
         };
@@ -309,6 +319,14 @@ fn memory_warning(load: &ServerLoad, app: &App) -> Option<Warning> {
         let jobs = app.jobs.unwrap_or_default();
         jobs.surplus.saturating_mul(share) > jobs.all.saturating_mul(50)
     };
+    let make_room = |role: &str| {
+        let has_failed_jobs = app.jobs.is_some_and(|jobs| jobs.failed > 0);
+        if role == app.queue_role && has_failed_jobs {
+            "raise maxmemory, or delete failed jobs with cabloy remove"
+        } else {
+            "raise maxmemory"
+        }
+    };
     let advice = match largest {
         Some((role, share)) if role == app.queue_role && holds_old_jobs(share) => Warning {
             text: ", mostly with finished jobs: keep fewer".to_owned(),
@@ -322,11 +340,11 @@ fn memory_warning(load: &ServerLoad, app: &App) -> Option<Warning> {
                 .into()
         }
         Some((role, _)) if load.roles.len() > 1 && ![UNKNOWN, REDLOCK_ROLE].contains(&role) => {
-            app.advise_own_server(role).after(&format!(
-                ", and role {role} uses the most: raise maxmemory, or "
-            ))
+            let start = format!(", and role {role} uses the most: {}, or ", make_room(role));
+            app.advise_own_server(role).after(&start)
         }
-        _ => ": raise maxmemory".into(),
+        Some((role, _)) => Warning::from(make_room(role)).after(": "),
+        None => ": raise maxmemory".into(),
     };
     Some(advice.after("the memory is nearly full"))
 }

@@ -222,7 +222,7 @@ fn the_advice_knows_what_each_framework_can_move() {
         (
             "generic",
             "default",
-            "It starts empty there. Write redis: {roles: {default",
+            "Only its jobs move there, after the rollout. Write redis: {roles: {default",
         ),
     ] {
         let mut server = Server::new(&json!({"clients": 90, "roles": [role, "redlock"]}));
@@ -316,4 +316,34 @@ fn the_load_has_the_edit_of_a_warning_in_a_field() {
         edit: "redis: {roles: {queue: {host: NEW-SERVER}}}".into(),
     };
     assert_eq!(load.edits, [expected]);
+}
+
+#[test]
+fn a_generic_app_is_told_what_follows_the_role_that_fills_its_server() {
+    let advice = |role: &str| {
+        let mut server = Server::new(&json!({
+            "memoryBytes": 90, "roles": ["cache", "default"], "roleMemoryBytes": {role: 80},
+        }));
+        server.app = app("generic", &json!({"failed": 400}), &Value::Null);
+        server.warnings()
+    };
+    assert_eq!(
+        advice("default"),
+        "RedisFull the memory is nearly full, and role default uses the most: raise maxmemory, or \
+         delete failed jobs with cabloy remove, or give role default its own server. First let \
+         the app read the role's settings from /etc/cabloy/boot. Only its jobs move there, after \
+         the rollout. Write redis: {roles: {default: {host: NEW-SERVER}}}"
+    );
+    let end = format!("It starts empty there. {MOVE_CACHE}");
+    assert_warning(&advice("cache"), "RedisFull", &end);
+    assert!(!advice("cache").contains("cabloy remove"));
+}
+
+#[test]
+fn a_full_server_of_the_queues_names_the_removal_of_jobs_only_if_some_have_failed() {
+    for (failed, end) in [(0, "raise maxmemory"), (400, "with cabloy remove")] {
+        let mut server = Server::new(&json!({"memoryBytes": 90, "roles": ["queue"]}));
+        server.app = app("cabloy4", &json!({"failed": failed}), &Value::Null);
+        assert_warning(&server.warnings(), "RedisFull", end);
+    }
 }
