@@ -82,6 +82,15 @@ impl Files {
         state.write();
     }
 
+    /// Sets the port on which all agents call their app.
+    pub fn app_port(&self, port: u16) {
+        let mut state = self.0.lock().unwrap();
+        for (_, app_port) in &mut state.agents {
+            *app_port = port;
+        }
+        state.write();
+    }
+
     fn add(&self, config_dir: &Path, app_port: u16) {
         let mut state = self.0.lock().unwrap();
         state.agents.push((config_dir.to_owned(), app_port));

@@ -236,6 +236,19 @@ async fn a_pod_stays_ready_while_redis_is_away() {
                 == 2
         })
         .await;
+
+    stage.redis[0].restart();
+    stage.redis[1].restart();
+    agent
+        .until("it leads again", |status| {
+            let is_leading = status.election.iter().any(|election| election.leading);
+            let is_unreachable = status
+                .problems
+                .iter()
+                .any(|problem| problem.reason == ProblemKind::Unreachable);
+            is_leading && !is_unreachable
+        })
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,6 +5,7 @@
     reason = "tests and their helpers fail by panicking"
 )]
 
+mod advice;
 mod beans;
 mod cabloy;
 mod cancel;

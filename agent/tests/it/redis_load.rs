@@ -134,6 +134,11 @@ async fn memory_that_the_sample_does_not_explain_names_no_role() {
             .message
             .ends_with("full: raise maxmemory")
     );
+
+    let () = server.run(&["CONFIG", "SET", "maxmemory-policy", "noeviction"]);
+    let () = server.run(&["CONFIG", "SET", "maxmemory", "100mb"]);
+    let has_helped = |status: &AgentStatus| warnings(status).is_empty();
+    agent.until("no warning", has_helped).await;
 }
 
 /// Returns the share of scripts on a server while `work` repeats.

@@ -272,6 +272,10 @@ async fn a_new_leader_runs_schedules_on_a_full_server_names_it_and_keeps_few_rec
         .await;
     let problem = status.election.unwrap().masters.remove(0).problem;
     assert_eq!(problem.unwrap().reason, ProblemKind::OutOfMemory);
+
+    let () = server.run(&["CONFIG", "SET", "maxmemory", "1gb"]);
+    next.until("no problem", |status| status.problems.is_empty())
+        .await;
 }
 
 fn runs(status: &AgentStatus) -> u64 {

@@ -37,6 +37,16 @@ async fn an_invalid_edit_is_rejected_and_the_last_valid_state_stays() {
     );
     assert_eq!(stage.condition("shop", "Stalled").await["status"], "True");
     assert_eq!(stage.config_maps().await, before);
+
+    assert!(message.contains("did you mean queue?"), "{message}");
+    let corrected = json!({
+        "redis": { "roles": { "queu": null, "queue": {} } },
+        "schedules": [{ "name": "tick", "cron": "0 0 28 2 *", "target": { "http": { "path": "/x" } } }],
+    });
+    stage.edit(&corrected).await;
+    stage
+        .await_condition("shop", "Accepted", "True", "Accepted")
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

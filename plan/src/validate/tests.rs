@@ -1,3 +1,4 @@
+mod advice;
 mod beyond_schema;
 mod sizes;
 

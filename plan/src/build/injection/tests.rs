@@ -1,3 +1,4 @@
+mod advice;
 mod commands;
 mod forecast;
 mod migrations;
