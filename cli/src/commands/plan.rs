@@ -91,7 +91,7 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     if args.offline {
         plan_offline(&args, &input)
     } else {
-        plan_in_cluster(&args, &input).await
+        Box::pin(plan_in_cluster(&args, &input)).await
     }
 }
 

@@ -39,9 +39,10 @@ async fn an_invalid_edit_is_rejected_and_the_last_valid_state_stays() {
     assert_eq!(stage.config_maps().await, before);
 
     assert!(message.contains("did you mean queue?"), "{message}");
+    let target = json!({ "http": { "path": "/x" } });
     let corrected = json!({
         "redis": { "roles": { "queu": null, "queue": {} } },
-        "schedules": [{ "name": "tick", "cron": "0 0 28 2 *", "target": { "http": { "path": "/x" } } }],
+        "schedules": [{ "name": "tick", "cron": "0 0 28 2 *", "target": target }],
     });
     stage.edit(&corrected).await;
     stage

@@ -65,7 +65,7 @@ fn serves_app((port, name): &(u16, &str)) -> bool {
     *port != AGENT_PORT && !OTHER_PURPOSES.iter().any(|purpose| name.contains(purpose))
 }
 
-/// Returns the ports that a container declares for the app, if it has some, and nothing names `port`.
+/// Returns the ports that a container declares for the app, if it has some and never names `port`.
 pub(super) fn declared_instead(container: &Value, port: u16) -> Option<Vec<u16>> {
     let is_named = declared(container)
         .map(|(declared, _)| declared)

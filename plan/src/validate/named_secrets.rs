@@ -47,8 +47,9 @@ mod tests {
         let key = |key: &str| json!({ "name": "shop", "key": key });
         let header = json!({ "name": "x-token", "valueFrom": { "secretKeyRef": key("token") } });
         let target = json!({ "http": { "path": "/", "headers": [header] } });
+        let config = json!({ "secretRef": { "name": "config" } });
         let validated = sound(&json!({
-            "app": { "framework": "cabloy4", "configFrom": [{ "secretRef": { "name": "config" } }] },
+            "app": { "framework": "cabloy4", "configFrom": [config] },
             "redis": { "host": "redis", "passwordSecretRef": key("password") },
             "schedules": [{ "name": "a", "every": "1h", "target": target }],
             "notifications": {

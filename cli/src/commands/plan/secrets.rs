@@ -101,7 +101,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_missing_secret_or_key_is_an_error_and_an_unreadable_secret_is_a_warning() {
-        let status = |code: u16, reason: &str| json!({ "status": "Failure", "code": code, "reason": reason, "message": "no" });
+        let status = |code, reason| json!({ "code": code, "reason": reason, "message": "no" });
         let with_key = |key: &str| json!({ "metadata": {}, "data": { key: "eA==" } });
         for (code, answer, start) in [
             (200, with_key("password"), "Nothing was changed. To apply"),

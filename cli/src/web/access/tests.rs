@@ -142,7 +142,7 @@ async fn an_unfinished_head_or_form_is_closed() {
         "POST / HTTP/1.1\r\ncontent-length: 9\r\n\r\nkey",
     ] {
         let stream = server.send(unfinished).await;
-        // A paused clock jumps to the next timer while bytes are on their way, so each step is short.
+        // A paused clock jumps to the next timer while bytes are on their way, so take short steps.
         let ten_minutes = async {
             for _ in 0..600 {
                 sleep(Duration::from_secs(1)).await;
