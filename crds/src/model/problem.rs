@@ -712,8 +712,8 @@ problems! {
         RunSilent: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
         /// A tick did not run, and no run has succeeded since. No pod could start the tick in time.
         ///
-        /// Run it with the command that `cabloy status` prints. A longer `catchUp.window` prevents this. See
-        /// `docs/reference/runs.md#missed-ticks`.
+        /// Run it with the command that `cabloy status` prints. A longer window prevents this, as
+        /// in `catchUp: {policy: Latest, window: 6h}`. See `docs/reference/runs.md#missed-ticks`.
         TicksMissed: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
         /// A tick is due, and nothing shows that it has started.
         ///

@@ -290,7 +290,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::WorkerDied => "请删除这个 Pod，并把 SERVER_WORKERS 设为 1。",
         Kind::FrameworkUnsupported => "请使用提示中经过测试的框架版本，或者升级 operator。",
         Kind::ScheduleMissing => "请根据提示中的错误改正任务的声明，或者排除 Redis 的故障。",
-        Kind::TicksMissed => "请补执行错过的调度。调大 catchUp.window 可以避免这种情况。",
+        Kind::TicksMissed => {
+            "请补执行错过的调度。写上 catchUp: {policy: Latest, window: 6h} 可以避免这种情况。"
+        }
         Kind::TickOverdue => "请检查是否有 leader、应用能否连接，以及是否有执行卡住。",
         Kind::ClockAhead => "请校准 Redis 的时钟，然后运行 cabloy rewind。",
         Kind::NoPod => "请给某个工作负载扩容。",

@@ -71,7 +71,8 @@ const ADVICE: &[(&[Kind], &[AppKind], &str, &str)] = &[
     (&[Kind::AppUnhealthy], ALL, "app.healthPath", "/health"),
     (&[Kind::AppUnhealthy], FRAMEWORKS, "app", "{framework: generic}"),
     (&[Kind::OtherDatabase], VONA, "redis.db", "3"),
-    (&[Kind::DatabaseIgnored], ALL, "redis", "{secretRef: {name: a, keys: {url: url}}, db: 3}"),
+    (&[Kind::DatabaseIgnored], ALL, "redis",
+        "{connections: {default: {secretRef: {name: a, keys: {url: url}}, db: 3}}}"),
     (&[Kind::UpdateAvailable], ALL, "agent.update", "Manual"),
     (&[Kind::RolloutPending], ALL, "rollout.onRedisChange", "Restart"),
     (&[Kind::NativeStartupFailed], FRAMEWORKS, "app.optionalStartups", "['shop-report:warm']"),
@@ -86,7 +87,7 @@ const ADVICE: &[(&[Kind], &[AppKind], &str, &str)] = &[
     (&[Kind::KeyspaceShared], ALL, "app.sharedWith", "[staging/shop]"),
     (&[Kind::AgentTaskPaused, Kind::NotGuarded], ALL, "agent.resources.limits.memory", "256Mi"),
     (&[Kind::TickUnknown], ALL, "schedules[].timeout", "2h"),
-    (&[Kind::TicksMissed], ALL, "schedules[].catchUp.window", "6h"),
+    (&[Kind::TicksMissed], ALL, "schedules[].catchUp", "{policy: Latest, window: 6h}"),
     (&[Kind::AllSuspended, Kind::Suspended], ALL, "schedules[].suspend", "false"),
     // This field is immutable, so the advice is to create the resource again.
     (&[Kind::NotGuarded, Kind::NotTakenOver], FRAMEWORKS, "app.name", "shop"),
