@@ -6,9 +6,9 @@ use cabloy_crds::{
     CabloyCluster,
     diagnosis::Finding,
     problem::{Advice, ConditionStatus, ConditionType, ProblemKind},
-    redis_load::BEFORE_EDIT,
     schedule_state::{Health, Place},
 };
+use jiff::tz::TimeZone;
 use k8s_openapi::{
     api::{
         apps::v1::Deployment,
@@ -27,10 +27,11 @@ use serde_json::json;
 use crate::cluster::operator::available;
 use crate::cluster::{Cluster, ClusterArgs, failure};
 use crate::exit_code::Failure;
+use crate::format::local_zone;
 use crate::model::app::App;
-use crate::model::versions;
+use crate::model::{redis_load, versions};
 use crate::next_command::{next_command, text_of};
-use crate::terminal::{self, Output};
+use crate::terminal::{Output, Styled};
 
 /// Minor version of Kubernetes 1 that the operator needs.
 const MIN_MINOR: u32 = 30;
@@ -96,6 +97,8 @@ impl Group {
 
 pub async fn run(args: DoctorArgs) -> Result<(), Failure> {
     let cluster = args.cluster.connect().await?;
+    // Scripts get the times as the messages have them.
+    let zone = args.output.is_none().then(local_zone);
     let version = cluster.client.apiserver_version().await.map_err(failure)?;
     let version = kubernetes(&version.major, &version.minor);
     let mut groups = vec![Group::new("Kubernetes", vec![version])];
@@ -130,6 +133,7 @@ pub async fn run(args: DoctorArgs) -> Result<(), Failure> {
                     &app,
                     conditions,
                     &args.cluster.of_app(&app.namespace, &app.name),
+                    zone.as_ref(),
                 ),
             ));
             versions.extend(agent_versions(resource, &app, &operators));
@@ -150,7 +154,7 @@ pub async fn run(args: DoctorArgs) -> Result<(), Failure> {
 
     let (text, faults) = report(&groups);
     match args.output {
-        None => terminal::print(&text),
+        None => text.print(),
         Some(output) => output.print(&json!({ "faults": faults, "groups": groups }))?,
     }
     if faults > 0 {
@@ -301,7 +305,12 @@ fn agent_versions(resource: &CabloyCluster, app: &App, operators: &[Deployment])
 }
 
 /// Returns a check for each finding, the cause first, and then one for each condition without a finding.
-fn app_checks(app: &App, conditions: &[Condition], cluster: &ClusterArgs) -> Vec<Check> {
+fn app_checks(
+    app: &App,
+    conditions: &[Condition],
+    cluster: &ClusterArgs,
+    zone: Option<&TimeZone>,
+) -> Vec<Check> {
     // The operator has a group of its own.
     let findings = app
         .diagnosis
@@ -311,7 +320,7 @@ fn app_checks(app: &App, conditions: &[Condition], cluster: &ClusterArgs) -> Vec
         .clone()
         .filter(|finding| finding.caused_by.is_none());
     let mut checks: Vec<_> = causes
-        .map(|finding| finding_check(app, finding, cluster))
+        .map(|finding| finding_check(app, finding, cluster, zone))
         .collect();
 
     let suspended: Vec<_> = app
@@ -361,7 +370,12 @@ fn app_checks(app: &App, conditions: &[Condition], cluster: &ClusterArgs) -> Vec
     checks
 }
 
-fn finding_check(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Check {
+fn finding_check(
+    app: &App,
+    finding: &Finding,
+    cluster: &ClusterArgs,
+    zone: Option<&TimeZone>,
+) -> Check {
     let kind = finding.kind();
     let schedule = finding
         .task
@@ -374,8 +388,18 @@ fn finding_check(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Check {
         }
         _ => text_of(finding, cluster),
     };
+    let message = match zone {
+        Some(zone) => app.own_times(finding).convert(&message, zone),
+        None => message,
+    };
     let mut text = match kind.advice() {
-        Advice::Load => format!("{kind}: {}", message.replacen(BEFORE_EDIT, ". Write:\n", 1)),
+        Advice::Load => {
+            let advice = redis_load::Advice::of(app, finding);
+            match advice.edit {
+                Some(edit) => format!("{kind}: {}. Write:\n{edit}", advice.message),
+                None => format!("{kind}: {message}"),
+            }
+        }
         _ => format!("{}: {message}", kind.condition().as_str()),
     };
     if let Some(command) = next_command(app, finding, cluster) {
@@ -389,23 +413,24 @@ fn finding_check(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Check {
 }
 
 /// Returns the output and the number of faults.
-fn report(groups: &[Group]) -> (String, usize) {
-    let mut text = String::new();
+fn report(groups: &[Group]) -> (Styled, usize) {
+    let mut text = Styled::default();
     let mut faults = 0;
     for Group { title, checks } in groups {
-        text.push_str(title);
-        text.push('\n');
+        _ = writeln!(text, "{title}");
         for check in checks {
             let (word, message) = match check {
-                Check::Ok(message) => ("ok", message),
-                Check::Warn(message) => ("WARN", message),
+                Check::Ok(message) => ("ok  ".into(), message),
+                Check::Warn(message) => ("WARN".into(), message),
                 Check::Fail(message) => {
                     faults += 1;
-                    ("FAIL", message)
+                    (Styled::alarm("fail"), message)
                 }
             };
             let message = message.replace('\n', "\n         ");
-            _ = writeln!(text, "  {word:<6} {message}");
+            text.push("  ");
+            text.push(word);
+            _ = writeln!(text, "   {message}");
         }
     }
     _ = match faults {
@@ -419,7 +444,7 @@ fn report(groups: &[Group]) -> (String, usize) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixtures::{golden, leader, now, pods, shop, state};
+    use crate::fixtures::{golden, leader, now, pods, shop, state, zone};
 
     #[test]
     fn missing_requirements_are_shown_with_the_command_that_installs_them() {
@@ -434,6 +459,7 @@ mod tests {
         let (text, faults) = report(&groups);
         golden("doctor-before.txt", &text);
         assert_eq!(faults, 3);
+        assert_eq!(text.with_colours().matches("\x1b[31mFAIL").count(), 3);
     }
 
     #[test]
@@ -450,7 +476,7 @@ mod tests {
             let agents = [(leader().pod, leader())].into();
             let app = crate::model::app::app(resource, Some(&pods()), &agents, now());
             let conditions = &resource.status.as_ref().unwrap().conditions;
-            app_checks(&app, conditions, &ClusterArgs::default())
+            app_checks(&app, conditions, &ClusterArgs::default(), Some(&zone()))
         };
         let before = checks(&resource);
         let conditions = &mut resource.status.as_mut().unwrap().conditions;
@@ -485,6 +511,7 @@ mod tests {
                 &crate::fixtures::loaded(),
                 &conditions,
                 &ClusterArgs::default(),
+                Some(&zone()),
             );
             let text = report(&[Group::new("App", checks)]).0;
             assert!(

@@ -3,12 +3,11 @@
 //! Released programs do not change their words, so only these functions may search a message.
 
 use crate::reports::agent_status::Problem;
-use crate::reports::redis_load::BEFORE_EDIT;
 
 /// Splits a warning of an agent up to 0.5.0 into its advice and its edit of the resource.
 #[must_use]
 pub fn split_edit(message: &str) -> Option<(&str, &str)> {
-    message.split_once(BEFORE_EDIT)
+    message.split_once(". Write ")
 }
 
 /// Returns the location with which operators up to 0.5.0 start the message of a problem.

@@ -11,9 +11,6 @@ pub const OTHER: &str = "other";
 /// Name for the memory that a sample does not explain. It appears only if it is more than half.
 pub const UNKNOWN: &str = "unknown";
 
-/// Text between the advice of a warning and its edit, in the messages of agents up to 0.5.0.
-pub const BEFORE_EDIT: &str = ". Write ";
-
 /// Field `redisLoad` of `agent.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
