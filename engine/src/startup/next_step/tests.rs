@@ -272,6 +272,20 @@ fn only_a_failed_task_without_retries_names_the_command_that_tries_again() {
 }
 
 #[test]
+fn the_time_and_the_reason_in_the_message_of_a_task_are_fields_too() {
+    let file = file(&[("a", "web", 1, "r1")]);
+    let open = status(&file, &record("r1", "web", None, &Value::Null));
+    assert!(open.message.ends_with(&open.until.unwrap().to_string()));
+    assert_eq!(open.reason, None);
+
+    let failed = status(&file, &failed("r1"));
+    assert_eq!(
+        (failed.until, failed.reason.as_deref()),
+        (None, Some("ServerError"))
+    );
+}
+
+#[test]
 fn a_task_has_a_start_only_while_it_runs() {
     let file = file(&[("a", "web", 1, "r1")]);
     let open = record("r1", "web", None, &Value::Null);

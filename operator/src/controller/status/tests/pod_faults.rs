@@ -17,6 +17,7 @@ fn the_fault_of_a_pod_comes_first_and_once_with_or_without_a_problem_of_its_agen
             ..agent("web-1")
         }]);
         observed.pods[0].fault = Some(fault.into());
+        observed.pods[0].fault_command = Some("kubectl logs".into());
         observed.revisions = vec![ObservedRevision {
             owner: "w".into(),
             ..ObservedRevision::default()
@@ -28,6 +29,7 @@ fn the_fault_of_a_pod_comes_first_and_once_with_or_without_a_problem_of_its_agen
         let status = status_of(&json!({}), &observed, &rolling);
 
         assert_eq!(status.problems[0].reason, reason);
+        assert_eq!(status.problems[0].command.as_deref(), Some("kubectl logs"));
         assert!(status.problems[0].message.starts_with(fault));
         let ready = message(&status, "Ready");
         assert_eq!(ready.rfind(fault), Some(0), "{ready}");
