@@ -583,10 +583,7 @@ mod tests {
 
     #[test]
     fn long_messages_are_cut_between_characters() {
-        assert_eq!(
-            shortened(&"ü".repeat(300)).chars().count(),
-            MESSAGE_LIMIT + 1
-        );
+        assert_eq!(shortened(&"ü".repeat(300)).chars().count(), MESSAGE_LIMIT);
         assert_eq!(shortened("short"), "short");
     }
 

@@ -1,7 +1,8 @@
 -- Reads events of a queue of BullMQ, and cuts their texts. Returns 1 if more may follow, and for each event its
 -- position, its kind, the id of its job, and the error, the result or the pod of the job.
 --   KEYS  the events
---   ARGV  first position, maximum number of events, maximum bytes of a text
+--   ARGV  first position, maximum number of events, maximum bytes of each end of a text
+---@diagnostic disable: undefined-global
 local stream, from = KEYS[1], ARGV[1]
 local count, max_text = assert(tonumber(ARGV[2])), assert(tonumber(ARGV[3]))
 
@@ -18,7 +19,7 @@ while #events < count and spent < BUDGET do
   local position, list = entry[1], entry[2]
   local fields = {}
   for index = 1, #list, 2 do
-    fields[list[index]] = string.sub(list[index + 1], 1, max_text)
+    fields[list[index]] = ends(list[index + 1], max_text)
     spent = spent + #list[index + 1]
   end
   local text = fields.failedReason or fields.returnvalue or fields.pod or ''

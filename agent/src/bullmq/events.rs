@@ -3,6 +3,7 @@
 //! The events contain whole errors and results, which may not fit into the agent's memory. So a script truncates them
 //! inside Redis. The script costs Redis over ten times as much as a plain `XRANGE`, so it reads only large streams.
 
+use cabloy_crds::foreign_text::ends;
 use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, ParsingError, RedisResult, Value};
 
@@ -24,7 +25,7 @@ pub(crate) struct Event {
     /// Such as `added`, `active` or `failed`.
     pub kind: String,
     pub job_id: String,
-    /// Start of the job's error or result, or the pod that runs it.
+    /// Both ends of the job's error or result, or the pod that runs it.
     pub text: String,
 }
 
@@ -35,15 +36,14 @@ impl Event {
             position,
             ..Self::default()
         };
-        for (name, mut value) in fields {
+        for (name, value) in fields {
             let field = match name.as_slice() {
                 b"event" => &mut event.kind,
                 b"jobId" => &mut event.job_id,
                 b"failedReason" | b"returnvalue" | b"pod" => &mut event.text,
                 _ => continue,
             };
-            value.truncate(MAX_TEXT);
-            *field = String::from_utf8_lossy(&value).into_owned();
+            *field = ends(&value, MAX_TEXT / 2).into_owned();
         }
         event
     }
@@ -86,8 +86,17 @@ impl FromRedisValue for Page {
 /// Returns the command that reads a [`Page`]. It begins after an event's position, or at a time in milliseconds.
 pub(crate) fn command(stream: &str, after: &str, count: usize) -> Cmd {
     let mut command = redis::cmd("EVAL");
-    command.arg(include_str!("events.lua")).arg(1).arg(stream);
-    command.arg(next_position(after)).arg(count).arg(MAX_TEXT);
+    command
+        .arg(concat!(
+            include_str!("ends.lua"),
+            include_str!("events.lua")
+        ))
+        .arg(1)
+        .arg(stream);
+    command
+        .arg(next_position(after))
+        .arg(count)
+        .arg(MAX_TEXT / 2);
     command
 }
 

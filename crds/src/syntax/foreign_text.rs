@@ -3,6 +3,7 @@
 //! Such text reaches conditions, Events, logs and chat. It can have any length, and errors of clients often quote a URL
 //! with its password. So each field that receives it has the type [`ForeignText`], which exists only in filtered form.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::ops::Deref;
 
@@ -12,11 +13,14 @@ use super::one_line::one_line;
 use super::password_redaction::hide_logins;
 use super::query_redaction::hide_values;
 
-/// Maximum number of bytes of a text that the filter reads.
+/// Maximum number of bytes that the filter reads at each end of a text.
 const MAX_INPUT: usize = 8 << 10;
 
-/// Text without the login and the parameter values of any URL, and with at most `MAX` characters. An ellipsis
-/// follows if it was cut.
+/// Stands for the middle of a long text. Its spaces keep the filter from reading both ends as one URL.
+const GAP: &str = " … ";
+
+/// Text without the login and the parameter values of any URL, and with at most `MAX` characters. A longer one keeps
+/// its start and its end, because knex and others write the cause of an error last.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(transparent)]
 pub struct ForeignText<const MAX: usize = 200>(String);
@@ -31,24 +35,44 @@ impl<const MAX: usize> ForeignText<MAX> {
     /// Filters a text, and keeps at most `limit` of its characters.
     #[must_use]
     pub fn with_limit(text: &str, limit: usize) -> Self {
-        let mut text = hide_values(&hide_logins(start_of(text)));
-        if let Some((end, _)) = text.char_indices().nth(limit.min(MAX)) {
-            text.truncate(end);
-            text.push('…');
-            text.shrink_to_fit();
-        }
-        Self(text)
+        let text = hide_values(&hide_logins(&ends(text.as_bytes(), MAX_INPUT)));
+        Self(without_middle(text, limit.min(MAX)))
     }
 
     /// Filters a text, and turns it into [one line](one_line).
     #[must_use]
     pub fn line(text: &str) -> Self {
-        Self::new(&one_line(start_of(text)))
+        Self::new(&one_line(&ends(text.as_bytes(), MAX_INPUT)))
     }
 }
 
-fn start_of(text: &str) -> &str {
-    &text[..text.floor_char_boundary(MAX_INPUT)]
+/// Returns at most `length` bytes of each end of a text that is not filtered yet. `ends.lua` does the same in Redis.
+#[must_use]
+pub fn ends(text: &[u8], length: usize) -> Cow<'_, str> {
+    if text.len() <= 2 * length {
+        return String::from_utf8_lossy(text);
+    }
+    let start = String::from_utf8_lossy(&text[..length]);
+    let end = String::from_utf8_lossy(&text[text.len() - length..]);
+    // The first word may be the rest of a URL, in which the filter would not recognize a secret.
+    let end = end
+        .trim_start_matches(char::REPLACEMENT_CHARACTER)
+        .trim_start_matches(|char: char| char.is_ascii_graphic());
+    format!("{start}{GAP}{end}").into()
+}
+
+fn without_middle(text: String, limit: usize) -> String {
+    // Releases up to 0.5.0 stored `limit` characters and an ellipsis.
+    let length = text.strip_suffix('…').unwrap_or(&text).chars().count();
+    if length <= limit {
+        return text;
+    }
+    let kept = limit.saturating_sub(GAP.chars().count());
+    let start: String = text.chars().take(kept / 2).collect();
+    let end: String = text.chars().skip(length - kept.div_ceil(2)).collect();
+    // Each receiver filters the text again, and would complete a part of `=***`.
+    let start = start.trim_end_matches(['=', '*']).trim_end();
+    format!("{start}{GAP}{}", end.trim_start())
 }
 
 impl<const MAX: usize> From<&str> for ForeignText<MAX> {
@@ -208,10 +232,39 @@ mod tests {
     #[test]
     fn a_long_text_is_cut_once_and_after_its_login_is_hidden() {
         let cut = filtered(&"错".repeat(1 << 20));
-        assert_eq!(cut, &*("错".repeat(200) + "…"));
+        assert_eq!(cut, format!("{} … {}", "错".repeat(98), "错".repeat(99)));
         assert_eq!(filtered(&cut), cut);
         let long_login = format!("https://{}@git", "t".repeat(500));
         assert_eq!(filtered(&long_login), "https://***@git");
+    }
+
+    #[test]
+    fn a_long_error_keeps_its_cause_at_the_end() {
+        for values in [30, 30_000] {
+            let error = format!(
+                "insert into `invoice` values ({}) - Column 'amount' cannot be null",
+                "'Nanjing Road', ".repeat(values)
+            );
+            let line = ForeignText::<200>::line(&error);
+            assert!(line.starts_with("insert into `invoice` values"), "{line}");
+            assert!(line.ends_with("- Column 'amount' cannot be null"), "{line}");
+            assert!(line.chars().count() <= 200, "{line}");
+        }
+    }
+
+    #[test]
+    fn the_end_of_a_text_never_shows_the_rest_of_a_long_secret() {
+        let error = format!(
+            "GET https://api?token={} is refused",
+            "s3cret".repeat(9_000)
+        );
+        assert_eq!(filtered(&error), "GET https://api?token=*** …  is refused");
+    }
+
+    #[test]
+    fn a_text_that_an_earlier_release_has_cut_stays_whole() {
+        let stored = "x".repeat(200) + "…";
+        assert_eq!(filtered(&stored), stored);
     }
 
     #[test]

@@ -274,7 +274,9 @@ mod tests {
             "{message}"
         );
         assert!(
-            message.ends_with("x… | no ink") && message.chars().count() < 500,
+            message.contains("x … x")
+                && message.ends_with("x | no ink")
+                && message.chars().count() < 500,
             "{message}"
         );
     }
