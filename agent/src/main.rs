@@ -320,6 +320,7 @@ async fn main() -> ExitCode {
                 queue,
                 tenant,
                 id: Some(id),
+                pattern: None,
             };
             print_job_data(&job, &config_dir, &boot_dir).await
         }

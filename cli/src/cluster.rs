@@ -216,6 +216,7 @@ impl Cluster {
         let events = read_pod_events(&self.client, suspects.collect()).await;
         let mut app = self.app_of(resource, &pods, &events, answers, &operator);
         self.explain_redis_problems(&mut app).await;
+        self.add_stalling_jobs(&mut app).await;
         Ok(app)
     }
 

@@ -8,6 +8,7 @@ pub mod dev;
 pub mod dismiss;
 pub mod doctor;
 pub mod history;
+mod job_args;
 pub mod job_request;
 pub mod logs;
 pub mod notify;

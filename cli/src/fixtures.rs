@@ -298,3 +298,15 @@ pub fn failed_jobs(
     let jobs: Vec<_> = (41..).zip(errors).map(job).collect();
     serde_json::from_value(json!({"total": jobs.len(), "jobs": jobs})).unwrap()
 }
+
+/// Returns job 41 of the default tenant, with further fields as an agent reports them.
+pub fn job(fields: &serde_json::Value) -> cabloy_crds::job_report::Job {
+    let mut job = json!({
+        "id": "41", "tenant": "-", "at": "2026-12-17T02:10:00Z", "name": "send-invoice",
+        "addedAt": "2026-12-17T02:00:00Z", "startedAt": "2026-12-17T02:05:00Z",
+    });
+    for (name, value) in fields.as_object().unwrap() {
+        job[name] = value.clone();
+    }
+    serde_json::from_value(job).unwrap()
+}

@@ -23,9 +23,9 @@ mod web;
 
 use std::process::ExitCode;
 
-use cabloy_crds::native_requests::JobAction;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use commands::job_request::Verb;
 use tokio::signal::unix::SignalKind;
 
 use crate::cluster::ClusterArgs;
@@ -154,8 +154,8 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Resume(args) => commands::resume::run(args).await,
         Command::Rewind(args) => commands::rewind::run(args).await,
         Command::Queues(args) => commands::queues::run(args).await,
-        Command::Retry(args) => commands::job_request::run(JobAction::Retry, args).await,
-        Command::Remove(args) => commands::job_request::run(JobAction::Remove, args).await,
+        Command::Retry(args) => commands::job_request::run(Verb::Retry, args).await,
+        Command::Remove(args) => commands::job_request::run(Verb::Remove, args).await,
         Command::Notify(args) => commands::notify::run(args).await,
         Command::Redis(args) => commands::redis::run(args).await,
         Command::Doctor(args) => commands::doctor::run(args).await,

@@ -5,6 +5,7 @@ pub mod app;
 pub mod failed_jobs;
 pub mod failed_ticks;
 pub mod history;
+pub mod jobs;
 pub mod log_cursor;
 pub mod open_log;
 pub mod open_runs;

@@ -31,15 +31,7 @@ pub fn next_command(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Opti
         ))
     };
     Some(match finding.kind().advice() {
-        Advice::None => match page_of(app, finding)? {
-            Page::Queues => format!("all queues: {}", cluster.command("queues")),
-            Page::FailedJobs(queue) => {
-                let list = format!("queues {} --failed", quoted(&queue));
-                format!("list them: {}", cluster.command(&list))
-            }
-            // The status itself shows as much as these pages.
-            Page::Schedule(_) | Page::Activity(_) | Page::Pods => return None,
-        },
+        Advice::None => command_for(&page_of(app, finding)?, cluster)?,
         Advice::RunLog => {
             let command = cluster.command(&finding.log_arguments()?);
             format!("{}: {command}", EN.to_read_log)
@@ -58,6 +50,18 @@ pub fn next_command(app: &App, finding: &Finding, cluster: &ClusterArgs) -> Opti
         ),
         Advice::Load => format!("the load of all servers: {}", cluster.command("redis")),
     })
+}
+
+/// Returns the command that shows as much as a page, after its purpose.
+pub fn command_for(page: &Page, cluster: &ClusterArgs) -> Option<String> {
+    let (purpose, arguments) = match page {
+        Page::Queues => ("all queues", "queues".to_owned()),
+        Page::Queue(queue) => ("its jobs", format!("queues {}", quoted(queue))),
+        Page::FailedJobs(queue) => ("list them", format!("queues {} --failed", quoted(queue))),
+        // The status itself shows as much as these pages.
+        Page::Schedule(_) | Page::Activity(_) | Page::Pods => return None,
+    };
+    Some(format!("{purpose}: {}", cluster.command(&arguments)))
 }
 
 /// Returns the page that shows more about a problem.

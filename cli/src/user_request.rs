@@ -299,6 +299,10 @@ fn append(cluster: &CabloyCluster, new: &Request, now: Timestamp) -> Vec<String>
     let mut parts: Vec<_> = kept.map(str::to_owned).chain([new.to_string()]).collect();
     if let Request::Cancel(..) | Request::Dismiss(..) | Request::FailedJobs(_) = new {
         parts.drain(..parts.len().saturating_sub(MAX_PARTS));
+        // The ids of jobs may be long, and all annotations of a resource share 256 KiB.
+        while parts.iter().map(String::len).sum::<usize>() > 32 << 10 {
+            parts.remove(0);
+        }
     }
     parts
 }

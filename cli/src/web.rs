@@ -13,6 +13,8 @@ mod cache;
 mod failed_jobs;
 mod frame;
 mod history;
+mod job;
+mod job_routes;
 mod language;
 mod layout;
 pub mod pages;

@@ -158,7 +158,12 @@ pub fn diagnose(
         let kind = finding.kind();
         let severity = Reverse(kind.severity());
         // `false` sorts first.
-        let rank = (finding.is_hint(), finding.is_progress(), kind.layer());
+        let rank = (
+            finding.is_hint(),
+            finding.is_progress(),
+            !kind.has(Trait::EndsPods),
+            kind.layer(),
+        );
         (
             rank,
             !kind.has(Trait::Blocks),
@@ -277,6 +282,17 @@ mod tests {
     fn diagnosed(kinds: &[ProblemKind], agent: &AgentStatus) -> Vec<Finding> {
         let findings = kinds.iter().map(|kind| Finding::new(*kind, kind.as_str()));
         diagnose(findings.collect(), &[agent], 100)
+    }
+
+    #[test]
+    fn a_job_that_ends_pods_comes_before_their_faults() {
+        let kinds = [
+            AppUnhealthy,
+            ProblemKind::RolloutFailed,
+            ProblemKind::JobStalling,
+        ];
+        let findings = diagnosed(&kinds, &agent(&[true], Some("a")));
+        assert_eq!(findings[0].kind(), ProblemKind::JobStalling);
     }
 
     fn lines(findings: &[Finding]) -> Vec<String> {

@@ -23,10 +23,12 @@ pub use model::{
     page, problem, redis_client, redis_edit, request, retry, role_contents, role_move, suspension,
     switchover, task_id,
 };
-pub use reports::{activity, agent_status, history, queue_report, redis_load, termination};
+pub use reports::{
+    activity, agent_status, history, job_causes, job_report, queue_report, redis_load, termination,
+};
 #[cfg(feature = "crd")]
 pub use resource::{CabloyCluster, CabloyClusterSpec, CabloyClusterStatus};
 pub use syntax::{
-    cron, digest, duration, foreign_text, is_default, json_text, one_line, request_path, shell,
-    workdays,
+    cron, digest, duration, foreign_text, is_default, job_pattern, json_text, one_line,
+    request_path, shell, workdays,
 };

@@ -3,6 +3,8 @@
 pub mod activity;
 pub mod agent_status;
 pub mod history;
+pub mod job_causes;
+pub mod job_report;
 pub mod queue_report;
 pub mod redis_load;
 pub mod termination;

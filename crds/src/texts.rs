@@ -9,6 +9,7 @@ use std::fmt::Display;
 use crate::model::finished_run::Verdict;
 use crate::model::problem::ProblemKind;
 use crate::reports::agent_status::StartupState;
+use crate::reports::job_report::JobState;
 use crate::reports::queue_report::JobFailure;
 use crate::schedule_state::Health;
 
@@ -38,6 +39,7 @@ texts! {
     other_key: "zh", "en";
     // Colon, with the space that follows it.
     colon: ": ", "：";
+    full_stop: ". ", "。";
     // Comma, with the space that follows it.
     comma: ", ", "，";
 
@@ -178,11 +180,27 @@ texts! {
     each_tenant: "Each tenant", "按租户";
     oldest: "Oldest", "最长等待";
     delayed: "Delayed", "延迟";
-    failed_last_hour: "Failed in 1 h", "1 小时内失败";
-    kept: "Kept", "已保留";
+    in_last_hour: "in 1 h", "1 小时内";
+    active: "Active", "执行中";
+    completed: "Completed", "已完成";
+    waiting_children: "Waits for its children", "等待子作业";
+    job_state: "State", "状态";
+    filter_queues: "Filter by name", "按名称筛选";
+    no_queue_matches: "No queue matches the filter.", "没有符合筛选条件的队列。";
+    queue_failing: "No job succeeds", "没有作业成功";
+    job_stalls: "Job {0} has stalled {1} times", "作业 {0} 已停滞 {1} 次";
+    job_is_long: "Others wait behind job {0}, which has run for {1}", "作业 {0} 已执行 {1}，其他作业在它后面等待";
+    lacks_events: "Without BullMQ's events, jobs that Redis does not keep are not watched",
+        "没有 BullMQ 的事件，无法监控 Redis 不保留的作业";
+    open_jobs: "Active jobs, and the next waiting and delayed ones", "执行中的作业，以及接下来等待中和延迟的作业";
+    no_open_jobs: "No job is active, waiting or delayed.", "没有执行中、等待中或延迟的作业。";
+    stalls: "Stalls", "停滞次数";
     stuck: "No worker takes its jobs", "没有 worker 处理其作业";
     serial: "One job at a time: more pods do not help", "逐个执行：增加 Pod 没有帮助";
     no_queues: "The app has not used a queue yet.", "应用尚未使用任何队列。";
+    no_queues_at: "No queue has the prefix {0} on {1}. If the app uses queues, correct \
+        queues.prefix or the server of role {2}.",
+        "{1} 上没有前缀为 {0} 的队列。如果应用使用了队列，请改正 queues.prefix 或角色 {2} 的服务器。";
     redis_load: "Load of Redis", "Redis 负载";
     memory: "Memory", "内存";
     clients: "Clients", "连接数";
@@ -220,13 +238,38 @@ texts! {
     retry_all: "Retry all", "全部重试";
     explain_retry: "Each of these jobs gets one more attempt, with its old data.",
         "这些作业将使用原有数据各重试一次。";
+    retry_these: "Retry these", "重试这些作业";
+    remove_these: "Remove these", "删除这些作业";
     remove: "Remove", "删除";
     remove_all: "Remove all", "全部删除";
     explain_remove: "Redis deletes these jobs with their data, and nothing can bring them back. \
         A job stays if a flow or a schedule needs it.",
         "Redis 将删除这些作业及其数据，且无法恢复。工作流或定时任务仍需要的作业会保留。";
-    no_such_job: "Redis keeps no such failed job. It may have been retried or removed.",
-        "Redis 中没有这个失败作业。它可能已被重试或删除。";
+    no_such_job: "Redis keeps no such job.", "Redis 中没有这个作业。";
+    job_has_not_failed: "This job is not among the failed ones. Its state: {0}.", "该作业不在失败的作业中。它的状态：{0}。";
+    failures_not_kept: "Jobs have failed in the last hour, and were retried or removed since. With \
+        removeOnFail, the app removes them at once. The last error",
+        "过去一小时有作业失败，它们已被重试或删除。使用 removeOnFail 时，应用会立即删除它们。最近的错误";
+    attempt_failed: "an attempt failed {0} ago, and its job waits for the next one",
+        "{0} 前有一次尝试失败，作业正在等待下一次尝试";
+    attempts_fail: "Jobs wait for their next attempt. The last error", "作业正在等待下一次尝试。最近的错误";
+    cancel_job: "Cancel", "取消";
+    explain_cancel_job: "BullMQ fails this job at its next check for stalled jobs. The job may \
+        start once more before that. It stays in Redis, so you can then retry or remove it.",
+        "BullMQ 会在下一次检查停滞作业时让该作业失败。在此之前它可能还会启动一次。作业会保留在 Redis 中，之后可以重试或删除。";
+    keeps_stalling: "The worker of this job keeps vanishing, so the job may end its process. If \
+        you cancel it, BullMQ fails it.",
+        "该作业的 worker 反复消失，作业可能导致了进程退出。取消后，BullMQ 会让它失败。";
+    fails_at_next_stall: "BullMQ fails this job at its next stall.", "该作业下一次停滞时，BullMQ 会让它失败。";
+    job_has_ended: "This job has ended, so there is nothing to cancel.", "该作业已结束，无需取消。";
+    job_has_not_stalled: "This job has not stalled, so BullMQ cannot fail it. Nothing stops a job \
+        inside its process: if it hangs, restart its pod, and cancel it when it has stalled.",
+        "该作业没有停滞过，BullMQ 无法让它失败。进程内的作业无法从外部停止：如果它已卡住，请重启它的 Pod，待其停滞后再取消。";
+    jobs_retried: "Jobs back in the queue: {0}.", "已放回队列的作业：{0}。";
+    jobs_removed: "Jobs removed: {0}.", "已删除的作业：{0}。";
+    match_jobs: "Part of the error, or a job's name", "错误的一部分，或作业名称";
+    all_failed_jobs: "All failed jobs", "全部失败的作业";
+    older_jobs: "Older jobs", "更早的作业";
     may_have_crashed: "it may have ended its process", "该作业可能导致了进程退出";
     jobs_stay: "A flow or a schedule needs them. Remove a failed parent first. If the parent still \
         waits, retry its child, or call job.remove() of the parent in the app. The newest job of a \
@@ -241,12 +284,16 @@ texts! {
     jobs: "Jobs", "作业数";
     errors_of_all: "Errors of all {0} jobs", "全部 {0} 个作业的错误";
     errors_of_newest: "Errors of the newest {0} of {1} jobs", "{1} 个作业中最新 {0} 个的错误";
-    newest_jobs: "The newest {0} of {1} failed jobs", "{1} 个失败作业中最新的 {0} 个";
+    errors_of_sample: "Errors of all {1} jobs, estimated from {0}", "全部 {1} 个作业的错误，根据其中 {0} 个估算";
+    listed_jobs: "{0} of {1} failed jobs", "{1} 个失败作业中的 {0} 个";
     module: "Module", "模块";
     job_name: "Name", "名称";
     added: "Added", "入队时间";
     stack: "Stack", "堆栈";
     no_stack: "Redis has no stack for this job.", "Redis 中没有该作业的堆栈。";
+    no_details: "Agents of an earlier release do not report the stack: update them with kubectl \
+        rollout restart.",
+        "旧版本的 Agent 不报告堆栈：请用 kubectl rollout restart 更新它们。";
     data: "Data", "数据";
     no_data: "The job has no data.", "该作业没有数据。";
     data_is_cut: "Only the first {0} KiB of the job are shown.", "仅显示该作业的前 {0} KiB。";
@@ -435,6 +482,19 @@ impl Texts {
             format!("{}{}{}", failure.message, self.colon, self.may_have_crashed)
         } else {
             failure.message.to_string()
+        }
+    }
+
+    /// Returns the words for the state of a job.
+    #[must_use]
+    pub fn state_of_job(&self, state: JobState) -> &'static str {
+        match state {
+            JobState::Active => self.active,
+            JobState::Waiting => self.pending,
+            JobState::Delayed => self.delayed,
+            JobState::WaitingChildren => self.waiting_children,
+            JobState::Completed => self.completed,
+            JobState::Failed => self.failed,
         }
     }
 

@@ -181,7 +181,7 @@ async fn run_steps(
         if let Some(files) = block_in_place(|| build_requests(identity, requests, observed)) {
             let applied = apply::apply(client, &context.cache, identity, observed, files).await?;
             metrics.record_writes("objects", applied.writes);
-            status_writer::publish_job_removals(identity, observed, context).await;
+            status_writer::publish_job_events(identity, observed, context).await;
         }
         let refused = status::Outcome::Refused(errors);
         status_writer::update_status(resource, identity, observed, &refused, context).await
@@ -218,7 +218,7 @@ async fn run_steps(
     // 5. status
     // A retry would not repeat the notices, so they come before the error.
     status_writer::publish_notices(identity, &applied, context).await;
-    status_writer::publish_job_removals(identity, &observed, context).await;
+    status_writer::publish_job_events(identity, &observed, context).await;
     metrics.record_writes("objects", stopped?);
     let outcome = status::Outcome::Applied(&validated, &applied);
     let next =

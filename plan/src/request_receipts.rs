@@ -7,7 +7,6 @@
 
 use cabloy_crds::agent_config::{AgentFile, Schedule};
 use cabloy_crds::agent_status::{ScheduleStatus, StartupState};
-use cabloy_crds::native_requests::JobAction;
 use cabloy_crds::request::{MAX_AGE, Receipt, Request, RequestState};
 use cabloy_crds::task_id::is_native;
 use cabloy_crds::task_id::{TaskId, TaskRevision};
@@ -111,9 +110,9 @@ fn settle_job_requests(file: &mut AgentFile, requests: &CheckedRequests, observe
     }
     file.operator_state.job_receipts = receipts;
     if let Some(queues) = &mut file.queues {
-        (queues.retries, queues.removals) = open
-            .into_iter()
-            .partition(|request| request.action == JobAction::Retry);
+        for request in open {
+            queues.add_request(request);
+        }
     }
 }
 

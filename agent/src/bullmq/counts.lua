@@ -1,6 +1,7 @@
 -- Counts the jobs of queues of BullMQ 2 to 6. It only reads, so it also works on a full server. One queue is read at
 -- one moment, so a job that changes its state is counted once.
 -- ARGV: for each queue, the start of its keys, and 1 if its events are read. Returns one JSON object for each.
+---@diagnostic disable: undefined-global
 local clock = redis.call('TIME')
 local now = clock[1] * 1000 + math.floor(clock[2] / 1000)
 
@@ -20,12 +21,34 @@ local function whole(number)
     return string.format('%.0f', number)
 end
 
---- Returns when a job became due. A due job has lost its field `delay`, but not the option.
-local function due_at(root, id)
-    local job = read({}, 'HMGET', root .. id, 'timestamp', 'opts')
+local MAX_ID = 4096
+
+--- Keeps the job that has stalled most often.
+local function add_stalls(queue, id, stalls)
+    if stalls > (queue.mostStalled and queue.mostStalled.stalls or 0) then
+        queue.mostStalled = {id = string.sub(id, 1, MAX_ID), stalls = stalls}
+    end
+end
+
+--- Reads a job that is next, and returns when it became due. A due job has lost its field `delay`, but not the option.
+local function read_next(queue, root, id)
+    local job = read({}, 'HMGET', root .. id, 'timestamp', 'opts', 'stc', 'stalledCounter')
+    add_stalls(queue, id, count_stalls(root .. id, job[3] or job[4], false))
     local is_json, options = pcall(cjson.decode, job[2] or '{}')
     local delay = is_json and type(options) == 'table' and tonumber(options.delay) or 0
     return tonumber(job[1]) and tonumber(job[1]) + delay
+end
+
+--- Reads the oldest active jobs. One that hangs or has lost its worker is soon among them.
+local function read_active(queue, root)
+    for _, id in ipairs(read({}, 'LRANGE', root .. 'active', -20, -1)) do
+        local job = read({}, 'HMGET', root .. id, 'processedOn', 'stc', 'stalledCounter')
+        add_stalls(queue, id, count_stalls(root .. id, job[2] or job[3], true))
+        local seconds = math.floor((now - (tonumber(job[1]) or now)) / 1000)
+        if seconds > (queue.oldestActive and queue.oldestActive.seconds or 0) then
+            queue.oldestActive = {id = string.sub(id, 1, MAX_ID), seconds = seconds}
+        end
+    end
 end
 
 --- Adds the limits that hold waiting jobs back. The key `limiter` counts the jobs of the present period.
@@ -48,36 +71,76 @@ local function add_limits(queue, root)
 end
 
 local MAX_REASON = 1024
+local HOUR = 3600000
 
---- Reads the last events of the past hour, the newest first. Only they show a job that is removed as soon as it ends.
+--- Returns the last events of the past hour, the newest first, and whether these are all. Nil: they may not be read.
 local function read_events(root)
-  local seen, last, spent = {failures = 0}, '+', 0
+  local all, last, spent = {}, '+', 0
   -- Redis copies each event into the script, and one may have many megabytes. So it reads few at a time.
   for _ = 1, 12 do
-    local events = redis.pcall('XREVRANGE', root .. 'events', last, whole(now - 3600000), 'COUNT', 5)
+    local events = redis.pcall('XREVRANGE', root .. 'events', last, whole(now - HOUR), 'COUNT', 5)
+    if events.err then return nil end
     for _, event in ipairs(events) do
-      local fields = {}
-      for index = 1, event[1] == last and 0 or #event[2], 2 do
-        fields[event[2][index]] = event[2][index + 1]
-        spent = spent + #event[2][index + 1]
-      end
-      if fields.event == 'failed' or fields.event == 'completed' or (fields.event == 'removed' and fields.last) then
-        seen.lastEnd = seen.lastEnd or fields.event
-      end
-      if fields.event == 'failed' then
-        seen.failures = seen.failures + 1
-        seen.failedAt = seen.failedAt or tonumber(string.match(event[1], '^%d+'))
-        seen.reason = seen.reason or string.sub(fields.failedReason or '', 1, MAX_REASON)
+      if event[1] ~= last then
+        local fields = {at = tonumber(string.match(event[1], '^%d+'))}
+        for index = 1, #event[2], 2 do
+          fields[event[2][index]] = event[2][index + 1]
+          spent = spent + #event[2][index + 1]
+        end
+        all[#all + 1] = fields
       end
     end
-    if events.err or #events < 5 then
-      seen.isRefused, seen.isComplete = events.err ~= nil, true
-      break
-    elseif spent > 1000000 then
-      break
-    end
+    if #events < 5 then return all, true end
+    if spent > 1000000 then break end
     last = events[#events][1]
   end
+  return all, false
+end
+
+--- Returns the failure of a job that waits for its next attempt. No event has its error.
+local function failed_attempt(root, id, at)
+  local job = read({}, 'HMGET', root .. id, 'failedReason', 'attemptsMade', 'atm', 'processedOn')
+  at = at or tonumber(job[4])
+  if not job[1] or not at or at < now - HOUR then return nil end
+  return {at = at, reason = job[1], attempts = tonumber(job[2] or job[3]) or 1}
+end
+
+--- Finds the last failure in the events. Only they show a job that is removed as soon as it ends.
+local function failures_in_events(root, events)
+  local seen, attempts, is_decided = {failures = 0, isFailing = false}, 0, false
+  for index, event in ipairs(events) do
+    local before = events[index + 1] or {}
+    local is_new = before.event == 'added' and before.jobId == event.jobId
+    if event.event == 'failed' then
+      seen.failures = seen.failures + 1
+      seen.last = seen.last or {at = event.at, reason = event.failedReason}
+      seen.isFailing, is_decided = seen.isFailing or not is_decided, true
+    elseif event.event == 'completed' or (event.event == 'removed' and event.last) then
+      is_decided = true
+    elseif event.event == 'delayed' and event.jobId and not is_new and not is_decided then
+      local failure = failed_attempt(root, event.jobId, event.at)
+      seen.last = seen.last or failure
+      -- One failed attempt is what a backoff is for.
+      attempts = attempts + (failure and failure.attempts or 0)
+      seen.isFailing, is_decided = attempts > 1, attempts > 1
+    end
+  end
+  return seen
+end
+
+--- Finds the last failed attempt without events. A backoff grows, so its job is at either end of the delayed ones.
+local function failures_in_delayed_jobs(root)
+  local seen, attempts, other_id = {failures = 0}, 0, nil
+  for _, rank in ipairs({0, -1}) do
+    local id = read({}, 'ZRANGE', root .. 'delayed', rank, rank)[1]
+    local failure = id and id ~= other_id and failed_attempt(root, id)
+    other_id = id
+    if failure then
+      attempts = attempts + failure.attempts
+      if not seen.last or failure.at > seen.last.at then seen.last = failure end
+    end
+  end
+  seen.isFailing = attempts > 1
   return seen
 end
 
@@ -94,20 +157,44 @@ local function has_only_failed_since(root, at)
   return false
 end
 
-local function add_failures(queue, root, reads_events)
-  local seen = reads_events and read_events(root) or {failures = 0}
-  queue.isFailing = seen.lastEnd == 'failed'
-  queue.failedAt, queue.failedReason = seen.failedAt, seen.reason
-  if queue.failedLastHour > 0 then
+--- The same for Bull, which has no events. Its completed jobs are the only trace of a success.
+local function has_completed_none_since(queue, root, at)
+  local completed = read({}, 'ZRANGE', root .. 'completed', -1, -1, 'WITHSCORES')
+  if completed[2] then return tonumber(completed[2]) < at end
+  local id = read({}, 'ZRANGE', root .. (queue.failed > 0 and 'failed' or 'delayed'), -1, -1)[1]
+  local is_json, options = pcall(cjson.decode, id and read(false, 'HGET', root .. id, 'opts') or '{}')
+  return not (is_json and type(options) == 'table' and (options.removeOnComplete == true or options.removeOnComplete == 0))
+end
+
+local function add_failures(queue, root, reads_events, has_events)
+  local events, is_complete = {}, true
+  if reads_events then
+    events = nil
+    if has_events then events, is_complete = read_events(root) end
+  end
+  local seen = events and failures_in_events(root, events) or failures_in_delayed_jobs(root)
+  if queue.failedLastHour > 0 and seen.failures <= queue.failedLastHour then
     local job = read({}, 'ZRANGE', root .. 'failed', -1, -1, 'WITHSCORES')
-    if seen.failures <= queue.failedLastHour then
-      queue.failedAt = tonumber(job[2])
-      queue.failedReason = string.sub(read(false, 'HGET', root .. job[1], 'failedReason') or '', 1, MAX_REASON)
+    local is_attempt_newer = seen.last and seen.last.attempts and seen.last.at > tonumber(job[2])
+    if not is_attempt_newer then
+      seen.last = {at = tonumber(job[2]), reason = read(false, 'HGET', root .. job[1], 'failedReason')}
     end
-    if seen.isRefused then queue.isFailing = has_only_failed_since(root, queue.failedAt) end
   end
   if seen.failures > queue.failedLastHour then
-    queue.failedLastHour, queue.moreFailed = seen.failures, not seen.isComplete
+    queue.failedLastHour, queue.moreFailed = seen.failures, not is_complete
+  end
+  queue.lacksEvents = not events
+  if not seen.last then return end
+
+  queue.failedAt, queue.failedReason = seen.last.at, ends(seen.last.reason, MAX_REASON)
+  if events then
+    queue.failing = seen.isFailing
+  elseif queue.failedLastHour > 0 or seen.isFailing then
+    if has_events then
+      queue.failing = has_only_failed_since(root, seen.last.at)
+    else
+      queue.failing = has_completed_none_since(queue, root, seen.last.at)
+    end
   end
 end
 
@@ -130,12 +217,12 @@ local function count(root, reads_events)
             end
         end
         if id then
-            add(jobs, id, due_at(root, id))
+            add(jobs, id, read_next(queue, root, id))
         end
     end
     local first = read({}, 'ZRANGE', root .. 'prioritized', 0, 0)[1]
     if first then
-        add(read(0, 'ZCARD', root .. 'prioritized'), first, due_at(root, first))
+        add(read(0, 'ZCARD', root .. 'prioritized'), first, read_next(queue, root, first))
     end
     -- Without a worker, due jobs stay here. A score is the time in ms times 4096, plus a counter.
     queue.delayed = read(0, 'ZCARD', root .. 'delayed')
@@ -146,8 +233,13 @@ local function count(root, reads_events)
         add(due, job[1], math.floor(tonumber(job[2]) / 4096))
     end
     queue.oldestSeconds = oldest and math.floor(math.max(0, now - oldest) / 1000)
-    queue.paused = read(0, 'HEXISTS', root .. 'meta', 'paused') == 1
+    local meta = read({}, 'HMGET', root .. 'meta', 'paused', 'opts.maxLenEvents')
+    queue.paused = meta[1] and true or false
+    local has_events = not reads_events or meta[2] or read(0, 'EXISTS', root .. 'events') == 1
     queue.active = read(0, 'LLEN', root .. 'active')
+    if queue.active > 0 then
+        read_active(queue, root)
+    end
     -- The job of a dead worker stays active, but its lock expires.
     local newest = queue.active > 0 and read(false, 'LINDEX', root .. 'active', 0)
     queue.hasWorker = newest and read(0, 'EXISTS', root .. newest .. ':lock') == 1
@@ -157,9 +249,9 @@ local function count(root, reads_events)
     queue.waitingChildren = read(0, 'ZCARD', root .. 'waiting-children')
     queue.completed = read(0, 'ZCARD', root .. 'completed')
     queue.failed = read(0, 'ZCARD', root .. 'failed')
-    queue.failedLastHour = queue.failed > 0 and read(0, 'ZCOUNT', root .. 'failed', whole(now - 3600000), '+inf') or 0
-    add_failures(queue, root, reads_events)
-  return cjson.encode(queue)
+    queue.failedLastHour = queue.failed > 0 and read(0, 'ZCOUNT', root .. 'failed', whole(now - HOUR), '+inf') or 0
+    add_failures(queue, root, reads_events, has_events)
+    return cjson.encode(queue)
 end
 
 local all = {}

@@ -6,7 +6,7 @@
 use std::sync::LazyLock;
 
 use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::queue_report::{JobFailure, QueueCounts};
+use cabloy_crds::queue_report::{JobFailure, LongJob, QueueCounts, StallingJob};
 use jiff::Timestamp;
 use redis::{RedisError, RedisResult};
 use serde::Deserialize;
@@ -16,8 +16,13 @@ use crate::redis::dial::Connection;
 /// Maximum number of queues in one call. A long script blocks all other clients.
 const QUEUES_PER_CALL: usize = 50;
 
-static SCRIPT: LazyLock<redis::Script> =
-    LazyLock::new(|| redis::Script::new(include_str!("counts.lua")));
+static SCRIPT: LazyLock<redis::Script> = LazyLock::new(|| {
+    redis::Script::new(concat!(
+        include_str!("ends.lua"),
+        include_str!("stalls.lua"),
+        include_str!("counts.lua")
+    ))
+});
 
 /// Queue as Redis has it.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -30,8 +35,10 @@ pub struct Counted {
     pub next: String,
     /// Whether an active worker has a job of the queue.
     pub has_worker: bool,
-    /// Whether no job has succeeded since a failure in the last hour.
-    pub is_failing: bool,
+    /// Job that has stalled most often, among the oldest active ones and the next ones.
+    pub most_stalled: Option<StallingJob>,
+    /// Active job whose attempt started first.
+    pub oldest_active: Option<LongJob>,
     /// Maximum number of active jobs of all workers together.
     pub concurrency: Option<u64>,
     failed_at: Option<i64>,

@@ -2,18 +2,21 @@
 //!
 //! `BullMQ` has no list of its queues. So the leader searches for them (`watch`), and keeps their names in a hash
 //! beside them (`store`). Any agent counts the queues in that hash, up to the `count_limit` of 2,000, and answers
-//! `/queues` (`endpoint`). `backlog` decides what the numbers mean. `failed_jobs` lists the failed jobs,
-//! [`job_data`] reads the data of one, and `job_requests` retries or removes them.
+//! `/queues` (`endpoint`). `backlog` decides what the numbers mean. `failed_jobs` lists the failed jobs, and
+//! `jobs` the others. [`job_data`] reads the data of one, and `job_requests` retries, removes or cancels them.
 //! A request that names a queue does not wait for the search: the agent checks the keys of its `candidates`.
 
 mod backlog;
 mod candidates;
 mod count_limit;
 mod endpoint;
+mod errors;
 pub(crate) mod failed_jobs;
 pub mod job_data;
+mod job_query;
 mod job_requests;
 mod job_retention;
+pub(crate) mod jobs;
 mod serial_locks;
 mod store;
 mod tenants;
@@ -21,6 +24,7 @@ mod watch;
 
 use self::count_limit::MAX_COUNTED_QUEUES;
 pub(crate) use self::endpoint::{QueueCache, report};
+pub(crate) use self::job_query::JobQuery;
 pub(super) use self::store::list_key;
 pub(super) use self::tenants::TenantReader;
 pub(crate) use self::watch::{QueueFindings, QueueWatch};
@@ -35,7 +39,9 @@ pub(crate) enum CountError {
     #[error("{}", describe(.0))]
     Role(RoleError),
     /// The hash has no names yet.
-    #[error("the leader has not finished its search for queues yet")]
+    #[error(
+        "no leader has finished its search for queues yet: cabloy status shows whether a pod leads"
+    )]
     NotSearched,
     #[error("only {MAX_COUNTED_QUEUES} queues are counted")]
     TooMany,

@@ -24,12 +24,16 @@ use super::bounded_response::bounded_response;
 use super::overview::Overview;
 use crate::app::health::takes_calls;
 use crate::circuit_breaker::{OptionalTask, Running};
+use crate::config::files::LoadedConfig;
 use crate::http::server::Client;
 use crate::http::server::serve;
-use crate::native::queues::{self, CountError, report};
+use crate::native::queues::{self, CountError, JobQuery, report};
 
 /// Limits the reads of the history and of failed jobs, which load Redis.
 static EXPENSIVE_READS: Semaphore = Semaphore::const_new(1);
+
+/// Limits the searches through all failed jobs of a queue.
+static SEARCHES: Semaphore = Semaphore::const_new(1);
 
 /// Serves the endpoints until `stop`.
 pub(crate) async fn serve_status(
@@ -47,6 +51,7 @@ pub(crate) async fn serve_status(
         .route("/history/{*name}", get(history))
         .route("/queues", get(queues))
         .route("/queues/failed", get(failed_jobs))
+        .route("/queues/jobs", get(jobs))
         .route("/metrics", get(metrics))
         .with_state(overview);
     serve(listener, router, stop).await;
@@ -258,33 +263,46 @@ async fn failed_jobs(
     Extension(client): Extension<Client>,
     RawQuery(query): RawQuery,
 ) -> Response {
-    let mut jobs = cabloy_crds::native_requests::JobSelector::default();
-    for (field, value) in
-        url::form_urlencoded::parse(query.unwrap_or_default().as_bytes()).into_owned()
-    {
-        match &*field {
-            "name" => jobs.queue = value,
-            "tenant" => jobs.tenant = Some(value),
-            "id" => jobs.id = Some(value),
-            _ => {
-                return (
-                    StatusCode::BAD_REQUEST,
-                    "write name=QUEUE, and perhaps tenant and id",
-                )
-                    .into_response();
-            }
-        }
-    }
-    let _running = match start_unless_paused(&overview, OptionalTask::Queues).await {
+    let list = async |loaded: &LoadedConfig, query: JobQuery| {
+        let connections = &overview.pod.connections;
+        queues::failed_jobs::list(connections, loaded, &query.jobs, query.after).await
+    };
+    answer_with_jobs(&overview, client, query, list).await
+}
+
+async fn jobs(
+    State(overview): State<Arc<Overview>>,
+    Extension(client): Extension<Client>,
+    RawQuery(query): RawQuery,
+) -> Response {
+    let list = async |loaded: &LoadedConfig, query: JobQuery| {
+        queues::jobs::list(&overview.pod.connections, loaded, &query.jobs).await
+    };
+    answer_with_jobs(&overview, client, query, list).await
+}
+
+async fn answer_with_jobs<T: serde::Serialize>(
+    overview: &Overview,
+    client: Client,
+    query: Option<String>,
+    list: impl AsyncFnOnce(&LoadedConfig, JobQuery) -> Result<T, CountError>,
+) -> Response {
+    let query = match query.unwrap_or_default().parse::<JobQuery>() {
+        Ok(query) => query,
+        Err(error) => return (StatusCode::BAD_REQUEST, error.to_string()).into_response(),
+    };
+    let _running = match start_unless_paused(overview, OptionalTask::Queues).await {
         Ok(running) => running,
         Err(refusal) => return refusal.into_response(),
     };
     let listed = {
-        let _permit = EXPENSIVE_READS.acquire().await;
+        // A search takes seconds and holds little memory, so the history need not wait for it.
+        let _permit = match query.jobs.pattern {
+            Some(_) => SEARCHES.acquire().await,
+            None => EXPENSIVE_READS.acquire().await,
+        };
         match overview.pod.loaded() {
-            Some(loaded) => {
-                queues::failed_jobs::list(&overview.pod.connections, &loaded, &jobs).await
-            }
+            Some(loaded) => list(&loaded, query).await,
             None => Err(CountError::NotWatched),
         }
     };

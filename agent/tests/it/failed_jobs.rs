@@ -87,8 +87,8 @@ async fn a_failed_job_is_shown_and_removed(framework: &str, queue: &str) {
     let data_of = async |id: &str| {
         let job = JobSelector {
             queue: QUEUE.into(),
-            tenant: None,
             id: Some(id.into()),
+            ..JobSelector::default()
         };
         job_data::read(pod.config_dir(), None, &job).await
     };
@@ -107,7 +107,7 @@ async fn a_failed_job_is_shown_and_removed(framework: &str, queue: &str) {
     );
     assert!(matches!(
         data_of(&job.id).await,
-        Err(JobDataError::NotFailed)
+        Err(JobDataError::NoSuchJob)
     ));
     assert!(!server.run::<bool>(&["EXISTS", &format!("bull_shop:queue:{queue}:{}", job.id)]));
     assert_eq!(app.tell(json!({"counts": null})).await["failed"], 1);

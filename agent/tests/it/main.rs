@@ -26,6 +26,8 @@ mod headers;
 mod history;
 mod idle;
 mod interop;
+mod job_causes;
+mod job_states;
 mod last_release;
 mod leadership;
 mod limits;

@@ -194,7 +194,7 @@ async fn any_agent_answers_and_none_answers_a_false_zero() {
     let queue = FRAMEWORKS[0].1;
     add_job(&server, queue);
     let follower = stage.agent("b").elect(false).start();
-    refused(&follower, 503, "has not finished its search").await;
+    refused(&follower, 503, "no leader has finished its search").await;
     let leader = stage.agent("a").start();
     leader
         .until("the counts", |status| status.counted_queues.is_some())

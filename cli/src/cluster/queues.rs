@@ -1,14 +1,22 @@
-//! Reads the counts of queues, their failed jobs, and the data of such a job.
+//! Reads the counts of queues, their jobs, and the data of a job.
+
+use std::time::Duration;
 
 use cabloy_crds::agent_status::Feature;
+use cabloy_crds::diagnosis::Finding;
+use cabloy_crds::job_pattern::JobPattern;
+use cabloy_crds::job_report::{Cursor, Jobs};
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::native_requests::JobSelector;
-use cabloy_crds::queue_report::{FailedJobs, JobData, QueueReport};
+use cabloy_crds::queue_report::{FailedJobs, JobData, QueueCounts, QueueReport};
 
 use crate::cluster::Cluster;
 use crate::exit_code::Failure;
 use crate::lookup::find;
 use crate::model::app::App;
+
+/// Time for which a status without a leader waits for the queues. Redis may be why no pod leads.
+const STALLS_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Cluster {
     /// Reads the counts of the queues from the leader, or from another agent.
@@ -17,16 +25,71 @@ impl Cluster {
         report.map_err(|error| app.warning_if_unsupported(Feature::Queues).unwrap_or(error))
     }
 
-    /// Reads the last failed jobs of a queue.
-    pub async fn failed_jobs(&self, app: &App, jobs: &JobSelector) -> Result<FailedJobs, String> {
-        let read = self.query_any_agent(app, &failed_jobs_path(jobs)).await;
-        read.map_err(|error| {
-            app.warning_if_unsupported(Feature::NativeWork)
-                .unwrap_or(error)
-        })
+    /// Adds the jobs that keep stalling, if no leader reports them. Such a job may have ended the app in each pod.
+    pub(super) async fn add_stalling_jobs(&self, app: &mut App) {
+        let has_crashed = app.pods.iter().any(|pod| pod.last_exit.is_some());
+        if !app.has_queues || !has_crashed || app.leader_has_answered() {
+            return;
+        }
+        let by_tenant = false;
+        // The other problems say why no agent answers.
+        let Ok(Ok(report)) =
+            tokio::time::timeout(STALLS_TIMEOUT, self.queues(app, by_tenant)).await
+        else {
+            return;
+        };
+        for problem in report
+            .queues
+            .iter()
+            .filter_map(QueueCounts::stalling_warning)
+        {
+            let finding = Finding::from(&problem);
+            for findings in [&mut app.diagnosis, &mut app.problems] {
+                findings.retain(|known| {
+                    (&known.reason, &known.path) != (&finding.reason, &finding.path)
+                });
+                findings.insert(0, finding.clone());
+            }
+        }
     }
 
-    /// Reads the data of a failed job by a command in a pod, or says why it cannot.
+    /// Reads a page of the failed jobs of a queue.
+    pub async fn failed_jobs(
+        &self,
+        app: &App,
+        jobs: &JobSelector,
+        after: Option<Cursor>,
+    ) -> Result<FailedJobs, String> {
+        let read = self
+            .query_any_agent(app, &failed_jobs_path(jobs, after))
+            .await;
+        let feature = if jobs.pattern.is_some() || after.is_some() {
+            Feature::JobStates
+        } else {
+            Feature::NativeWork
+        };
+        read.map_err(|error| app.warning_if_unsupported(feature).unwrap_or(error))
+    }
+
+    /// Reads the job with the selected id in any state, or else the open jobs of a queue.
+    pub async fn jobs(&self, app: &App, jobs: &JobSelector) -> Result<Jobs, String> {
+        let error = match self.query_any_agent(app, &jobs_path(jobs)).await {
+            Ok(found) => return Ok(found),
+            Err(error) => error,
+        };
+        // Agents up to 0.5.0 know only failed jobs.
+        if jobs.id.is_some()
+            && let Ok(failed) = self.failed_jobs(app, jobs, None).await
+            && failed.total > 0
+        {
+            return Ok(failed.into());
+        }
+        Err(app
+            .warning_if_unsupported(Feature::JobStates)
+            .unwrap_or(error))
+    }
+
+    /// Reads the data of a job by a command in a pod, or says why it cannot.
     pub async fn job_data(&self, app: &App, job: &JobSelector) -> Result<JobData, String> {
         if app.warning_if_unsupported(Feature::JobRemoval).is_some() {
             return Err(
@@ -80,19 +143,39 @@ pub fn queues_path(by_tenant: bool) -> String {
     format!("queues?tenants={by_tenant}")
 }
 
-/// Returns the endpoint of the last failed jobs.
-pub fn failed_jobs_path(jobs: &JobSelector) -> String {
+/// Returns the endpoint of a page of failed jobs.
+pub fn failed_jobs_path(jobs: &JobSelector, after: Option<Cursor>) -> String {
+    let cursor = after.map(|cursor| format!("&after={cursor}"));
+    format!(
+        "queues/failed?{}{}",
+        query_of(jobs),
+        cursor.unwrap_or_default()
+    )
+}
+
+/// Returns the endpoint of jobs in any state.
+pub fn jobs_path(jobs: &JobSelector) -> String {
+    format!("queues/jobs?{}", query_of(jobs))
+}
+
+fn query_of(jobs: &JobSelector) -> String {
+    let JobSelector {
+        queue,
+        tenant,
+        id,
+        pattern,
+    } = jobs;
     let fields = [
-        ("name", Some(&jobs.queue)),
-        ("tenant", jobs.tenant.as_ref()),
-        ("id", jobs.id.as_ref()),
+        ("name", Some(queue.as_str())),
+        ("tenant", tenant.as_deref()),
+        ("id", id.as_deref()),
+        ("match", pattern.as_ref().map(JobPattern::as_str)),
     ]
     .into_iter()
     .filter_map(|(field, value)| Some((field, value?)));
-    let query = form_urlencoded::Serializer::new(String::new())
+    form_urlencoded::Serializer::new(String::new())
         .extend_pairs(fields)
-        .finish();
-    format!("queues/failed?{query}")
+        .finish()
 }
 
 /// Fails if the app has no such queue, or if its queues cannot be read.

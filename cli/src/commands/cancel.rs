@@ -1,12 +1,16 @@
-//! `cabloy cancel`: ends the open runs of a schedule.
+//! `cabloy cancel`: ends the open runs of a schedule, or a job that keeps stalling.
+
+mod job;
 
 use anyhow::anyhow;
 use cabloy_crds::agent_status::FinishedRun;
 use clap::Args;
 use jiff::Timestamp;
 
+use super::job_args::JobArgs;
 use crate::cluster::ClusterArgs;
 use crate::exit_code::Failure;
+use crate::format;
 use crate::leader_wait::{MAX_WAIT, wait_before_poll, warn_if_operator_is_down};
 use crate::model::app::App;
 use crate::model::open_runs::open_until;
@@ -17,8 +21,10 @@ use crate::user_request;
 /// Options of `cabloy cancel`.
 #[derive(Debug, Args)]
 pub struct CancelArgs {
-    /// Name of a schedule
+    /// Name of a schedule. With the id of a job, the name of its queue
     name: String,
+    #[command(flatten)]
+    job: JobArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
@@ -26,8 +32,18 @@ pub struct CancelArgs {
 pub async fn run(args: CancelArgs) -> Result<(), Failure> {
     let CancelArgs {
         name,
+        job,
         cluster: cluster_args,
     } = args;
+    let jobs = job.selector(name.clone(), None);
+    if jobs.id.is_some() {
+        return job::cancel(jobs, &cluster_args).await;
+    }
+    if jobs.tenant.is_some() {
+        return Err(Failure::Usage(
+            "--tenant is for a job: write its id too".into(),
+        ));
+    }
 
     let cluster = cluster_args.connect().await?;
     let read = async || cluster.read(&cluster.resource().await?, 1).await;
@@ -73,7 +89,9 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
             for run in runs.iter().filter(|run| run.is_cancelled()) {
                 terminal::print(&format!(
                     "{} of {}: {}\n",
-                    shard.name, run.tick, run.message
+                    shard.name,
+                    format::zoned(run.tick, &shard.zone(&format::local_zone())),
+                    run.message
                 ));
                 has_cancelled = true;
             }

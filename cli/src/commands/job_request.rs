@@ -3,20 +3,23 @@
 use std::time::Instant;
 
 use anyhow::anyhow;
+use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest, JobSelector};
 use cabloy_crds::queue_report::FailedJobs;
 use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::EN;
+use cabloy_crds::texts::{EN, fill};
 use cabloy_crds::{agent_status::Feature, request::Request};
 use clap::Args;
 
+use super::job_args::JobArgs;
 use crate::cluster::{Cluster, ClusterArgs, queues};
 use crate::exit_code::Failure;
 use crate::format::number;
 use crate::leader_wait::{MAX_WAIT, POLL_INTERVAL, warn_if_operator_is_down};
 use crate::model::app::App;
-use crate::model::failed_jobs::{has_stalled_job, only_job, request_time};
+use crate::model::failed_jobs::has_stalled_job;
 use crate::model::history::check_name;
+use crate::model::jobs::{only_job, request_time, why_not_failed};
 use crate::terminal;
 use crate::user_request::UserRequest;
 
@@ -24,29 +27,60 @@ use crate::user_request::UserRequest;
 #[derive(Debug, Args)]
 pub struct JobRequestArgs {
     /// Name of a queue
-    queue: String,
-    /// Id of a failed job
-    job: Option<String>,
+    #[arg(value_name = "QUEUE")]
+    name: String,
+    #[command(flatten)]
+    job: JobArgs,
     /// All failed jobs of the queue that Redis keeps
-    #[arg(long, conflicts_with = "job")]
+    #[arg(long, conflicts_with = "one_job")]
     all: bool,
-    /// Only jobs of this tenant. The default tenant is -
-    #[arg(long)]
-    tenant: Option<String>,
+    /// Of all, only those whose error has this text, or with this name. * stands for any text
+    #[arg(
+        long = "match",
+        value_name = "TEXT",
+        requires = "all",
+        conflicts_with = "one_job"
+    )]
+    pattern: Option<JobPattern>,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
 
-pub async fn run(action: JobAction, args: JobRequestArgs) -> Result<(), Failure> {
+/// What these two commands do with failed jobs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verb {
+    Retry,
+    Remove,
+}
+
+impl Verb {
+    fn action(self) -> JobAction {
+        match self {
+            Self::Retry => JobAction::Retry,
+            Self::Remove => JobAction::Remove,
+        }
+    }
+}
+
+/// How a request has ended.
+enum Outcome {
+    Counted(JobReceipt),
+    /// Agents up to 0.4.0 count nothing. No selected job is among the failed ones any more.
+    Uncounted,
+}
+
+pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
     let JobRequestArgs {
-        queue,
-        job: id,
+        name: queue,
+        job,
         all,
-        tenant,
+        pattern,
         cluster: cluster_args,
     } = args;
-    let for_task = cluster_args.command(&arguments_for_task(action, &queue));
-    if id.is_none() && !all {
+    let jobs = job.selector(queue.clone(), pattern);
+    let action = verb.action();
+    let for_task = cluster_args.command(&arguments_for_task(verb, &queue));
+    if jobs.id.is_none() && !all {
         return Err(Failure::Usage(format!(
             "{} is for the jobs of a queue: write the id of a job, or --all. If {queue} is a \
              schedule or a startup task, run `{for_task}`",
@@ -57,18 +91,14 @@ pub async fn run(action: JobAction, args: JobRequestArgs) -> Result<(), Failure>
     let cluster = cluster_args.connect().await?;
     let resource = cluster.resource().await?;
     let app = cluster.read(&resource, 1).await?;
-    let obstacle = match action {
-        JobAction::Retry => app.warning_if_unsupported(Feature::NativeWork),
-        JobAction::Remove => app.obstacle_to_removal(),
-    };
-    if let Some(obstacle) = obstacle {
+    if let Some(obstacle) = app.obstacle_to_request(action, &jobs) {
         return Err(anyhow!(obstacle).into());
     }
     match queues::check_exists(&cluster, &app, &queue).await {
         Err(Failure::Usage(_)) if check_name(&resource, &app, &queue).is_ok() => {
-            let purpose = match action {
-                JobAction::Retry => "repeat its work",
-                JobAction::Remove => "clear its failed ticks",
+            let purpose = match verb {
+                Verb::Retry => "repeat its work",
+                Verb::Remove => "clear its failed ticks",
             };
             return Err(Failure::Usage(format!(
                 "{queue} is no queue: to {purpose}, run `{for_task}`"
@@ -77,27 +107,13 @@ pub async fn run(action: JobAction, args: JobRequestArgs) -> Result<(), Failure>
         checked => checked?,
     }
 
-    let list = format!(
-        "{} {} --failed",
-        cluster_args.command("queues"),
-        terminal::quoted(&queue)
-    );
-    let jobs = JobSelector { queue, tenant, id };
-    let failed = cluster
-        .failed_jobs(&app, &jobs)
-        .await
-        .map_err(Failure::Cluster)?;
-    let newest = match failed.jobs.first() {
-        None if failed.problem.is_none() => {
-            return Err(anyhow!("Redis keeps no such failed job: `{list}` lists them").into());
-        }
-        Some(newest) if all => newest,
-        _ => only_job(&failed, &EN)?,
-    };
+    let list = cluster_args.command(&format!("queues {} --failed", terminal::quoted(&queue)));
+    let failed = read_selected(&cluster, &app, &jobs, &list).await?;
     // The request covers failures up to this time. So it leaves a job alone that fails later, or again.
-    let until = request_time(action, newest.failure.at, jiff::Timestamp::now());
+    let newest = failed.jobs.iter().map(|job| job.failure.at).max();
+    let until = request_time(newest.unwrap_or_default(), jiff::Timestamp::now());
     let request = JobRequest::new(action, jobs, until, &cluster.user().await);
-    announce(&request, &failed).await?;
+    announce(verb, &request.jobs, &failed).await?;
     cluster
         .request(&UserRequest::Add(Request::FailedJobs(request.clone())))
         .await?;
@@ -106,14 +122,14 @@ pub async fn run(action: JobAction, args: JobRequestArgs) -> Result<(), Failure>
     let requested_at = Instant::now();
     while requested_at.elapsed() < MAX_WAIT {
         tokio::time::sleep(POLL_INTERVAL).await;
-        if let Some(receipt) = receipt(&cluster, &app, &request, failed.total).await {
-            terminal::print(&result(&receipt, &list)?);
+        if let Some(outcome) = outcome(&cluster, &request).await {
+            terminal::print(&result(verb, &outcome, &list)?);
             return Ok(());
         }
     }
-    let state = match action {
-        JobAction::Retry => "back",
-        JobAction::Remove => "removed",
+    let state = match verb {
+        Verb::Retry => "back",
+        Verb::Remove => "removed",
     };
     Err(anyhow!(
         "not all jobs are {state} yet. The request stays: it needs the operator and a leader; \
@@ -123,71 +139,101 @@ pub async fn run(action: JobAction, args: JobRequestArgs) -> Result<(), Failure>
     .into())
 }
 
+/// Reads the jobs of a request. It fails if there is none, or if an id is not unique.
+async fn read_selected(
+    cluster: &Cluster,
+    app: &App,
+    jobs: &JobSelector,
+    list: &str,
+) -> Result<FailedJobs, Failure> {
+    let failed = cluster.failed_jobs(app, jobs, None).await;
+    let failed = failed.map_err(Failure::Cluster)?;
+    if failed.jobs.is_empty() && failed.problem.is_none() {
+        let found = match jobs.id {
+            Some(_) => cluster.jobs(app, jobs).await.ok(),
+            None => None,
+        };
+        let why = why_not_failed(found.as_ref(), &EN);
+        return Err(anyhow!("{why} `{list}` lists the failed jobs").into());
+    }
+    if jobs.id.is_some() || failed.jobs.is_empty() {
+        only_job(&failed.clone().into(), &EN)?;
+    }
+    Ok(failed)
+}
+
 /// Says what is at stake. On a terminal, the removal of all jobs needs a yes.
-async fn announce(request: &JobRequest, failed: &FailedJobs) -> Result<(), Failure> {
-    match request.action {
-        JobAction::Retry if has_stalled_job(failed) => eprintln!("warning: {}", EN.explain_stalled),
-        JobAction::Remove if request.jobs.id.is_none() => {
-            let queue = terminal::escaped(&request.jobs.queue);
+async fn announce(verb: Verb, jobs: &JobSelector, failed: &FailedJobs) -> Result<(), Failure> {
+    if let Some(problem) = &failed.problem {
+        eprintln!(
+            "warning: there may be more jobs: {}",
+            terminal::sanitize(problem)
+        );
+    }
+    match verb {
+        Verb::Retry if has_stalled_job(failed) => eprintln!("warning: {}", EN.explain_stalled),
+        Verb::Remove if jobs.id.is_none() => {
+            let queue = terminal::escaped(&jobs.queue);
             eprintln!(
                 "Failed jobs of {queue} to remove, with their data: {}",
                 number(failed.total)
             );
+            // A person who knows one cause may not expect the others.
+            for cause in failed.causes.iter().flat_map(|causes| &causes.rows) {
+                eprintln!(
+                    "{:>9}   {}",
+                    number(cause.jobs),
+                    terminal::sanitize(&cause.error)
+                );
+            }
             if terminal::is_interactive() && !terminal::confirm("Remove them?").await? {
                 return Err(anyhow!("no job was removed").into());
             }
         }
-        JobAction::Retry | JobAction::Remove => {}
+        Verb::Retry | Verb::Remove => {}
     }
     Ok(())
 }
 
 /// Returns the result of a request that has ended. After an error, the next poll tries again.
-async fn receipt(
-    cluster: &Cluster,
-    app: &App,
-    request: &JobRequest,
-    selected: u64,
-) -> Option<JobReceipt> {
-    match request.action {
-        // Agents up to 0.4.0 keep no receipt for long, but a retry leaves no job behind.
-        JobAction::Retry => {
-            let remaining = cluster.failed_jobs(app, &request.jobs).await.ok()?;
-            remaining
-                .oldest
-                .is_none_or(|oldest| oldest > request.until)
-                .then(|| JobReceipt {
-                    request: request.clone(),
-                    count: selected,
-                    skipped: 0,
-                })
-        }
-        JobAction::Remove => {
-            let app = cluster
-                .read(&cluster.resource().await.ok()?, 1)
-                .await
-                .ok()?;
-            app.job_receipts
-                .into_iter()
-                .find(|receipt| receipt.request == *request)
-        }
+async fn outcome(cluster: &Cluster, request: &JobRequest) -> Option<Outcome> {
+    let resource = cluster.resource().await.ok()?;
+    let app = cluster.read(&resource, 1).await.ok()?;
+    let is_counted = app.warning_if_unsupported(Feature::JobRemoval).is_none();
+    if !is_counted && request.action == JobAction::Retry {
+        let remaining = cluster.failed_jobs(&app, &request.jobs, None).await.ok()?;
+        let is_done = remaining.oldest.is_none_or(|oldest| oldest > request.until);
+        return is_done.then_some(Outcome::Uncounted);
     }
+    app.job_receipts
+        .into_iter()
+        .find(|receipt| receipt.request == *request)
+        .map(Outcome::Counted)
 }
 
 /// Describes a result. `list` is the command that lists the failed jobs.
-fn result(receipt: &JobReceipt, list: &str) -> Result<String, Failure> {
+fn result(verb: Verb, outcome: &Outcome, list: &str) -> Result<String, Failure> {
+    let next = format!("`{list}` lists those that fail again.");
+    let Outcome::Counted(receipt) = outcome else {
+        return Ok(format!(
+            "The jobs are no longer among the failed ones. {next}\n"
+        ));
+    };
     let count = number(receipt.count);
-    match (receipt.request.action, receipt.count, receipt.skipped) {
-        (JobAction::Retry, ..) => Ok(format!(
-            "Jobs back in the queue: {count}. `{list}` lists those that fail again.\n"
-        )),
-        (JobAction::Remove, 0, 0) => Err(anyhow!(
-            "no job was removed, because somebody has retried or removed it meanwhile: `{list}` \
-             lists the failed ones"
+    match (verb, receipt.count, receipt.skipped) {
+        (_, 0, 0) => Err(anyhow!(
+            "no job was {}, because somebody has retried or removed it meanwhile: `{list}` lists \
+             the failed ones",
+            if verb == Verb::Retry {
+                "retried"
+            } else {
+                "removed"
+            }
         )
         .into()),
-        (JobAction::Remove, _, 0) => Ok(format!("Jobs removed: {count}.\n")),
-        (JobAction::Remove, _, skipped) => Err(anyhow!(
+        (Verb::Retry, ..) => Ok(format!("{} {next}\n", fill(EN.jobs_retried, &[&count]))),
+        (Verb::Remove, _, 0) => Ok(fill(EN.jobs_removed, &[&count]) + "\n"),
+        (Verb::Remove, _, skipped) => Err(anyhow!(
             "jobs removed: {count}; jobs that stay: {}. {}",
             number(skipped),
             EN.jobs_stay
@@ -197,14 +243,12 @@ fn result(receipt: &JobReceipt, list: &str) -> Result<String, Failure> {
 }
 
 /// Returns the command that does the same for the failed work of a schedule or startup task.
-fn arguments_for_task(action: JobAction, name: &str) -> String {
+fn arguments_for_task(verb: Verb, name: &str) -> String {
     let quoted = terminal::quoted(name);
-    match (action, TaskId::parse(name)) {
-        (JobAction::Remove, _) => format!("dismiss {quoted}"),
-        (JobAction::Retry, TaskId::Schedule(_) | TaskId::Shard(..)) => {
-            format!("run {quoted} --failed")
-        }
-        (JobAction::Retry, TaskId::Native(_) | TaskId::Startup(_)) => format!("run {quoted}"),
+    match (verb, TaskId::parse(name)) {
+        (Verb::Remove, _) => format!("dismiss {quoted}"),
+        (Verb::Retry, TaskId::Schedule(_) | TaskId::Shard(..)) => format!("run {quoted} --failed"),
+        (Verb::Retry, TaskId::Native(_) | TaskId::Startup(_)) => format!("run {quoted}"),
     }
 }
 
@@ -213,26 +257,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_removal_succeeds_only_if_it_has_removed_all_its_jobs() {
-        for (count, skipped, is_success, text) in [
-            (1200, 0, true, "Jobs removed: 1,200."),
-            (0, 0, false, "retried or removed it meanwhile"),
-            (2, 1, false, "jobs removed: 2; jobs that stay: 1."),
+    fn a_request_reports_the_number_in_its_receipt_and_fails_if_it_has_left_jobs() {
+        for (verb, count, skipped, is_success, text) in [
+            (Verb::Remove, 1200, 0, true, "Jobs removed: 1,200."),
+            (Verb::Remove, 0, 0, false, "no job was removed"),
+            (
+                Verb::Remove,
+                2,
+                1,
+                false,
+                "jobs removed: 2; jobs that stay: 1.",
+            ),
+            (Verb::Retry, 7, 0, true, "Jobs back in the queue: 7."),
+            (Verb::Retry, 0, 0, false, "no job was retried"),
         ] {
             let request = JobRequest::new(
-                JobAction::Remove,
+                verb.action(),
                 JobSelector::default(),
                 crate::fixtures::now(),
                 "mei",
             );
-            let shown = result(
-                &JobReceipt {
-                    request,
-                    count,
-                    skipped,
-                },
-                "list",
-            );
+            let receipt = JobReceipt {
+                request,
+                count,
+                skipped,
+            };
+            let shown = result(verb, &Outcome::Counted(receipt), "list");
             assert_eq!(shown.is_ok(), is_success);
             let shown = shown.unwrap_or_else(|failure| failure.to_string());
             assert!(shown.contains(text), "{shown}");

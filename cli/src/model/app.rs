@@ -10,7 +10,7 @@ use cabloy_crds::{
     diagnosis::Finding,
     enums::Framework,
     former,
-    native_requests::JobReceipt,
+    native_requests::{JobAction, JobReceipt, JobSelector},
     problem::{ConditionStatus, ProblemKind, Source, Trait},
     queue_report::QueueCounts,
     redis_edit::EditStep,
@@ -219,14 +219,21 @@ impl App {
         }
     }
 
-    /// Returns why jobs cannot be removed now.
-    pub fn obstacle_to_removal(&self) -> Option<String> {
-        if self.moves.iter().any(|role_move| role_move.data == "jobs") {
+    /// Returns why a request for these jobs would have no effect now.
+    pub fn obstacle_to_request(&self, action: JobAction, jobs: &JobSelector) -> Option<String> {
+        let jobs_move = self.moves.iter().any(|role_move| role_move.data == "jobs");
+        if action == JobAction::Remove && jobs_move {
             let wait = "jobs are moving to another Redis server, so none is removed: try again \
                 when the move has ended";
             return Some(wait.to_owned());
         }
-        self.warning_if_unsupported(agent_status::Feature::JobRemoval)
+        self.warning_if_unsupported(match action {
+            JobAction::Retry if jobs.pattern.is_none() => agent_status::Feature::NativeWork,
+            JobAction::Remove if jobs.pattern.is_none() => agent_status::Feature::JobRemoval,
+            JobAction::Retry | JobAction::Remove | JobAction::Cancel => {
+                agent_status::Feature::JobStates
+            }
+        })
     }
 
     /// Returns whether a schedule or something else has a problem.

@@ -1,25 +1,65 @@
 //! Describes the counts of a queue, for the terminal and the dashboard.
 
-use cabloy_crds::queue_report::{QueueCounts, QueueLimit};
-use cabloy_crds::texts::Texts;
+use std::cmp::Reverse;
+
+use cabloy_crds::queue_report::{QueueCounts, QueueLimit, QueueReport};
+use cabloy_crds::texts::{Texts, fill};
 use jiff::{SignedDuration, Timestamp};
 
+use super::app::App;
 use crate::format::{self, number};
+
+/// How much a queue needs a person. The worst comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Trouble {
+    /// Its work is not done.
+    Failing,
+    /// A job has failed in the last hour, or holds others up.
+    Suspect,
+    None,
+}
+
+pub fn trouble(queue: &QueueCounts) -> Trouble {
+    if queue.failing || queue.stalling.is_some() || !queue.stuck.is_empty() {
+        Trouble::Failing
+    } else if queue.last_failure.is_some() || queue.long_job.is_some() {
+        Trouble::Suspect
+    } else {
+        Trouble::None
+    }
+}
+
+/// Returns the queues in the order of the views. That of the report stays for scripts.
+pub fn worst_first(report: &QueueReport) -> Vec<&QueueCounts> {
+    let mut queues: Vec<_> = report.queues.iter().collect();
+    queues.sort_by_key(|queue| (trouble(queue), Reverse(queue.failed > 0)));
+    queues
+}
+
+/// Says that the app has no queue, and where the agent has searched.
+pub fn no_queues(report: &QueueReport, app: &App, texts: &Texts) -> String {
+    let Some(searched) = &report.searched else {
+        return texts.no_queues.to_owned();
+    };
+    let role = app.roles.iter().find(|role| role.name == searched.role);
+    let server = role.map_or_else(|| "Redis".to_owned(), |role| role.endpoints.join(", "));
+    fill(
+        texts.no_queues_at,
+        &[&searched.prefix, &server, &searched.role],
+    )
+}
 
 /// Returns the time for which the next job has waited.
 pub fn oldest(queue: &QueueCounts) -> String {
-    let seconds = queue
-        .oldest_seconds
-        .and_then(|seconds| i64::try_from(seconds).ok());
-    let end = seconds.and_then(|seconds| {
-        Timestamp::UNIX_EPOCH
-            .checked_add(SignedDuration::from_secs(seconds))
-            .ok()
-    });
-    end.map_or_else(
-        || "-".to_owned(),
-        |end| format::span(Timestamp::UNIX_EPOCH, end),
-    )
+    queue.oldest_seconds.map_or_else(|| "-".to_owned(), age)
+}
+
+pub fn age(seconds: u64) -> String {
+    let seconds = SignedDuration::from_secs(i64::try_from(seconds).unwrap_or(i64::MAX));
+    let end = Timestamp::UNIX_EPOCH
+        .checked_add(seconds)
+        .unwrap_or(Timestamp::MAX);
+    format::span(Timestamp::UNIX_EPOCH, end)
 }
 
 /// Returns the number of failures of the last hour, with `+` if some may have been removed.
@@ -27,7 +67,7 @@ pub fn failed(queue: &QueueCounts) -> String {
     number(queue.failed_last_hour) + if queue.more_failed { "+" } else { "" }
 }
 
-/// Returns what holds jobs back, other than a lack of workers.
+/// Returns what holds jobs back, other than a lack of workers, and what the counts leave out.
 pub fn limits(queue: &QueueCounts, texts: &Texts) -> Vec<String> {
     let mut notes = Vec::from_iter(queue.limit.map(|limit| match limit {
         QueueLimit::RateLimit => texts.rate_limit.to_owned(),
@@ -36,6 +76,9 @@ pub fn limits(queue: &QueueCounts, texts: &Texts) -> Vec<String> {
     }));
     if queue.waiting_children > 0 {
         notes.push([texts.parents_wait, &number(queue.waiting_children)].join(texts.colon));
+    }
+    if queue.lacks_events {
+        notes.push(texts.lacks_events.to_owned());
     }
     notes
 }

@@ -20,7 +20,7 @@ use crate::format::{span, zoned};
 use crate::model::app::{App, AppState};
 use crate::model::pod::Pod;
 use crate::model::queue_cells;
-use crate::next_command::{next_command, page_of, text_in, with_context};
+use crate::next_command::{command_for, next_command, page_of, text_in, with_context};
 use crate::terminal::quoted;
 
 /// Something that a person should know about an app.
@@ -264,23 +264,24 @@ impl Collector<'_> {
         self.app.queues_with_failures.iter().filter_map(|queue| {
             let failure = queue.last_failure.as_ref()?;
             let age = span(failure.at, self.app.read_at);
-            let count = fill(
-                self.texts.failed_in_hour,
-                &[&queue_cells::failed(queue), &age],
-            );
+            let count = if queue.failed_last_hour > 0 {
+                fill(
+                    self.texts.failed_in_hour,
+                    &[&queue_cells::failed(queue), &age],
+                )
+            } else {
+                fill(self.texts.attempt_failed, &[&age])
+            };
             let error = self.texts.job_error(failure);
             let text = format!("{count}{}{error}", self.texts.colon);
-            // With `removeOnFail`, the list of failed jobs is empty.
-            let (command, page) = if queue.failed > 0 {
-                let list = format!("queues {} --failed", quoted(&queue.name));
-                let command = format!("list them: {}", self.cluster.command(&list));
-                (command, Page::FailedJobs(queue.name.clone()))
+            // With `removeOnFail` or a backoff, the list of failed jobs lacks this one.
+            let page = if queue.failed > 0 && queue.failed_last_hour > 0 {
+                Page::FailedJobs(queue.name.clone())
             } else {
-                let command = format!("all queues: {}", self.cluster.command("queues"));
-                (command, Page::Queues)
+                Page::Queue(queue.name.clone())
             };
             Some(Fact {
-                command: Some(command),
+                command: command_for(&page, self.cluster),
                 page: Some(page),
                 ..Fact::note(Topic::Recent, &queue.name, text)
             })

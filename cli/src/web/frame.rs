@@ -154,7 +154,7 @@ impl PageContext {
         let current = match self.path.split('/').nth(2).unwrap_or_default() {
             "schedules" => "",
             "runs" => "activity",
-            "failed" => "queues",
+            "failed" | "jobs" => "queues",
             page => page,
         };
         let tabs = tabs.into_iter().map(|(name, page)| Tab {

@@ -1,14 +1,17 @@
 //! What a page says after a button has stored a request. This module does no I/O.
 
+use cabloy_crds::native_requests::{JobAction, JobReceipt};
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::texts::fill;
 
 use super::language::Words;
+use crate::format::number;
 use crate::model::app::App;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Receipt {
     pub class: &'static str,
-    pub text: &'static str,
+    pub text: String,
 }
 
 impl Receipt {
@@ -20,13 +23,26 @@ impl Receipt {
         if lacks_operator || app.leader.is_none() {
             Self {
                 class: "warn",
-                text: w.request_waits,
+                text: w.request_waits.to_owned(),
             }
         } else {
             Self {
                 class: "done",
-                text: w.accepted,
+                text: w.accepted.to_owned(),
             }
+        }
+    }
+
+    /// Says how many jobs the leader has retried or removed.
+    pub fn of_jobs(w: &Words, receipt: &JobReceipt) -> Self {
+        let text = match receipt.request.action {
+            JobAction::Retry => w.jobs_retried,
+            JobAction::Remove => w.jobs_removed,
+            JobAction::Cancel => w.fails_at_next_stall,
+        };
+        Self {
+            class: if receipt.count > 0 { "done" } else { "warn" },
+            text: fill(text, &[&number(receipt.count)]),
         }
     }
 }

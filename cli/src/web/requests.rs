@@ -6,18 +6,19 @@ use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::Response;
 use cabloy_crds::agent_status::Feature;
-use cabloy_crds::native_requests::{JobAction, JobRequest};
+use cabloy_crds::native_requests::{JobAction, JobRequest, JobSelector};
 use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::schedule_view::ScheduleView;
 use jiff::Timestamp;
 
-use super::failed_jobs::selected_jobs;
 use super::frame::{PageContext, fields, render};
+use super::job::{failed_link, fields_of, jobs_link, selected_jobs};
 use super::pages::{self, ConfirmationPage};
-use super::widgets::path_of;
+use super::widgets::{path_of, query};
 use crate::format::{local_zone, number, zone_name, zoned};
 use crate::model::app::App;
-use crate::model::failed_jobs::{has_stalled_job, request_time};
+use crate::model::failed_jobs::has_stalled_job;
+use crate::model::jobs::{obstacle_to_cancel, only_job, request_time, why_not_failed};
 use crate::model::open_runs;
 use crate::user_request::{self, Names, UserRequest};
 
@@ -42,6 +43,7 @@ impl Verb {
             "tick" => Self::Tick,
             "failed" => Self::Repair,
             "dismiss" => Self::Dismiss,
+            "cancel" if fields.contains_key("job") => Self::Jobs(JobAction::Cancel),
             "cancel" => Self::Cancel,
             "retry" => Self::Jobs(JobAction::Retry),
             "remove" => Self::Jobs(JobAction::Remove),
@@ -65,7 +67,7 @@ fn parse(fields: &BTreeMap<String, String>, id: String, user: &str) -> Option<Us
         field("name")?;
         let request = JobRequest::new(
             action,
-            selected_jobs(fields),
+            selected_jobs(fields).ok()?,
             field("at")?.parse().ok()?,
             user,
         );
@@ -98,6 +100,7 @@ fn words_of_request(context: &PageContext, verb: Verb) -> Option<(&'static str, 
     let w = context.w;
     let is_for_all = context.field("name").is_empty();
     let is_for_all_jobs = context.field("job").is_empty();
+    let has_pattern = !context.field("match").is_empty();
     Some(match verb {
         Verb::Suspend if is_for_all => (w.suspend_all, w.explain_suspend),
         Verb::Resume if is_for_all => (w.resume_all, w.explain_resume),
@@ -107,6 +110,9 @@ fn words_of_request(context: &PageContext, verb: Verb) -> Option<(&'static str, 
         Verb::Repair => (w.run_failed, w.explain_failed),
         Verb::Dismiss => (w.dismiss, w.explain_dismiss),
         Verb::Startup => (w.run_again, w.explain_startup),
+        Verb::Jobs(JobAction::Cancel) => (w.cancel_job, w.explain_cancel_job),
+        Verb::Jobs(JobAction::Retry) if has_pattern => (w.retry_these, w.explain_retry),
+        Verb::Jobs(JobAction::Remove) if has_pattern => (w.remove_these, w.explain_remove),
         Verb::Jobs(JobAction::Retry) if is_for_all_jobs => (w.retry_all, w.explain_retry),
         Verb::Jobs(JobAction::Retry) => (w.retry, w.explain_retry),
         Verb::Jobs(JobAction::Remove) if is_for_all_jobs => (w.remove_all, w.explain_remove),
@@ -124,8 +130,7 @@ fn passed_fields(
     offers_ticks: bool,
 ) -> Vec<(&'static str, String)> {
     let names: &[&str] = match verb {
-        Verb::Jobs(JobAction::Retry) => &["at", "tenant", "job"],
-        Verb::Jobs(JobAction::Remove) => &["tenant", "job"],
+        Verb::Jobs(_) => &["tenant", "job", "match"],
         Verb::Repair => &["from", "to"],
         Verb::Dismiss => &["at"],
         Verb::Tick if !offers_ticks => &["tick"],
@@ -133,37 +138,55 @@ fn passed_fields(
     };
     let with_value = |name: &&'static str| (*name, context.field(name).to_owned());
     let mut passed: Vec<_> = names.iter().map(with_value).collect();
-    if let (Verb::Jobs(JobAction::Remove), Ok(at)) = (verb, context.field("at").parse()) {
-        let until = request_time(JobAction::Remove, at, Timestamp::now());
+    if let (Verb::Jobs(_), Ok(at)) = (verb, context.field("at").parse()) {
+        let until = request_time(at, Timestamp::now());
         passed.push(("at", until.to_string()));
     }
     passed
 }
 
-/// Returns what a person must know before a retry or a removal. It refuses a request that would find no job.
+/// Returns what a person must know before a request for jobs. It refuses a request that would have no effect.
 async fn remarks_on_jobs(
     context: &PageContext,
     app: &App,
     action: JobAction,
 ) -> Result<Vec<String>, Response> {
     let w = context.w;
-    let jobs = selected_jobs(&context.fields);
-    let failed = context.shared.source.failed_jobs(app, &jobs).await;
-    let failed =
-        failed.map_err(|why| context.message(StatusCode::BAD_GATEWAY, w.unavailable, &why))?;
+    let source = &context.shared.source;
+    let refusal = |why: &str| context.message(StatusCode::CONFLICT, w.refused, why);
+    let jobs = selected_jobs(&context.fields).map_err(|error| context.bad_pattern(&error))?;
+    if let Some(obstacle) = app.obstacle_to_request(action, &jobs) {
+        return Err(refusal(&obstacle));
+    }
+    if action == JobAction::Cancel {
+        let found = source.jobs(app, &jobs).await;
+        let found = found.map_err(|why| context.unavailable(&why))?;
+        let job = only_job(&found, w).map_err(|why| refusal(&why.to_string()))?;
+        return match obstacle_to_cancel(job, w) {
+            Some(why) => Err(refusal(why)),
+            None => Ok(Vec::new()),
+        };
+    }
+    let failed = source.failed_jobs(app, &jobs, None).await;
+    let failed = failed.map_err(|why| context.unavailable(&why))?;
     if failed.jobs.is_empty() {
-        return Err(context.message(StatusCode::CONFLICT, w.refused, w.no_such_job));
+        let found = match jobs.id {
+            Some(_) => source.jobs(app, &jobs).await.ok(),
+            None => None,
+        };
+        return Err(refusal(&why_not_failed(found.as_ref(), w)));
     }
 
     let mut remarks = Vec::new();
     if jobs.id.is_none() {
-        remarks.push(format!(
-            "{}{}{}",
-            w.failed_jobs,
-            w.colon,
-            number(failed.total)
-        ));
+        // A person who knows one cause may not expect the others.
+        let mut lines = vec![[w.failed_jobs, &number(failed.total)].join(w.colon)];
+        for cause in failed.causes.iter().flat_map(|causes| &causes.rows) {
+            lines.push([&number(cause.jobs), &*cause.error].join(w.colon));
+        }
+        remarks.push(lines.join("\n"));
     }
+    remarks.extend(failed.problem.clone());
     if action == JobAction::Retry && has_stalled_job(&failed) {
         remarks.push(w.explain_stalled.to_owned());
     }
@@ -204,12 +227,9 @@ pub(super) async fn request_page(
         ("id", id.clone()),
     ];
     hidden.extend(passed_fields(&context, verb, !ticks.is_empty()));
-    let obstacle = match verb {
-        Verb::Dismiss => snapshot.app.warning_if_unsupported(Feature::Dismiss),
-        Verb::Jobs(JobAction::Remove) => snapshot.app.obstacle_to_removal(),
-        _ => None,
-    };
-    if let Some(obstacle) = obstacle {
+    if verb == Verb::Dismiss
+        && let Some(obstacle) = snapshot.app.warning_if_unsupported(Feature::Dismiss)
+    {
         return Err(context.message(StatusCode::CONFLICT, w.refused, &obstacle));
     }
     if verb == Verb::Cancel {
@@ -229,7 +249,7 @@ pub(super) async fn request_page(
     let subject = match context.field("tick").parse() {
         _ if name.is_empty() => snapshot.app.name.clone(),
         Ok(tick) => format!("{name}{}{}", w.comma, zoned(tick, &zone)),
-        Err(_) => format!("{name} {}", context.field("job"))
+        Err(_) => format!("{name} {}{}", context.field("job"), context.field("match"))
             .trim_end()
             .to_owned(),
     };
@@ -256,7 +276,10 @@ pub(super) async fn request_page(
         // The command would name the newest tick, whichever tick the user selects in the form.
         command: if ticks.is_empty() { command } else { None },
         ticks,
-        back: page_path(&app, schedule.map(|found| found.name)),
+        back: match (verb, selected_jobs(&context.fields)) {
+            (Verb::Jobs(_), Ok(jobs)) => format!("/{app}/{}", failed_link(&jobs)),
+            _ => page_path(&app, schedule.map(|found| found.name)),
+        },
         is_laptop: context.shared.source.is_laptop(),
     }))
 }
@@ -277,8 +300,10 @@ pub(super) async fn post_request(
         .get("name")
         .filter(|name| !is_task && !name.is_empty())
         .cloned();
-    let next = match request {
-        UserRequest::Add(Request::FailedJobs(_)) => format!("/{app}/queues"),
+    let next = match &request {
+        UserRequest::Add(Request::FailedJobs(request)) => {
+            format!("/{app}/{}", result_link(request))
+        }
         _ => page_path(&app, schedule.as_deref()),
     };
     if let Err(failure) = context.shared.source.request(&app, request).await {
@@ -294,4 +319,19 @@ fn page_path(app: &str, schedule: Option<&str>) -> String {
         Some(schedule) => path_of(&format!("/{app}"), "schedules", schedule),
         None => format!("/{app}/"),
     }
+}
+
+/// Returns the page that shows the result of a request for jobs.
+fn result_link(request: &JobRequest) -> String {
+    let list = match (request.action, &request.jobs.id) {
+        (JobAction::Cancel, _) => return jobs_link(&request.jobs),
+        (JobAction::Retry | JobAction::Remove, None) => request.jobs.clone(),
+        (JobAction::Retry | JobAction::Remove, Some(_)) => JobSelector {
+            queue: request.jobs.queue.clone(),
+            ..JobSelector::default()
+        },
+    };
+    let mut fields = fields_of(&list);
+    fields.insert("request".to_owned(), request.until.to_string());
+    format!("failed{}", query(&fields))
 }

@@ -3,25 +3,22 @@
 use super::activity::{ActivityPage, Selection};
 use super::admission::check;
 use super::cache::Shared;
-use super::failed_jobs::{FailedPage, JobPage, selected_jobs};
 use super::frame::{PageContext, render};
 use super::history::PastRuns;
+use super::job_routes;
 use super::layout::Page;
 use super::pages::{AppsPage, Filter, PodsPage, SchedulePage, SchedulesPage};
-use super::queues::QueuesPage;
 use super::requests::{post_request, request_page};
 use super::run::{self, RunPage};
 use super::widgets::path_of;
 use crate::format::local_zone;
 use crate::model::app::App;
-use crate::model::failed_jobs::{only_job, selector_of};
 use axum::Router;
 use axum::extract::Path;
 use axum::http::{StatusCode, header};
 use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use cabloy_crds::enums::Framework;
 use cabloy_crds::history::{History, Verdict};
 use cabloy_crds::schedule_view::ScheduleView;
 use jiff::Timestamp;
@@ -35,8 +32,9 @@ pub(super) fn router(shared: Arc<Shared>) -> Router {
         .route("/{app}/schedules/{*name}", get(schedule))
         .route("/{app}/activity", get(activity))
         .route("/{app}/runs/{*name}", get(run))
-        .route("/{app}/queues", get(queues))
-        .route("/{app}/failed", get(failed_jobs))
+        .route("/{app}/queues", get(job_routes::queues))
+        .route("/{app}/jobs", get(job_routes::jobs))
+        .route("/{app}/failed", get(job_routes::failed_jobs))
         .route("/{app}/pods", get(pods))
         .route("/{app}/ask", get(request_page).post(post_request))
         .route(
@@ -202,67 +200,6 @@ async fn run(
     };
     let zone = app.zone_of(&name, &local_zone());
     Ok(render(&RunPage::new(page, app, row, log, &zone)))
-}
-
-async fn queues(context: PageContext, Path(app): Path<String>) -> Result<Response, Response> {
-    let snapshot = context.app(&app).await?;
-    if !snapshot.app.has_queues {
-        return Err(context.message(StatusCode::NOT_FOUND, context.w.not_found, ""));
-    }
-    let by_tenant = context.field("tenants") == "true";
-    let report = match snapshot.error.clone() {
-        None => context.shared.source.queues(&snapshot.app, by_tenant).await,
-        Some(error) => Err(error),
-    };
-    let page = context.live_page(context.w.queues, &snapshot);
-    Ok(render(&QueuesPage {
-        page,
-        report,
-        has_tenants: snapshot.app.framework != Framework::Generic,
-        by_tenant,
-        now: Timestamp::now(),
-    }))
-}
-
-/// Lists the failed jobs of a queue, or shows the one in the field `job`.
-async fn failed_jobs(context: PageContext, Path(app): Path<String>) -> Result<Response, Response> {
-    let snapshot = context.app(&app).await?;
-    let app = &snapshot.app;
-    let source = &context.shared.source;
-    let jobs = selected_jobs(&context.fields);
-    let failed = source.failed_jobs(app, &jobs).await;
-    let failed = failed
-        .map_err(|why| context.message(StatusCode::BAD_GATEWAY, context.w.unavailable, &why))?;
-    // The buttons cover the jobs that the user sees, so the page does not change by itself.
-    let page = Page {
-        every: None,
-        ..context.live_page(context.w.failed_jobs, &snapshot)
-    };
-    if jobs.id.is_none() {
-        let last = app
-            .job_receipts
-            .iter()
-            .filter(|receipt| receipt.request.jobs.queue == jobs.queue)
-            .max_by_key(|receipt| receipt.request.until);
-        let has_skipped = failed.total > 0 && last.is_some_and(|receipt| receipt.skipped > 0);
-        let mut page = FailedPage::new(page, jobs, failed, Timestamp::now());
-        page.has_skipped = has_skipped;
-        return Ok(render(&page));
-    }
-    let job = only_job(&failed, context.w).map_err(|why| {
-        context.message(StatusCode::NOT_FOUND, context.w.not_found, &why.to_string())
-    })?;
-    let data = source
-        .job_data(context.w, app, &selector_of(&jobs.queue, job))
-        .await;
-    Ok(render(&JobPage::new(
-        page,
-        jobs.queue,
-        job.clone(),
-        data,
-        app.framework,
-        &local_zone(),
-    )))
 }
 
 async fn pods(context: PageContext, Path(app): Path<String>) -> Result<Response, Response> {

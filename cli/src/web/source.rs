@@ -8,6 +8,7 @@ use std::time::Duration;
 use cabloy_agent::native::queues::job_data;
 use cabloy_crds::activity::{Activity, Query};
 use cabloy_crds::history::{History, Row};
+use cabloy_crds::job_report::{Cursor, Jobs};
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{FailedJobs, JobData, QueueReport};
 use cabloy_crds::{CabloyCluster, request::Request, task_id::TaskId};
@@ -17,12 +18,12 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::language::Words;
 use super::run::Log;
 use crate::cluster::logs::Cursors;
-use crate::cluster::queues::{failed_jobs_path, queues_path};
+use crate::cluster::queues::{failed_jobs_path, jobs_path, queues_path};
 use crate::cluster::{Cluster, ClusterArgs, activity_path, direct, history_path};
 use crate::exit_code::Failure;
 use crate::format::{in_zone, local_zone};
 use crate::model::app::{self, App};
-use crate::model::failed_jobs::request_arguments;
+use crate::model::jobs::request_arguments;
 use crate::model::run_log::Excerpt;
 use crate::terminal::quoted;
 use crate::user_request::{self, Names, UserRequest};
@@ -301,19 +302,34 @@ impl Source {
         }
     }
 
-    /// Reads the last failed jobs of a queue.
-    pub async fn failed_jobs(&self, app: &App, jobs: &JobSelector) -> Result<FailedJobs, String> {
+    /// Reads a page of the failed jobs of a queue.
+    pub async fn failed_jobs(
+        &self,
+        app: &App,
+        jobs: &JobSelector,
+        after: Option<Cursor>,
+    ) -> Result<FailedJobs, String> {
         match self {
             Self::Cluster { cluster, .. } => {
                 self.locate(cluster, &self.key(app))
-                    .failed_jobs(app, jobs)
+                    .failed_jobs(app, jobs, after)
                     .await
             }
-            Self::Laptop(laptop) => laptop.read(&failed_jobs_path(jobs)).await,
+            Self::Laptop(laptop) => laptop.read(&failed_jobs_path(jobs, after)).await,
         }
     }
 
-    /// Reads the data of a failed job, or says why the user does not get it.
+    /// Reads the job with the selected id in any state, or else the open jobs of a queue.
+    pub async fn jobs(&self, app: &App, jobs: &JobSelector) -> Result<Jobs, String> {
+        match self {
+            Self::Cluster { cluster, .. } => {
+                self.locate(cluster, &self.key(app)).jobs(app, jobs).await
+            }
+            Self::Laptop(laptop) => laptop.read(&jobs_path(jobs)).await,
+        }
+    }
+
+    /// Reads the data of a job, or says why the user does not get it.
     pub async fn job_data(
         &self,
         w: &Words,

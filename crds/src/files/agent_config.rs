@@ -33,7 +33,7 @@ use crate::model::enums::RunOn;
 use crate::model::enums::{
     CatchUpPolicy, Framework, Gate, Method, OnInterrupt, OnTimeout, Overlap, StartupRun,
 };
-use crate::model::native_requests::{JobReceipt, JobRequest, NativeRequests};
+use crate::model::native_requests::{JobAction, JobReceipt, JobRequest, NativeRequests};
 pub use crate::model::redis_client::{
     ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
 };
@@ -404,12 +404,31 @@ pub struct Queues {
     /// Requests to remove failed jobs. In `retries`, agents up to 0.4.0 would retry these jobs.
     #[serde(default, skip_serializing_if = "is_default")]
     pub removals: Vec<JobRequest>,
+    /// Cancellations, and requests with a pattern. In the lists above, agents up to 0.5.0 would ignore the pattern,
+    /// and retry or remove all failed jobs.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub more_requests: Vec<JobRequest>,
 }
 
 impl Queues {
-    /// Returns the open requests for failed jobs. Retries come first, because they lose nothing.
+    /// Returns the open requests for jobs. Removals come last, because the others lose nothing.
     pub fn requests(&self) -> impl Iterator<Item = &JobRequest> {
-        self.retries.iter().chain(&self.removals)
+        let (removals, others): (Vec<_>, Vec<_>) =
+            [&self.retries, &self.removals, &self.more_requests]
+                .into_iter()
+                .flatten()
+                .partition(|request| request.action == JobAction::Remove);
+        others.into_iter().chain(removals)
+    }
+
+    /// Adds a request to the list that only agents read which understand it.
+    pub fn add_request(&mut self, request: JobRequest) {
+        let list = match request.action {
+            JobAction::Retry if !request.is_new_in_0_6() => &mut self.retries,
+            JobAction::Remove if !request.is_new_in_0_6() => &mut self.removals,
+            JobAction::Retry | JobAction::Remove | JobAction::Cancel => &mut self.more_requests,
+        };
+        list.push(request);
     }
 }
 

@@ -39,6 +39,9 @@ pub enum Feature {
     /// Watches native schedules, and retries jobs.
     #[strum(serialize = "native schedules and failed jobs")]
     NativeWork,
+    /// Shows jobs in any state, cancels a job, and selects failed ones by a pattern.
+    #[strum(serialize = "jobs that have not failed, and the search of failed ones")]
+    JobStates,
 }
 
 impl Feature {

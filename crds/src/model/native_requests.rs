@@ -8,9 +8,17 @@ use serde::{Deserialize, Serialize};
 
 use super::names::MAX_PERSON;
 use crate::syntax::is_default;
+use crate::syntax::job_pattern::JobPattern;
+use crate::syntax::shell::quoted;
 
 /// Name by which a suspension means all native schedules.
 pub const ALL_NATIVE: &str = "app/*";
+
+/// Maximum length of a field of a request for jobs, in bytes. The app chooses the ids, and some are whole URLs.
+const MAX_FIELD: usize = 4_096;
+
+/// Start of the field with a pattern.
+const MATCH: &str = "match=";
 
 /// Requests for native schedules.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +36,7 @@ pub fn suspends(suspended: &BTreeSet<String>, name: &str) -> bool {
     suspended.contains(name) || suspended.contains(ALL_NATIVE)
 }
 
-/// Some of the failed jobs of a queue.
+/// Some of the jobs of a queue.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobSelector {
@@ -38,16 +46,49 @@ pub struct JobSelector {
     pub tenant: Option<String>,
     /// Only the job with this id.
     pub id: Option<String>,
+    /// Only failed jobs with this cause.
+    #[serde(rename = "match")]
+    pub pattern: Option<JobPattern>,
 }
 
-/// What a request does with failed jobs.
+impl JobSelector {
+    /// Returns the arguments with which a subcommand of `cabloy` selects these jobs.
+    #[must_use]
+    pub fn arguments(&self) -> String {
+        let Self {
+            queue,
+            tenant,
+            id,
+            pattern,
+        } = self;
+        let mut words = vec![quoted(queue)];
+        match id {
+            // The command would read it as an option.
+            Some(id) if id.starts_with('-') => words.push(format!("--job={}", quoted(id))),
+            Some(id) => words.push(quoted(id)),
+            None => {}
+        }
+        if let Some(tenant) = tenant {
+            words.push(format!("--tenant={}", quoted(tenant)));
+        }
+        if let Some(pattern) = pattern {
+            words.push(format!("--match={}", quoted(pattern.as_str())));
+        }
+        words.join(" ")
+    }
+}
+
+/// What a request does with jobs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredAction", into = "StoredAction")]
 pub enum JobAction {
-    /// Each job gets one more attempt.
+    /// Each failed job gets one more attempt.
     #[default]
     Retry,
-    /// Each job is deleted, with its data.
+    /// Each failed job is deleted, with its data.
     Remove,
+    /// `BullMQ` fails a job that has stalled, and does not start it again.
+    Cancel,
 }
 
 impl JobAction {
@@ -57,6 +98,46 @@ impl JobAction {
         match self {
             Self::Retry => "retry",
             Self::Remove => "remove",
+            Self::Cancel => "cancel",
+        }
+    }
+}
+
+/// Release 0.5.0 would refuse a whole file or status if a receipt had a third `action`. It ignores a new field.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct StoredAction {
+    #[serde(skip_serializing_if = "is_default")]
+    action: ReleasedAction,
+    #[serde(skip_serializing_if = "is_default")]
+    cancel: bool,
+}
+
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+enum ReleasedAction {
+    #[default]
+    Retry,
+    Remove,
+}
+
+impl From<StoredAction> for JobAction {
+    fn from(stored: StoredAction) -> Self {
+        match stored.action {
+            _ if stored.cancel => Self::Cancel,
+            ReleasedAction::Retry => Self::Retry,
+            ReleasedAction::Remove => Self::Remove,
+        }
+    }
+}
+
+impl From<JobAction> for StoredAction {
+    fn from(action: JobAction) -> Self {
+        Self {
+            action: match action {
+                JobAction::Retry | JobAction::Cancel => ReleasedAction::Retry,
+                JobAction::Remove => ReleasedAction::Remove,
+            },
+            cancel: action == JobAction::Cancel,
         }
     }
 }
@@ -65,13 +146,13 @@ impl JobAction {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobRequest {
     /// What happens to the jobs.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(flatten)]
     pub action: JobAction,
     /// Selected jobs.
     pub jobs: JobSelector,
     /// Time of the last failure that counts.
     pub until: Timestamp,
-    /// Person who asks for a removal, as the request says. Operators up to 0.4.0 refuse a retry that names one.
+    /// Person who asks for a removal or a cancellation, as the request says. Operators up to 0.4.0 refuse a retry that names one.
     #[serde(default, skip_serializing_if = "is_default")]
     pub by: Option<String>,
 }
@@ -82,7 +163,7 @@ pub struct JobReceipt {
     /// The request.
     #[serde(flatten)]
     pub request: JobRequest,
-    /// Number of jobs that this leader has retried or removed. Agents up to 0.4.0 do not count them.
+    /// Number of jobs that this leader has retried, removed or cancelled. Agents up to 0.4.0 do not count them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub count: u64,
     /// Number of jobs that a removal has skipped, because a flow or a schedule needs them.
@@ -96,7 +177,9 @@ impl JobRequest {
     pub fn new(action: JobAction, jobs: JobSelector, until: Timestamp, person: &str) -> Self {
         let by = match action {
             JobAction::Retry => None,
-            JobAction::Remove => Some(person[..person.floor_char_boundary(MAX_PERSON)].to_owned()),
+            JobAction::Remove | JobAction::Cancel => {
+                Some(person[..person.floor_char_boundary(MAX_PERSON)].to_owned())
+            }
         };
         Self {
             action,
@@ -106,13 +189,27 @@ impl JobRequest {
         }
     }
 
-    /// Reads the fields `<queue>/<time>[/<tenant>[/<id>]]`. In a removal, `/<person>` may follow.
-    pub(crate) fn parse(action: JobAction, fields: &[&str]) -> Option<Self> {
-        let max_fields = match action {
-            JobAction::Retry => 4,
-            JobAction::Remove => 5,
+    /// Returns whether agents up to 0.5.0 would read another request in it, such as one for all failed jobs.
+    #[must_use]
+    pub fn is_new_in_0_6(&self) -> bool {
+        self.action == JobAction::Cancel || self.jobs.pattern.is_some()
+    }
+
+    /// Reads `<queue>[/match=<text>]/<time>[/<tenant>[/<id>[/<person>]]]`. A retry names no person.
+    ///
+    /// The pattern stands where operators up to 0.5.0 expect the time, so they refuse the request.
+    pub(crate) fn parse(action: JobAction, part: &str) -> Option<Self> {
+        let (queue, rest) = part.split_once('/')?;
+        let (pattern, rest) = match rest.strip_prefix(MATCH) {
+            Some(with_pattern) => {
+                let (pattern, rest) = with_pattern.split_once('/')?;
+                (Some(unescape(pattern).parse().ok()?), rest)
+            }
+            None => (None, rest),
         };
-        if fields.len() > max_fields || fields.iter().any(|text| text.len() > 256) {
+        // A person's name may contain slashes.
+        let fields: Vec<_> = [queue].into_iter().chain(rest.splitn(4, '/')).collect();
+        if fields.iter().any(|text| text.len() > MAX_FIELD) {
             return None;
         }
 
@@ -124,7 +221,16 @@ impl JobRequest {
             queue: field(0)?,
             tenant: field(2),
             id: field(3),
+            pattern,
         };
+        let is_complete = match action {
+            JobAction::Retry => fields.len() <= 4,
+            JobAction::Remove => true,
+            JobAction::Cancel => jobs.id.is_some(),
+        };
+        if !is_complete || (jobs.id.is_some() && jobs.pattern.is_some()) {
+            return None;
+        }
         Some(Self {
             action,
             jobs,
@@ -136,16 +242,18 @@ impl JobRequest {
 
 impl fmt::Display for JobRequest {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let JobSelector { queue, tenant, id } = self.jobs.clone();
-        let fields = [
+        let JobSelector {
             queue,
-            self.until.to_string(),
-            tenant.unwrap_or_default(),
-            id.unwrap_or_default(),
-            self.by.clone().unwrap_or_default(),
-        ]
-        .map(|text| escape(&text));
-        formatter.write_str(fields.join("/").trim_end_matches('/'))
+            tenant,
+            id,
+            pattern,
+        } = self.jobs.clone();
+        let mut fields = vec![queue];
+        fields.extend(pattern.map(|pattern| format!("{MATCH}{pattern}")));
+        fields.push(self.until.to_string());
+        fields.extend([tenant, id, self.by.clone()].map(Option::unwrap_or_default));
+        let escaped: Vec<_> = fields.iter().map(|text| escape(text)).collect();
+        formatter.write_str(escaped.join("/").trim_end_matches('/'))
     }
 }
 
@@ -210,19 +318,84 @@ mod tests {
     fn any_id_of_a_job_survives_the_annotation() {
         let jobs = JobSelector {
             queue: "mail/out".into(),
-            tenant: None,
             id: Some("a,b/%2F ".into()),
+            ..JobSelector::default()
         };
-        for (action, end) in [(JobAction::Retry, ""), (JobAction::Remove, "/user%2Fmei")] {
+        for (action, end) in [
+            (JobAction::Retry, ""),
+            (JobAction::Remove, "/user%2Fmei"),
+            (JobAction::Cancel, "/user%2Fmei"),
+        ] {
             let request = JobRequest::new(action, jobs.clone(), Timestamp::UNIX_EPOCH, "user/mei");
             let text = request.to_string();
             assert_eq!(
                 text,
                 format!("mail%2Fout/1970-01-01T00:00:00Z//a%2Cb%2F%252F%20{end}")
             );
-            let fields: Vec<_> = text.split('/').collect();
-            assert_eq!(JobRequest::parse(action, &fields), Some(request));
+            assert_eq!(JobRequest::parse(action, &text), Some(request));
         }
+    }
+
+    #[test]
+    fn a_pattern_stands_where_earlier_operators_expect_the_time() {
+        let text = "mails/match=GET%20%2Fa%2C%20*/1970-01-01T00:00:00Z/acme//mei";
+        let request = JobRequest::parse(JobAction::Remove, text).unwrap();
+        assert_eq!(request.jobs.pattern, "GET /a, *".parse().ok());
+        assert_eq!(request.jobs.tenant.as_deref(), Some("acme"));
+        assert_eq!(request.to_string(), text);
+        assert!(request.is_new_in_0_6());
+    }
+
+    #[test]
+    fn a_request_that_would_cover_more_jobs_than_it_names_is_refused() {
+        for (action, text, is_valid) in [
+            (JobAction::Remove, "mails/match=/TIME", false),
+            (JobAction::Remove, "mails/match=*/TIME", false),
+            (JobAction::Remove, "mails/match=a/TIME//7", false),
+            (JobAction::Cancel, "mails/TIME", false),
+            (JobAction::Cancel, "mails/TIME//7", true),
+        ] {
+            let part = text.replace("TIME", "1970-01-01T00:00:00Z");
+            assert_eq!(
+                JobRequest::parse(action, &part).is_some(),
+                is_valid,
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_stored_action_has_only_the_values_that_release_0_5_reads() {
+        for (action, stored) in [
+            (JobAction::Retry, ""),
+            (JobAction::Remove, r#""action":"Remove","#),
+            (JobAction::Cancel, r#""cancel":true,"#),
+        ] {
+            let receipt = JobReceipt {
+                request: JobRequest::new(action, JobSelector::default(), Timestamp::UNIX_EPOCH, ""),
+                count: 1,
+                skipped: 0,
+            };
+            let json = format!(
+                r#"{{{stored}"jobs":{{"queue":""}},"until":"1970-01-01T00:00:00Z","count":1}}"#
+            );
+            assert_eq!(serde_json::to_string(&receipt).unwrap(), json);
+            assert_eq!(serde_json::from_str::<JobReceipt>(&json).unwrap(), receipt);
+        }
+    }
+
+    #[test]
+    fn the_arguments_for_an_id_with_a_leading_dash_are_no_option() {
+        let arguments = |id: &str| {
+            let jobs = JobSelector {
+                queue: "sync".into(),
+                id: Some(id.into()),
+                ..JobSelector::default()
+            };
+            jobs.arguments()
+        };
+        assert_eq!(arguments("V1-a"), "sync V1-a");
+        assert_eq!(arguments("-V1"), "sync --job=-V1");
     }
 
     #[test]

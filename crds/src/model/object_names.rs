@@ -46,6 +46,9 @@ pub const RETRY: &str = "cabloy.io/retry";
 /// Annotation that removes failed jobs of a queue.
 pub const REMOVE: &str = "cabloy.io/remove";
 
+/// Annotation that lets `BullMQ` fail a job that keeps stalling.
+pub const CANCEL_JOB: &str = "cabloy.io/cancel-job";
+
 /// Annotation that sends a test message to each receiver.
 pub const TEST_NOTIFICATIONS: &str = "cabloy.io/test-notifications";
 

@@ -14,6 +14,8 @@ pub enum Page {
     Pods,
     /// All queues.
     Queues,
+    /// One queue, with its open jobs.
+    Queue(String),
     /// The failed jobs of a queue.
     FailedJobs(String),
 }
@@ -27,10 +29,7 @@ impl Page {
             .filter(|_| kind.source() == Source::Leader)
             .unwrap_or_default();
         match path.strip_prefix("queues.") {
-            Some(queue) if kind == ProblemKind::JobsFailing => {
-                Some(Self::FailedJobs(queue.to_owned()))
-            }
-            Some(_) => Some(Self::Queues),
+            Some(queue) => Some(Self::Queue(queue.to_owned())),
             None if path == "queues" => Some(Self::Queues),
             None if kind.advice() == Advice::AppLog => Some(Self::Pods),
             None => matches!(kind.layer(), Layer::Redis | Layer::Pods).then_some(Self::Pods),
@@ -45,6 +44,7 @@ impl Page {
             Self::Activity(_) => vec!["activity"],
             Self::Pods => vec!["pods"],
             Self::Queues => vec!["queues"],
+            Self::Queue(_) => vec!["jobs"],
             Self::FailedJobs(_) => vec!["failed"],
         }
     }
@@ -54,7 +54,7 @@ impl Page {
     pub fn query(&self) -> Vec<(&'static str, &str)> {
         match self {
             Self::Activity(name) => vec![("q", name), ("period", "week")],
-            Self::FailedJobs(queue) => vec![("name", queue)],
+            Self::Queue(queue) | Self::FailedJobs(queue) => vec![("name", queue)],
             Self::Schedule(_) | Self::Pods | Self::Queues => Vec::new(),
         }
     }
@@ -66,17 +66,16 @@ mod tests {
 
     #[test]
     fn a_problem_leads_to_the_page_of_its_subject() {
-        let failed_jobs = Page::FailedJobs("a.b".into());
         for (kind, path, page) in [
             (
                 ProblemKind::JobsFailing,
                 Some("queues.a.b"),
-                Some(failed_jobs),
+                Some(Page::Queue("a.b".into())),
             ),
             (
                 ProblemKind::QueueStuck,
                 Some("queues.a"),
-                Some(Page::Queues),
+                Some(Page::Queue("a".into())),
             ),
             (
                 ProblemKind::QueuesUnknown,

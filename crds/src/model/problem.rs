@@ -100,10 +100,12 @@ pub enum Trait {
     LikelyEffect,
     /// It is a result and does not pass by itself, so receivers get a message at once.
     Urgent,
-    /// It is a hint that can cost data, so the status shows it too.
+    /// It is a hint that can cost data or delay work, so the status shows it too.
     Caution,
     /// Its message has times, and quotes nobody. So views show each time in the reader's zone.
     OwnTimes,
+    /// It makes pods crash, so it comes before their faults.
+    EndsPods,
 }
 
 /// Row of the table.
@@ -670,10 +672,20 @@ problems! {
         /// Start the workload that has the workers, or fix the startup of the queue's tenant. `cabloy queues` shows the
         /// numbers.
         QueueStuck: Warning, App, Leader, WorkAtRisk, None;
-        /// Jobs of a queue fail, and none has succeeded for five minutes.
+        /// Jobs of a queue or their attempts fail, and none has succeeded for five minutes.
         ///
-        /// Fix the cause, and retry the jobs. See `docs/reference/queues.md#failed-jobs`.
+        /// Fix the cause, and retry the jobs that have failed. See `docs/reference/queues.md#failed-jobs`.
         JobsFailing: Warning, App, Leader, WorkAtRisk, None, [Urgent];
+        /// A job has lost its worker at least twice. It may end the app's process, for example for lack of memory.
+        ///
+        /// Let it fail with `cabloy cancel QUEUE JOB`. Then fix the cause and retry the job, or remove it. See
+        /// `docs/reference/queues.md#jobs-that-stall-or-hang`.
+        JobStalling: Warning, App, Leader, WorkAtRisk, None, [Urgent, EndsPods];
+        /// A job runs for over five minutes, and other jobs have waited that long behind it.
+        ///
+        /// A long job may be normal. If it hangs, restart its pod. See
+        /// `docs/reference/queues.md#jobs-that-stall-or-hang`.
+        LongJob: Hint, App, Leader, None, None, [Caution];
         /// The leader cannot count the queues, or cannot remove their old jobs.
         ///
         /// Fix the error of Redis in the message, or allow the command that it names. See

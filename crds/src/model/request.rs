@@ -11,14 +11,14 @@ use serde::{Deserialize, Serialize};
 
 use super::native_requests::{JobAction, JobRequest};
 use super::object_names::{
-    ABANDON_MOVE, BACKFILL, CANCEL, CONFIRM_MOVE, DISMISS, REMOVE, RERUN, RETRY, REWIND,
-    SKIP_REDIS_TEST, SUSPEND, TEST_NOTIFICATIONS, TRIGGER,
+    ABANDON_MOVE, BACKFILL, CANCEL, CANCEL_JOB, CONFIRM_MOVE, DISMISS, REMOVE, RERUN, RETRY,
+    REWIND, SKIP_REDIS_TEST, SUSPEND, TEST_NOTIFICATIONS, TRIGGER,
 };
 use super::task_id::{TaskId, is_native, native_name};
 use crate::syntax::is_default;
 
 /// Annotations with requests.
-pub const ANNOTATIONS: [&str; 13] = [
+pub const ANNOTATIONS: [&str; 14] = [
     TRIGGER,
     BACKFILL,
     RERUN,
@@ -31,6 +31,7 @@ pub const ANNOTATIONS: [&str; 13] = [
     SKIP_REDIS_TEST,
     RETRY,
     REMOVE,
+    CANCEL_JOB,
     TEST_NOTIFICATIONS,
 ];
 
@@ -74,7 +75,8 @@ pub enum Request {
     ConfirmMove(String, u64),
     /// `<id>` applies an edit of Redis without a test.
     SkipRedisTest(String),
-    /// `shop.mail/<time>` retries or removes the jobs of a queue that failed up to that time.
+    /// `shop.mail/<time>` retries or removes the jobs of a queue that failed up to that time, or cancels
+    /// one that stalls.
     FailedJobs(JobRequest),
     /// `<time>` sends a test message to each receiver.
     TestNotifications(Timestamp),
@@ -96,10 +98,13 @@ impl Request {
             (TRIGGER, &[_, name, id]) if is_native(part) => {
                 Self::Trigger(native_name(name), checked_id(id)?)
             }
-            (RETRY, _) if let Some(request) = JobRequest::parse(JobAction::Retry, &fields) => {
+            (RETRY, _) if let Some(request) = JobRequest::parse(JobAction::Retry, part) => {
                 Self::FailedJobs(request)
             }
-            (REMOVE, _) if let Some(request) = JobRequest::parse(JobAction::Remove, &fields) => {
+            (REMOVE, _) if let Some(request) = JobRequest::parse(JobAction::Remove, part) => {
+                Self::FailedJobs(request)
+            }
+            (CANCEL_JOB, _) if let Some(request) = JobRequest::parse(JobAction::Cancel, part) => {
                 Self::FailedJobs(request)
             }
             (RERUN, &[name, id]) => Self::Rerun(name.into(), checked_id(id)?),
@@ -174,6 +179,7 @@ impl Request {
             Self::FailedJobs(request) => match request.action {
                 JobAction::Retry => RETRY,
                 JobAction::Remove => REMOVE,
+                JobAction::Cancel => CANCEL_JOB,
             },
             Self::TestNotifications(_) => TEST_NOTIFICATIONS,
             Self::AbandonMove(..) => ABANDON_MOVE,
@@ -272,6 +278,9 @@ fn expected_form(annotation: &str) -> &'static str {
         REMOVE => {
             "<queue>/<time>[/<tenant>[/<job>[/<person>]]], such as \
              shop.mail/2026-11-23T03:20:00Z//41"
+        }
+        CANCEL_JOB => {
+            "<queue>/<time>/<tenant>/<job>[/<person>], such as shop.mail/2026-11-23T03:20:00Z//41"
         }
         SKIP_REDIS_TEST => "the id of the edit, as the condition Ready and cabloy plan name it",
         _ => "<role>/<id>, as the condition DataMoved names them",

@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::job_causes::Causes;
+use super::job_report::Cursor;
 use crate::foreign_text::ForeignText;
 use crate::syntax::is_default;
 
@@ -22,12 +24,25 @@ pub struct QueueReport {
     /// Reason why there may be more jobs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+    /// Where the agent has searched, if it has found no queue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub searched: Option<Keyspace>,
+}
+
+/// Place of the queues in Redis.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Keyspace {
+    /// Role of the server.
+    pub role: String,
+    /// Prefix of the keys.
+    pub prefix: String,
 }
 
 /// Jobs of one queue, for one tenant or for all.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub struct QueueCounts {
     /// Name as `<module>.<queue>`. A queue of another framework has its name in `BullMQ`.
     pub name: String,
@@ -49,7 +64,7 @@ pub struct QueueCounts {
     pub failed: u64,
     /// Failed jobs of the last hour that Redis keeps.
     pub failed_last_hour: u64,
-    /// Newest of these jobs.
+    /// Newest of these jobs, or a newer attempt that has failed.
     pub last_failure: Option<JobFailure>,
     /// Whether the queue is paused, for any of its tenants.
     pub paused: bool,
@@ -66,6 +81,38 @@ pub struct QueueCounts {
     /// Tenants whose jobs no worker has taken for five minutes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub stuck: Vec<String>,
+    /// Whether no job has succeeded since jobs or their attempts began to fail.
+    #[serde(skip_serializing_if = "is_default")]
+    pub failing: bool,
+    /// Job that has stalled most often, if that was at least twice.
+    pub stalling: Option<StallingJob>,
+    /// Oldest active job, if others have waited behind it for five minutes.
+    pub long_job: Option<LongJob>,
+    /// Whether the agent sees no events, as with Bull. Then a job that Redis does not keep leaves no trace.
+    #[serde(skip_serializing_if = "is_default")]
+    pub lacks_events: bool,
+}
+
+/// Job whose worker keeps vanishing.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct StallingJob {
+    /// Number of times that it has lost its worker.
+    pub stalls: u32,
+    /// Id in the queue of its tenant.
+    pub id: String,
+    /// See [`QueueCounts::tenant`].
+    pub tenant: Option<String>,
+}
+
+/// Job that a worker has had for a long time.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LongJob {
+    /// Time since the start of its attempt.
+    pub seconds: u64,
+    /// Id in the queue of its tenant.
+    pub id: String,
+    /// See [`QueueCounts::tenant`].
+    pub tenant: Option<String>,
 }
 
 /// Limit of `BullMQ` that holds jobs back.
@@ -120,6 +167,12 @@ pub struct FailedJobs {
     /// Reason why there may be more jobs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+    /// Errors of all selected jobs. Agents up to 0.5.0 do not count them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub causes: Option<Causes>,
+    /// Start of the next page, if older jobs follow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<Cursor>,
 }
 
 /// Job whose attempts have all failed.
@@ -150,7 +203,7 @@ pub struct JobDetails {
     pub added_at: Option<Timestamp>,
     /// Start of the last attempt.
     pub started_at: Option<Timestamp>,
-    /// Newest stack. A list has only its start.
+    /// Newest stack. A list has only its two ends.
     pub stack: Option<ForeignText<MAX_STACK>>,
 }
 
@@ -192,6 +245,7 @@ impl QueueReport {
             backlog: queues.iter().map(|queue| queue.backlog).sum(),
             queues,
             problem: None,
+            searched: None,
         }
     }
 }
@@ -216,6 +270,10 @@ impl QueueCounts {
             waiting_children,
             more_failed,
             limit,
+            failing,
+            stalling,
+            long_job,
+            lacks_events,
         } = other;
         self.backlog += backlog;
         self.waiting += waiting;
@@ -232,6 +290,10 @@ impl QueueCounts {
         self.more_failed |= more_failed;
         self.limit = self.limit.max(limit);
         self.stuck.extend(stuck);
+        self.failing |= failing;
+        self.stalling = self.stalling.take().max(stalling);
+        self.long_job = self.long_job.take().max(long_job);
+        self.lacks_events |= lacks_events;
     }
 }
 
@@ -271,6 +333,18 @@ mod tests {
                 at: Timestamp::from_second(seconds.into()).unwrap(),
                 message: "no stock".into(),
             }),
+            stalling: Some(StallingJob {
+                stalls: seconds.into(),
+                id: (9 - seconds).to_string(),
+                tenant: None,
+            }),
+            long_job: Some(LongJob {
+                seconds: seconds.into(),
+                id: (9 - seconds).to_string(),
+                tenant: None,
+            }),
+            failing: true,
+            lacks_events: true,
             limit: Some(limit),
             paused: true,
             serial: true,

@@ -8,7 +8,9 @@ mod failures;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use cabloy_crds::CabloyClusterStatus;
-use cabloy_crds::native_requests::{JobReceipt, JobRequest};
+use cabloy_crds::agent_config::Queues;
+use cabloy_crds::job_pattern::JobPattern;
+use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest};
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::problem::{Source, Trait};
 use cabloy_crds::resource::RestoredScheduleStatus;
@@ -160,43 +162,65 @@ pub fn removed_run_events(
     events.collect()
 }
 
-/// Returns an Event for each removal of failed jobs that has finished since the last file of the agents.
+/// Returns an Event for each removal or cancellation of jobs that has finished since the last file of the agents.
 #[must_use]
-pub fn job_removal_events(observed: &ObservedState) -> Vec<Event> {
-    let queues = observed.agent_file.iter().flat_map(|file| &file.queues);
-    let open: Vec<_> = queues.flat_map(|queues| &queues.removals).collect();
-    let receipts = observed
+pub fn job_events(observed: &ObservedState) -> Vec<Event> {
+    let open: Vec<_> = observed
+        .agent_file
+        .iter()
+        .flat_map(|file| &file.queues)
+        .flat_map(Queues::requests)
+        .collect();
+    observed
         .leader
         .iter()
-        .flat_map(|leader| &leader.job_receipts);
-    let finished = receipts.filter(|receipt| open.contains(&&receipt.request));
-    finished.map(job_removal_event).collect()
+        .flat_map(|leader| &leader.job_receipts)
+        .filter(|receipt| open.contains(&&receipt.request))
+        .filter_map(job_event)
+        .collect()
 }
 
-fn job_removal_event(receipt: &JobReceipt) -> Event {
+fn job_event(receipt: &JobReceipt) -> Option<Event> {
     let JobRequest {
-        jobs, until, by, ..
+        action,
+        jobs,
+        until,
+        by,
     } = &receipt.request;
     let person = by.as_deref().unwrap_or("an unnamed person");
-    let selector = [("tenant", &jobs.tenant), ("job", &jobs.id)]
-        .into_iter()
-        .filter_map(|(field, value)| Some(format!(", {field} {}", value.as_ref()?)));
-    let skipped = match receipt.skipped {
-        0 => String::new(),
-        count => format!("; kept for their flows or schedules: {count}"),
+    let selector: String = [
+        ("tenant", jobs.tenant.as_deref()),
+        ("job", jobs.id.as_deref()),
+        ("matching", jobs.pattern.as_ref().map(JobPattern::as_str)),
+    ]
+    .into_iter()
+    .filter_map(|(field, value)| Some(format!(", {field} {}", value?)))
+    .collect();
+    let selector = format!("queue {}{selector}", jobs.queue);
+    let (reason, action, note) = match action {
+        JobAction::Remove => {
+            let skipped = match receipt.skipped {
+                0 => String::new(),
+                count => format!("; kept for their flows or schedules: {count}"),
+            };
+            let note = format!(
+                "{person} has removed failed jobs: {} ({selector}, failed until {until}){skipped}",
+                receipt.count,
+            );
+            ("JobsRemoved", "RemoveJobs", note)
+        }
+        JobAction::Cancel if receipt.count > 0 => {
+            let note = format!("{person} has cancelled a job that stalls ({selector})");
+            ("JobCancelled", "CancelJob", note)
+        }
+        JobAction::Cancel | JobAction::Retry => return None,
     };
-    let note = format!(
-        "{person} has removed failed jobs: {} (queue {}{}, failed until {until}){skipped}",
-        receipt.count,
-        jobs.queue,
-        selector.collect::<String>()
-    );
-    change_event(
+    Some(change_event(
         EventType::Normal,
-        "JobsRemoved".into(),
-        "RemoveJobs",
+        reason.into(),
+        action,
         one_line(&note),
-    )
+    ))
 }
 
 /// Returns an Event for each new incident. These are the urgent problems of the operator, which no condition shows.

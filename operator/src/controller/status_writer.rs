@@ -169,13 +169,13 @@ async fn write_status(
     Ok(requeue)
 }
 
-/// Reports the removals of jobs whose receipts the agents' file has just got.
-pub(super) async fn publish_job_removals(
+/// Reports the removals and cancellations of jobs whose receipts the agents' file has just got.
+pub(super) async fn publish_job_events(
     identity: &ClusterRef,
     observed: &ObservedState,
     context: &Context,
 ) {
-    for event in events::job_removal_events(observed) {
+    for event in events::job_events(observed) {
         publish(identity, event, context).await;
     }
 }

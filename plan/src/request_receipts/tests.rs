@@ -308,18 +308,32 @@ fn a_rerun_stays_open_until_a_deploy_replaces_its_revision() {
 #[test]
 fn agents_get_a_request_for_jobs_until_a_leader_has_carried_it_out() {
     use cabloy_crds::native_requests::JobReceipt;
-    use cabloy_crds::object_names::{REMOVE, RETRY};
+    use cabloy_crds::object_names::{CANCEL_JOB, REMOVE, RETRY};
 
-    // An older agent reads only the first list, and would retry what it should remove.
-    for (annotation, lengths) in [(RETRY, (1, 0)), (REMOVE, (0, 1))] {
-        let mut world = World::with_request(annotation, "mail/2026-12-17T11:00:00Z");
+    // Older agents read only the first lists. They would retry what they should remove, and ignore a pattern.
+    for (annotation, request, lengths) in [
+        (RETRY, "mail/TIME", (1, 0, 0)),
+        (REMOVE, "mail/TIME", (0, 1, 0)),
+        (RETRY, "mail/match=ink/TIME", (0, 0, 1)),
+        (REMOVE, "mail/match=ink/TIME", (0, 0, 1)),
+        (CANCEL_JOB, "mail/TIME//7", (0, 0, 1)),
+    ] {
+        let request = request.replace("TIME", "2026-12-17T11:00:00Z");
+        let mut world = World::with_request(annotation, &request);
         world.spec["app"] = json!({"framework": "vona"});
         let queues = |world: &mut World| {
             world.reconcile();
             world.file().queues.clone().unwrap()
         };
         let open = queues(&mut world);
-        assert_eq!((open.retries.len(), open.removals.len()), lengths);
+        assert_eq!(
+            (
+                open.retries.len(),
+                open.removals.len(),
+                open.more_requests.len()
+            ),
+            lengths
+        );
         let receipt = JobReceipt {
             request: open.requests().next().unwrap().clone(),
             count: 3,

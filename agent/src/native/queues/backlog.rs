@@ -68,7 +68,8 @@ impl Queue {
         Conditions {
             failing_since: self
                 .counted
-                .is_failing
+                .counts
+                .failing
                 .then(|| self.conditions.failing_since.unwrap_or(now)),
             locked_at: if is_locked {
                 Some(now)
@@ -121,6 +122,8 @@ pub(super) fn evaluate(queues: &[Queue], framework: Framework, now: Timestamp) -
             serial,
             more_failed: counts.more_failed || may_be_trimmed,
             stuck,
+            stalling: queue.stalling_job(tenant),
+            long_job: queue.long_job(tenant),
             ..counts.clone()
         }
     });

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::queue_report::{QueueCounts, QueueReport};
+use cabloy_crds::queue_report::{Keyspace, QueueCounts, QueueReport};
 use http::StatusCode;
 use jiff::Timestamp;
 use tokio::sync::Mutex;
@@ -29,6 +29,7 @@ pub(crate) struct AllCounts {
     queues: Vec<QueueCounts>,
     /// Reason why there may be more jobs.
     problem: Option<String>,
+    keyspace: Option<Keyspace>,
 }
 
 /// What requests have read from Redis since the last count of all listed queues.
@@ -82,6 +83,10 @@ impl QueueCache {
             is_truncated: snapshot.is_truncated,
             queues: backlog::evaluate(&queues, loaded.file.app.framework, now),
             problem: snapshot.problem.clone(),
+            keyspace: loaded.file.queues.as_ref().map(|config| Keyspace {
+                role: config.role.clone(),
+                prefix: config.prefix.clone(),
+            }),
         })
     }
 }
@@ -145,7 +150,11 @@ pub(crate) fn report(
     let report = QueueReport::new(wanted.cloned(), by_tenant);
     match counts.problem.clone() {
         Some(problem) if report.backlog == 0 => Err(unavailable(problem)),
-        problem => Ok(QueueReport { problem, ..report }),
+        problem => Ok(QueueReport {
+            problem,
+            searched: counts.keyspace.filter(|_| queues.is_empty()),
+            ..report
+        }),
     }
 }
 

@@ -1,146 +1,247 @@
-//! Lists failed jobs.
+//! Lists failed jobs, one page at a time, and counts the causes of all.
 //!
-//! A queue may have very many failed jobs, each with large data and a large error. So only the newest ones are read,
-//! and only the start of each text leaves Redis.
+//! A queue may have very many failed jobs. Without a pattern, the cost does not depend on their number: a page and a
+//! sample are read by rank. A pattern needs the error of each job.
 
 use std::cmp::Reverse;
+use std::time::{Duration, Instant};
 
-use cabloy_crds::enums::Framework;
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::job_causes::{Causes, SAMPLE_SIZE, sample_ranks};
+use cabloy_crds::job_pattern::JobPattern;
+use cabloy_crds::job_report::{Cursor, Job};
 use cabloy_crds::native_requests::JobSelector;
-use cabloy_crds::queue_report::{FailedJob, FailedJobs, JobDetails, JobFailure, MAX_STACK};
+use cabloy_crds::queue_report::FailedJobs;
 use jiff::Timestamp;
-use redis::{AsyncCommands as _, RedisResult, Script};
+use redis::{AsyncCommands as _, RedisResult};
 
-use super::CountError;
-use super::backlog::split_name;
+use super::jobs::{MAX_LISTED_STACK, read_job, selected_queues, with_id};
 use super::store::{JOBS_ARE_MOVING, QueueStore};
-use crate::bullmq::events::MAX_TEXT;
+use super::{CountError, errors};
 use crate::config::files::LoadedConfig;
-use crate::redis::dial::Connection;
 use crate::redis::role_connections::RoleConnections;
 
 /// Maximum number of jobs in a list.
-const MAX_JOBS: u8 = 100;
+const PAGE_SIZE: usize = 100;
 
-/// Maximum number of characters in the stack of a job in a list.
-const MAX_LISTED_STACK: usize = 500;
+/// Maximum time of a search. The command waits 15 s for an answer.
+const MAX_SEARCH_TIME: Duration = Duration::from_secs(10);
 
-/// Returns whether this queue of `BullMQ` can have selected jobs.
-pub(super) fn selects(jobs: &JobSelector, queue: &str, framework: Framework) -> bool {
-    let (tenant, name) = split_name(queue, framework);
-    name == jobs.queue && (jobs.tenant.is_none() || jobs.tenant.as_deref() == tenant)
+/// Failed job with the number of its queue. The order is that of a list: the newest comes first.
+type Entry = Reverse<(i64, Reverse<usize>, String)>;
+
+/// What is known about the selected jobs before those of the page are read.
+#[derive(Default)]
+struct Selection {
+    total: u64,
+    oldest: Option<i64>,
+    /// First jobs after the cursor. One more than a page shows that another page follows.
+    page: Vec<Entry>,
+    sample: Vec<ForeignText>,
+    is_partial: bool,
 }
 
-/// Returns the names in `BullMQ` of all queues that can have selected jobs.
-pub(super) async fn selected_queues(
-    store: &mut QueueStore<'_>,
-    jobs: &JobSelector,
-) -> Result<Vec<String>, CountError> {
-    let mut names: Vec<_> = store.entries().await?.into_keys().collect();
-    let unlisted = store.find_unlisted(&jobs.queue, &names).await?;
-    names.extend(unlisted);
-    names.retain(|queue| selects(jobs, queue, store.framework));
-    Ok(names)
+impl Selection {
+    fn add_to_page(&mut self, queue: usize, jobs: impl IntoIterator<Item = (String, i64)>) {
+        let entries = jobs
+            .into_iter()
+            .map(|(id, at)| Reverse((at, Reverse(queue), id)));
+        self.page.extend(entries);
+        self.page.sort();
+        self.page.truncate(PAGE_SIZE + 1);
+    }
 }
 
-/// Returns the newest of the selected jobs.
+/// Returns the newest of the selected jobs, or those that follow the cursor.
 pub(crate) async fn list(
     connections: &RoleConnections,
     loaded: &LoadedConfig,
     jobs: &JobSelector,
+    after: Option<Cursor>,
 ) -> Result<FailedJobs, CountError> {
     let mut store = QueueStore::open(connections, loaded).await?;
-    let names = selected_queues(&mut store, jobs).await?;
-    let read = read_failed_jobs(&mut store, &names, jobs.id.as_deref()).await;
-    read.map_err(|error| store.error(&error))
+    let queues = selected_queues(&mut store, jobs).await?;
+    let read = match &jobs.id {
+        Some(id) => failed_with_id(&mut store, &queues, id).await,
+        None => read_page(&mut store, &queues, jobs.pattern.as_ref(), after).await,
+    };
+    let mut failed = read.map_err(|error| store.error(&error))?;
+    if store.is_moving {
+        failed.problem = Some(JOBS_ARE_MOVING.to_owned());
+    }
+    Ok(failed)
 }
 
-async fn read_failed_jobs(
+async fn failed_with_id(
     store: &mut QueueStore<'_>,
     queues: &[String],
-    id: Option<&str>,
+    id: &str,
 ) -> RedisResult<FailedJobs> {
-    let prefix = &store.config.prefix;
-    let connection = &mut store.client.connection;
-    let time = |at| Timestamp::from_millisecond(at).unwrap_or_default();
-    let mut report = FailedJobs {
-        problem: store.is_moving.then(|| JOBS_ARE_MOVING.to_owned()),
+    let found = with_id(store, queues, id).await?;
+    let mut jobs: Vec<_> = found.into_iter().filter_map(Job::into_failed).collect();
+    jobs.sort_by_key(|job| Reverse(job.failure.at));
+    Ok(FailedJobs {
+        total: jobs.len() as u64,
+        oldest: jobs.last().map(|job| job.failure.at),
+        jobs,
         ..FailedJobs::default()
-    };
-    let mut newest = Vec::new();
-    for queue in queues {
-        let set = format!("{prefix}:{queue}:failed");
-        let (total, oldest_job, newest_jobs) = read_ends(connection, &set, id).await?;
-        report.total += total;
-        report.oldest = oldest_job
-            .iter()
-            .map(|(_, at)| time(*at))
-            .chain(report.oldest)
-            .min();
-        newest.extend(
-            newest_jobs
-                .into_iter()
-                .map(|(id, at)| (Reverse(at), queue, id)),
-        );
-        newest.sort();
-        newest.truncate(MAX_JOBS.into());
-    }
-
-    let max_stack = if id.is_some() {
-        MAX_STACK
-    } else {
-        MAX_LISTED_STACK
-    };
-    let script = Script::new(include_str!("read_job.lua"));
-    for (Reverse(at), queue, id) in newest {
-        let mut call = script.key(format!("{prefix}:{queue}:{id}"));
-        // The filter needs the end of a URL to find its password, so it gets more than it keeps.
-        call.arg(MAX_TEXT).arg(2 * max_stack);
-        let fields: Vec<Vec<u8>> = call.invoke_async(connection).await?;
-        let mut fields = fields.iter().map(|field| String::from_utf8_lossy(field));
-        let [reason, name, attempts, added_at, started_at, stack] =
-            std::array::from_fn(|_| fields.next().unwrap_or_default());
-        report.jobs.push(FailedJob {
-            id,
-            tenant: split_name(queue, store.framework).0.map(str::to_owned),
-            failure: JobFailure {
-                at: time(at),
-                message: ForeignText::line(&reason),
-            },
-            details: JobDetails {
-                name: (!name.is_empty()).then(|| ForeignText::line(&name)),
-                attempts: attempts.parse().ok(),
-                added_at: added_at.parse().ok().map(time),
-                started_at: started_at.parse().ok().map(time),
-                stack: (!stack.is_empty()).then(|| ForeignText::with_limit(&stack, max_stack)),
-            },
-        });
-    }
-    Ok(report)
+    })
 }
 
-/// IDs of jobs, each with the time of its failure in milliseconds.
-type Failures = Vec<(String, i64)>;
+async fn read_page(
+    store: &mut QueueStore<'_>,
+    queues: &[String],
+    pattern: Option<&JobPattern>,
+    after: Option<Cursor>,
+) -> RedisResult<FailedJobs> {
+    let mut selection = match pattern {
+        Some(pattern) => search(store, queues, pattern, after).await?,
+        None => select_all(store, queues, after).await?,
+    };
+    let next = next_cursor(&selection.page, after);
+    selection.page.truncate(PAGE_SIZE);
 
-/// Returns the size of a set of failed jobs, its oldest job, and its newest jobs. With `id`, only that job counts.
-async fn read_ends(
-    connection: &mut Connection,
-    set: &str,
-    id: Option<&str>,
-) -> RedisResult<(u64, Failures, Failures)> {
-    let Some(id) = id else {
-        return redis::pipe()
-            .zcard(set)
-            .zrange_withscores(set, 0, 0)
-            .zrange_withscores(set, -isize::from(MAX_JOBS), -1)
-            .query_async(connection)
-            .await;
-    };
-    let failed_at: Option<i64> = connection.zscore(set, id).await?;
-    let Some(failed_at) = failed_at else {
-        return Ok((0, Vec::new(), Vec::new()));
-    };
-    let job = (id.to_owned(), failed_at);
-    Ok((1, vec![job.clone()], vec![job]))
+    let mut jobs = Vec::new();
+    for Reverse((_, Reverse(queue), id)) in &selection.page {
+        let job = read_job(store, &queues[*queue], id, MAX_LISTED_STACK).await?;
+        jobs.extend(job.and_then(Job::into_failed));
+    }
+    Ok(FailedJobs {
+        total: selection.total,
+        oldest: selection
+            .oldest
+            .and_then(|at| Timestamp::from_millisecond(at).ok()),
+        jobs,
+        problem: selection.is_partial.then(|| {
+            "the search has run out of time, and has read only the oldest jobs".to_owned()
+        }),
+        causes: Some(Causes::of(&selection.sample, selection.total)),
+        next,
+    })
+}
+
+/// Returns the place after this page, if a job follows.
+fn next_cursor(page: &[Entry], after: Option<Cursor>) -> Option<Cursor> {
+    page.get(PAGE_SIZE)?;
+    let Reverse((at, ..)) = page[PAGE_SIZE - 1];
+    let on_this_page = page[..PAGE_SIZE]
+        .iter()
+        .filter(|entry| entry.0.0 == at)
+        .count() as u64;
+    let on_earlier_pages = after
+        .filter(|cursor| cursor.at == at)
+        .map_or(0, |cursor| cursor.listed);
+    Some(Cursor {
+        at,
+        listed: on_earlier_pages + on_this_page,
+    })
+}
+
+async fn select_all(
+    store: &mut QueueStore<'_>,
+    queues: &[String],
+    mut after: Option<Cursor>,
+) -> RedisResult<Selection> {
+    let mut selection = Selection::default();
+    let mut sizes = Vec::new();
+    for (number, queue) in queues.iter().enumerate() {
+        let set = store.root(queue) + "failed";
+        let connection = &mut store.client.connection;
+        let at = after.map_or(i64::MAX, |cursor| cursor.at);
+        let (size, oldest, up_to_cursor, at_cursor): (u64, Vec<(String, i64)>, u64, u64) =
+            redis::pipe()
+                .zcard(&set)
+                .zrange_withscores(&set, 0, 0)
+                .zcount(&set, "-inf", at)
+                .zcount(&set, at, at)
+                .query_async(connection)
+                .await?;
+        sizes.push(size);
+        selection.total += size;
+        selection.oldest = oldest
+            .iter()
+            .map(|(_, at)| *at)
+            .chain(selection.oldest)
+            .min();
+
+        let mut unlisted = up_to_cursor;
+        if let Some(cursor) = &mut after {
+            let listed = cursor.listed.min(at_cursor);
+            cursor.listed -= listed;
+            unlisted = unlisted.saturating_sub(listed);
+        }
+        if let Some(last) = unlisted.checked_sub(1) {
+            let [first, last] = [last.saturating_sub(PAGE_SIZE as u64), last]
+                .map(|rank| isize::try_from(rank).unwrap_or(isize::MAX));
+            let jobs: Vec<(String, i64)> = connection.zrange_withscores(&set, first, last).await?;
+            selection.add_to_page(number, jobs);
+        }
+    }
+
+    // The sets of all tenants count as one, so each has its share of the sample.
+    let mut start = 0;
+    for (queue, size) in queues.iter().zip(sizes) {
+        let ranks: Vec<_> = sample_ranks(selection.total)
+            .filter(|rank| (start..start + size).contains(rank))
+            .map(|rank| rank - start)
+            .collect();
+        start += size;
+        let root = store.root(queue);
+        let failures = errors::at_ranks(&mut store.client.connection, &root, &ranks).await?;
+        selection
+            .sample
+            .extend(failures.iter().map(errors::Failure::error));
+    }
+    Ok(selection)
+}
+
+async fn search(
+    store: &mut QueueStore<'_>,
+    queues: &[String],
+    pattern: &JobPattern,
+    after: Option<Cursor>,
+) -> RedisResult<Selection> {
+    let deadline = Instant::now() + MAX_SEARCH_TIME;
+    let mut selection = Selection::default();
+    let mut sample_step = 1;
+    let mut listed_at_cursor = after.map_or(0, |cursor| cursor.listed);
+    for (number, queue) in queues.iter().enumerate() {
+        let root = store.root(queue);
+        let mut at_cursor = Vec::new();
+        let mut rank = 0;
+        while !selection.is_partial {
+            let batch = errors::batch(&mut store.client.connection, &root, rank).await?;
+            if batch.is_empty() {
+                break;
+            }
+            rank += batch.len() as u64;
+            let mut older = Vec::new();
+            for failure in batch.into_iter().filter(|failure| failure.matches(pattern)) {
+                if selection.total.is_multiple_of(sample_step) {
+                    selection.sample.push(failure.error());
+                }
+                selection.total += 1;
+                selection.oldest = selection.oldest.into_iter().chain([failure.at]).min();
+                match after {
+                    Some(cursor) if failure.at > cursor.at => {}
+                    Some(cursor) if failure.at == cursor.at => {
+                        at_cursor.push((failure.id, failure.at));
+                    }
+                    _ => older.push((failure.id, failure.at)),
+                }
+            }
+            selection.add_to_page(number, older);
+            // The number of matches is unknown until the end, so the sample gets thinner as it grows.
+            if selection.sample.len() as u64 > 2 * SAMPLE_SIZE {
+                selection.sample = selection.sample.into_iter().step_by(2).collect();
+                sample_step *= 2;
+            }
+            selection.is_partial = Instant::now() > deadline;
+        }
+        while listed_at_cursor > 0 && at_cursor.pop().is_some() {
+            listed_at_cursor -= 1;
+        }
+        selection.add_to_page(number, at_cursor);
+    }
+    Ok(selection)
 }

@@ -1,4 +1,4 @@
-//! Reads the data of a failed job, for the command `cabloy-agent job`.
+//! Reads the data of a job, for the command `cabloy-agent job`.
 //!
 //! The data often has names and addresses, and the agent's port needs no password. So only a command in the pod reads
 //! it. The right to run one there also gives the password of Redis.
@@ -13,15 +13,15 @@ use redis::Script;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::CountError;
-use super::failed_jobs::selected_queues;
+use super::jobs::selected_queues;
 use super::store::QueueStore;
 use crate::config::files::{self, AppRedis};
 use crate::redis::role_connections::RoleConnections;
 
-/// Returns the start of a job's data and its whole length, or nothing if the job is not among the failed ones.
-const READ: &str = "if not redis.call('ZSCORE', KEYS[1], ARGV[1]) then return false end
-local data = redis.call('HGET', KEYS[2], 'data') or ''
-return {string.sub(data, 1, ARGV[2]), #data}";
+/// Returns the start of a job's data and its whole length, or nothing if there is no such job.
+const READ: &str = "local data = redis.pcall('HGET', KEYS[1], 'data')
+if type(data) ~= 'string' then return false end
+return {string.sub(data, 1, ARGV[1]), #data}";
 
 /// Reason why the data cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -32,9 +32,9 @@ pub enum JobDataError {
     /// The queues are not watched, or their server does not work.
     #[error("{0}")]
     Queues(String),
-    /// No selected queue has that job among its failed ones.
-    #[error("Redis keeps no such failed job: it may have been retried or removed")]
-    NotFailed,
+    /// No selected queue has that job.
+    #[error("Redis keeps no such job")]
+    NoSuchJob,
     /// The id is not unique.
     #[error("several tenants have a job with this id: write --tenant")]
     SeveralTenants,
@@ -46,10 +46,10 @@ impl From<CountError> for JobDataError {
     }
 }
 
-/// Reads the data of one failed job from the server that the agent with these folders uses.
+/// Reads the data of one job from the server that the agent with these folders uses.
 ///
 /// # Errors
-/// The files or Redis cannot be read, or `job` does not select exactly one failed job.
+/// The files or Redis cannot be read, or `job` does not select exactly one job.
 pub async fn read(
     config_dir: &Path,
     boot_dir: Option<&Path>,
@@ -61,14 +61,13 @@ pub async fn read(
         JobDataError::Config(problems.collect::<Vec<_>>().join("; "))
     })?;
     let mut store = QueueStore::open(&RoleConnections::default(), &loaded).await?;
-    let id = job.id.as_deref().ok_or(JobDataError::NotFailed)?;
+    let id = job.id.as_deref().ok_or(JobDataError::NoSuchJob)?;
 
     let script = Script::new(READ);
     let mut found = None;
     for queue in selected_queues(&mut store, job).await? {
-        let root = format!("{}:{queue}:", store.config.prefix);
-        let mut call = script.key(format!("{root}failed"));
-        call.key(format!("{root}{id}")).arg(id).arg(MAX_JOB_DATA);
+        let mut call = script.key(store.root(&queue) + id);
+        call.arg(MAX_JOB_DATA);
         let read = call.invoke_async(&mut store.client.connection).await;
         let stored: Option<(Vec<u8>, usize)> = read.map_err(|error| store.error(&error))?;
         if stored.is_some() && found.is_some() {
@@ -76,7 +75,7 @@ pub async fn read(
         }
         found = found.or(stored);
     }
-    let (start, length) = found.ok_or(JobDataError::NotFailed)?;
+    let (start, length) = found.ok_or(JobDataError::NoSuchJob)?;
     let stored = JobData {
         data: String::from_utf8_lossy(&start).into_owned(),
         data_is_cut: length > start.len(),

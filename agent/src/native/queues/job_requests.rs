@@ -1,4 +1,4 @@
-//! Retries and removes failed jobs on request.
+//! Retries, removes and cancels jobs on request.
 //!
 //! A script blocks all other clients of Redis, so it handles one batch at a time. A large request takes several rounds.
 
@@ -9,20 +9,23 @@ use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest};
 use jiff::Timestamp;
 use redis::{RedisResult, Script};
 
-use super::CountError;
 use super::backlog::Queue;
-use super::failed_jobs::selects;
+use super::jobs::selects;
 use super::store::QueueStore;
-
-/// Maximum number of jobs in one call of a script.
-const BATCH: u64 = 100;
+use super::{CountError, errors};
 
 /// Maximum number of calls for a queue in one round.
 const MAX_BATCHES: usize = 100;
 
 const RETRY: &str = concat!(
     include_str!("../../bullmq/paused.lua"),
+    include_str!("../../bullmq/stalls.lua"),
     include_str!("retry.lua")
+);
+
+const CANCEL: &str = concat!(
+    include_str!("../../bullmq/stalls.lua"),
+    include_str!("cancel.lua")
 );
 
 const REMOVE: &str = concat!(
@@ -48,8 +51,11 @@ struct Progress {
 #[derive(Debug, Default)]
 struct Pass {
     handled: u64,
-    /// These are the queue's oldest jobs, so the next batch begins after them.
+    /// Selected jobs that a flow or a schedule needs.
     skipped: u64,
+    /// Jobs that stay for any reason. They are the queue's oldest ones, so the next batch begins after them.
+    passed: u64,
+    is_finished: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,6 +99,8 @@ impl JobRequests {
                 Err(error) => {
                     tracing::debug!(jobs = ?progress.request.jobs, %error, "a request has failed");
                     first_error.get_or_insert(error);
+                    // After a failover, the new master may still have jobs of a finished pass.
+                    progress.passes.clear();
                     Stage::Waiting
                 }
             };
@@ -158,7 +166,7 @@ impl Progress {
         }
         let mut is_complete = true;
         for queue in selected {
-            if queue.counted.counts.failed > 0 {
+            if action == JobAction::Cancel || queue.counted.counts.failed > 0 {
                 let advanced = self.advance_in(store, &queue.name).await;
                 is_complete &= advanced.map_err(|error| store.error(&error))?;
             }
@@ -169,55 +177,79 @@ impl Progress {
 
         let confirmed = store.client.connection.ensure_no_failover().await;
         confirmed.map_err(|error| store.error(&error))?;
-        tracing::info!(
-            ?action,
-            ?jobs,
-            self.count,
-            "finished a request for failed jobs"
-        );
+        tracing::info!(?action, ?jobs, self.count, "finished a request for jobs");
         Ok(Stage::Finished)
     }
 
     /// Handles the jobs of one queue. Returns whether none is left for the next round.
     async fn advance_in(&mut self, store: &mut QueueStore<'_>, queue: &str) -> RedisResult<bool> {
-        let JobRequest {
-            action,
-            jobs,
-            until,
-            ..
-        } = &self.request;
-        let root = format!("{}:{queue}:", store.config.prefix);
-        let script = Script::new(match action {
-            JobAction::Retry => RETRY,
-            JobAction::Remove => REMOVE,
-        });
-        let connection = &mut store.client.connection;
+        let JobRequest { jobs, until, .. } = &self.request;
+        let root = store.root(queue);
         let pass = self.passes.entry(queue.to_owned()).or_default();
         for _ in 0..MAX_BATCHES {
-            let mut call = script.arg(&root);
-            call.arg(until.as_millisecond()).arg(BATCH);
-            let (count, skipped): (u64, u64) = match action {
-                JobAction::Retry => {
-                    call.arg(store.framework != Framework::Cabloy4)
-                        .arg(&jobs.id);
-                    (call.invoke_async(connection).await?, 0)
-                }
-                JobAction::Remove => {
-                    call.arg(pass.skipped).arg(&jobs.id);
-                    call.invoke_async(connection).await?
-                }
+            if pass.is_finished {
+                break;
+            }
+            let (ids, read) = if let Some(id) = &jobs.id {
+                (vec![id.clone()], 1)
+            } else {
+                let connection = &mut store.client.connection;
+                let mut batch = errors::batch(connection, &root, pass.passed).await?;
+                batch.retain(|failure| failure.at <= until.as_millisecond());
+                let read = batch.len() as u64;
+                batch.retain(|failure| jobs.pattern.iter().all(|pattern| failure.matches(pattern)));
+                (batch.into_iter().map(|failure| failure.id).collect(), read)
             };
+            let (count, skipped) = act(store, &self.request, &root, &ids).await?;
             self.count += count;
             pass.handled += count;
             pass.skipped += skipped;
-            if count + skipped < BATCH {
-                if pass.handled == 0 || pass.skipped == 0 {
-                    return Ok(true);
-                }
-                // A parent that has just been removed may have kept its children.
+            pass.passed += read - count;
+            if read > 0 && jobs.id.is_none() {
+                continue;
+            }
+            if pass.handled > 0 && pass.passed > 0 {
+                // A parent that has just been removed may have kept its children. And if the app has removed jobs
+                // meanwhile, others have moved to ranks that this pass had left behind.
                 *pass = Pass::default();
+            } else {
+                pass.is_finished = true;
             }
         }
-        Ok(false)
+        Ok(pass.is_finished)
+    }
+}
+
+/// Runs the script of a request for these jobs. Returns the numbers of handled and of skipped ones.
+async fn act(
+    store: &mut QueueStore<'_>,
+    request: &JobRequest,
+    root: &str,
+    ids: &[String],
+) -> RedisResult<(u64, u64)> {
+    let Some(first) = ids.first() else {
+        return Ok((0, 0));
+    };
+    let connection = &mut store.client.connection;
+    let until = request.until.as_millisecond();
+    match request.action {
+        JobAction::Retry => {
+            let has_marker = store.framework != Framework::Cabloy4;
+            let script = Script::new(RETRY);
+            let call = script.arg((root, until, has_marker, ids));
+            Ok((call.invoke_async(connection).await?, 0))
+        }
+        JobAction::Remove => {
+            let script = Script::new(REMOVE);
+            script
+                .arg((root, until, ids))
+                .invoke_async(connection)
+                .await
+        }
+        JobAction::Cancel => {
+            let script = Script::new(CANCEL);
+            let call = script.key(format!("{root}{first}"));
+            Ok((call.invoke_async(connection).await?, 0))
+        }
     }
 }

@@ -1,9 +1,8 @@
--- Deletes the oldest failed jobs, in one batch. Returns the numbers of deleted and of skipped jobs.
---   ARGV  start of the queue's keys, last time of a failure in ms, maximum number of jobs, number of jobs that earlier
---         batches have skipped, and perhaps the id of one job
+-- Deletes failed jobs. Returns the numbers of deleted and of skipped jobs.
+--   ARGV  start of the queue's keys, last time of a failure in ms, and the ids
 ---@diagnostic disable: undefined-global
----@type string, string, string, string, string?
-local root, last, batch, first, only = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
+---@type string, string
+local root, last = ARGV[1], ARGV[2]
 local failed = root .. 'failed'
 
 --- Number of children above which a parent stays without a look at them, so that the script remains short.
@@ -44,12 +43,13 @@ local function is_needed(id)
 end
 
 local deleted, skipped = 0, 0
-for _, id in ipairs(only and {only} or redis.call('ZRANGE', failed, first, tonumber(first) + tonumber(batch) - 1)) do
+for index = 3, #ARGV do
+  local id = ARGV[index]
   local at = tonumber(redis.call('ZSCORE', failed, id))
-  if not at or at > tonumber(last) then break end
-  if is_needed(id) then
+  local is_selected = at and at <= tonumber(last)
+  if is_selected and is_needed(id) then
     skipped = skipped + 1
-  else
+  elseif is_selected then
     -- Redis does not roll back, so a missing permission must show before the job has lost its data.
     redis.call('ZREM', failed, '')
     end_deduplication(id)
@@ -57,7 +57,7 @@ for _, id in ipairs(only and {only} or redis.call('ZRANGE', failed, first, tonum
     redis.call('ZREM', failed, id)
     deleted = deleted + 1
     -- Without this event, the last one would be a failure, and counts.lua would report the queue as failing.
-    if redis.call('EXISTS', failed) == 0 then
+    if redis.call('EXISTS', failed) == 0 and redis.call('EXISTS', root .. 'events') == 1 then
       redis.call('XADD', root .. 'events', '*', 'event', 'removed', 'jobId', id, 'prev', 'failed', 'last', '1')
     end
   end

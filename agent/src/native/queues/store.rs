@@ -85,6 +85,11 @@ impl<'a> QueueStore<'a> {
         }
     }
 
+    /// Returns the start of the keys of a queue.
+    pub(super) fn root(&self, queue: &str) -> String {
+        format!("{}:{queue}:", self.config.prefix)
+    }
+
     pub(super) fn key(&self) -> String {
         list_key(&self.config.prefix)
     }

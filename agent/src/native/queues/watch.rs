@@ -60,13 +60,13 @@ pub(crate) struct QueueFindings {
 }
 
 impl QueueFindings {
-    /// Returns the queues in which jobs have failed in the last hour, the newest failure first.
+    /// Returns the queues in which jobs or attempts have failed in the last hour, the newest failure first.
     pub(crate) fn with_failures(&self) -> Vec<QueueCounts> {
         let mut queues: Vec<_> = self
             .counts
             .iter()
             .flat_map(|counts| counts.iter())
-            .filter(|queue| queue.failed_last_hour > 0)
+            .filter(|queue| queue.last_failure.is_some())
             .collect();
         queues.sort_by_key(|queue| Reverse(&queue.last_failure));
         queues.into_iter().take(MAX_WARNINGS).cloned().collect()
@@ -150,7 +150,7 @@ async fn poll(
     }
     for (verb, result) in [
         ("watched", searched.and(saved)),
-        ("retried or removed", requested),
+        ("retried, removed or cancelled", requested),
         ("removed", removed),
     ] {
         if let Err(error) = result {
@@ -238,7 +238,7 @@ async fn update_conditions(
     store.write(&changes).await
 }
 
-/// Returns the warnings about stuck and failing queues. `totals` has their counts, summed over the tenants.
+/// Returns the problems of queues and of single jobs. `totals` has their counts, summed over the tenants.
 fn warnings(
     store: &QueueStore<'_>,
     queues: &[Queue],
@@ -254,8 +254,15 @@ fn warnings(
         .iter()
         .filter(|queue| !store.is_schedule_queue(&queue.name));
     let failing = failing_warnings(job_queues, framework, now);
+    let stalling = totals.iter().filter_map(QueueCounts::stalling_warning);
+    let long = totals.iter().filter_map(QueueCounts::long_job_hint);
 
-    let mut warnings: Vec<_> = stuck.chain(failing).take(MAX_WARNINGS).collect();
+    let mut warnings: Vec<_> = stalling
+        .chain(stuck)
+        .chain(failing)
+        .chain(long)
+        .take(MAX_WARNINGS)
+        .collect();
     warnings.sort();
     warnings
 }

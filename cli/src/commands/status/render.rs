@@ -700,11 +700,7 @@ queue   [#####---------------] 25%   50000/200000   12s
                 "cabloy queues 'a&b' --failed",
                 "/failed?name=a%26b",
             ),
-            (
-                "too large",
-                "cabloy queues mails --failed",
-                "/failed?name=mails",
-            ),
+            ("too large", "cabloy queues mails", "/jobs?name=mails"),
             (
                 "it answers 503",
                 "kubectl describe pod shop-web-7d9c6-m8r1t",

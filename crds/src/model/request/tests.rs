@@ -29,6 +29,7 @@ fn each_documented_request_is_read_and_written_to_its_annotation() {
         queue: "shop.mail".into(),
         tenant: Some("acme".into()),
         id: Some("7".into()),
+        pattern: None,
     };
     let of_jobs =
         |action| Request::FailedJobs(JobRequest::new(action, jobs.clone(), at(TO), "mei"));
@@ -104,10 +105,10 @@ fn an_error_quotes_at_most_80_bytes_and_cuts_no_character() {
 }
 
 #[test]
-fn a_field_of_a_retry_has_at_most_256_bytes() {
+fn a_field_of_a_retry_has_at_most_4096_bytes() {
     let retry = |length| parse(RETRY, &format!("mail/TO/acme/{}", "7".repeat(length)));
-    assert!(retry(256).is_ok());
-    assert!(retry(257).is_err());
+    assert!(retry(4_096).is_ok());
+    assert!(retry(4_097).is_err());
 }
 
 #[test]

@@ -33,6 +33,10 @@ pub(super) fn outdated_leader(
 /// Returns whether the resource has a setting or a request that needs this feature.
 fn is_used(feature: Feature, observed: &ObservedState, validated: &ValidatedCluster) -> bool {
     let any_schedule = |uses: fn(&Schedule) -> bool| validated.schedules.iter().any(uses);
+    let queues = observed
+        .agent_file
+        .as_ref()
+        .and_then(|file| file.queues.as_ref());
     match feature {
         Feature::Cancel => any_schedule(|schedule| schedule.cancel.is_some()),
         Feature::Headers => validated.headers().next().is_some(),
@@ -52,11 +56,8 @@ fn is_used(feature: Feature, observed: &ObservedState, validated: &ValidatedClus
                     .any(|receiver| !receiver.mentions.is_empty())
         }),
         Feature::Dismiss => any_schedule(|schedule| schedule.dismiss.is_some()),
-        Feature::JobRemoval => observed
-            .agent_file
-            .as_ref()
-            .and_then(|file| file.queues.as_ref())
-            .is_some_and(|queues| !queues.removals.is_empty()),
+        Feature::JobRemoval => queues.is_some_and(|queues| !queues.removals.is_empty()),
+        Feature::JobStates => queues.is_some_and(|queues| !queues.more_requests.is_empty()),
         // The resource does not ask for these. The command or the test that needs one says that it is missing.
         Feature::Repairs | Feature::ConnectionTests | Feature::NativeWork => false,
     }

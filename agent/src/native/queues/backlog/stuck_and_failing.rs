@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::{QueueCounts, QueueLimit};
+use cabloy_crds::queue_report::{LongJob, QueueCounts, QueueLimit, StallingJob};
 use cabloy_crds::texts::EN;
 use jiff::{SignedDuration, Timestamp};
 
@@ -17,6 +17,9 @@ use crate::bullmq::queue_state::Counted;
 
 /// Time after which jobs without a worker, or jobs that keep failing, cause a warning. The messages name it too.
 const STUCK_AFTER: SignedDuration = SignedDuration::from_mins(5);
+
+/// Number of stalls from which on a job causes a warning. Any job may lose its worker once, in a deploy.
+const REPEATED_STALLS: u32 = 2;
 
 /// Maximum number of tenants that a warning names.
 const MAX_NAMED: usize = 5;
@@ -56,6 +59,30 @@ impl Queue {
             .is_some_and(|since| now.duration_since(since) >= STUCK_AFTER)
     }
 
+    pub(super) fn stalling_job(&self, tenant: Option<&str>) -> Option<StallingJob> {
+        let job = self.counted.most_stalled.as_ref()?;
+        (job.stalls >= REPEATED_STALLS).then(|| StallingJob {
+            tenant: tenant.map(str::to_owned),
+            ..job.clone()
+        })
+    }
+
+    /// Returns the job that has kept a live worker from the waiting ones.
+    pub(super) fn long_job(&self, tenant: Option<&str>) -> Option<LongJob> {
+        let job = self.counted.oldest_active.as_ref()?;
+        let counts = &self.counted.counts;
+        let waited = counts.oldest_seconds?.min(job.seconds);
+        let is_throttled = counts.paused || counts.limit == Some(QueueLimit::RateLimit);
+        if waited < STUCK_AFTER.unsigned_abs().as_secs() || is_throttled || !self.counted.has_worker
+        {
+            return None;
+        }
+        Some(LongJob {
+            tenant: tenant.map(str::to_owned),
+            ..job.clone()
+        })
+    }
+
     fn keeps_failing(&self, now: Timestamp) -> bool {
         self.conditions
             .failing_since
@@ -76,8 +103,14 @@ pub(in crate::native::queues) fn failing_warnings<'a>(
         let error = failure
             .map(|failure| EN.job_error(failure))
             .unwrap_or_default();
+        // Jobs that wait for their next attempt are not among the failed ones.
+        let option = if queue.counted.counts.failed_last_hour > 0 {
+            " --failed"
+        } else {
+            ""
+        };
         let message = format!(
-            "no job has succeeded for 5 minutes; see cabloy queues {} --failed: {error}",
+            "no job has succeeded for 5 minutes; see cabloy queues {}{option}: {error}",
             cabloy_crds::shell::quoted(&name)
         );
         problems.insert(
@@ -162,6 +195,54 @@ mod tests {
     }
 
     #[test]
+    fn a_job_is_long_only_if_others_have_waited_five_minutes_behind_it() {
+        type Change = fn(&mut Counted);
+        let changes: [(Change, bool); 6] = [
+            (|_| {}, true),
+            (|counted| counted.counts.oldest_seconds = Some(299), false),
+            (|counted| counted.counts.oldest_seconds = None, false),
+            (
+                |counted| counted.oldest_active.as_mut().unwrap().seconds = 299,
+                false,
+            ),
+            (|counted| counted.counts.paused = true, false),
+            (|counted| counted.has_worker = false, false),
+        ];
+        for (index, (change, is_long)) in changes.into_iter().enumerate() {
+            let mut queue = queue("acme||shop.queue.export", 40);
+            queue.counted.counts.oldest_seconds = Some(300);
+            queue.counted.has_worker = true;
+            queue.counted.oldest_active = Some(LongJob {
+                seconds: 300,
+                id: "42".into(),
+                tenant: None,
+            });
+            change(&mut queue.counted);
+            let job = evaluate(&[queue], Framework::Vona, minute(0))
+                .remove(0)
+                .long_job;
+            assert_eq!(
+                job.and_then(|job| job.tenant),
+                is_long.then(|| "acme".into()),
+                "{index}"
+            );
+        }
+    }
+
+    #[test]
+    fn one_stall_is_no_problem() {
+        for (stalls, is_problem) in [(1, false), (2, true)] {
+            let mut queue = queue("images", 1);
+            queue.counted.most_stalled = Some(StallingJob {
+                stalls,
+                id: "42".into(),
+                tenant: None,
+            });
+            assert_eq!(queue.stalling_job(None).is_some(), is_problem);
+        }
+    }
+
+    #[test]
     fn the_job_that_a_command_of_vona_leaves_is_not_stuck() {
         for (tenant, is_stuck) in [("~", false), ("acme", true)] {
             let mut queue = queue(&format!("{tenant}||a-orm.queue.doubleDelete"), 1);
@@ -184,7 +265,7 @@ mod tests {
             (320, true, 0),
         ] {
             let now = Timestamp::from_second(second).unwrap();
-            queue.counted.is_failing = is_failing;
+            queue.counted.counts.failing = is_failing;
             queue.conditions = queue.next_conditions(false, now);
             assert_eq!(
                 failing_warnings([&queue].into_iter(), Framework::Cabloy4, now).len(),

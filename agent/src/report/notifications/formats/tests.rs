@@ -377,14 +377,14 @@ fn each_line_links_to_its_page_in_the_dashboard() {
             "JobsFailing queues.big mails",
             Health::Ok,
             None,
-            "failed?name=big+mails",
+            "jobs?name=big+mails",
         ),
         (
             Kind::Problem,
             "QueueStuck queues.mails",
             Health::Ok,
             None,
-            "queues",
+            "jobs?name=mails",
         ),
         (
             Kind::Problem,

@@ -1,0 +1,94 @@
+//! Reads the errors of many failed jobs, to count their causes or to find those that match a pattern.
+//!
+//! Only the agent has the filter for secrets, so Redis does not compare any text. Each call is short, because a script
+//! blocks all other clients.
+
+use std::sync::LazyLock;
+
+use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::job_pattern::{JobPattern, SearchedError};
+use redis::{RedisResult, Script};
+
+use crate::bullmq::events::MAX_TEXT;
+use crate::redis::dial::Connection;
+
+/// Maximum number of jobs in one call of a script.
+pub(super) const BATCH: u64 = 100;
+
+static SCRIPT: LazyLock<Script> = LazyLock::new(|| {
+    Script::new(concat!(
+        include_str!("../../bullmq/ends.lua"),
+        include_str!("errors.lua")
+    ))
+});
+
+/// Failed job. Its texts have not passed the filter, so they stay in this module.
+pub(super) struct Failure {
+    pub id: String,
+    /// Time in milliseconds.
+    pub at: i64,
+    name: String,
+    error: String,
+}
+
+impl Failure {
+    pub(super) fn error(&self) -> ForeignText {
+        ForeignText::line(&self.error)
+    }
+
+    pub(super) fn matches(&self, pattern: &JobPattern) -> bool {
+        pattern.matches(
+            &ForeignText::line(&self.name),
+            &SearchedError::line(&self.error),
+        )
+    }
+}
+
+/// Reads the next failed jobs from this rank on, the oldest first. The batch is empty only at the end.
+pub(super) async fn batch(
+    connection: &mut Connection,
+    root: &str,
+    rank: u64,
+) -> RedisResult<Vec<Failure>> {
+    read(connection, root, &[(rank, rank + BATCH - 1)]).await
+}
+
+/// Reads the failed jobs with these ranks, which rise.
+pub(super) async fn at_ranks(
+    connection: &mut Connection,
+    root: &str,
+    ranks: &[u64],
+) -> RedisResult<Vec<Failure>> {
+    let ranges: Vec<_> = ranks.iter().map(|rank| (*rank, *rank)).collect();
+    let mut failures = Vec::new();
+    while failures.len() < ranges.len() {
+        let next = read(connection, root, &ranges[failures.len()..]).await?;
+        // The set has shrunk meanwhile.
+        if next.is_empty() {
+            break;
+        }
+        failures.extend(next);
+    }
+    Ok(failures)
+}
+
+async fn read(
+    connection: &mut Connection,
+    root: &str,
+    ranges: &[(u64, u64)],
+) -> RedisResult<Vec<Failure>> {
+    let mut call = SCRIPT.arg(root);
+    call.arg(MAX_TEXT).arg(ranges);
+    let jobs: Vec<[Vec<u8>; 4]> = call.invoke_async(connection).await?;
+    let failures = jobs.into_iter().map(|fields| {
+        let [id, at, name, error] =
+            fields.map(|field| String::from_utf8_lossy(&field).into_owned());
+        Failure {
+            id,
+            at: at.parse().unwrap_or_default(),
+            name,
+            error,
+        }
+    });
+    Ok(failures.collect())
+}

@@ -1,0 +1,188 @@
+//! Reads single jobs in any state, and lists those that workers have or take next.
+//!
+//! A queue may have millions of waiting jobs, each with large data. So only the ends of its lists are read, and only
+//! the ends of each text leave Redis.
+
+use std::sync::LazyLock;
+
+use cabloy_crds::enums::Framework;
+use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::job_report::{Job, JobState, Jobs};
+use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::queue_report::{JobDetails, JobFailure, MAX_STACK};
+use jiff::Timestamp;
+use redis::{RedisError, RedisResult, Script};
+
+use super::CountError;
+use super::backlog::split_name;
+use super::store::{JOBS_ARE_MOVING, QueueStore};
+use crate::bullmq::events::MAX_TEXT;
+use crate::config::files::LoadedConfig;
+use crate::redis::role_connections::RoleConnections;
+
+/// Maximum number of listed jobs of each state.
+const MAX_PER_STATE: u8 = 10;
+
+/// Maximum number of characters in the stack of a job in a list.
+pub(super) const MAX_LISTED_STACK: usize = 500;
+
+/// The score of a delayed job is its time in milliseconds times this, plus a counter.
+const DELAY_FACTOR: i64 = 4_096;
+
+static READ_JOB: LazyLock<Script> = LazyLock::new(|| {
+    Script::new(concat!(
+        include_str!("../../bullmq/ends.lua"),
+        include_str!("../../bullmq/stalls.lua"),
+        include_str!("read_job.lua")
+    ))
+});
+
+/// Returns whether this queue of `BullMQ` can have selected jobs.
+pub(super) fn selects(jobs: &JobSelector, queue: &str, framework: Framework) -> bool {
+    let (tenant, name) = split_name(queue, framework);
+    name == jobs.queue && (jobs.tenant.is_none() || jobs.tenant.as_deref() == tenant)
+}
+
+/// Returns the names in `BullMQ` of all queues that can have selected jobs, in a fixed order.
+pub(super) async fn selected_queues(
+    store: &mut QueueStore<'_>,
+    jobs: &JobSelector,
+) -> Result<Vec<String>, CountError> {
+    let mut names: Vec<_> = store.entries().await?.into_keys().collect();
+    let unlisted = store.find_unlisted(&jobs.queue, &names).await?;
+    names.extend(unlisted);
+    names.retain(|queue| selects(jobs, queue, store.framework));
+    names.sort();
+    Ok(names)
+}
+
+/// Returns the job with the selected id, of each tenant that has one. Without an id, returns the open jobs.
+pub(crate) async fn list(
+    connections: &RoleConnections,
+    loaded: &LoadedConfig,
+    selector: &JobSelector,
+) -> Result<Jobs, CountError> {
+    let mut store = QueueStore::open(connections, loaded).await?;
+    let queues = selected_queues(&mut store, selector).await?;
+    let jobs = match &selector.id {
+        Some(id) => with_id(&mut store, &queues, id).await,
+        None => open_jobs(&mut store, &queues).await,
+    };
+    Ok(Jobs {
+        jobs: jobs.map_err(|error| store.error(&error))?,
+        problem: store.is_moving.then(|| JOBS_ARE_MOVING.to_owned()),
+    })
+}
+
+pub(super) async fn with_id(
+    store: &mut QueueStore<'_>,
+    queues: &[String],
+    id: &str,
+) -> RedisResult<Vec<Job>> {
+    let mut jobs = Vec::new();
+    for queue in queues {
+        jobs.extend(read_job(store, queue, id, MAX_STACK).await?);
+    }
+    Ok(jobs)
+}
+
+/// Returns the oldest active jobs, and the next waiting and delayed ones. The tenants take turns.
+async fn open_jobs(store: &mut QueueStore<'_>, queues: &[String]) -> RedisResult<Vec<Job>> {
+    let count = isize::from(MAX_PER_STATE);
+    let mut places = Vec::new();
+    for queue in queues {
+        let root = store.root(queue);
+        let [active, wait, paused, prioritized, delayed]: [Vec<String>; 5] = redis::pipe()
+            .lrange(format!("{root}active"), -count, -1)
+            .lrange(format!("{root}wait"), -count, -1)
+            .lrange(format!("{root}paused"), -count, -1)
+            .zrange(format!("{root}prioritized"), 0, count - 1)
+            .zrange(format!("{root}delayed"), 0, count - 1)
+            .query_async(&mut store.client.connection)
+            .await?;
+        // Workers take from the end of a list.
+        let waiting = wait.into_iter().chain(paused).rev().chain(prioritized);
+        for (state, ids) in [
+            (JobState::Active, active.into_iter().rev().collect()),
+            (JobState::Waiting, waiting.collect()),
+            (JobState::Delayed, delayed),
+        ] {
+            let numbered = ids.into_iter().enumerate();
+            places.extend(numbered.map(|(place, id)| (state, place, queue, id)));
+        }
+    }
+    places.sort();
+
+    let mut jobs = Vec::new();
+    for of_state in places.chunk_by(|one, other| one.0 == other.0) {
+        for (_, _, queue, id) in of_state.iter().take(MAX_PER_STATE.into()) {
+            // A marker of `BullMQ` is no job, and a job may have ended meanwhile.
+            let job = read_job(store, queue, id, MAX_LISTED_STACK).await?;
+            jobs.extend(job.filter(|job| !job.has_ended()));
+        }
+    }
+    jobs.sort_by_key(|job| job.state);
+    Ok(jobs)
+}
+
+/// Reads one job of a queue, with at most `max_stack` characters of its stack.
+pub(super) async fn read_job(
+    store: &mut QueueStore<'_>,
+    queue: &str,
+    id: &str,
+    max_stack: usize,
+) -> RedisResult<Option<Job>> {
+    let mut call = READ_JOB.arg(store.root(queue));
+    // The filter needs a whole URL to find its password, so it gets more than it keeps.
+    call.arg(id).arg(MAX_TEXT).arg(max_stack);
+    let fields: Option<[Vec<u8>; 10]> = call.invoke_async(&mut store.client.connection).await?;
+    let Some(fields) = fields else {
+        return Ok(None);
+    };
+    let [
+        state_name,
+        set_score,
+        reason,
+        name,
+        attempts,
+        added_at,
+        started_at,
+        stack,
+        stall_count,
+        is_raised,
+    ] = fields.map(|field| String::from_utf8_lossy(&field).into_owned());
+    let state: JobState = serde_json::from_value(state_name.into())
+        .map_err(|_| RedisError::from((redis::ErrorKind::Parse, "the state of a job")))?;
+
+    let time = |milliseconds: Option<i64>| Timestamp::from_millisecond(milliseconds?).ok();
+    #[expect(clippy::cast_possible_truncation, reason = "a score is a whole number")]
+    let whole_score = set_score.parse::<f64>().ok().map(|number| number as i64);
+    let started_at = time(started_at.parse().ok());
+    let failed_at = match state {
+        JobState::Failed => Some(time(whole_score).unwrap_or_default()),
+        // The error of an earlier attempt stays in a job that has succeeded.
+        JobState::Completed => None,
+        // Redis does not have the end of a failed attempt.
+        _ => started_at.filter(|_| !reason.is_empty()),
+    };
+    Ok(Some(Job {
+        id: id.to_owned(),
+        tenant: split_name(queue, store.framework).0.map(str::to_owned),
+        state,
+        failure: failed_at.map(|at| JobFailure {
+            at,
+            message: ForeignText::line(&reason),
+        }),
+        details: JobDetails {
+            name: (!name.is_empty()).then(|| ForeignText::line(&name)),
+            attempts: attempts.parse().ok(),
+            added_at: time(added_at.parse().ok()),
+            started_at,
+            stack: (!stack.is_empty()).then(|| ForeignText::with_limit(&stack, max_stack)),
+        },
+        due_at: time(whole_score.map(|number| number / DELAY_FACTOR))
+            .filter(|_| state == JobState::Delayed),
+        stalls: stall_count.parse().unwrap_or_default(),
+        fails_at_next_stall: is_raised == "true",
+    }))
+}

@@ -1,0 +1,205 @@
+//! Routes of the pages with queues and their jobs.
+
+use axum::extract::Path;
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::Response;
+use cabloy_crds::agent_status::Feature;
+use cabloy_crds::enums::Framework;
+use cabloy_crds::job_pattern::PatternError;
+use cabloy_crds::native_requests::JobSelector;
+use jiff::Timestamp;
+
+use super::cache::Snapshot;
+use super::failed_jobs::FailedPage;
+use super::frame::{PageContext, render};
+use super::job::{JobPage, selected_jobs};
+use super::layout::Page;
+use super::queues::{QueuePage, QueuesPage};
+use super::receipt::Receipt;
+use super::widgets::query;
+use crate::format::local_zone;
+use crate::model::failed_jobs::why_none_is_kept;
+use crate::model::jobs::{only_job, selector_of};
+use crate::model::queue_cells::no_queues;
+
+/// Number of times that a list loads again, two seconds apart, while it waits for the result of a request.
+const MAX_RELOADS: u8 = 45;
+
+impl PageContext {
+    pub(super) fn bad_pattern(&self, error: &PatternError) -> Response {
+        self.message(StatusCode::BAD_REQUEST, self.w.refused, &error.to_string())
+    }
+
+    pub(super) fn unavailable(&self, why: &str) -> Response {
+        self.message(StatusCode::BAD_GATEWAY, self.w.unavailable, why)
+    }
+}
+
+pub(super) async fn queues(
+    context: PageContext,
+    Path(app): Path<String>,
+) -> Result<Response, Response> {
+    let snapshot = context.app(&app).await?;
+    let app = &snapshot.app;
+    if !app.has_queues {
+        return Err(context.message(StatusCode::NOT_FOUND, context.w.not_found, ""));
+    }
+    let by_tenant = context.field("tenants") == "true";
+    let report = match snapshot.error.clone() {
+        None => context.shared.source.queues(app, by_tenant).await,
+        Some(error) => Err(error),
+    };
+    let if_empty = match &report {
+        Ok(report) if report.queues.is_empty() => no_queues(report, app, context.w),
+        _ => context.w.no_queue_matches.to_owned(),
+    };
+    Ok(render(&QueuesPage {
+        page: context.live_page(context.w.queues, &snapshot),
+        report,
+        if_empty,
+        filter: context.field("q").to_owned(),
+        has_tenants: app.framework != Framework::Generic,
+        by_tenant,
+        now: Timestamp::now(),
+    }))
+}
+
+/// Shows a queue with its open jobs, or the job in the field `job`.
+pub(super) async fn jobs(
+    context: PageContext,
+    Path(app): Path<String>,
+) -> Result<Response, Response> {
+    let snapshot = context.app(&app).await?;
+    let selector = selected_jobs(&context.fields).map_err(|error| context.bad_pattern(&error))?;
+    if selector.id.is_some() {
+        return job(&context, &snapshot, selector).await;
+    }
+    let source = &context.shared.source;
+    let by_tenant = selector.tenant.is_some();
+    let report = source.queues(&snapshot.app, by_tenant).await;
+    let counts = report
+        .map_err(|why| context.unavailable(&why))?
+        .queues
+        .into_iter()
+        .find(|queue| queue.name == selector.queue && queue.tenant == selector.tenant)
+        .ok_or_else(|| {
+            context.message(StatusCode::NOT_FOUND, context.w.not_found, &selector.queue)
+        })?;
+    Ok(render(&QueuePage {
+        page: context.live_page(&selector.queue, &snapshot),
+        open: source.jobs(&snapshot.app, &selector).await,
+        queue: counts,
+        now: Timestamp::now(),
+    }))
+}
+
+async fn job(
+    context: &PageContext,
+    snapshot: &Snapshot,
+    selector: JobSelector,
+) -> Result<Response, Response> {
+    let app = &snapshot.app;
+    let source = &context.shared.source;
+    let found = source.jobs(app, &selector).await;
+    let found = found.map_err(|why| context.unavailable(&why))?;
+    let job = only_job(&found, context.w).map_err(|why| {
+        context.message(StatusCode::NOT_FOUND, context.w.not_found, &why.to_string())
+    })?;
+    let data = source
+        .job_data(context.w, app, &selector_of(&selector.queue, job))
+        .await;
+    let mut page = context.live_page(format!("{} {}", selector.queue, job.id), snapshot);
+    // Each read of the data is a command in a pod.
+    page.every = page
+        .every
+        .filter(|_| !job.has_ended())
+        .map(|seconds| 3 * seconds);
+    let zone = local_zone();
+    Ok(render(&JobPage::new(
+        page,
+        selector.queue,
+        job.clone(),
+        data,
+        app.framework,
+        &zone,
+    )))
+}
+
+/// Lists the failed jobs of a queue. The field `request` has the time of a request whose result the page shows.
+pub(super) async fn failed_jobs(
+    context: PageContext,
+    Path(app): Path<String>,
+) -> Result<Response, Response> {
+    let snapshot = context.app(&app).await?;
+    let selector = selected_jobs(&context.fields).map_err(|error| context.bad_pattern(&error))?;
+    // Earlier releases have printed such links.
+    if selector.id.is_some() {
+        return job(&context, &snapshot, selector).await;
+    }
+    let app = &snapshot.app;
+    let source = &context.shared.source;
+    let after = context.field("after").parse().ok();
+    let failed = source.failed_jobs(app, &selector, after).await;
+    let failed = failed.map_err(|why| context.unavailable(&why))?;
+
+    let receipts = || {
+        app.job_receipts
+            .iter()
+            .filter(|receipt| receipt.request.jobs.queue == selector.queue)
+    };
+    let requested = context.field("request").parse::<Timestamp>().ok();
+    let receipt = receipts().find(|receipt| Some(receipt.request.until) == requested);
+    let is_counted = app.warning_if_unsupported(Feature::JobRemoval).is_none();
+    let is_waiting = requested.is_some() && receipt.is_none() && is_counted;
+
+    let mut remarks = Vec::new();
+    let last = receipts().max_by_key(|receipt| receipt.request.until);
+    if failed.total > 0 && last.is_some_and(|receipt| receipt.skipped > 0) {
+        remarks.push(format!(
+            "{} {}",
+            context.w.some_jobs_stay, context.w.jobs_stay
+        ));
+    }
+    // Without the counts, the empty list is still true.
+    if failed.total == 0
+        && requested.is_none()
+        && let Ok(report) = source.queues(app, false).await
+    {
+        let queue = report
+            .queues
+            .iter()
+            .find(|queue| queue.name == selector.queue);
+        remarks.extend(queue.and_then(|queue| why_none_is_kept(queue, context.w)));
+    }
+
+    // The buttons cover the jobs that the user sees, so the page does not change by itself.
+    let mut page = Page {
+        every: None,
+        ..context.live_page(context.w.failed_jobs, &snapshot)
+    };
+    if let Some(receipt) = receipt {
+        page.receipt = Some(Receipt::of_jobs(context.w, receipt));
+    } else if is_waiting {
+        page.receipt = Some(Receipt::new(context.w, app));
+    }
+    let mut page = FailedPage::new(page, selector, failed, remarks, Timestamp::now());
+    if after.is_some() {
+        page = page.without_actions();
+    }
+    let mut response = render(&page);
+    if is_waiting && let Some(reload) = reload(&context) {
+        response.headers_mut().insert(header::REFRESH, reload);
+    }
+    Ok(response)
+}
+
+/// Returns the header that loads this page again, unless it has done that often enough.
+fn reload(context: &PageContext) -> Option<HeaderValue> {
+    let count: u8 = context.field("reloads").parse().unwrap_or_default();
+    if count >= MAX_RELOADS {
+        return None;
+    }
+    let mut fields = context.fields.clone();
+    fields.insert("reloads".to_owned(), (count + 1).to_string());
+    HeaderValue::try_from(format!("2; url=failed{}", query(&fields))).ok()
+}
