@@ -1,5 +1,6 @@
 // Follows an incident in Chromium, at the width of a phone. SCREENSHOTS names a folder for a picture of each page.
 //   node on-call.js job ADDRESS      from the queues to a poison job, and removes it
+//   node on-call.js stalls ADDRESS   from the queues to a job that keeps ending its process, and cancels it
 //   node on-call.js team LINK KEY    from the link in a message to the error of a run
 /* global document, innerWidth */
 const assert = require('node:assert');
@@ -7,6 +8,7 @@ const { AxeBuilder } = require('@axe-core/playwright');
 const { chromium } = require('playwright-core');
 
 const [story, address, key] = process.argv.slice(2);
+const FAILED_JOBS = 'tr:has-text("mails") a[aria-label^="Failed jobs"]';
 
 /** Checks the present page, and returns its text. */
 async function read(page, name) {
@@ -23,8 +25,12 @@ const stories = {
     const page = await open();
     await page.goto(address);
     await page.click('nav >> text=Queues');
-    await page.click('text=Failed jobs');
+    await read(page, 'queues');
+    await page.click(FAILED_JOBS);
     assert.match(await read(page, 'list'), /Errors of all \d+ jobs/);
+    await page.click('a:has-text("Cannot read")');
+    assert.match(await read(page, 'cause'), /Failed jobs: 12\s+Retry these/);
+    await page.click('text=All failed jobs');
     assert.strictEqual(await page.innerText('nav [aria-current]'), 'Queues');
     await page.click('tr:has-text("poison") a');
     const text = await read(page, 'job');
@@ -33,7 +39,23 @@ const stories = {
     await page.click('.button.first:text("Remove")');
     await read(page, 'question');
     await page.click('button');
-    assert.match(await page.innerText('#receipt'), /accepted/);
+    await page.waitForSelector('#receipt:has-text("Jobs removed: 1.")', { timeout: 90000 });
+    assert.match(await read(page, 'result'), /Failed jobs: 12/);
+  },
+
+  async stalls(open) {
+    const page = await open();
+    await page.goto(address);
+    await page.click('nav >> text=Queues');
+    await page.waitForSelector('tbody tr:first-child:has-text("has stalled")');
+    await page.click('a:text-is("images")');
+    assert.match(await read(page, 'queue'), /poison-image/);
+    await page.click('a:has-text("has stalled")');
+    assert.match(await read(page, 'job'), /keeps vanishing/);
+    await page.click('.button.first:text("Cancel")');
+    await read(page, 'question');
+    await page.click('button');
+    await page.waitForSelector('h1 .state:text-is("Failed")', { timeout: 180000 });
   },
 
   async team(open) {
@@ -41,8 +63,10 @@ const stories = {
     const refusal = await stranger.request.get(address);
     assert.deepStrictEqual([refusal.status(), await refusal.text()], [401, '']);
 
-    const page = await open({ httpCredentials: { username: '', password: key } });
+    const page = await open();
     await page.goto(address);
+    await page.fill('input[name=key]', key);
+    await Promise.all([page.waitForNavigation(), page.click('button')]);
     const text = await read(page, 'run');
     assert.match(text, /the printer has no ink/);
     assert.match(text, /cabloy run fails.* --namespace/);
@@ -50,7 +74,7 @@ const stories = {
     for (const [name, link] of [
       ['schedule', 'h1 a'], ['schedules', 'nav >> text=Schedules'], ['migration', 'a:text-is("migrate")'],
       ['activity', 'nav a >> nth=1'], ['pods', 'nav >> text=Pods'], ['queues', 'nav >> text=Queues'],
-      ['list', 'text=Failed jobs'], ['job', '.jobs a >> nth=0'],
+      ['list', FAILED_JOBS], ['job', '.jobs a >> nth=0'],
     ]) {
       await page.click(link);
       assert.doesNotMatch(await read(page, name), /example\.com/);

@@ -63,10 +63,8 @@ async fn in_browser(arguments: &[&str]) {
     );
 }
 
-#[tokio::test]
-#[ignore = "e2e"]
-async fn a_poison_job_is_removed_and_a_message_leads_to_its_error() {
-    let stage = &Testbed::new(require_node!(), "jobs", &["redis-main"]).await;
+/// Starts two pods, which are also the receiver of messages.
+async fn start_app(stage: &Testbed) {
     stage
         .kubectl(&[
             "create",
@@ -83,7 +81,13 @@ async fn a_poison_job_is_removed_and_a_message_leads_to_its_error() {
         .apply(&deployment("shop-web", 2, "1", &["node", "server.js"]).to_string())
         .await;
     until_ready(stage).await;
+}
 
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_poison_job_is_removed_and_a_message_leads_to_its_error() {
+    let stage = &Testbed::new(require_node!(), "jobs", &["redis-main"]).await;
+    start_app(stage).await;
     add_jobs(stage, "invoice", 12).await;
     until_failed(stage, 12).await;
     in_the_terminal(stage).await;
@@ -263,4 +267,61 @@ async fn with_the_team(stage: &Testbed) {
         assert!(!rights.contains(forbidden), "{rights}");
     }
     helm(cluster, &["upgrade", "cabloy", CHART, "--reset-values"]).await;
+}
+
+/// Starts the app, and adds a job that ends its process each time that it starts.
+async fn start_with_a_poison_image(stage: &Testbed) {
+    start_app(stage).await;
+    add_jobs(stage, "poison-image", 1).await;
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_job_that_keeps_ending_the_pods_is_the_first_problem_and_its_command_ends_it() {
+    let stage = &Testbed::new(require_node!(), "stalls", &["redis-main"]).await;
+    start_with_a_poison_image(stage).await;
+    let mei = admin(stage);
+    let status = until("the problem", POD, async || {
+        let (_, status) = mei.cabloy(&["status"]).await;
+        let first = status
+            .lines()
+            .find(|line| line.contains("JobStalling") || line.contains("CrashLoop"));
+        let is_first = first.is_some_and(|line| line.contains("cabloy cancel images 1"));
+        is_first.then(|| status.clone()).ok_or(status)
+    })
+    .await;
+    assert!(status.contains("the app exited with code 1"), "{status}");
+
+    mei.expect(&["remove", "images", "1"], 1, "not among the failed ones")
+        .await;
+    mei.expect(&["cancel", "images", "1"], 0, "The job has failed")
+        .await;
+    until_ready(stage).await;
+    mei.expect(&["queues", "images", "1"], 0, "mei@example.com")
+        .await;
+    mei.expect(
+        &["remove", "images", "--all", "--match", "stalled"],
+        0,
+        "Jobs removed: 1.",
+    )
+    .await;
+    let events = stage.kubectl(&["events", "--for=cabloycluster/shop"]).await;
+    assert!(
+        events.contains("admin has cancelled a job that stalls (queue images, job 1)"),
+        "{events}"
+    );
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_job_that_keeps_ending_the_pods_is_cancelled_in_the_browser() {
+    let stage = &Testbed::new(require_node!(), "stalls-page", &["redis-main"]).await;
+    start_with_a_poison_image(stage).await;
+    let mei = admin(stage);
+    mei.await_answer(&["queues"], 0, &["images: job 1 has stalled"])
+        .await;
+    let folder = tempfile::tempdir().unwrap();
+    let dashboard = Dashboard::start(stage, folder.path()).await;
+    in_browser(&["stalls", &dashboard.url()]).await;
+    until_ready(stage).await;
 }
