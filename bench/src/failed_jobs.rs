@@ -1,8 +1,11 @@
-//! Measures the list of failed jobs with few and with many of them, and how long their removal blocks Redis.
+//! Measures the list of failed jobs and the page of a queue with few and with many jobs, and how long a search or a
+//! removal blocks Redis.
 
+use std::net::SocketAddr;
 use std::time::Instant;
 
 use anyhow::{Context as _, ensure};
+use cabloy_crds::job_report::Jobs;
 use cabloy_crds::object_names::REMOVE;
 use cabloy_crds::queue_report::FailedJobs;
 use cabloy_testkit::http::get;
@@ -31,12 +34,24 @@ for n = 1, count do
 end
 ";
 
+/// Adds waiting jobs. Only the next ones have a hash, because no view may read the others.
+const FILL_WAITING: &str = r"
+local root, count = ARGV[1], tonumber(ARGV[2])
+for n = 1, count do
+  if n <= 100 then redis.call('HSET', root .. 'w' .. n, 'name', 'job', 'data', '{}', 'timestamp', n) end
+  redis.call('LPUSH', root .. 'wait', 'w' .. n)
+end
+";
+
 /// Number of requests whose mean is one sample.
 const REQUESTS: u32 = 50;
 
 const FEW: &str = "100 jobs";
 const MANY: &str = "100,000 jobs";
 const LIST: &str = "the agent's answer with the list, ms";
+const PAGE: &str = "the agent's answer with the open jobs, of 100 or of a million waiting ones, ms";
+const SEARCH: &str = "`--match`: the agent's answer, s";
+const SEARCH_BLOCK: &str = "`--match`: longest command in Redis, ms";
 const BLOCK: &str = "`remove --all`: longest command in Redis, ms";
 const REMOVAL: &str = "`remove --all`: from the request to the receipt, s";
 
@@ -46,14 +61,32 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         "Each job has a kilobyte of data and a stack of ten frames. The longest command is that of `SLOWLOG`.",
     );
     for _ in 0..settings.rounds {
-        measure(settings, &mut section, FEW, 100).await?;
-        measure(settings, &mut section, MANY, 100_000).await?;
+        measure(settings, &mut section, FEW, 100, 100).await?;
+        measure(settings, &mut section, MANY, 100_000, 1_000_000).await?;
     }
 
     section.below(
         "the list of 100,000 failed jobs takes less than twice as long as that of 100",
         section.median(LIST, MANY) / section.median(LIST, FEW),
         2.0,
+        String::new(),
+    );
+    section.below(
+        "the page of a queue with a million waiting jobs takes less than 1.25 times as long as with 100",
+        section.median(PAGE, MANY) / section.median(PAGE, FEW),
+        1.25,
+        String::new(),
+    );
+    section.below(
+        "`--match` searches 100,000 failed jobs in less than 5 s",
+        section.maximum(SEARCH, MANY),
+        5.0,
+        String::new(),
+    );
+    section.below(
+        "`--match` blocks Redis for less than 10 ms at a time",
+        section.maximum(SEARCH_BLOCK, MANY),
+        10.0,
         String::new(),
     );
     section.below(
@@ -70,9 +103,11 @@ async fn measure(
     section: &mut Section,
     label: &str,
     count: u64,
+    waiting: u64,
 ) -> anyhow::Result<()> {
     let server = Redis::start();
     let () = server.run(&["EVAL", FILL, "0", ROOT, &count.to_string()]);
+    let () = server.run(&["EVAL", FILL_WAITING, "0", ROOT, &waiting.to_string()]);
     let spec = json!({
         "app": {"framework": "cabloy4", "healthPath": "/", "warmUp": false}, "redis": connection(&server),
         "nativeSchedules": "Ignore", "queues": {"watch": true}, "agent": {"watchRedis": false},
@@ -86,15 +121,26 @@ async fn measure(
     // The first request loads the script.
     let listed: FailedJobs = serde_json::from_str(&get(address, &path).await?)?;
     ensure!(listed.total == count, "{} jobs are listed", listed.total);
-    let start = Instant::now();
-    for _ in 0..REQUESTS {
-        get(address, &path).await?;
-    }
-    let mean = start.elapsed() / REQUESTS;
-    section.record(LIST, label, mean.as_secs_f64() * 1e3);
+    section.record(LIST, label, mean_ms(address, &path).await?);
+    let page = format!("/queues/jobs?name={QUEUE}");
+    let open: Jobs = serde_json::from_str(&get(address, &page).await?)?;
+    ensure!(open.jobs.len() == 10, "{} jobs are open", open.jobs.len());
+    section.record(PAGE, label, mean_ms(address, &page).await?);
 
     let () = server.run(&["CONFIG", "SET", "slowlog-log-slower-than", "100"]);
     let () = server.run(&["CONFIG", "SET", "slowlog-max-len", "100000"]);
+    let () = server.run(&["SLOWLOG", "RESET"]);
+    let start = Instant::now();
+    let found = get(address, &format!("{path}&match=customer+1")).await?;
+    section.record(SEARCH, label, start.elapsed().as_secs_f64());
+    section.record(SEARCH_BLOCK, label, longest_command_ms(&server)?);
+    let found: FailedJobs = serde_json::from_str(&found)?;
+    ensure!(
+        found.total == count.div_ceil(3),
+        "{} jobs match",
+        found.total
+    );
+
     let () = server.run(&["SLOWLOG", "RESET"]);
     let start = Instant::now();
     let request = format!("{QUEUE}/{}", Timestamp::now());
@@ -110,6 +156,14 @@ async fn measure(
     let left: u64 = server.run(&["ZCARD", &format!("{ROOT}failed")]);
     ensure!(left == 0, "{left} jobs are left");
     Ok(())
+}
+
+async fn mean_ms(address: SocketAddr, path: &str) -> anyhow::Result<f64> {
+    let start = Instant::now();
+    for _ in 0..REQUESTS {
+        get(address, path).await?;
+    }
+    Ok((start.elapsed() / REQUESTS).as_secs_f64() * 1e3)
 }
 
 fn longest_command_ms(server: &Redis) -> anyhow::Result<f64> {

@@ -88,7 +88,7 @@ enum Part {
     Native,
     /// Bytes and round trips for the list of all runs
     History,
-    /// The list of 100,000 failed jobs, and their removal
+    /// The list of 100,000 failed jobs, their search and their removal, and the page of a queue
     FailedJobs,
 }
 
