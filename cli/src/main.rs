@@ -5,6 +5,7 @@ mod command_groups;
 mod commands;
 mod examples;
 mod exit_code;
+mod facts;
 #[cfg(test)]
 mod fixtures;
 mod format;

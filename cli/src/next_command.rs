@@ -1,8 +1,6 @@
 //! Turns the advice in the table of problems into a command for the user's cluster, and into a
 //! page of the dashboard. This module does no I/O.
 
-pub mod facts;
-
 use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::page::Page;

@@ -11,7 +11,7 @@ pub enum Framework {
     Cabloy4,
     /// CabloyJS 5 (Vona).
     Vona,
-    /// Any other HTTP app. It reads its Redis configuration from files.
+    /// Any other app. It keeps its own Redis settings, or reads those of the operator from files.
     #[default]
     Generic,
 }

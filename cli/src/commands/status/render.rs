@@ -14,11 +14,11 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use crate::cluster::ClusterArgs;
+use crate::facts::{Fact, Topic, facts};
 use crate::format::{self, span, zoned};
 use crate::model::app::{App, AppState, MoveBar};
 use crate::model::own_times::OwnTimes;
 use crate::model::schedule::{Past, Schedule};
-use crate::next_command::facts::{Fact, Topic, facts};
 use crate::next_command::next_command;
 use crate::terminal::{self, Styled, cells, quoted};
 

@@ -10,8 +10,8 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::{View, why};
+use crate::facts::{Fact, Topic, facts};
 use crate::model::app::{App, AppState};
-use crate::next_command::facts::{Fact, Topic, facts};
 use crate::web::language::Words;
 use crate::web::layout::Page;
 use crate::web::widgets::link_to;
