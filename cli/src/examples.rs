@@ -37,6 +37,10 @@ const EXAMPLES: &[(&str, &str)] = &[
         "Follow a migration until it ends",
     ),
     ("cancel nightly-report", "End the run that hangs"),
+    (
+        "cancel shop-report.render 41",
+        "Let a job fail that keeps ending its process",
+    ),
     ("run nightly-report", "Run a schedule now"),
     (
         "run nightly-report --failed",
@@ -58,12 +62,16 @@ const EXAMPLES: &[(&str, &str)] = &[
     ),
     ("queues --namespace shop", "Count the jobs in each queue"),
     (
-        "queues shop-report.render --failed 41",
-        "Show the stack and data of a failed job",
+        "queues shop-report.render 41",
+        "Show the state, stack and data of a job",
     ),
     (
         "retry shop-report.render --all",
         "Retry all failed jobs of a queue",
+    ),
+    (
+        "retry shop-report.render --all --match ETIMEDOUT",
+        "Retry only those with this error",
     ),
     ("remove shop-report.render 41", "Delete a failed job"),
     ("notify test", "Send a test message to each receiver"),

@@ -54,7 +54,7 @@ enum Command {
     History(commands::history::HistoryArgs),
     /// Prints the app's log for the time of a run
     Logs(commands::logs::LogsArgs),
-    /// Ends the open runs of a schedule
+    /// Ends the open runs of a schedule, or a job that keeps stalling
     Cancel(commands::cancel::CancelArgs),
     /// Runs a schedule or a startup task now, and waits for the result
     Run(commands::run::RunArgs),
@@ -66,7 +66,7 @@ enum Command {
     Resume(suspension::SuspendArgs),
     /// Lets schedules run again after the clock of Redis was ahead
     Rewind(commands::rewind::RewindArgs),
-    /// Shows the jobs that wait in the queues of the app
+    /// Shows the queues of the app, and their jobs in each state
     Queues(commands::queues::QueuesArgs),
     /// Gives failed jobs of a queue one more attempt
     Retry(commands::job_request::JobRequestArgs),
