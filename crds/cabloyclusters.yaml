@@ -224,8 +224,8 @@ spec:
                     type: object
                   framework:
                     description: |-
-                      Framework of the app. `cabloy4`: CabloyJS 4. `vona`: CabloyJS 5. `generic`: any other HTTP app, which
-                      reads its Redis configuration from files.
+                      Framework of the app. `cabloy4`: CabloyJS 4. `vona`: CabloyJS 5. `generic`: any other app. It keeps
+                      its own Redis settings, or reads those of the operator from files.
                     enum:
                     - cabloy4
                     - vona
