@@ -516,6 +516,19 @@ mod tests {
         ));
     }
 
+    #[tokio::test]
+    async fn an_agent_that_is_too_old_for_a_command_does_not_blame_its_file() {
+        let problem = json!({"reason": "InvalidFile", "message": "unknown variant `command`"});
+        let status = AgentStatus {
+            version: "0.4.0".into(),
+            problems: vec![serde_json::from_value(problem).unwrap()],
+            ..AgentStatus::default()
+        };
+        let body = Full::new(serde_json::to_vec(&status).unwrap().into());
+        let status = summary(read(body).await.unwrap()).unwrap();
+        assert_eq!(status.problems[0].reason.as_str(), "OutdatedLeader");
+    }
+
     #[test]
     fn long_texts_and_unknown_features_are_not_kept() {
         let long = "库".repeat(MAX_TEXT);

@@ -199,7 +199,17 @@ impl LastLines {
 }
 
 impl Ending {
+    fn lacks_program(&self) -> bool {
+        match self {
+            Self::CannotStart { error, not_found } => {
+                not_found.unwrap_or_else(|| former::is_missing_program(error))
+            }
+            _ => false,
+        }
+    }
+
     pub(super) fn outcome(self, call: &Call) -> Outcome {
+        let lacks_program = self.lacks_program();
         let failed = |reason, message: &str| outcome_now(OutcomeKind::Failed, reason, message);
         let deferred = |reason, why: &str| Outcome {
             retry_after_ms: Some(DEFERRED_MS),
@@ -236,9 +246,7 @@ impl Ending {
                 CONNECTION_BROKE,
                 "ended with the app's container or with its runner",
             ),
-            Self::CannotStart { error, not_found }
-                if not_found.unwrap_or_else(|| former::is_missing_program(&error)) =>
-            {
+            Self::CannotStart { error, .. } if lacks_program => {
                 let message =
                     format!("{error}: the image has no such program, or its PATH lacks it");
                 outcome_now(OutcomeKind::Rejected, "CommandNotFound", &message)
@@ -279,5 +287,18 @@ mod tests {
                 && message.chars().count() < 500,
             "{message}"
         );
+    }
+
+    #[test]
+    fn the_runner_says_in_a_field_whether_the_program_is_missing() {
+        for (fields, expected) in [
+            (r#""error": "in any words", "notFound": true"#, true),
+            (r#""error": "a pipe: ENOENT", "notFound": false"#, false),
+            (r#""error": "spawn knex ENOENT""#, true),
+        ] {
+            let json = format!(r#"{{"end": "cannotStart", {fields}}}"#);
+            let ending: Ending = serde_json::from_str(&json).unwrap();
+            assert_eq!(ending.lacks_program(), expected, "{json}");
+        }
     }
 }
