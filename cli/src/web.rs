@@ -1,6 +1,7 @@
 //! The dashboard: a web page for the user of this computer, or for a team.
 //!
 //! * [`access`] says who may see the pages, one user or a team. [`admission`] applies that to each request.
+//! * [`sign_in`] asks a person for the key of a team.
 //! * [`source`] reads the state and carries out requests.
 //! * [`routes`] answers requests, with the state in [`cache`] and the common parts in [`frame`].
 //! * [`pages`], [`history`], [`activity`] and [`run`] fill the templates, in the language of [`language`].
@@ -23,6 +24,7 @@ mod receipt;
 mod requests;
 mod routes;
 mod run;
+mod sign_in;
 pub mod source;
 mod widgets;
 
@@ -38,10 +40,10 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use self::access::Access;
-use self::access::sign_in::offer_form;
 use self::access::team::TeamAccess;
 use self::access::user::UserAccess;
 use self::cache::Shared;
+use self::sign_in::offer_form;
 use self::source::Source;
 
 /// First port that the dashboard tries.

@@ -4,6 +4,7 @@
 
 mod admission;
 mod effects;
+mod missing_secret;
 mod moves;
 mod report;
 mod schedule_advice;

@@ -1,6 +1,5 @@
 //! Says who may see the pages: one user, or a team.
 
-pub(super) mod sign_in;
 pub mod team;
 #[cfg(test)]
 mod tests;

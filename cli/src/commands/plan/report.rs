@@ -6,7 +6,7 @@ use cabloy_crds::problem::ProblemKind;
 use cabloy_plan::{Blocked, WorkloadRef};
 use serde_json::{Value, json};
 
-use super::secrets::MissingSecret;
+use super::missing_secret::MissingSecret;
 use crate::terminal;
 
 /// Heading of a row. The table has them in this order.

@@ -4,45 +4,14 @@
 //! The user usually may, and can learn of it before any pod restarts.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use cabloy_plan::ValidatedCluster;
 use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 
+use super::missing_secret::MissingSecret;
 use super::report::{Obstacle, Report, Section};
 use crate::cluster::failure;
-
-/// Secret that does not exist, or lacks keys.
-#[derive(Debug)]
-pub(super) struct MissingSecret {
-    pub name: String,
-    exists: bool,
-    /// Keys that the resource names, and that the Secret lacks.
-    keys: Vec<String>,
-}
-
-impl fmt::Display for MissingSecret {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let keys = self.keys.join(", ");
-        if self.exists {
-            write!(
-                formatter,
-                "it lacks key {keys}: add that, or correct the key in the file"
-            )
-        } else if self.keys.is_empty() {
-            write!(
-                formatter,
-                "it does not exist: create it, or correct its name"
-            )
-        } else {
-            write!(
-                formatter,
-                "it does not exist: create it with key {keys}, or correct its name"
-            )
-        }
-    }
-}
 
 /// Adds an error for each missing Secret, and a warning for each one that the user may not read.
 pub(super) async fn check(secrets: &Api<Secret>, planned: &ValidatedCluster, report: &mut Report) {

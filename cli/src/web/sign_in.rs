@@ -12,11 +12,11 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
-use super::user::text;
-use crate::web::cache::Shared;
-use crate::web::frame::{PageContext, fields, render};
-use crate::web::language::Words;
-use crate::web::widgets::query;
+use super::access::user::text;
+use super::cache::Shared;
+use super::frame::{PageContext, fields, render};
+use super::language::Words;
+use super::widgets::query;
 
 /// Maximum size of a form. Anybody can send one.
 const MAX_FORM: usize = 4 << 10;
@@ -30,7 +30,7 @@ struct SignInPage {
 }
 
 /// Passes the key of a form on, and shows the form to a browser that is refused.
-pub async fn offer_form(
+pub(super) async fn offer_form(
     State(shared): State<Arc<Shared>>,
     request: Request,
     next: Next,
