@@ -5,10 +5,10 @@ use std::time::Duration;
 use cabloy_crds::agent_status::Feature;
 use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_report::{Cursor, Jobs};
+use cabloy_crds::job_report::Jobs;
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::native_requests::JobSelector;
-use cabloy_crds::queue_report::{FailedJobs, JobData, QueueCounts, QueueReport};
+use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueCounts, QueueReport};
 
 use crate::cluster::Cluster;
 use crate::exit_code::Failure;

@@ -7,8 +7,7 @@ mod open;
 use std::fmt::Write as _;
 
 use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_report::Cursor;
-use cabloy_crds::queue_report::{QueueCounts, QueueReport};
+use cabloy_crds::queue_report::{Cursor, QueueCounts, QueueReport};
 use cabloy_crds::texts::{EN, fill};
 use clap::Args;
 use jiff::Timestamp;

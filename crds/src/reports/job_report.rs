@@ -2,10 +2,6 @@
 //!
 //! The worst jobs never fail: they end their process, hang, or wait for their next attempt.
 
-use std::fmt;
-use std::num::ParseIntError;
-use std::str::FromStr;
-
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -109,35 +105,6 @@ impl From<FailedJobs> for Jobs {
     }
 }
 
-/// Place in a list of failed jobs. Newer failures do not shift it.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, serde_with::SerializeDisplay, serde_with::DeserializeFromStr,
-)]
-pub struct Cursor {
-    /// Time of the last listed failure, in milliseconds.
-    pub at: i64,
-    /// Number of listed jobs that failed in that millisecond.
-    pub listed: u64,
-}
-
-impl FromStr for Cursor {
-    type Err = ParseIntError;
-
-    fn from_str(text: &str) -> Result<Self, ParseIntError> {
-        let (at, listed) = text.split_once('.').unwrap_or((text, ""));
-        Ok(Self {
-            at: at.parse()?,
-            listed: listed.parse()?,
-        })
-    }
-}
-
-impl fmt::Display for Cursor {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}.{}", self.at, self.listed)
-    }
-}
-
 impl QueueCounts {
     /// Returns the selector of one of its jobs.
     #[must_use]
@@ -195,6 +162,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::queue_report::Cursor;
 
     #[test]
     fn the_problem_of_a_job_has_its_id_and_the_command_for_it() {

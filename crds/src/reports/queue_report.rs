@@ -4,12 +4,14 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::fmt;
+use std::num::ParseIntError;
+use std::str::FromStr;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::job_causes::Causes;
-use super::job_report::Cursor;
 use crate::foreign_text::ForeignText;
 use crate::syntax::is_default;
 
@@ -173,6 +175,35 @@ pub struct FailedJobs {
     /// Start of the next page, if older jobs follow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<Cursor>,
+}
+
+/// Place in a list of failed jobs. Newer failures do not shift it.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, serde_with::SerializeDisplay, serde_with::DeserializeFromStr,
+)]
+pub struct Cursor {
+    /// Time of the last listed failure, in milliseconds.
+    pub at: i64,
+    /// Number of listed jobs that failed in that millisecond.
+    pub listed: u64,
+}
+
+impl FromStr for Cursor {
+    type Err = ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, ParseIntError> {
+        let (at, listed) = text.split_once('.').unwrap_or((text, ""));
+        Ok(Self {
+            at: at.parse()?,
+            listed: listed.parse()?,
+        })
+    }
+}
+
+impl fmt::Display for Cursor {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}.{}", self.at, self.listed)
+    }
 }
 
 /// Job whose attempts have all failed.

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::job_causes::{Causes, SAMPLE_SIZE, sample_ranks};
 use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_report::{Cursor, Job};
+use cabloy_crds::job_report::Job;
 use cabloy_crds::native_requests::JobSelector;
-use cabloy_crds::queue_report::FailedJobs;
+use cabloy_crds::queue_report::{Cursor, FailedJobs};
 use jiff::Timestamp;
 use redis::{AsyncCommands as _, RedisResult};
 

@@ -3,8 +3,8 @@
 use std::str::FromStr;
 
 use cabloy_crds::job_pattern::PatternError;
-use cabloy_crds::job_report::Cursor;
 use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::queue_report::Cursor;
 
 /// Jobs that a client asks for.
 #[derive(Debug, Default)]

@@ -2,9 +2,8 @@
 
 use std::fmt::Write as _;
 
-use cabloy_crds::job_report::Cursor;
 use cabloy_crds::native_requests::JobSelector;
-use cabloy_crds::queue_report::FailedJobs;
+use cabloy_crds::queue_report::{Cursor, FailedJobs};
 use cabloy_crds::texts::{EN, fill};
 use jiff::tz::TimeZone;
 
