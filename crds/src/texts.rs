@@ -246,7 +246,8 @@ texts! {
         A job stays if a flow or a schedule needs it.",
         "Redis 将删除这些作业及其数据，且无法恢复。工作流或定时任务仍需要的作业会保留。";
     no_such_job: "Redis keeps no such job.", "Redis 中没有这个作业。";
-    job_has_not_failed: "This job is not among the failed ones. Its state: {0}.", "该作业不在失败的作业中。它的状态：{0}。";
+    job_has_not_failed: "This job is not among the failed ones. Its state: {0}.",
+        "该作业不在失败的作业中。它的状态：{0}。";
     failures_not_kept: "Jobs have failed in the last hour, and were retried or removed since. With \
         removeOnFail, the app removes them at once. The last error",
         "过去一小时有作业失败，它们已被重试或删除。使用 removeOnFail 时，应用会立即删除它们。最近的错误";

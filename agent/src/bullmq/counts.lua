@@ -163,14 +163,16 @@ local function has_completed_none_since(queue, root, at)
   if completed[2] then return tonumber(completed[2]) < at end
   local id = read({}, 'ZRANGE', root .. (queue.failed > 0 and 'failed' or 'delayed'), -1, -1)[1]
   local is_json, options = pcall(cjson.decode, id and read(false, 'HGET', root .. id, 'opts') or '{}')
-  return not (is_json and type(options) == 'table' and (options.removeOnComplete == true or options.removeOnComplete == 0))
+  local removal = is_json and type(options) == 'table' and options.removeOnComplete
+  return removal ~= true and removal ~= 0
 end
 
 local function add_failures(queue, root, reads_events, has_events)
-  local events, is_complete = {}, true
-  if reads_events then
-    events = nil
-    if has_events then events, is_complete = read_events(root) end
+  local events, is_complete
+  if not reads_events then
+    events = {}
+  elseif has_events then
+    events, is_complete = read_events(root)
   end
   local seen = events and failures_in_events(root, events) or failures_in_delayed_jobs(root)
   if queue.failedLastHour > 0 and seen.failures <= queue.failedLastHour then

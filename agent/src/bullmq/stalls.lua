@@ -1,5 +1,6 @@
--- For the scripts that read or raise the number of times that a job has lost its worker. BullMQ fails a job whose number
--- passes `maxStalledCount`, which is 1,000 in CabloyJS and Vona. The field is `stc`, or `stalledCounter` before BullMQ 5.
+-- For the scripts that read or raise the number of times that a job has lost its worker. BullMQ fails a job whose
+-- number passes `maxStalledCount`, which is 1,000 in CabloyJS and Vona. The field is `stc`, or `stalledCounter` in
+-- earlier versions.
 
 --- Number that is above any limit. Further stalls count on from it.
 local ABOVE_LIMIT = 1000000000

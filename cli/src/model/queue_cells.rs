@@ -11,7 +11,7 @@ use crate::format::{self, number};
 
 /// How much a queue needs a person. The worst comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Trouble {
+pub enum Attention {
     /// Its work is not done.
     Failing,
     /// A job has failed in the last hour, or holds others up.
@@ -19,20 +19,20 @@ pub enum Trouble {
     None,
 }
 
-pub fn trouble(queue: &QueueCounts) -> Trouble {
+pub fn attention(queue: &QueueCounts) -> Attention {
     if queue.failing || queue.stalling.is_some() || !queue.stuck.is_empty() {
-        Trouble::Failing
+        Attention::Failing
     } else if queue.last_failure.is_some() || queue.long_job.is_some() {
-        Trouble::Suspect
+        Attention::Suspect
     } else {
-        Trouble::None
+        Attention::None
     }
 }
 
 /// Returns the queues in the order of the views. That of the report stays for scripts.
 pub fn worst_first(report: &QueueReport) -> Vec<&QueueCounts> {
     let mut queues: Vec<_> = report.queues.iter().collect();
-    queues.sort_by_key(|queue| (trouble(queue), Reverse(queue.failed > 0)));
+    queues.sort_by_key(|queue| (attention(queue), Reverse(queue.failed > 0)));
     queues
 }
 

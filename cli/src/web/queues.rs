@@ -12,7 +12,7 @@ use super::language::Words;
 use super::layout::Page;
 use crate::format::number;
 use crate::model::jobs::{named_tenant, own_name, selector_of, time_of_state};
-use crate::model::queue_cells::{Trouble, age, failed, limits, oldest, trouble, worst_first};
+use crate::model::queue_cells::{Attention, age, attention, failed, limits, oldest, worst_first};
 
 /// Width of a bar, in the units of its picture.
 const BAR: u64 = 100;
@@ -84,10 +84,10 @@ fn all_jobs(queue: &QueueCounts) -> JobSelector {
 }
 
 fn class_of_queue(queue: &QueueCounts) -> &'static str {
-    match trouble(queue) {
-        Trouble::Failing => "failed",
-        Trouble::Suspect => "warn",
-        Trouble::None => "none",
+    match attention(queue) {
+        Attention::Failing => "failed",
+        Attention::Suspect => "warn",
+        Attention::None => "none",
     }
 }
 

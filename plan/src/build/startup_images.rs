@@ -195,7 +195,11 @@ fn builds<'a>(
 
     let mut builds = BTreeMap::<_, Vec<_>>::new();
     for pod in pods {
-        if let Some(revision) = observed.revisions.iter().find(|revision| revision.hash == pod.revision)
+        let revision = observed
+            .revisions
+            .iter()
+            .find(|revision| revision.hash == pod.revision);
+        if let Some(revision) = revision
             && let Some(listed) = file.revisions.get(&revision.hash)
             && !listed.outdated
             && let Some((container, image)) = app_container(validated, observed, revision)

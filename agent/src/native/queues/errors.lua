@@ -1,6 +1,6 @@
 -- Returns the id, the time of the failure, the name and the error of failed jobs. It never reads their data.
---   ARGV  start of the queue's keys, maximum length of each end of a text, and ranges of ranks, each as its first and its
---         last one. Rank 0 is the oldest failure.
+--   ARGV  start of the queue's keys, maximum length of each end of a text, and ranges of ranks, each as its first and
+--         its last one. Rank 0 is the oldest failure.
 ---@diagnostic disable: undefined-global
 ---@type string
 local root = ARGV[1]

@@ -103,7 +103,8 @@ fn report(job: &Job, selector: &JobSelector, args: &ClusterArgs) -> Result<(), F
     }
     let command = |action| args.command(&request_arguments(action, selector));
     terminal::print(&format!(
-        "The job has failed, and starts no more.\nAfter a fix, retry it with: {}\nOr remove it with: {}\n",
+        "The job has failed, and starts no more.\nAfter a fix, retry it with: {}\n\
+         Or remove it with: {}\n",
         command(JobAction::Retry),
         command(JobAction::Remove)
     ));
