@@ -104,6 +104,15 @@ impl World {
             .message
     }
 
+    /// Waits until the leader has stored this condition of the queue.
+    async fn until_condition(&self, name: &str) {
+        wait::until(name, SOON, async || {
+            let stored: Option<String> = self.server.run(&["HGET", CONDITIONS, "images"]);
+            stored.is_some_and(|conditions| conditions.contains(name))
+        })
+        .await;
+    }
+
     async fn until_no_problem(&self) {
         self.agent
             .until(self.library, |status| {
@@ -303,13 +312,7 @@ async fn attempts_that_keep_failing_are_a_warning_with_their_error_until_a_job_s
 
         world.restart(&json!([job]));
         world.until_counts(|queue| queue.failing).await;
-        wait::until("the start of the failures", SOON, async || {
-            world
-                .server
-                .run::<String>(&["HGET", CONDITIONS, "images"])
-                .contains("failingSince")
-        })
-        .await;
+        world.until_condition("failingSince").await;
         let five_minutes_ago =
             json!({"failingSince": Timestamp::now() - jiff::SignedDuration::from_mins(5)});
         let () = world
@@ -351,4 +354,30 @@ async fn a_queue_of_bull_is_failing_only_if_a_success_would_show() {
                 .run::<bool>(&["EXISTS", &format!("{ROOT}events")])
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stuck_queue_is_no_problem_once_a_worker_has_started() {
+    require!(npm::available());
+    let jobs = json!([[{}, {"jobId": "late", "delay": 3_600_000}]]);
+    let mut world = World::start("bullmq", &jobs);
+    world
+        .until_job("late", |job| job.state == JobState::Delayed)
+        .await;
+    world.stop_worker();
+    let () = world
+        .server
+        .run(&["ZADD", &format!("{ROOT}delayed"), "0", "late"]);
+    let unattended = r#"{"unattended":["late","2026-01-01T00:00:00Z"]}"#;
+    // A round that has counted before the job was due would overwrite the time.
+    world.until_condition("unattended").await;
+    let () = world
+        .server
+        .run(&["HSET", CONDITIONS, "images", unattended]);
+    let message = world.until_problem(ProblemKind::QueueStuck).await;
+    assert!(message.ends_with("start a worker"), "{message}");
+
+    world.restart(&json!([[{}, {}]]));
+    world.until_job("late", Job::has_ended).await;
+    world.until_no_problem().await;
 }
