@@ -15,6 +15,9 @@ pub const SAMPLE_SIZE: u64 = 200;
 /// Number of different errors up to which each keeps its own row.
 const FEW_ERRORS: usize = 5;
 
+/// An error is frequent if at least one of this many jobs has it.
+const FREQUENT: u64 = 20;
+
 /// Maximum number of causes in a report.
 const MAX_CAUSES: usize = 10;
 
@@ -44,13 +47,24 @@ impl Causes {
     #[must_use]
     pub fn of(sample: &[ForeignText], total: u64) -> Self {
         let mut rows = count_by(sample, str::to_owned);
-        // Errors often name an order or an address, although they have one cause.
+        // Errors often name an order or an address, although they have one cause. But an error that many jobs have to
+        // the letter keeps its row: its number may be a status, such as 404 beside 503.
         if rows.len() > FEW_ERRORS {
-            rows = count_by(sample, without_values);
-        }
-        // An SQL statement has names too.
-        if rows.len() > MAX_CAUSES {
-            rows = count_by(sample, outline);
+            let frequent = (sample.len() as u64).div_ceil(FREQUENT).max(2);
+            // Errors with a gap may only look equal.
+            rows.retain(|cause| cause.jobs >= frequent && !cause.error.contains('…'));
+            let rare: Vec<_> = sample
+                .iter()
+                .filter(|error| rows.iter().all(|cause| cause.error != **error))
+                .cloned()
+                .collect();
+            let mut similar = count_by(&rare, without_values);
+            // An SQL statement has names too.
+            if similar.len() > MAX_CAUSES {
+                similar = count_by(&rare, outline);
+            }
+            rows.extend(similar);
+            rows.sort_by_key(|cause| Reverse(cause.jobs));
         }
         rows.truncate(MAX_CAUSES);
         let sampled = sample.len() as u64;
@@ -103,8 +117,11 @@ fn without_values(error: &str) -> String {
     let is_value = |word: &str| word.contains(|char: char| char.is_ascii_digit() || char == '@');
     // Chinese has no spaces, so only ASCII forms a word.
     let chars: Vec<_> = error.chars().collect();
+    // A code such as `ORDER_7_REJECTED` has several words.
+    let is_in_word =
+        |char: &char| char.is_ascii_graphic() && (*char != '_' || error.contains([' ', '@']));
     chars
-        .chunk_by(|one, other| one.is_ascii_graphic() == other.is_ascii_graphic())
+        .chunk_by(|one, other| is_in_word(one) == is_in_word(other))
         .map(String::from_iter)
         .map(|word| {
             if is_value(&word) {
@@ -179,6 +196,19 @@ mod tests {
         assert_eq!(
             causes,
             ["no mailbox for * in order *", "订单*不存在", "HTTP 503"]
+        );
+    }
+
+    #[test]
+    fn two_statuses_stay_apart_beside_errors_with_values() {
+        let causes = counted(|job| match job {
+            ..5_000 => "status code 503".to_owned(),
+            5_000..8_000 => "status code 404".to_owned(),
+            _ => format!("ORDER_{job}_REJECTED"),
+        });
+        assert_eq!(
+            causes,
+            ["status code 503", "status code 404", "ORDER_*_REJECTED"]
         );
     }
 
