@@ -349,7 +349,10 @@ impl Cluster {
                 .await
             {
                 Ok(_) => return Ok(()),
-                Err(kube::Error::Api(status)) if status.is_conflict() => {}
+                // Commands that start together would meet again.
+                Err(kube::Error::Api(status)) if status.is_conflict() => {
+                    tokio::time::sleep(Duration::from_millis(rand::random_range(0..300))).await;
+                }
                 Err(error) => return Err(failure(error)),
             }
         }
