@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use cabloy_crds::diagnosis::Finding;
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::fill;
@@ -64,6 +65,15 @@ pub(super) fn summary(page: &Page, app: &App, is_laptop: bool, zone: &TimeZone) 
         .any(|schedule| !schedule.failed_ticks.is_empty());
     let schedules = match (bad().count(), ok.count(), views().count()) {
         (.., 0) => String::new(),
+        // Their last runs say nothing about the next ones.
+        (0, ..)
+            if app
+                .diagnosis
+                .iter()
+                .any(|finding| finding.kind() == ProblemKind::NoLeader) =>
+        {
+            String::new()
+        }
         (0, ok, all) if ok == all && !has_failed_ticks => w.all_well.to_owned(),
         (0, ok, all) => fill(w.are_ok, &[&ok, &all]),
         (bad, _, all) => fill(w.need_attention[usize::from(bad != 1)], &[&bad, &all]),
@@ -136,6 +146,25 @@ mod tests {
     use super::*;
     use crate::fixtures::{state, zone};
     use crate::web::pages::tests::page;
+
+    #[test]
+    fn schedules_are_not_said_to_run_while_no_pod_leads() {
+        let mut app = state(&json!({}));
+        app.schedules.retain(|schedule| {
+            schedule.evaluation.health == Health::Ok && schedule.failed_ticks.is_empty()
+        });
+        let says_all_well = |app: &App| {
+            summary(&page(), app, false, &zone())
+                .text
+                .contains(page().w.all_well)
+        };
+        assert!(says_all_well(&app));
+        app.diagnosis.push(cabloy_crds::diagnosis::Finding::new(
+            ProblemKind::NoLeader,
+            "",
+        ));
+        assert!(!says_all_well(&app));
+    }
 
     #[test]
     fn an_old_state_has_its_age_in_place_of_the_green() {
