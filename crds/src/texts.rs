@@ -189,6 +189,8 @@ texts! {
     no_queue_matches: "No queue matches the filter.", "没有符合筛选条件的队列。";
     queue_failing: "No job succeeds", "没有作业成功";
     job_stalls: "Job {0} has stalled {1} times", "作业 {0} 已停滞 {1} 次";
+    jobs_stall: "Job {0} has stalled {1} times, and {2} more with it. One may end the process",
+        "作业 {0} 已停滞 {1} 次，另有 {2} 个作业随之停滞。其中一个可能导致了进程退出";
     job_is_long: "Others wait behind job {0}, which has run for {1}", "作业 {0} 已执行 {1}，其他作业在它后面等待";
     lacks_events: "Without BullMQ's events, jobs that Redis does not keep are not watched",
         "没有 BullMQ 的事件，无法监控 Redis 不保留的作业";
@@ -553,16 +555,29 @@ impl Health {
 /// Returns a text with its values.
 #[must_use]
 pub fn fill(text: &str, values: &[&dyn Display]) -> String {
-    let mut text = text.to_owned();
-    for (index, value) in values.iter().enumerate() {
-        text = text.replace(&format!("{{{index}}}"), &value.to_string());
+    // A value may have braces itself, so only the given text is searched.
+    let mut parts = text.split('{');
+    let mut filled = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let value = part.split_once('}').and_then(|(index, rest)| {
+            Some(format!(
+                "{}{rest}",
+                values.get(index.parse::<usize>().ok()?)?
+            ))
+        });
+        filled.push_str(&value.unwrap_or_else(|| format!("{{{part}")));
     }
-    text
+    filled
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_value_with_braces_stays_as_it_is() {
+        assert_eq!(fill("{1} {0} {} {7}", &[&"{1}", &2]), "2 {1} {} {7}");
+    }
 
     #[test]
     fn results_and_states_of_startup_tasks_have_words() {

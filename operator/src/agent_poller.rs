@@ -382,6 +382,7 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     errors.for_each(|error| shorten(&mut error.message));
     // Each failed job would start a reconciliation, which does not need them.
     status.queues_with_failures.clear();
+    status.stalling_jobs.clear();
     status.job_receipts.truncate(MAX_ITEMS);
     status.moves.truncate(MAX_ITEMS);
     for progress in &mut status.moves {

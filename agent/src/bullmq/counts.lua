@@ -23,10 +23,10 @@ end
 
 local MAX_ID = 4096
 
---- Keeps the job that has stalled most often.
 local function add_stalls(queue, id, stalls)
-    if stalls > (queue.mostStalled and queue.mostStalled.stalls or 0) then
-        queue.mostStalled = {id = string.sub(id, 1, MAX_ID), stalls = stalls}
+    if stalls > 0 then
+        queue.stalled = queue.stalled or {}
+        table.insert(queue.stalled, {id = string.sub(id, 1, MAX_ID), stalls = stalls})
     end
 end
 
@@ -111,13 +111,16 @@ local function failures_in_events(root, events)
   for index, event in ipairs(events) do
     local before = events[index + 1] or {}
     local is_new = before.event == 'added' and before.jobId == event.jobId
+    -- Without a backoff, a job waits again at once.
+    local is_attempt = event.event == 'delayed' and not is_new
+      or event.event == 'waiting' and (event.prev == 'active' or event.prev == 'failed')
     if event.event == 'failed' then
       seen.failures = seen.failures + 1
       seen.last = seen.last or {at = event.at, reason = event.failedReason}
       seen.isFailing, is_decided = seen.isFailing or not is_decided, true
     elseif event.event == 'completed' or (event.event == 'removed' and event.last) then
       is_decided = true
-    elseif event.event == 'delayed' and event.jobId and not is_new and not is_decided then
+    elseif is_attempt and event.jobId and not is_decided then
       local failure = failed_attempt(root, event.jobId, event.at)
       seen.last = seen.last or failure
       -- One failed attempt is what a backoff is for.

@@ -35,8 +35,8 @@ pub struct Counted {
     pub next: String,
     /// Whether an active worker has a job of the queue.
     pub has_worker: bool,
-    /// Job that has stalled most often, among the oldest active ones and the next ones.
-    pub most_stalled: Option<StallingJob>,
+    /// Jobs that have stalled, among the oldest active ones and the next ones.
+    pub stalled: Vec<StallingJob>,
     /// Active job whose attempt started first.
     pub oldest_active: Option<LongJob>,
     /// Maximum number of active jobs of all workers together.

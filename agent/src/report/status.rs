@@ -101,6 +101,7 @@ impl Overview {
             migrating_since: self.pod.processes.borrow().migrating_since(),
             awaits,
             queues_with_failures: queues.with_failures(),
+            stalling_jobs: queues.stalling_jobs(),
             counted_queues: queues.counts.map(|counts| counts.len()),
             job_receipts: queues.job_receipts,
             redis_servers: self.roles.redis_load.get().findings,

@@ -185,12 +185,15 @@ async fn a_job_that_ends_its_process_is_named_cancelled_and_retried_after_the_fi
                 .await
                 .rsplit("let it fail with ")
                 .next(),
-            Some("cabloy cancel images poison")
+            Some("cabloy cancel images poison --namespace prod --app shop")
         );
 
         assert_eq!(world.cancel("poison").await, 1, "{library}");
         let failed = world.until_job("poison", Job::has_ended).await;
-        assert!(failed.failure.as_ref().unwrap().is_stalled(), "{failed:?}");
+        assert!(
+            failed.failure.as_ref().unwrap().is_stalled() && failed.stalls >= 2,
+            "{failed:?}"
+        );
         world
             .until_job("good", |job| job.state == JobState::Completed)
             .await;
@@ -320,7 +323,8 @@ async fn attempts_that_keep_failing_are_a_warning_with_their_error_until_a_job_s
             .run(&["HSET", CONDITIONS, "images", &five_minutes_ago.to_string()]);
         assert_eq!(
             world.until_problem(ProblemKind::JobsFailing).await,
-            "no job has succeeded for 5 minutes; see cabloy queues images: partner answers 401"
+            "no job has succeeded for 5 minutes; see cabloy queues images --namespace prod --app shop: \
+             partner answers 401"
         );
 
         world.restart(&json!([[{}, {}]]));
@@ -380,4 +384,19 @@ async fn a_stuck_queue_is_no_problem_once_a_worker_has_started() {
     world.restart(&json!([[{}, {}]]));
     world.until_job("late", Job::has_ended).await;
     world.until_no_problem().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn attempts_count_also_without_a_backoff() {
+    require!(npm::available());
+    for library in [BULLMQ_2, "bullmq", "bullmq-6"] {
+        // The third job keeps the worker, so the others wait for their second attempt.
+        let failing = json!([{"error": "no ink"}, {"attempts": 10}]);
+        let world = World::start(library, &json!([failing, failing, [{"hangs": true}, {}]]));
+        let counts = world.until_counts(|queue| queue.failing).await;
+        assert_eq!(
+            (counts.failed, &*counts.last_failure.unwrap().message),
+            (0, "no ink")
+        );
+    }
 }

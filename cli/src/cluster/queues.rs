@@ -5,10 +5,10 @@ use std::time::Duration;
 use cabloy_crds::agent_status::Feature;
 use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_report::Jobs;
+use cabloy_crds::job_report::{Jobs, app_options};
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::native_requests::JobSelector;
-use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueCounts, QueueReport};
+use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
 
 use crate::cluster::Cluster;
 use crate::exit_code::Failure;
@@ -38,10 +38,11 @@ impl Cluster {
         else {
             return;
         };
+        let options = app_options(&app.namespace, &app.name);
         for problem in report
             .queues
             .iter()
-            .filter_map(QueueCounts::stalling_warning)
+            .filter_map(|queue| queue.stalling_warning(&options))
         {
             let finding = Finding::from(&problem);
             for findings in [&mut app.diagnosis, &mut app.problems] {

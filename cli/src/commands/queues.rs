@@ -18,7 +18,7 @@ use crate::cluster::queues::read;
 use crate::exit_code::Failure;
 use crate::format::{self, number};
 use crate::model::app::App;
-use crate::model::queue_cells::{age, failed, limits, no_queues, oldest, worst_first};
+use crate::model::queue_cells::{age, failed, limits, no_queues, oldest, stalls, worst_first};
 use crate::terminal::{Output, Styled, cells, escaped};
 
 /// Options of `cabloy queues`.
@@ -177,9 +177,9 @@ fn lines_about(queue: &QueueCounts, args: &ClusterArgs, now: Timestamp) -> Vec<S
     };
     let mut lines = Vec::new();
     if let Some(job) = &queue.stalling {
-        let fact = lower_first(&fill(EN.job_stalls, &[&escaped(&job.id), &job.stalls]));
+        let fact = lower_first(&escaped(&stalls(job, &EN)));
         let cancel = command("cancel", &job.id, job.tenant.as_deref());
-        lines.push(format!(": {fact}. Let it fail with: {cancel}"));
+        lines.push(format!(": {fact}. Let this job fail with: {cancel}"));
     }
     if let Some(job) = &queue.long_job {
         let fact = lower_first(&fill(

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use cabloy_crds::queue_report::{QueueCounts, QueueLimit, QueueReport};
+use cabloy_crds::queue_report::{QueueCounts, QueueLimit, QueueReport, StallingJob};
 use cabloy_crds::texts::{Texts, fill};
 use jiff::{SignedDuration, Timestamp};
 
@@ -12,6 +12,8 @@ use crate::format::{self, number};
 /// How much a queue needs a person. The worst comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Attention {
+    /// One of its jobs may end the app's processes.
+    Stalling,
     /// Its work is not done.
     Failing,
     /// A job has failed in the last hour, or holds others up.
@@ -20,7 +22,9 @@ pub enum Attention {
 }
 
 pub fn attention(queue: &QueueCounts) -> Attention {
-    if queue.failing || queue.stalling.is_some() || !queue.stuck.is_empty() {
+    if queue.stalling.is_some() {
+        Attention::Stalling
+    } else if queue.failing || !queue.stuck.is_empty() {
         Attention::Failing
     } else if queue.last_failure.is_some() || queue.long_job.is_some() {
         Attention::Suspect
@@ -34,6 +38,16 @@ pub fn worst_first(report: &QueueReport) -> Vec<&QueueCounts> {
     let mut queues: Vec<_> = report.queues.iter().collect();
     queues.sort_by_key(|queue| (attention(queue), Reverse(queue.failed > 0)));
     queues
+}
+
+/// Describes the job of a queue that has stalled most often. It may have stalled only with another one.
+pub fn stalls(job: &StallingJob, texts: &Texts) -> String {
+    let text = if job.others == 0 {
+        texts.job_stalls
+    } else {
+        texts.jobs_stall
+    };
+    fill(text, &[&job.id, &job.stalls, &job.others])
 }
 
 /// Says that the app has no queue, and where the agent has searched.

@@ -30,6 +30,15 @@ impl PageContext {
         self.message(StatusCode::BAD_REQUEST, self.w.refused, &error.to_string())
     }
 
+    /// Returns the state of an app whose jobs can be read. A cluster that has just failed to answer would fail again.
+    async fn answering_app(&self, name: &str) -> Result<Snapshot, Response> {
+        let snapshot = self.app(name).await?;
+        match &snapshot.error {
+            Some(error) => Err(self.unavailable(error)),
+            None => Ok(snapshot),
+        }
+    }
+
     pub(super) fn unavailable(&self, why: &str) -> Response {
         self.message(StatusCode::BAD_GATEWAY, self.w.unavailable, why)
     }
@@ -69,7 +78,7 @@ pub(super) async fn jobs(
     context: PageContext,
     Path(app): Path<String>,
 ) -> Result<Response, Response> {
-    let snapshot = context.app(&app).await?;
+    let snapshot = context.answering_app(&app).await?;
     let selector = selected_jobs(&context.fields).map_err(|error| context.bad_pattern(&error))?;
     if selector.id.is_some() {
         return job(&context, &snapshot, selector).await;
@@ -130,7 +139,7 @@ pub(super) async fn failed_jobs(
     context: PageContext,
     Path(app): Path<String>,
 ) -> Result<Response, Response> {
-    let snapshot = context.app(&app).await?;
+    let snapshot = context.answering_app(&app).await?;
     let selector = selected_jobs(&context.fields).map_err(|error| context.bad_pattern(&error))?;
     // Earlier releases have printed such links.
     if selector.id.is_some() {
@@ -169,7 +178,10 @@ pub(super) async fn failed_jobs(
             .queues
             .iter()
             .find(|queue| queue.name == selector.queue);
-        remarks.extend(queue.and_then(|queue| why_none_is_kept(queue, context.w)));
+        let queue = queue.ok_or_else(|| {
+            context.message(StatusCode::NOT_FOUND, context.w.not_found, &selector.queue)
+        })?;
+        remarks.extend(why_none_is_kept(queue, context.w));
     }
 
     // The buttons cover the jobs that the user sees, so the page does not change by itself.

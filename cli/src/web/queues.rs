@@ -12,7 +12,9 @@ use super::language::Words;
 use super::layout::Page;
 use crate::format::number;
 use crate::model::jobs::{named_tenant, own_name, selector_of, time_of_state};
-use crate::model::queue_cells::{Attention, age, attention, failed, limits, oldest, worst_first};
+use crate::model::queue_cells::{
+    Attention, age, attention, failed, limits, oldest, stalls, worst_first,
+};
 
 /// Width of a bar, in the units of its picture.
 const BAR: u64 = 100;
@@ -85,7 +87,7 @@ fn all_jobs(queue: &QueueCounts) -> JobSelector {
 
 fn class_of_queue(queue: &QueueCounts) -> &'static str {
     match attention(queue) {
-        Attention::Failing => "failed",
+        Attention::Stalling | Attention::Failing => "failed",
         Attention::Suspect => "warn",
         Attention::None => "none",
     }
@@ -97,11 +99,7 @@ fn notes(queue: &QueueCounts, w: &Words, now: &Timestamp) -> Vec<Note> {
     let mut add = |class, text: String, link| notes.push(Note { class, text, link });
     if let Some(job) = &queue.stalling {
         let link = jobs_link(&queue.job(&job.id, job.tenant.as_deref()));
-        add(
-            "failed",
-            fill(w.job_stalls, &[&job.id, &job.stalls]),
-            Some(link),
-        );
+        add("failed", stalls(job, w), Some(link));
     }
     match queue.stuck.join(", ").as_str() {
         "" => {}

@@ -79,6 +79,9 @@ pub struct AgentStatus {
     /// Queues in which jobs have failed in the last hour, the newest failure first. Only the leader reports them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub queues_with_failures: Vec<crate::queue_report::QueueCounts>,
+    /// Job that each problem `JobStalling` names, by the path of that problem.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub stalling_jobs: BTreeMap<String, crate::queue_report::StallingJob>,
     /// Requests for failed jobs that the leader has carried out.
     #[serde(
         rename = "finishedRetries",

@@ -6,10 +6,13 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::agent_status::Problem;
-use super::queue_report::{FailedJob, FailedJobs, JobDetails, JobFailure, QueueCounts};
+use super::queue_report::{
+    FailedJob, FailedJobs, JobDetails, JobFailure, QueueCounts, StallingJob,
+};
 use crate::native_requests::JobSelector;
 use crate::problem::ProblemKind;
 use crate::syntax::is_default;
+use crate::syntax::shell::quoted;
 
 /// Response of `/queues/jobs`. It has no data of any job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,7 +43,7 @@ pub struct Job {
     pub details: JobDetails,
     /// Time at which a delayed job is due.
     pub due_at: Option<Timestamp>,
-    /// Number of times that it has lost its worker, since it was last cancelled or retried.
+    /// Number of times that it has lost its worker. In an open job, they count from its last cancellation or retry.
     #[serde(default, skip_serializing_if = "is_default")]
     pub stalls: u32,
     /// Whether `BullMQ` will fail it in place of another start after a stall.
@@ -105,6 +108,12 @@ impl From<FailedJobs> for Jobs {
     }
 }
 
+/// Returns the options with which a command in a message reaches its app. Another app may have a job with the same id.
+#[must_use]
+pub fn app_options(namespace: &str, app: &str) -> String {
+    format!(" --namespace {namespace} --app {app}")
+}
+
 impl QueueCounts {
     /// Returns the selector of one of its jobs.
     #[must_use]
@@ -117,23 +126,33 @@ impl QueueCounts {
         }
     }
 
-    /// Returns the warning about its job that keeps stalling.
+    /// Returns the warning about its job that keeps stalling. [`app_options`] end its command.
     #[must_use]
-    pub fn stalling_warning(&self) -> Option<Problem> {
+    pub fn stalling_warning(&self, options: &str) -> Option<Problem> {
         let job = self.stalling.as_ref()?;
-        let message = format!(
-            "job {} has stalled {} times, and may be what ends the app's process: let it fail \
-             with cabloy cancel {}",
-            job.id,
-            job.stalls,
-            self.job(&job.id, job.tenant.as_deref()).arguments()
-        );
+        let StallingJob {
+            id, stalls, others, ..
+        } = job;
+        let cancel = self.job(id, job.tenant.as_deref()).arguments();
+        let message = if *others == 0 {
+            format!(
+                "job {id} has stalled {stalls} times, and may be what ends the app's process: let \
+                 it fail with cabloy cancel {cancel}{options}"
+            )
+        } else {
+            format!(
+                "job {id} has stalled {stalls} times, and {others} more with it. One of them may \
+                 end the app's process: list them with cabloy queues {}{options}, and let that \
+                 one fail with cabloy cancel",
+                quoted(&self.name)
+            )
+        };
         Some(self.problem(ProblemKind::JobStalling, message))
     }
 
     /// Returns the hint about its job behind which others wait.
     #[must_use]
-    pub fn long_job_hint(&self) -> Option<Problem> {
+    pub fn long_job_hint(&self, options: &str) -> Option<Problem> {
         let job = self.long_job.as_ref()?;
         // Each change of the text is a write of the resource's status.
         let age = match job.seconds / 60 {
@@ -141,18 +160,25 @@ impl QueueCounts {
             minutes => format!("{} hours", minutes / 60),
         };
         let message = format!(
-            "job {} has run for {age}, and other jobs wait behind it: see cabloy queues {}",
+            "job {} has run for {age}, and other jobs wait behind it: see cabloy queues \
+             {}{options}",
             job.id,
             self.job(&job.id, job.tenant.as_deref()).arguments()
         );
         Some(self.problem(ProblemKind::LongJob, message))
     }
 
+    /// Returns the location of its problems.
+    #[must_use]
+    pub fn path(&self) -> String {
+        format!("queues.{}", self.name)
+    }
+
     fn problem(&self, reason: ProblemKind, message: String) -> Problem {
         Problem {
             reason,
             message,
-            path: Some(format!("queues.{}", self.name)),
+            path: Some(self.path()),
         }
     }
 }
@@ -166,21 +192,29 @@ mod tests {
 
     #[test]
     fn the_problem_of_a_job_has_its_id_and_the_command_for_it() {
-        let queue: QueueCounts = serde_json::from_value(json!({
+        let options = app_options("prod", "shop");
+        let mut queue: QueueCounts = serde_json::from_value(json!({
             "name": "shop.image",
             "stalling": {"id": "-6fb", "tenant": "-", "stalls": 3},
             "longJob": {"id": "42", "seconds": 7_199},
         }))
         .unwrap();
         assert_eq!(
-            queue.stalling_warning().unwrap().message,
+            queue.stalling_warning(&options).unwrap().message,
             "job -6fb has stalled 3 times, and may be what ends the app's process: let it fail \
-             with cabloy cancel shop.image --job=-6fb --tenant=-"
+             with cabloy cancel shop.image --job=-6fb --tenant=- --namespace prod --app shop"
         );
         assert_eq!(
-            queue.long_job_hint().unwrap().message,
+            queue.long_job_hint(&options).unwrap().message,
             "job 42 has run for 119 minutes, and other jobs wait behind it: see cabloy queues \
-             shop.image 42"
+             shop.image 42 --namespace prod --app shop"
+        );
+        // The job with the most stalls may be innocent.
+        queue.stalling.as_mut().unwrap().others = 2;
+        let message = queue.stalling_warning(&options).unwrap().message;
+        assert!(
+            message.contains("and 2 more with it") && !message.contains("--job="),
+            "{message}"
         );
     }
 

@@ -104,6 +104,9 @@ pub struct StallingJob {
     pub id: String,
     /// See [`QueueCounts::tenant`].
     pub tenant: Option<String>,
+    /// Number of further jobs that keep stalling. All jobs of a process stall with the one that ends it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub others: usize,
 }
 
 /// Job that a worker has had for a long time.
@@ -368,6 +371,7 @@ mod tests {
                 stalls: seconds.into(),
                 id: (9 - seconds).to_string(),
                 tenant: None,
+                others: 0,
             }),
             long_job: Some(LongJob {
                 seconds: seconds.into(),

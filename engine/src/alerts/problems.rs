@@ -73,7 +73,7 @@ impl Problems {
                     message: problem.message.clone(),
                     ..subject.base_item.clone()
                 };
-                subject.firing = Some((item, String::new()));
+                subject.firing = Some((item, cause_of(problem, status)));
             }
             subjects.push(subject);
         }
@@ -151,6 +151,21 @@ impl Item {
         let (reason, path) = self.name.split_once(' ').unzip();
         let kind = ProblemKind::named(reason.unwrap_or(&self.name))?;
         (self.kind == Kind::Problem).then_some((kind, path))
+    }
+}
+
+/// Returns what tells two incidents of one problem apart. Each job that keeps stalling needs its own command.
+fn cause_of(problem: &Problem, status: &AgentStatus) -> String {
+    let job = problem
+        .path
+        .as_ref()
+        .filter(|_| problem.reason == ProblemKind::JobStalling)
+        .and_then(|path| status.stalling_jobs.get(path));
+    match job {
+        Some(job) if job.others == 0 => format!("job {}", job.id),
+        // Jobs that stall together take turns in having the most stalls.
+        Some(_) => "several jobs".to_owned(),
+        None => String::new(),
     }
 }
 

@@ -40,8 +40,9 @@ local state, score = find_state()
 if state == 'waiting' and not job[5] then return false end
 
 local stalls = job[8] or job[9]
+local count = state == 'failed' and all_stalls(stalls) or count_stalls(root .. id, stalls, state == 'active')
 return {
   state, score or '', ends(job[1], max_text), ends(job[2], max_text), ends(job[3] or job[4], max_text),
   ends(job[5], max_text), ends(job[6], max_text), ends(last_stack(job[7]), max_stack),
-  tostring(count_stalls(root .. id, stalls, state == 'active')), tostring((tonumber(stalls) or 0) >= ABOVE_LIMIT),
+  tostring(count), tostring((tonumber(stalls) or 0) >= ABOVE_LIMIT),
 }

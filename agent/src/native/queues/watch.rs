@@ -4,15 +4,15 @@
 //! conditions holds, and warns after some minutes.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
-use cabloy_crds::enums::Framework;
+use cabloy_crds::job_report::app_options;
 use cabloy_crds::native_requests::JobReceipt;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::{QueueCounts, QueueReport};
+use cabloy_crds::queue_report::{QueueCounts, QueueReport, StallingJob};
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
 
@@ -60,6 +60,16 @@ pub(crate) struct QueueFindings {
 }
 
 impl QueueFindings {
+    /// Returns the jobs that keep stalling, by the path of their problem.
+    pub(crate) fn stalling_jobs(&self) -> BTreeMap<String, StallingJob> {
+        self.counts
+            .iter()
+            .flat_map(|counts| counts.iter())
+            .filter_map(|queue| Some((queue.path(), queue.stalling.clone()?)))
+            .take(MAX_WARNINGS)
+            .collect()
+    }
+
     /// Returns the queues in which jobs or attempts have failed in the last hour, the newest failure first.
     pub(crate) fn with_failures(&self) -> Vec<QueueCounts> {
         let mut queues: Vec<_> = self
@@ -140,7 +150,7 @@ async fn poll(
     let saved = update_conditions(&mut store, &mut queues, &locked, now).await;
     let by_tenant = false;
     let totals = QueueReport::new(backlog::evaluate(&queues, framework, now), by_tenant).queues;
-    let mut problems = warnings(&store, &queues, &totals, framework, now);
+    let mut problems = warnings(&store, &queues, &totals, &loaded.file.cluster, now);
 
     let requested = state.requests.carry_out(&mut store, &queues, now).await;
     let removed = remove_old_jobs(&mut store, &queues, loaded).await;
@@ -243,9 +253,12 @@ fn warnings(
     store: &QueueStore<'_>,
     queues: &[Queue],
     totals: &[QueueCounts],
-    framework: Framework,
+    cluster: &str,
     now: Timestamp,
 ) -> Vec<Problem> {
+    let framework = store.framework;
+    let (namespace, app) = cluster.split_once('/').unwrap_or_default();
+    let options = app_options(namespace, app);
     let stuck = totals
         .iter()
         .filter_map(|queue| stuck_warning(queue, framework));
@@ -253,9 +266,13 @@ fn warnings(
     let job_queues = queues
         .iter()
         .filter(|queue| !store.is_schedule_queue(&queue.name));
-    let failing = failing_warnings(job_queues, framework, now);
-    let stalling = totals.iter().filter_map(QueueCounts::stalling_warning);
-    let long = totals.iter().filter_map(QueueCounts::long_job_hint);
+    let failing = failing_warnings(job_queues, framework, &options, now);
+    let stalling = totals
+        .iter()
+        .filter_map(|queue| queue.stalling_warning(&options));
+    let long = totals
+        .iter()
+        .filter_map(|queue| queue.long_job_hint(&options));
 
     let mut warnings: Vec<_> = stalling
         .chain(stuck)

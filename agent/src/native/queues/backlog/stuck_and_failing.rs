@@ -60,10 +60,18 @@ impl Queue {
     }
 
     pub(super) fn stalling_job(&self, tenant: Option<&str>) -> Option<StallingJob> {
-        let job = self.counted.most_stalled.as_ref()?;
-        (job.stalls >= REPEATED_STALLS).then(|| StallingJob {
+        let mut jobs: Vec<_> = self
+            .counted
+            .stalled
+            .iter()
+            .filter(|job| job.stalls >= REPEATED_STALLS)
+            .collect();
+        jobs.sort();
+        let worst = jobs.pop()?;
+        Some(StallingJob {
             tenant: tenant.map(str::to_owned),
-            ..job.clone()
+            others: jobs.len(),
+            ..worst.clone()
         })
     }
 
@@ -90,10 +98,11 @@ impl Queue {
     }
 }
 
-/// Returns a warning for each queue whose jobs keep failing for a tenant.
+/// Returns a warning for each queue whose jobs keep failing for a tenant. `app_options` end its command.
 pub(in crate::native::queues) fn failing_warnings<'a>(
     queues: impl Iterator<Item = &'a Queue>,
     framework: Framework,
+    app_options: &str,
     now: Timestamp,
 ) -> Vec<Problem> {
     let mut problems = BTreeMap::new();
@@ -110,7 +119,8 @@ pub(in crate::native::queues) fn failing_warnings<'a>(
             ""
         };
         let message = format!(
-            "no job has succeeded for 5 minutes; see cabloy queues {}{option}: {error}",
+            "no job has succeeded for 5 minutes; see cabloy queues {}{option}{app_options}: \
+             {error}",
             cabloy_crds::shell::quoted(&name)
         );
         problems.insert(
@@ -230,15 +240,22 @@ mod tests {
     }
 
     #[test]
-    fn one_stall_is_no_problem() {
-        for (stalls, is_problem) in [(1, false), (2, true)] {
+    fn only_jobs_that_have_stalled_twice_are_suspects() {
+        for (stalls, expected) in [
+            (&[1][..], None),
+            (&[1, 2], Some(("1", 0))),
+            (&[4, 1, 3, 2], Some(("0", 2))),
+        ] {
             let mut queue = queue("images", 1);
-            queue.counted.most_stalled = Some(StallingJob {
-                stalls,
-                id: "42".into(),
+            let jobs = stalls.iter().enumerate().map(|(id, stalls)| StallingJob {
+                stalls: *stalls,
+                id: id.to_string(),
                 tenant: None,
+                others: 0,
             });
-            assert_eq!(queue.stalling_job(None).is_some(), is_problem);
+            queue.counted.stalled = jobs.collect();
+            let job = queue.stalling_job(None);
+            assert_eq!(job.as_ref().map(|job| (&*job.id, job.others)), expected);
         }
     }
 
@@ -268,7 +285,7 @@ mod tests {
             queue.counted.counts.failing = is_failing;
             queue.conditions = queue.next_conditions(false, now);
             assert_eq!(
-                failing_warnings([&queue].into_iter(), Framework::Cabloy4, now).len(),
+                failing_warnings([&queue].into_iter(), Framework::Cabloy4, "", now).len(),
                 problems,
                 "{second}"
             );

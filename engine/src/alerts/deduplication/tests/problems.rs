@@ -25,6 +25,23 @@ fn an_urgent_problem_is_reported_at_once_and_again_if_it_did_not_fit_into_the_me
 }
 
 #[test]
+fn each_job_that_keeps_stalling_raises_one_alert() {
+    let mut world = World::new(0);
+    world.has_problem("JobStalling", "mail");
+    for (second, id, stalls, others, alerts) in [
+        (0, "1", 2, 1, 1),
+        (60, "2", 3, 1, 0),
+        (120, "2", 4, 0, 1),
+        (180, "2", 5, 0, 0),
+        (240, "7", 2, 0, 1),
+    ] {
+        let jobs = json!({"mail": {"id": id, "stalls": stalls, "others": others}});
+        world.status.stalling_jobs = serde_json::from_value(jobs).unwrap();
+        assert_eq!(world.items(second).len(), alerts, "{second}");
+    }
+}
+
+#[test]
 fn a_problem_of_a_schedule_or_a_migration_raises_no_second_alert() {
     for (reason, path, alerts) in [
         ("TickFailed", "schedules.s0", 0),
