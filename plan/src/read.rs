@@ -134,11 +134,17 @@ impl StoredCluster {
         }
     }
 
+    /// Returns the spec with all its fields, also unknown ones. It is null if it is past a limit.
+    #[must_use]
+    pub fn spec_json(&self) -> Value {
+        serde_json::from_str(&self.text).unwrap_or_default()
+    }
+
     /// Returns the rules of the schema that the spec breaks. It may be older than a rule.
     #[must_use]
     pub fn schema_errors(&self) -> Vec<ValidationError> {
         let mut object = json!({ "metadata": { "name": self.metadata.name } });
-        object["spec"] = serde_json::from_str::<Value>(&self.text).unwrap_or_default();
+        object["spec"] = self.spec_json();
         schema::check(&mut object, UnknownFields::Ignore)
     }
 }

@@ -3,7 +3,10 @@
 use cabloy_crds::CabloyCluster;
 use cabloy_plan::StoredCluster;
 use kube::{Api, Client, Resource as _, ResourceExt as _};
-use serde_json::Value;
+use serde_json::{Value, json};
+
+/// Annotation in which `kubectl apply` records the file.
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Number of dry runs. Each fails if the operator writes the status between its read and its write.
 const ATTEMPTS: usize = 10;
@@ -58,28 +61,56 @@ async fn dry_run(client: &Client, namespace: &str, object: &Value) -> kube::Resu
     Ok(Admitted { live, planned })
 }
 
-fn as_update(object: &Value, live: &StoredCluster) -> Value {
-    let mut object = object.clone();
+/// Returns the resource as it is after `kubectl apply` of `file`.
+fn as_update(file: &Value, live: &StoredCluster) -> Value {
+    let mut object = file.clone();
     object["metadata"]["resourceVersion"] = live.resource_version().into();
-    // `kubectl apply` keeps annotations that the file does not name.
-    let annotations = &object["metadata"]["annotations"];
-    if annotations.is_object() || annotations.is_null() {
-        for (name, value) in live.annotations() {
-            let annotation = &mut object["metadata"]["annotations"][name];
-            if annotation.is_null() {
-                *annotation = value.as_str().into();
-            }
+    let last_applied = live
+        .annotations()
+        .get(LAST_APPLIED)
+        .and_then(|text| serde_json::from_str::<Value>(text).ok());
+    // Without the annotation, a tool such as Helm owns the spec, and removes what the file lacks.
+    if let Some(last_applied) = &last_applied {
+        object["spec"] = merge(&last_applied["spec"], &file["spec"], &live.spec_json());
+    }
+
+    // kubectl adds its own annotation to each file, so it never removes the others as a whole.
+    let annotations = match &file["metadata"]["annotations"] {
+        Value::Null => json!({}),
+        annotations => annotations.clone(),
+    };
+    let last_applied = last_applied.unwrap_or_default();
+    object["metadata"]["annotations"] = merge(
+        &last_applied["metadata"]["annotations"],
+        &annotations,
+        &json!(live.annotations()),
+    );
+    object
+}
+
+/// Does kubectl's three-way JSON merge. A live field that the file lacks stays, unless the last
+/// applied file had it. A list is replaced as a whole.
+fn merge(last_applied: &Value, file: &Value, live: &Value) -> Value {
+    let Some(fields) = file.as_object() else {
+        return file.clone();
+    };
+    let mut merged = live.as_object().cloned().unwrap_or_default();
+    merged.retain(|name, _| fields.contains_key(name) || last_applied.get(name).is_none());
+    for (name, value) in fields {
+        if !value.is_null() {
+            merged.insert(name.clone(), merge(&last_applied[name], value, &live[name]));
+        } else if last_applied.get(name) != Some(&Value::Null) {
+            // kubectl sends a null only in the apply that introduces it.
+            merged.remove(name);
         }
     }
-    object
+    Value::Object(merged)
 }
 
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
-
-    use serde_json::json;
 
     use super::*;
     use crate::fixtures::{client, shop};
@@ -116,5 +147,48 @@ mod tests {
         let (result, requests) = with_conflicts(usize::MAX).await;
         assert!(matches!(result, Err(kube::Error::Api(status)) if status.code == 409));
         assert_eq!(requests, 2 * ATTEMPTS);
+    }
+
+    #[test]
+    fn a_merge_removes_only_what_the_last_applied_file_had() {
+        for [last_applied, file, live, expected] in [
+            ["{}", r#"{"a":1}"#, r#"{"a":2,"b":3}"#, r#"{"a":1,"b":3}"#],
+            [r#"{"a":1}"#, "{}", r#"{"a":2,"b":3}"#, r#"{"b":3}"#],
+            [r#"{"a":{"b":1}}"#, "{}", r#"{"a":{"b":1,"c":2}}"#, "{}"],
+            ["{}", r#"{"a":[1]}"#, r#"{"a":[1,2]}"#, r#"{"a":[1]}"#],
+            ["{}", r#"{"a":null}"#, r#"{"a":1}"#, "{}"],
+            [r#"{"a":null}"#, r#"{"a":null}"#, r#"{"a":1}"#, r#"{"a":1}"#],
+        ] {
+            let parse = |text: &str| serde_json::from_str::<Value>(text).unwrap();
+            let merged = merge(&parse(last_applied), &parse(file), &parse(live));
+            assert_eq!(merged, parse(expected), "{last_applied} {file} {live}");
+        }
+    }
+
+    #[test]
+    fn an_update_keeps_a_patched_role_and_ends_an_applied_suspension_as_kubectl_does() {
+        let file = json!({ "metadata": { "name": "shop" }, "spec": { "redis": { "host": "a" } } });
+        let mut applied = file.clone();
+        applied["metadata"]["annotations"] = json!({ "cabloy.io/suspend": "restock" });
+        let mut live = applied.clone();
+        live["spec"]["redis"]["roles"] = json!({ "queue": { "host": "b" } });
+        live["metadata"]["annotations"]["team"] = json!("sales");
+        let update =
+            |live: &Value| as_update(&file, &serde_json::from_str(&live.to_string()).unwrap());
+
+        let without_record = update(&live);
+        assert_eq!(without_record["spec"], file["spec"]);
+        assert_eq!(
+            without_record["metadata"]["annotations"],
+            live["metadata"]["annotations"]
+        );
+
+        live["metadata"]["annotations"][LAST_APPLIED] = json!(applied.to_string());
+        let with_record = update(&live);
+        assert_eq!(with_record["spec"], live["spec"]);
+        assert_eq!(
+            with_record["metadata"]["annotations"],
+            json!({ "team": "sales", LAST_APPLIED: applied.to_string() })
+        );
     }
 }
