@@ -76,6 +76,33 @@ pub struct Manifest {
     file: String,
     text: String,
     object: Rc<Node>,
+    /// All objects in the file.
+    objects: Vec<Rc<Node>>,
+}
+
+/// The objects that a file writes into one namespace.
+#[derive(Debug, Default)]
+pub struct FileObjects(Vec<Rc<Node>>);
+
+impl FileObjects {
+    pub fn has(&self, kind: &str, name: &str) -> bool {
+        self.find(kind, name).is_some()
+    }
+
+    pub fn has_secret_key(&self, name: &str, key: &str) -> bool {
+        self.find("Secret", name).is_some_and(|secret| {
+            ["data", "stringData"]
+                .into_iter()
+                .filter_map(|field| secret.get(field))
+                .any(|data| data.get(key).is_some())
+        })
+    }
+
+    fn find(&self, kind: &str, wanted: &str) -> Option<&Rc<Node>> {
+        self.0
+            .iter()
+            .find(|object| object.text("kind") == Some(kind) && name(object) == wanted)
+    }
 }
 
 impl Manifest {
@@ -143,8 +170,21 @@ impl Manifest {
                 file,
                 text: text.to_owned(),
                 object,
+                objects,
             }),
         }
+    }
+
+    /// Returns the objects for `namespace`. Those that name none go to `default_namespace`.
+    pub fn objects_in(&self, namespace: &str, default_namespace: &str) -> FileObjects {
+        let objects = self.objects.iter().filter(|object| {
+            let named = object
+                .get("metadata")
+                .and_then(|metadata| metadata.text("namespace"))
+                .filter(|named| !named.is_empty());
+            named.unwrap_or(default_namespace) == namespace
+        });
+        FileObjects(objects.cloned().collect())
     }
 
     /// Returns the resource as JSON.

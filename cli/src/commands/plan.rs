@@ -185,6 +185,7 @@ async fn plan_in_cluster(args: &PlanArgs, input: &Input<'_>) -> Result<(), Failu
         .map_err(|mistakes| input.refused(&mistakes))?;
     let object: Value = serde_json::from_str(&object).map_err(anyhow::Error::from)?;
     let mut cluster = args.cluster.connect().await?;
+    let default_namespace = cluster.namespace.clone();
     if args.cluster.namespace.is_none()
         && let Some(namespace) = object["metadata"]["namespace"].as_str()
     {
@@ -219,8 +220,12 @@ async fn plan_in_cluster(args: &PlanArgs, input: &Input<'_>) -> Result<(), Failu
     ));
     rows.extend(workloads::port_warnings(&planned, &observed));
     workloads::check(&cluster, &planned, &observed, &prepared, &mut report).await;
+    let in_file = input
+        .manifest
+        .objects_in(&cluster.namespace, &default_namespace);
+    workloads::account_for_file(&planned, &in_file, &mut report);
     let api = Api::namespaced(cluster.client.clone(), &cluster.namespace);
-    secrets::check(&api, &planned, &mut report).await;
+    secrets::check(&api, &planned, &in_file, &mut report).await;
 
     show(args, &planned, Some(&cluster), &report, &prepared)?;
     // Obstacles leave the exit code at 0, because a pipeline may plan before it creates a workload.

@@ -12,12 +12,27 @@ use kube::Api;
 use super::missing_secret::MissingSecret;
 use super::report::{Obstacle, Report, Section};
 use crate::cluster::failure;
+use crate::manifest::FileObjects;
 
 /// Adds an error for each missing Secret, and a warning for each one that the user may not read.
-pub(super) async fn check(secrets: &Api<Secret>, planned: &ValidatedCluster, report: &mut Report) {
-    for (name, keys) in planned.named_secrets() {
+pub(super) async fn check(
+    secrets: &Api<Secret>,
+    planned: &ValidatedCluster,
+    in_file: &FileObjects,
+    report: &mut Report,
+) {
+    for (name, mut keys) in planned.named_secrets() {
+        let is_in_file = in_file.has("Secret", name);
+        keys.retain(|key| !in_file.has_secret_key(name, key));
+        if is_in_file && keys.is_empty() {
+            continue;
+        }
         match secrets.get_opt(name).await {
-            Ok(secret) => {
+            Ok(mut secret) => {
+                if is_in_file {
+                    // The apply creates it, but without the remaining keys.
+                    secret.get_or_insert_default();
+                }
                 let missing = missing(name, &keys, secret);
                 report.obstacles.extend(missing.map(Obstacle::Secret));
             }
@@ -53,18 +68,24 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::fixtures::{client, now, shop};
+    use crate::fixtures::{client, file_with, now, shop};
     use crate::model::app::validated;
 
     /// Returns the output for a resource with a password, if the API server gives this answer.
-    async fn output(code: u16, answer: Value) -> String {
+    async fn output(code: u16, answer: Value, in_file: &FileObjects) -> String {
         let mut resource = shop(&json!({}));
         let password = json!({ "name": "redis", "key": "password" });
         let redis = json!({ "host": "redis", "passwordSecretRef": password });
         resource.spec.redis = serde_json::from_value(redis).unwrap();
         let secrets = Api::default_namespaced(client(move |_| (code, answer.clone())));
         let mut report = Report::default();
-        check(&secrets, &validated(&resource, now()).unwrap(), &mut report).await;
+        check(
+            &secrets,
+            &validated(&resource, now()).unwrap(),
+            in_file,
+            &mut report,
+        )
+        .await;
         report.render("kubectl apply")
     }
 
@@ -90,8 +111,35 @@ mod tests {
                 "Warnings   Secret redis   cannot be checked: you lack a right: no\n",
             ),
         ] {
-            let output = output(code, answer).await;
+            let output = output(code, answer, &FileObjects::default()).await;
             assert!(output.starts_with(start), "{output}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_secret_that_the_file_creates_is_an_error_only_without_its_key() {
+        let fine = "Nothing was changed. To apply";
+        let lacks_key = "Errors   Secret redis   it lacks key password: ";
+        let is_missing = "Errors   Secret redis   it does not exist: ";
+        for (metadata, data, start) in [
+            ("name: redis", "stringData: {password: x}", fine),
+            (
+                "name: redis, namespace: shop",
+                "data: {password: eA==}",
+                fine,
+            ),
+            ("name: redis", "stringData: {pass: x}", lacks_key),
+            ("name: other", "stringData: {password: x}", is_missing),
+            (
+                "name: redis, namespace: other",
+                "stringData: {password: x}",
+                is_missing,
+            ),
+        ] {
+            let in_file = file_with(&format!("kind: Secret\nmetadata: {{{metadata}}}\n{data}"));
+            let not_found = json!({ "code": 404, "reason": "NotFound", "message": "no" });
+            let output = output(404, not_found, &in_file).await;
+            assert!(output.starts_with(start), "{metadata} {data}: {output}");
         }
     }
 }

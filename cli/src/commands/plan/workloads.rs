@@ -2,8 +2,8 @@
 
 use cabloy_crds::{names::AGENT_CONTAINER, object_names::FIELD_MANAGER};
 use cabloy_plan::{
-    LiveWorkload, ObservedState, Prepared, UndeclaredPort, ValidatedCluster, WorkloadNotice,
-    WorkloadPlan, WorkloadRef, undeclared_ports,
+    Blocked, LiveWorkload, ObservedState, Prepared, UndeclaredPort, ValidatedCluster,
+    WorkloadNotice, WorkloadPlan, WorkloadRef, undeclared_ports,
 };
 use kube::Api;
 use kube::api::{DynamicObject, Patch, PatchParams};
@@ -11,6 +11,10 @@ use serde_json::Value;
 
 use super::report::{Obstacle, Report, Row, Section};
 use crate::cluster::Cluster;
+use crate::manifest::FileObjects;
+
+const NOT_EVALUATED: &str = "the file has this object too, and the plan has not evaluated it: a \
+                             new image restarts its pods, and runs the startup tasks";
 
 /// Returns the containers that workloads without an agent would get.
 pub(super) fn first_containers(planned: &ValidatedCluster) -> Vec<Row> {
@@ -115,6 +119,35 @@ pub(super) async fn check(
     }
 }
 
+/// Corrects the result of [`check`], which knows only the cluster, for the workloads in the file.
+pub(super) fn account_for_file(
+    planned: &ValidatedCluster,
+    in_file: &FileObjects,
+    report: &mut Report,
+) {
+    let references = planned
+        .workloads
+        .iter()
+        .map(|workload| &workload.reference)
+        .filter(|reference| in_file.has(reference.kind.as_str(), &reference.name));
+    for reference in references {
+        let name = reference.to_string();
+        let not_found = report.obstacles.iter().position(|obstacle| match obstacle {
+            Obstacle::Workload(workload, Blocked::WorkloadNotFound) => workload == reference,
+            Obstacle::Workload(..) | Obstacle::Secret(_) => false,
+        });
+        if let Some(index) = not_found {
+            report.obstacles.remove(index);
+            report.rows.extend(container(planned, reference, None));
+            report
+                .rows
+                .push(Section::Pods.row(name, "the file creates it"));
+        } else {
+            report.rows.push(Section::Warnings.row(name, NOT_EVALUATED));
+        }
+    }
+}
+
 fn restarts(reference: &WorkloadRef, live: Option<&LiveWorkload>) -> String {
     match live.map_or(0, |live| live.replicas(reference.kind)) {
         1 => "1 pod restarts".to_owned(),
@@ -154,11 +187,52 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::fixtures::{file_with, now, shop};
+    use crate::model::app::validated;
 
     #[test]
     fn a_dry_run_does_not_depend_on_the_version_of_the_workload() {
         let patch = json!({ "metadata": { "uid": "w", "resourceVersion": "7" } });
         let expected = json!({ "metadata": { "uid": "w" } });
         assert_eq!(for_any_version(&patch), expected);
+    }
+
+    #[test]
+    fn a_workload_in_the_file_is_no_error_if_it_is_new_and_gets_a_warning_if_it_exists() {
+        let mut resource = shop(&json!({}));
+        resource.spec.workloads = serde_json::from_value(json!([{ "name": "web" }])).unwrap();
+        let planned = validated(&resource, now()).unwrap();
+        let after = |kind: &str, mut report: Report| {
+            let in_file = file_with(&format!("kind: {kind}\nmetadata: {{name: web}}"));
+            account_for_file(&planned, &in_file, &mut report);
+            report
+        };
+        let not_found = || {
+            let web = planned.workloads[0].reference.clone();
+            Report {
+                obstacles: vec![Obstacle::Workload(web, Blocked::WorkloadNotFound)],
+                ..Report::default()
+            }
+        };
+        assert_eq!(
+            after("Deployment", not_found()).render("kubectl apply"),
+            "\
+Containers   Deployment web   gets container cabloy-agent
+Pods         Deployment web   the file creates it
+Nothing was changed. To apply it: kubectl apply
+"
+        );
+        assert_eq!(
+            after("Service", not_found()).errors_json(),
+            not_found().errors_json()
+        );
+        assert_eq!(
+            after("Deployment", Report::default()).changes_json(),
+            json!([{ "about": "Warnings", "name": "Deployment web", "change": NOT_EVALUATED }])
+        );
+        assert_eq!(
+            after("Service", Report::default()).changes_json(),
+            json!([])
+        );
     }
 }
