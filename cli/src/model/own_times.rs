@@ -136,6 +136,14 @@ mod tests {
                 ProblemKind::StartupPending,
                 "2026-12-17 03:00 Asia/Shanghai",
             ),
+            (
+                ProblemKind::StartupBypassed,
+                "2026-12-17 03:00 Asia/Shanghai",
+            ),
+            (
+                ProblemKind::SuspensionLost,
+                "2026-12-17 03:00 Asia/Shanghai",
+            ),
             (ProblemKind::StartupFailed, TICK),
             (ProblemKind::JobsFailing, TICK),
             (ProblemKind::BadTrigger, TICK),

@@ -424,7 +424,7 @@ problems! {
         ///
         /// Read the app's log for requests that failed, and retry the failed jobs. See
         /// `docs/reference/workloads.md#new-workloads`.
-        StartupBypassed: Warning, App, Operator, WorkAtRisk, None, [Urgent];
+        StartupBypassed: Warning, App, Operator, WorkAtRisk, None, [Urgent, OwnTimes];
         /// A pod runs a startup that the app itself declares, such as a migration by `fileVersion`. Or it waits for
         /// the lock of that startup.
         ///
@@ -757,7 +757,7 @@ problems! {
         /// and makes no condition False.
         ///
         /// Run `cabloy suspend NAME` again if a schedule must not run. Deploy without `kubectl replace --force`.
-        SuspensionLost: Warning, Schedules, Operator, WorkAtRisk, None, [Urgent];
+        SuspensionLost: Warning, Schedules, Operator, WorkAtRisk, None, [Urgent, OwnTimes];
         /// A schedule is disabled until it is edited. The app has answered its call with status 410.
         ///
         /// Edit the schedule, or remove it.
