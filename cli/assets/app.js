@@ -4,6 +4,9 @@ const rest = document.currentScript.dataset.every * 1000;
 /** Time in which the dashboard answers, even if the cluster hangs. */
 const ANSWER_MS = 10_000;
 
+/** Time without an answer after which every page turns grey, however seldom it refreshes. */
+const MAX_AGE_MS = 15_000;
+
 /** Time after which a request is given up, so that the next one can start. */
 const TIMEOUT_MS = 60_000;
 
@@ -74,7 +77,7 @@ async function keepCurrent() {
 
 // A page also ages without an error: its request hangs, its tab is hidden, or the computer sleeps.
 function markIfOld() {
-  if (Date.now() - refreshedAt > rest + ANSWER_MS) document.body.classList.add('stale');
+  if (Date.now() - refreshedAt > Math.min(rest + ANSWER_MS, MAX_AGE_MS)) document.body.classList.add('stale');
 }
 
 if (rest) {

@@ -245,7 +245,7 @@ impl ClusterArgs {
         ))
     }
 
-    fn cluster(&self, client: Client, context: Option<String>, namespace: String) -> Cluster {
+    pub fn cluster(&self, client: Client, context: Option<String>, namespace: String) -> Cluster {
         let context = self.context.clone().or(context);
         // The user may switch to another context while the dashboard runs.
         let args = Self {

@@ -29,7 +29,7 @@ const FRESH_FOR: Duration = Duration::from_secs(15);
 const SHORT_WAIT: Duration = Duration::from_secs(1);
 
 /// Time for which it waits if the last state is old. It then shows that state with its age.
-const LONG_WAIT: Duration = Duration::from_secs(8);
+pub(super) const LONG_WAIT: Duration = Duration::from_secs(8);
 
 /// Timeout of a read. A connection that hangs would otherwise block all later reads.
 const READ_TIMEOUT: Duration = Duration::from_mins(1);

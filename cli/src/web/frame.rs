@@ -1,7 +1,7 @@
 //! What all pages share: language, query, frame and error pages.
 
 use super::access::user::cookies;
-use super::cache::{Shared, Snapshot};
+use super::cache::{LONG_WAIT, Shared, Snapshot};
 use super::language::{EN, Words};
 use super::layout::{Page, Tab};
 use super::pages::MessagePage;
@@ -97,6 +97,13 @@ impl PageContext {
         })
     }
 
+    /// Waits for a read that pages do not share, or says that it takes too long.
+    pub(super) async fn in_time<T>(&self, read: impl Future<Output = T>) -> Result<T, String> {
+        tokio::time::timeout(LONG_WAIT, read)
+            .await
+            .map_err(|_| self.w.no_answer_in_time.to_owned())
+    }
+
     /// Returns the frame of a page.
     pub(super) fn page(&self, title: impl Into<String>, app: Option<&App>) -> Page {
         let w = self.w;
@@ -181,11 +188,10 @@ impl PageContext {
         }
     }
 
-    /// Returns the frame of the list of apps. Readers do not share its read, so it refreshes less
-    /// often than other pages.
+    /// Returns the frame of the list of apps.
     pub(super) fn list_page(&self, read_at: Timestamp) -> Page {
         Page {
-            every: Some(3 * self.shared.source.max_age().as_secs()),
+            every: Some(self.shared.source.max_age().as_secs()),
             updated: Some(time_of_day(read_at)),
             ..self.page(self.w.apps, None)
         }

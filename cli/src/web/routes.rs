@@ -9,8 +9,9 @@ use super::job_routes;
 use super::layout::Page;
 use super::pages::{AppsPage, Filter, PodsPage, SchedulePage, SchedulesPage};
 use super::requests::{post_request, request_page};
-use super::run::{self, RunPage};
+use super::run::{self, Log, RunPage};
 use super::widgets::path_of;
+use crate::exit_code::Failure;
 use crate::format::local_zone;
 use crate::model::app::App;
 use axum::Router;
@@ -62,7 +63,11 @@ fn asset(kind: &'static str, text: &'static str) -> Response {
 /// Opens the only app, or lists all.
 async fn index(context: PageContext) -> Response {
     let read_at = Timestamp::now();
-    match context.shared.source.apps().await {
+    let apps = context
+        .in_time(Box::pin(context.shared.source.apps()))
+        .await
+        .unwrap_or_else(|why| Err(Failure::Cluster(why)));
+    match apps {
         Ok(apps) if apps.len() == 1 => context
             .shared
             .redirect(&format!("/{}/", context.shared.source.key(&apps[0]))),
@@ -157,8 +162,9 @@ async fn activity(context: PageContext, Path(app): Path<String>) -> Result<Respo
         Some(error) => crate::model::history::activity(app, &query, Err(error.clone())),
     };
     let mut page = context.live_page(context.w.activity, &snapshot);
-    // The agent reads the history of each schedule for this page.
-    page.every = page.every.map(|seconds| 3 * seconds);
+    // The agent reads the history of each schedule for this page. With a longer interval, the page
+    // would turn grey between two refreshes.
+    page.every = page.every.map(|seconds| 2 * seconds);
     Ok(render(&ActivityPage::new(
         page,
         app,
@@ -175,7 +181,13 @@ async fn run(
     let snapshot = context.app(&app).await?;
     let app = &snapshot.app;
     let source = &context.shared.source;
-    let history = source.history(app, &name).await;
+    // A cluster that has just failed to answer would delay the page once more.
+    let read = match &snapshot.error {
+        None => context.in_time(Box::pin(source.history(app, &name))).await,
+        Some(error) => Err(error.clone()),
+    };
+    let outage = read.as_ref().err().cloned();
+    let history = read.unwrap_or_else(|why| crate::model::history::complete(app, &name, Err(why)));
     let found = run::find(&history.rows, context.field("end"), context.field("tick"));
     let Some(row) = found else {
         // The page of a schedule has its last error too, also if the history has lost the run.
@@ -186,12 +198,16 @@ async fn run(
                 &name,
             )));
         }
+        if let Some(why) = outage {
+            return Err(context.failure(&Failure::Cluster(why)));
+        }
         let why = history.problem.unwrap_or_default();
         return Err(context.message(StatusCode::NOT_FOUND, context.w.run_not_found, &why));
     };
-    let log = match row.result {
-        Verdict::Missed => None,
-        _ => Some(source.log(context.w, app, &name, row).await),
+    let log = match (row.result, outage) {
+        (Verdict::Missed, _) => None,
+        (_, Some(why)) => Some(Log::unavailable(why)),
+        (_, None) => Some(source.log(context.w, app, &name, row).await),
     };
     // A finished run does not change.
     let page = Page {
@@ -216,4 +232,98 @@ async fn pods(context: PageContext, Path(app): Path<String>) -> Result<Response,
         app: App::clone(&snapshot.app),
         is_laptop,
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+    use std::future::pending;
+    use std::sync::Mutex;
+    use std::time::Duration;
+
+    use axum::body::to_bytes;
+    use axum::http::HeaderMap;
+    use kube::client::Body;
+    use serde_json::json;
+    use tokio::time::{Instant, advance};
+
+    use super::*;
+    use crate::cluster::ClusterArgs;
+    use crate::fixtures::state;
+    use crate::web::access::Access;
+    use crate::web::access::user::UserAccess;
+    use crate::web::cache::Entry;
+    use crate::web::source::{Audience, Namespaces, Source};
+
+    const TOO_SLOW: &str = "The cluster does not answer in time.";
+
+    /// Returns a request to a dashboard that has just read the app, and whose API server now hangs.
+    async fn during_hang(address: &str) -> PageContext {
+        let service = tower::service_fn(|_: http::Request<Body>| {
+            pending::<Result<http::Response<Body>, Infallible>>()
+        });
+        let client = kube::Client::new(service, "shop");
+        let source = Source::Cluster {
+            cluster: ClusterArgs::default().cluster(client, None, "shop".to_owned()),
+            audience: Audience::User {
+                name: "mei".to_owned(),
+                may_act: false,
+            },
+            args: Box::default(),
+            namespaces: Namespaces::Own,
+        };
+        let entry = Arc::<Entry>::default();
+        let read = async { Ok(state(&json!({}))) };
+        Arc::clone(&entry)
+            .state(read, source.max_age(), "")
+            .await
+            .unwrap();
+        let shared = Shared {
+            access: Access::User(UserAccess::new(0)),
+            source,
+            apps: Mutex::new([("shop".to_owned(), entry)].into()),
+            accepted_at: Mutex::default(),
+        };
+        PageContext::new(
+            Arc::new(shared),
+            &HeaderMap::new(),
+            &address.parse().unwrap(),
+        )
+    }
+
+    async fn text(response: Response) -> String {
+        let body = to_bytes(response.into_body(), usize::MAX).await.unwrap();
+        String::from_utf8(body.to_vec()).unwrap()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_list_of_apps_refreshes_like_other_pages_and_does_not_hang_with_the_api_server() {
+        let context = during_hang("/").await;
+        assert_eq!(context.list_page(Timestamp::now()).every, Some(5));
+        let start = Instant::now();
+        let response = index(context).await;
+        assert_eq!(start.elapsed().as_secs(), 8);
+        assert_eq!(response.status(), StatusCode::BAD_GATEWAY);
+        assert!(text(response).await.contains(TOO_SLOW));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_page_of_a_run_waits_only_once_for_an_api_server_that_hangs() {
+        let tick = "tick=1797447600000";
+        let lost = "end=1";
+        for (age, query, status) in [
+            (60, tick, StatusCode::OK),
+            (60, lost, StatusCode::BAD_GATEWAY),
+            (0, tick, StatusCode::OK),
+        ] {
+            let context = during_hang(&format!("/shop/runs/nightly-report?{query}")).await;
+            advance(Duration::from_secs(age)).await;
+            let start = Instant::now();
+            let path = Path(("shop".to_owned(), "nightly-report".to_owned()));
+            let response = Box::pin(run(context, path)).await.into_response();
+            assert_eq!(start.elapsed().as_secs(), 8, "{age} {query}");
+            assert_eq!(response.status(), status, "{age} {query}");
+            assert!(text(response).await.contains(TOO_SLOW), "{age} {query}");
+        }
+    }
 }

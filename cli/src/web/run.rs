@@ -49,6 +49,13 @@ pub struct Log {
 }
 
 impl Log {
+    pub fn unavailable(why: String) -> Self {
+        Self {
+            remarks: vec![why],
+            ..Self::default()
+        }
+    }
+
     pub fn add(&mut self, excerpt: &Excerpt, entry: Entry) {
         match entry {
             Entry::Remark(text) => self.remarks.push(text),
