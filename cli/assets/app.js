@@ -57,7 +57,10 @@ function update(node, next) {
 async function refresh() {
   const address = location.href;
   try {
-    const answer = await fetch(address, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    // With an expired key, other requests get a 401, for which the browser opens its own password box.
+    const headers = { accept: 'text/html' };
+    const answer = await fetch(address, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    if (answer.status === 403) location.reload();
     if (!answer.ok) throw answer.status;
     const next = new DOMParser().parseFromString(await answer.text(), 'text/html');
     // The user has typed another filter in the meantime.

@@ -126,6 +126,17 @@ async function agesWhileRequestsHang(browser) {
   await page.context().close();
 }
 
+async function showsTheRefusalOnceTheKeyHasExpired(browser) {
+  const page = await open(browser);
+  await page.goto(`${base}/shop/`);
+  // The team's dashboard sends its form only to a request for a page.
+  const refusal = page.waitForResponse(response => response.status() === 403);
+  await page.context().clearCookies();
+  assert.strictEqual((await refusal).request().headers().accept, 'text/html');
+  await page.waitForSelector('#summary', { state: 'detached' });
+  await page.context().close();
+}
+
 async function refreshes(browser) {
   const page = await open(browser);
   await page.goto(`${base}/shop/schedules/restock`);
@@ -150,6 +161,7 @@ async function refreshes(browser) {
   await leadsFromTheTimelineToARun(browser);
   await keepsFocusSelectionAndScrollPosition(browser);
   await agesWhileRequestsHang(browser);
+  await showsTheRefusalOnceTheKeyHasExpired(browser);
   await refreshes(browser);
   await browser.close();
 })();
