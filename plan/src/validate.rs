@@ -232,7 +232,8 @@ impl ValidatedCluster {
         let mut secrets = self.roles.iter().flat_map(|role| &role.secrets);
         let key = &secrets.find(|secret| secret.path() == path)?.key;
         Some(format!(
-            "create Secret {} with a value for key {}, or correct its name",
+            "create Secret {} with a value for key {} (kubelet may need a minute or two to mount \
+             it), or correct its name",
             key.name, key.key
         ))
     }

@@ -579,7 +579,7 @@ problems! {
         InvalidFile: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
         /// A Secret that an agent needs is missing. Or it lacks a key.
         ///
-        /// Create the Secret or the key that the message names.
+        /// Create the Secret or the key that the message names. Kubelet may need a minute or two to mount it.
         MissingSecret: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
         /// An agent does not know the revision of its pod yet.
         ///

@@ -265,9 +265,10 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         }
         Kind::NoLeader | Kind::NotReported => "请检查 Redis、启动任务和应用的健康状况。",
         Kind::UnreadableFile | Kind::InvalidFile => "请恢复或改正提示中的文件。",
-        Kind::MissingSecret | Kind::MissingSigningKey | Kind::InvalidSigningKey => {
-            "请按提示创建或改正 Secret 中的键。"
+        Kind::MissingSecret => {
+            "请按提示创建或改正 Secret 中的键。kubelet 可能需要一两分钟才会挂载它。"
         }
+        Kind::MissingSigningKey | Kind::InvalidSigningKey => "请按提示创建或改正 Secret 中的键。",
         Kind::AppUnhealthy => "请查看应用的日志，并检查 app.port 和 app.healthPath。",
         Kind::AgentTaskPaused => {
             "如果 Agent 因内存不足被终止（OOMKilled），请调高 agent.resources.limits.memory。"

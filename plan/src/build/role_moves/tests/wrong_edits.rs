@@ -257,7 +257,8 @@ fn a_failure_stays_while_a_restarted_agent_has_no_result() {
 
 #[test]
 fn a_failure_names_a_missing_secret_and_whether_it_may_pass() {
-    let advice = "create Secret login with a value for key password, or correct its name";
+    let advice = "create Secret login with a value for key password (kubelet may need a minute or \
+                  two to mount it), or correct its name";
     for (reason, end, is_transient) in [
         (ProblemKind::MissingSecret, advice, false),
         (ProblemKind::WrongPassword, "it fails", false),
