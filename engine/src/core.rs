@@ -236,7 +236,7 @@ impl Core {
                 self.config.capabilities = capabilities;
                 self.step_startups(context.now);
             }
-            Event::Put { op, results } => self.on_put_results(op, results, context.now),
+            Event::Put { op, results } => self.on_put_results(op, results, context),
             Event::Read(result) => self.on_read(result, context.now),
             Event::Confirmed { id, answer } => self.on_confirmed(&id, &answer, context.now),
             Event::CallFinished { id, nonce, outcome } => {

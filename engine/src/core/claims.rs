@@ -7,13 +7,14 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cabloy_crds::enums::Overlap;
 use cabloy_redlock::ledger::{Put, PutError};
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 
 use super::runner_selection::Offer;
 use super::timers::pause_after;
-use super::{Action, CallRequest, Core, EngineUpdate, Kind, OpId, WakeKey};
+use super::{Action, CallRequest, Core, EngineUpdate, Kind, OpId, StepContext, WakeKey};
 use crate::any_pod;
 use crate::record_id::RecordId;
 use crate::runs::missing_route::{Callee, Routing};
@@ -157,7 +158,7 @@ impl Core {
         &mut self,
         op: OpId,
         results: Vec<Result<(), PutError>>,
-        now: Timestamp,
+        context: StepContext<'_>,
     ) {
         let Some(claims) = self.claims.sent.remove(&op) else {
             self.on_saved(op, &results);
@@ -168,10 +169,10 @@ impl Core {
             let key = claim.key.clone();
             let nonce = claim.attempt.nonce.clone();
             let earlier_actions = self.actions.len();
-            self.on_claim_result(claim, result, now);
+            self.on_claim_result(claim, result, context);
             let is_called = matches!(self.actions[earlier_actions..], [Action::Call(_)]);
 
-            self.step_key(&key, now);
+            self.step_key(&key, context.now);
             // Only a call of this agent keeps the capacity that its claim has taken.
             if !is_called {
                 self.concurrency.release(&nonce);
@@ -180,7 +181,13 @@ impl Core {
     }
 
     /// Calls the app if the claim is stored.
-    fn on_claim_result(&mut self, claim: Claim, result: Result<(), PutError>, now: Timestamp) {
+    fn on_claim_result(
+        &mut self,
+        claim: Claim,
+        result: Result<(), PutError>,
+        context: StepContext<'_>,
+    ) {
+        let now = context.now;
         let Claim {
             key,
             id,
@@ -191,7 +198,9 @@ impl Core {
         let is_cancelled = self.is_cancelled(&key, &id);
         let rules = self.config.rules;
         // This process was paused for too long. Another attempt may have started, or has even finished the task.
+        // Or the next leader has cancelled the run for a later tick, which needs no deadline to pass.
         let is_late = (call_until <= now && rules.hold(Rule::CallBeforeDeadline))
+            || (!context.may_claim && self.is_cancelled_by_later_ticks(&key))
             || matches!(&key, WakeKey::Startup(name) if self.is_obsolete(name, &id));
         let Some(run) = self
             .run_mut(&key, &id)
@@ -228,6 +237,15 @@ impl Core {
         self.schedules
             .get(name)
             .is_some_and(|active| active.is_cancelled(id))
+    }
+
+    fn is_cancelled_by_later_ticks(&self, key: &WakeKey) -> bool {
+        let WakeKey::Schedule(name) = key else {
+            return false;
+        };
+        self.schedules
+            .get(name)
+            .is_some_and(|active| active.schedule().overlap == Overlap::CancelOther)
     }
 
     /// Calls the app for the run `id`, whose claim is stored.

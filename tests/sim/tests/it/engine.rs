@@ -202,6 +202,11 @@ fn ticks_that_a_clock_jump_makes_due_before_an_edit_arrives_follow_the_former_ti
 }
 
 #[test]
+fn a_leader_that_was_paused_starts_no_run_that_its_successor_has_cancelled() {
+    holds_with_seed(1_799_063_577_049_605);
+}
+
+#[test]
 fn a_late_success_lets_no_other_release_migrate_beside_the_retry() {
     holds_with_seed(1_798_824_816_001_519);
 }
