@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use cabloy_redlock::rule::Rules;
 use cabloy_sim::batch::run_all;
-use cabloy_sim::{Check, MOVES, PROFILES, RuleSets, Stats};
+use cabloy_sim::{Check, FAULTS, Fault, MOVES, PROFILES, RuleSets, Stats};
 
 #[test]
 #[ignore = "e2e"]
@@ -96,10 +96,14 @@ fn run_worlds(seeds: u64) {
         *elections > seeds && *claims > seeds && *results > seeds,
         "not much happened: {sum:?}"
     );
-    assert!(
-        faults.iter().all(|count| *count > seeds / 100),
-        "some faults are rare: {sum:?}"
-    );
+    // Only the worlds of `full_nodes.rs` fill a node, and that file counts their writes.
+    let drawn = faults
+        .iter()
+        .zip(FAULTS)
+        .filter(|(_, fault)| *fault != Fault::Fill);
+    for (count, fault) in drawn {
+        assert!(*count > seeds / 100, "{fault:?} is rare: {sum:?}");
+    }
 }
 
 #[test]
