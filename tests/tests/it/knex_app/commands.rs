@@ -85,12 +85,8 @@ async fn schedules_run_in_the_container(stage: &Testbed) {
         output.contains("/shop/report@") && !output.contains("undefined"),
         "{output}"
     );
-    mei.expect(
-        &["run", "fails"],
-        1,
-        "exit code 1: Error: the printer has no ink",
-    )
-    .await;
+    mei.expect(&["run", "fails"], 1, "| Error: the printer has no ink")
+        .await;
     mei.expect(
         &["run", "typo"],
         1,
