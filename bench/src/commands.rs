@@ -15,8 +15,8 @@ use crate::pods::{PORT, optimised_stage, settled, shop, start_counting_app};
 use crate::program::{cpu, memory};
 use crate::report::{OURS, Section};
 
-const CRON_JOB: &str = "CronJob";
-const LATE: &str = "from the tick to the script's request, ms";
+pub const CRON_JOB: &str = "CronJob";
+pub const LATE: &str = "from the tick to the script's request, ms";
 const MEMORY: &str = "memory of the runner, MB";
 const WATCHING: &str = "CPU time of the runner while it watches a command, % of a core";
 

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 
 use crate::pods::{PORT, optimised_stage, settled, shop, start_counting_app};
 use crate::program::{cpu, memory};
-use crate::report::{OURS, PROFILE, Section};
+use crate::report::{OURS, Section};
 use crate::{Settings, load::counted, machine};
 
 /// Number of schedules that are due together.
@@ -32,7 +32,8 @@ const SUSPEND: &str = "from the suspension in the leader to the end of `cabloy s
 
 const METHOD: &str = "The ordinary app has three pods and ten schedules, which run nightly when it is idle, and each \
     second when it is busy. In the comparison, schedules and CronJobs call the same app once a minute. A CronJob does \
-    more: it starts a pod, in which Node.js sends the request. Its CPU time is that of the machine, less its idle \
+    more: it starts a pod, in which Node.js sends the request. Twenty pods start at once, so each is later than the \
+    single one in the next section. The CPU time of a CronJob is that of the machine, less its idle \
     time. The CPU time of a schedule is that of agent, app and Redis in 15 s, idle time included. All of this runs on \
     a real node, with default settings and three masters. The operator and `cabloy` are debug builds.";
 
@@ -69,12 +70,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         .map(|what| section.median(what, OURS))
         .into_iter()
         .fold(0.0, f64::max);
-    section.at_least(
-        "300 × sooner than CronJobs",
-        sooner,
-        300.0,
-        PROFILE.to_owned(),
-    );
+    section.at_least("300 × sooner than CronJobs", sooner, 300.0, String::new());
     section.below(
         "each command ends within 0.2 s of its effect",
         command,

@@ -27,8 +27,8 @@ const SETTLING: Duration = Duration::from_secs(70);
 const FILL: &str =
     "for n = 1, 10000 do redis.call('SET', 'cache_shop:' .. ARGV[1] .. ':' .. n, n) end";
 
-const APP: &str = "the app itself";
-const FEW_PODS: &str = "2 pods: commands a second";
+pub const APP: &str = "the app itself";
+pub const FEW_PODS: &str = "2 pods: commands a second";
 const MANY_PODS: &str = "30 pods: commands a second";
 const FEW_WITH_SCRIPTS: &str = "2 pods: the same with the commands inside scripts";
 const MANY_WITH_SCRIPTS: &str = "30 pods: the same with the commands inside scripts";

@@ -20,6 +20,7 @@ mod pods;
 mod preload;
 mod program;
 mod report;
+mod results;
 mod spread;
 mod switchover;
 mod ticks;
@@ -184,7 +185,7 @@ async fn main() -> anyhow::Result<()> {
         ];
         let folder = checkout().join("bench");
         fs::write(folder.join("chart.svg"), chart::svg(&groups))?;
-        let text = report::results(rounds, &machine::describe(&load)?, &sections);
+        let text = results::page(rounds, &machine::describe(&load)?, &sections);
         fs::write(folder.join("RESULTS.md"), text)?;
     }
     Ok(())

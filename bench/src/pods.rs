@@ -26,7 +26,7 @@ use crate::Settings;
 use crate::election::Gaps;
 use crate::load::counted;
 use crate::program::memory;
-use crate::report::{OURS, PROFILE, Section};
+use crate::report::{OURS, Section};
 
 /// Port of the apps.
 pub const PORT: u16 = 7002;
@@ -42,13 +42,13 @@ const HAND_OVER_SECONDS: u64 = 15;
 
 const HAND_OVER_P50: &str = "hand-over with 500 schedules in the ledger, p50, ms";
 const HAND_OVER_P99: &str = "the same, p99, ms";
-const CRASH: &str = "from a killed leader pod to the next run, s";
+pub const CRASH: &str = "from a killed leader pod to the next run, s";
 const CHANGES: &str = "changes of the leader under stress";
-const READY: &str = "from a new revision to its ready pod, s";
-const MEMORY_FEW: &str = "memory with 10 schedules, MB";
+pub const READY: &str = "from a new revision to its ready pod, s";
+pub const MEMORY_FEW: &str = "memory with 10 schedules, MB";
 const MEMORY_MANY: &str = "memory with 500 cron schedules, MB";
 const LATE: &str = "500 ticks at once: late p50, ms";
-const WITHOUT_AGENT: &str = "without the agent";
+pub const WITHOUT_AGENT: &str = "without the agent";
 const EMPTY_SIDECAR: &str = "with an empty sidecar";
 const BARE: &str = "bare client";
 
@@ -57,7 +57,9 @@ const METHOD: &str = "The app runs on a real node, with the operator, three mast
     pod at once. All schedules run each second. The bare client sends prepared requests to the same app, 50 at a \
     time. A hand-over among three candidates in one pod lasts from the resignation until the next leader has read all \
     records and written them back. Under stress, the masters are 50 ms away in each direction, and two busy loops \
-    with 40 times the agent's CPU request run on the node.";
+    with 40 times the agent's CPU request run on the node. Most of an agent's memory is its program, which all \
+    agents on a node share. A burst of ticks waits for its claims, which the bare client does not make: an earlier \
+    claim would lose more runs in a crash.";
 
 /// Returns a namespace whose pods get the optimised agent.
 pub async fn optimised_stage(settings: &Settings) -> anyhow::Result<Testbed> {
@@ -149,7 +151,7 @@ fn add_goals(section: &mut Section) {
             1.25,
         ),
     ] {
-        section.below(goal, measured, bound, PROFILE.to_owned());
+        section.below(goal, measured, bound, String::new());
     }
 }
 

@@ -5,40 +5,6 @@ use std::fmt::{self, Display};
 /// Name of this project's programs in tables.
 pub const OURS: &str = "Cabloy Operator";
 
-/// Reason of a missed goal of the agent.
-pub const PROFILE: &str = "see the profile in bench/RESULTS.md";
-
-/// Last section of the results. `make bench` does not measure it.
-const PROFILE_SECTION: &str = "## Where the time goes
-
-These profiles are recorded separately, with `perf record --all-cpus`. All programs run on loopback, with history. The
-agent is that of `agent/release.sh`, with `-C strip=none`.
-
-| share of the CPU time, % | 10,000 ticks a second | 500 ticks at once |
-|---|--:|--:|
-| app in Node.js | 20 | 28 |
-| three masters, with their scripts | 37 | 37 |
-| agent: allocating, copying and comparing | 15 | 11 |
-| agent: kernel | 7 | 8 |
-| agent: engine, ledger and maps | 7 | 5 |
-| agent: hyper and tokio | 5 | 4 |
-| agent: JSON and times | 2 | 2 |
-| agent: the rest | 6 | 6 |
-
-On two cores, the CPU time of agent, masters and app together is the limit. No function of the agent has more than 5 %.
-Each tick needs three writes on each master: its claim, the state of its schedule, and the deletion of its record. Each
-write reads the stored record first, because of rule 3 of the [protocol](../docs/internals/protocol.md). The history
-adds a fourth write.
-
-A burst of ticks waits for its claims, which the bare client does not make. The agent neither claims a tick early nor
-delays its saves, because a crash would then lose more runs.
-
-An agent with 10 schedules has 2.4 MB of memory of its own. The rest is its program, which all agents on a node share.
-A leader needs about 4 MB more if it has loaded the records of 500 schedules from its predecessor.
-
-Most of the delay of a new pod is what kubelet needs for any sidecar with a readiness probe.
-";
-
 /// Figures of one part.
 #[derive(Debug)]
 pub struct Section {
@@ -59,14 +25,19 @@ struct Measurement {
 
 impl Measurement {
     fn values(&self, program: &str) -> &[f64] {
-        let found = self.programs.iter().find(|(name, _)| name == program);
-        found.map_or(&[], |(_, values)| values)
+        self.programs
+            .iter()
+            .find(|(name, _)| name == program)
+            .map_or(&[], |(_, values)| values)
     }
 
     /// Returns this project's values divided by those of another program. Each ratio is of one round.
     fn ratios(&self, program: &str) -> Vec<f64> {
-        let pairs = self.values(OURS).iter().zip(self.values(program));
-        pairs.map(|(ours, theirs)| ours / theirs).collect()
+        self.values(OURS)
+            .iter()
+            .zip(self.values(program))
+            .map(|(ours, theirs)| ours / theirs)
+            .collect()
     }
 }
 
@@ -97,6 +68,19 @@ impl Section {
         Self { method, ..self }
     }
 
+    /// Returns a link to this section, if it has that measurement.
+    pub fn link_to(&self, what: &str) -> Option<String> {
+        self.measurement(what)?;
+        let anchor = self.title.to_lowercase().replace(',', "").replace(' ', "-");
+        Some(format!("#{anchor}"))
+    }
+
+    fn measurement(&self, what: &str) -> Option<&Measurement> {
+        self.measurements
+            .iter()
+            .find(|measurement| measurement.what == what)
+    }
+
     /// Adds the value of one round, and prints it.
     pub fn record(&mut self, what: &'static str, program: &str, value: f64) {
         eprintln!("{what}: {program} {}", number(value));
@@ -125,11 +109,7 @@ impl Section {
 
     /// Returns the largest of a program's values.
     pub fn maximum(&self, what: &str, program: &str) -> f64 {
-        let found = self
-            .measurements
-            .iter()
-            .find(|measurement| measurement.what == what);
-        found.map_or(f64::NAN, |measurement| {
+        self.measurement(what).map_or(f64::NAN, |measurement| {
             spread(measurement.values(program))[2]
         })
     }
@@ -140,23 +120,15 @@ impl Section {
     }
 
     fn of(&self, what: &str, values: impl Fn(&Measurement) -> Vec<f64>) -> f64 {
-        let found = self
-            .measurements
-            .iter()
-            .find(|measurement| measurement.what == what);
-        found.map_or(f64::NAN, |measurement| spread(&values(measurement))[1])
+        self.measurement(what)
+            .map_or(f64::NAN, |measurement| spread(&values(measurement))[1])
     }
 
     /// Returns the programs of a measurement with their medians.
     pub fn bars(&self, what: &str) -> Vec<(&str, f64)> {
-        let found = self
-            .measurements
-            .iter()
-            .find(|measurement| measurement.what == what);
-        let programs = found
+        self.measurement(what)
             .into_iter()
-            .flat_map(|measurement| &measurement.programs);
-        programs
+            .flat_map(|measurement| &measurement.programs)
             .map(|(name, values)| (&**name, spread(values)[1]))
             .collect()
     }
@@ -188,29 +160,25 @@ impl Display for Section {
         if let Some(method) = self.method {
             writeln!(f, "{}\n", wrap(method))?;
         }
-        writeln!(f, "| | | minimum | median | maximum | ratio |")?;
-        writeln!(f, "|---|---|--:|--:|--:|--:|")?;
+        writeln!(f, "| | | median (range) | ratio |")?;
+        writeln!(f, "|---|---|--:|--:|")?;
         for measurement in &self.measurements {
             let mut what = measurement.what;
+            let is_comparison = measurement.programs.len() > 1;
             for (program, values) in &measurement.programs {
-                let [mut min, median, mut max] = spread(values).map(number);
-                let is_single = values.len() == 1;
-                if is_single {
-                    min.clear();
-                    max.clear();
-                }
-                let ratios = spread(&measurement.ratios(program)).map(number);
-                let ratio = if program == OURS || ratios[1] == "–" {
-                    String::new()
-                } else if is_single {
-                    ratios[1].clone()
-                } else {
-                    format!("{} ({}–{})", ratios[1], ratios[0], ratios[2])
+                // Such a row may be about Redis or the app, so our name would mislead.
+                let name = if is_comparison { program } else { "" };
+                let figure = match spread(values).map(number) {
+                    [min, median, max] if min == max => median,
+                    [min, median, max] => format!("{median} ({min}–{max})"),
                 };
-                writeln!(
-                    f,
-                    "| {what} | {program} | {min} | {median} | {max} | {ratio} |"
-                )?;
+                let [_, ratio, _] = spread(&measurement.ratios(program));
+                let ratio = if program == OURS || ratio.is_nan() {
+                    String::new()
+                } else {
+                    number(ratio)
+                };
+                writeln!(f, "| {what} | {name} | {figure} | {ratio} |")?;
                 what = "";
             }
         }
@@ -246,27 +214,6 @@ impl Display for Goals<'_> {
         }
         Ok(())
     }
-}
-
-/// Returns the page `bench/RESULTS.md`.
-pub fn results(rounds: u32, machine: &str, sections: &[Section]) -> String {
-    let sections: Vec<_> = sections.iter().map(ToString::to_string).collect();
-    format!(
-        "# Results
-
-`make bench` measures these figures in about 70 minutes. `make bench WHAT=ticks` repeats one part.
-
-![Ticks per second, and the time without a leader](chart.svg)
-
-All programs ran in turn on the same machine. Rounds: {rounds}. A ratio is the figure of this project divided by the
-other one of the same round: median, minimum and maximum. A single sample has no minimum and no maximum. The speed of
-a shared machine can vary by 30 % between rounds.
-
-{machine}
-{}
-{PROFILE_SECTION}",
-        sections.join("\n")
-    )
 }
 
 /// Breaks a paragraph into lines of at most 120 characters, as in all Markdown files.
@@ -341,12 +288,17 @@ mod tests {
         assert!((section.ratio("runs", "others") - 5.0).abs() < f64::EPSILON);
         let text = section.to_string();
         assert!(
-            text.contains("| runs | Cabloy Operator | 10 | 40 | 60 |  |\n"),
+            text.contains("| runs | Cabloy Operator | 40 (10–60) |  |\n"),
             "{text}"
         );
-        assert!(
-            text.contains("|  | others | 1 | 8 | 20 | 5 (3–10) |\n"),
-            "{text}"
-        );
+        assert!(text.contains("|  | others | 8 (1–20) | 5 |\n"), "{text}");
+    }
+
+    #[test]
+    fn a_figure_without_a_comparison_names_no_program() {
+        let mut section = Section::new("Load");
+        section.record("Redis alone", OURS, 7.0);
+        let text = section.to_string();
+        assert!(text.contains("| Redis alone |  | 7 |  |\n"), "{text}");
     }
 }

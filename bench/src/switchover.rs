@@ -23,11 +23,13 @@ const METHOD: &str = "The *slowest command* is what users feel: the longest time
 /// Number of keys that one script writes.
 const BATCH: u32 = 1_000;
 
+pub const RESTART: &str = "rolling restart without an edit";
+
 /// A number of keys, with the names of its figures.
-struct Size {
+pub struct Size {
     keys: u32,
     wrong: &'static str,
-    slowest: &'static str,
+    pub slowest: &'static str,
     duration: &'static str,
     pause: &'static str,
     memory: &'static str,
@@ -42,7 +44,7 @@ const SMALL: Size = Size {
     memory: "1,000 keys: peak memory of an agent, MB",
 };
 
-const LARGE: Size = Size {
+pub const LARGE: Size = Size {
     keys: 1_000_000,
     wrong: "1,000,000 keys: wrong results",
     slowest: "1,000,000 keys: slowest command of the app, ms",
@@ -65,7 +67,7 @@ impl Rollout {
     fn name(self) -> &'static str {
         match self {
             Self::Switchover => OURS,
-            Self::Restart => "rolling restart without an edit",
+            Self::Restart => RESTART,
             Self::EditWithoutSwitchover => "the same edit without a switchover",
         }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::Settings;
 use crate::load::{Caller, Runs, SCHEDULES};
 use crate::program::versioned;
-use crate::report::{OURS, PROFILE, Section};
+use crate::report::{OURS, Section};
 
 /// Intervals of the steps of the load, in milliseconds.
 const STEPS: [u32; 12] = [1_000, 750, 600, 500, 400, 333, 285, 250, 200, 160, 125, 100];
@@ -30,7 +30,9 @@ const METHOD: &str = "A resource can ask for at most 500 ticks a second, so thes
     5,000 schedules tick more and more often, until less than 80 % of their calls arrive at an app in Node.js. The \
     best step counts. The agent sends HTTP, and keeps its history. BullMQ calls a function, keeps no history, and \
     always has one Redis, so its first two rows are the same measurement. CPU time and memory are measured at 5,000 \
-    ticks a second. The bare client sends prepared requests with the same headers to the same app.";
+    ticks a second. The bare client sends prepared requests with the same headers to the same app. The limit is the \
+    CPU time of agent, masters and app together: each tick writes its claim, the state of its schedule, the deletion \
+    of its record and its history on each master.";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
@@ -67,7 +69,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
                 let [agent, masters, app] = costs;
                 used = format!(
                     "CPU time of a tick: agent {agent:.0} µs, three masters {masters:.0} µs, \
-                     app {app:.0} µs; {PROFILE}"
+                     app {app:.0} µs"
                 );
             }
         }
@@ -92,7 +94,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         "90 % of the capacity at twice the load",
         served,
         90.0,
-        PROFILE.to_owned(),
+        String::new(),
     );
     section.below(
         "below 40 MB with 5,000 schedules",
