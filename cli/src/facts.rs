@@ -18,7 +18,7 @@ use jiff::tz::TimeZone;
 use crate::cluster::ClusterArgs;
 use crate::format::{span, zoned};
 use crate::model::app::{App, AppState};
-use crate::model::pod::Pod;
+use crate::model::pod::{Pod, PodProblem};
 use crate::model::queue_cells;
 use crate::next_command::{command_for, next_command, page_of, text_in, with_context};
 use crate::terminal::quoted;
@@ -216,21 +216,23 @@ impl Collector<'_> {
         })
     }
 
-    /// Returns what is wrong with a pod, as far as no problem of the app quotes it.
+    /// Returns what is wrong with a pod, as far as it is no problem of the app yet.
     fn state_of(&self, pod: &Pod) -> Vec<Fact> {
         if pod.draining {
             return Vec::new();
         }
         let findings = &self.app.diagnosis;
-        let is_new = |text: &&String| {
-            !findings
-                .iter()
-                .any(|finding| finding.message.contains(*text))
+        let is_reported = |kind, path: Option<&str>| {
+            findings.iter().any(|finding| {
+                finding.kind() == kind && (path.is_none() || finding.location() == path)
+            })
         };
         let note = |text| self.about_pod(Topic::Detail, pod, text);
 
         let mut facts = Vec::new();
-        if let Some(error) = pod.app_error.as_ref().filter(is_new) {
+        if let Some(error) = &pod.app_error
+            && !is_reported(ProblemKind::AppUnhealthy, None)
+        {
             facts.push(note(fill(self.texts.app_is_unhealthy, &[error])));
         }
         // The problems of the app include those of ready pods.
@@ -246,8 +248,14 @@ impl Collector<'_> {
                 ..note(fault.cause.clone())
             });
         }
-        let problems = pod.problems_of_agent().iter().filter(is_new);
-        facts.extend(problems.map(|problem| note(pod.own_times.convert(problem, self.zone))));
+        let is_new = |problem: &&PodProblem| match problem {
+            PodProblem::Kubernetes(_) => false,
+            PodProblem::Startup(_) => true,
+            PodProblem::Agent(problem) => !is_reported(problem.reason, problem.path.as_deref()),
+        };
+        for problem in pod.problems.iter().filter(is_new) {
+            facts.push(note(pod.own_times.convert(&problem.to_string(), self.zone)));
+        }
         facts
     }
 
@@ -300,5 +308,67 @@ impl Collector<'_> {
     fn command_of(&self, fault: &PodFault) -> String {
         let command = with_context(&fault.command, self.cluster);
         format!("{}: {command}", fault.purpose)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cabloy_crds::agent_status::Problem;
+    use cabloy_crds::texts::EN;
+    use serde_json::json;
+
+    use super::*;
+    use crate::fixtures::{state, zone};
+
+    /// Returns the details of an unready pod whose app and file have errors.
+    fn details_beside(finding: Finding) -> Vec<String> {
+        let mut app = state(&json!({}));
+        app.diagnosis = vec![finding];
+        let pod = &mut app.pods[1];
+        pod.ready = false;
+        pod.app_error = Some("503".into());
+        pod.problems = vec![PodProblem::Agent(Problem {
+            reason: ProblemKind::MissingFile,
+            message: "absent".into(),
+            path: Some("queue.json".into()),
+        })];
+        facts(&app, &EN, &zone(), &ClusterArgs::default())
+            .into_iter()
+            .filter(|fact| fact.topic == Topic::Detail)
+            .map(|fact| fact.text)
+            .collect()
+    }
+
+    #[test]
+    fn kind_and_path_decide_whether_the_error_of_a_pod_is_a_repetition() {
+        let (app, file) = (fill(EN.app_is_unhealthy, &[&503]), "queue.json: absent");
+        let app = app.as_str();
+        for (kind, path, message, expected) in [
+            (ProblemKind::AppUnhealthy, None, "reworded", &[file][..]),
+            (
+                ProblemKind::MissingFile,
+                Some("queue.json"),
+                "reworded",
+                &[app],
+            ),
+            (
+                ProblemKind::MissingFile,
+                Some("io.json"),
+                "absent",
+                &[app, file],
+            ),
+            (
+                ProblemKind::JobsFailing,
+                None,
+                "the mail server says 503",
+                &[app, file],
+            ),
+        ] {
+            let finding = Finding {
+                path: path.map(str::to_owned),
+                ..Finding::new(kind, message)
+            };
+            assert_eq!(details_beside(finding), expected, "{kind} {path:?}");
+        }
     }
 }

@@ -651,11 +651,11 @@ mod tests {
         let agents = BTreeMap::from([("shop-web-7d9c6-m8r1t".to_owned(), agent)]);
         let app = app(&shop(&json!({})), Some(&pods()), &agents, now());
         assert_eq!(
-            app.pods[1].problems,
-            [
+            json!(app.pods[1].problems),
+            json!([
                 "startup task migrate runs, attempt 2",
                 "startup task seed waits: migrate is first"
-            ]
+            ])
         );
     }
 

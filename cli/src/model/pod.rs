@@ -1,6 +1,7 @@
 //! State of one pod, from Kubernetes and from its agent.
 
 use std::collections::BTreeMap;
+use std::fmt::{self, Display};
 use std::net::IpAddr;
 
 use cabloy_crds::agent_status::{AgentStatus, Problem, StartupState};
@@ -12,6 +13,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::{core::v1 as core, events::v1::Event};
 use kube::ResourceExt as _;
 use serde::Serialize;
+use serde_with::SerializeDisplay;
 
 use crate::model::own_times::OwnTimes;
 use crate::model::run_log::log_container;
@@ -37,7 +39,7 @@ pub struct Pod {
     pub app_error: Option<String>,
     /// What the pod waits for, such as a startup task, and problems of its agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub problems: Vec<String>,
+    pub problems: Vec<PodProblem>,
     /// Our times in these problems.
     #[serde(skip)]
     pub own_times: OwnTimes,
@@ -58,16 +60,27 @@ pub struct Pod {
     pub agent_release: Option<String>,
 }
 
-impl Pod {
-    /// Returns its problems without the fault, which stands first.
-    pub fn problems_of_agent(&self) -> &[String] {
-        let faults = usize::from(self.fault.is_some());
-        self.problems.get(faults..).unwrap_or_default()
+/// Reason for which a pod does not work. JSON has only its text.
+#[derive(Clone, Debug, PartialEq, SerializeDisplay)]
+pub enum PodProblem {
+    Kubernetes(PodFault),
+    /// State of a startup task that the pod waits for.
+    Startup(String),
+    Agent(Problem),
+}
+
+impl Display for PodProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Kubernetes(fault) => fault.fmt(f),
+            Self::Startup(state) => f.write_str(state),
+            Self::Agent(problem) => f.write_str(&message(problem)),
+        }
     }
 }
 
 /// Returns what a pod waits for, and the problems of its agent that concern no other pod.
-pub fn pod_problems(agent: &AgentStatus) -> Vec<String> {
+pub fn pod_problems(agent: &AgentStatus) -> Vec<PodProblem> {
     let tasks = agent.startups.iter().filter_map(|task| {
         let text = match task.state {
             StartupState::Done => return None,
@@ -85,7 +98,10 @@ pub fn pod_problems(agent: &AgentStatus) -> Vec<String> {
         problem.reason.condition() == ConditionType::AgentsHealthy
             && problem.reason != ProblemKind::AppUnhealthy
     });
-    tasks.chain(problems.map(message)).collect()
+    tasks
+        .map(PodProblem::Startup)
+        .chain(problems.cloned().map(PodProblem::Agent))
+        .collect()
 }
 
 /// Returns `None` for a pod that has ended.
@@ -104,7 +120,7 @@ pub fn pod(
     let agent = agents.get(&name);
     let revision = revision(pod);
     let fault = pod_fault::find(pod, events, agent, now);
-    let mut problems = Vec::from_iter(fault.as_ref().map(PodFault::to_string));
+    let mut problems = Vec::from_iter(fault.clone().map(PodProblem::Kubernetes));
     problems.extend(agent.into_iter().flat_map(pod_problems));
     Some(Pod {
         own_times: agent.map_or(OwnTimes::These(Vec::new()), OwnTimes::of_agent),
