@@ -5,12 +5,14 @@ mod guide;
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 
+use cabloy_crds::object_names::REMOVE;
 use cabloy_testkit::release::Release;
 use cabloy_testkit::require;
 use cabloy_testkit::wait::until;
 use cabloy_tests::testbed::{OPERATOR, POD, SERVERS, Testbed, shop_manifest};
 use cabloy_tests::{images::VERSION, require_node};
 use futures::FutureExt as _;
+use jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::json;
 
@@ -81,6 +83,24 @@ async fn runs_with(stage: &Testbed, version: &str) {
     more_ticks(stage, "/tick", 3).await;
 }
 
+/// Asks for what no earlier agent can do, and follows the advice of the warning.
+async fn update_agents_that_ignore_a_request(stage: &Testbed, user: &User<'_>) {
+    stage.edit(&json!({"queues": {"prefix": "bull"}})).await;
+    let request = format!("{REMOVE}=mail/match=ink/{}", Timestamp::now());
+    stage
+        .kubectl(&["annotate", "cabloycluster/shop", &request])
+        .await;
+    let warning = stage
+        .condition("AgentsHealthy", "False", "OutdatedLeader", POD)
+        .await;
+    assert!(warning.contains("kubectl rollout restart"), "{warning}");
+
+    user.follow(VERSION, &[UPDATE_AGENTS]).await;
+    runs_with(stage, VERSION).await;
+    stage.condition("AgentsHealthy", "True", "", POD).await;
+    stage.edit(&json!({"queues": null})).await;
+}
+
 async fn migrated_versions(stage: &Testbed) -> Vec<String> {
     let starts = migrations(stage)
         .await
@@ -122,8 +142,7 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
         assert!(values.contains("team: shop"), "{values}");
         stage.app(2, "2").await;
         runs_with(stage, &release.tag).await;
-        user.follow(VERSION, &[UPDATE_AGENTS]).await;
-        runs_with(stage, VERSION).await;
+        update_agents_that_ignore_a_request(stage, &user).await;
         stage
             .condition("WorkloadsApplied", "True", "Applied", OPERATOR)
             .await;
