@@ -543,10 +543,10 @@ problems! {
         /// Raise `maxclients`, or move role `queue`. `cabloy redis` prints the edit. See
         /// `docs/guides/scale-out.md#give-a-role-its-own-redis`.
         RedisCrowded: Warning, Redis, Leader, WorkAtRisk, Load;
-        /// Another installation uses the same keys. The field `app.sharedWith` does not name it. The agents remove no
+        /// Another resource uses the same keys. The field `app.sharedWith` does not name it. The agents remove no
         /// old job, and take over no native schedule.
         ///
-        /// Give each installation its own server or database, or write `app.sharedWith` if both are one app. See
+        /// Give each resource its own server or database, or write `app.sharedWith` if both are one app. See
         /// `docs/guides/environments.md#if-both-use-the-same-keys` and
         /// `docs/guides/environments.md#share-the-keys-on-purpose`.
         KeyspaceShared: Warning, Redis, Leader, WorkAtRisk, None;
@@ -770,7 +770,7 @@ problems! {
         ///
         /// Enable or configure that tenant in the app.
         InstanceLocked: Warning, App, Leader, WorkAtRisk, None;
-        /// The native schedules are not guarded. The guard cannot use the queues in Redis, an older installation uses
+        /// The native schedules are not guarded. The guard cannot use the queues in Redis, an older resource uses
         /// them too, or the native schedules exceed the guard's memory.
         ///
         /// If `app.name` is wrong, delete the resource, and apply it again with the right one.

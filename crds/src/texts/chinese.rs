@@ -32,7 +32,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::AwaitingRedis => "等待新的 Redis 服务器",
         ProblemKind::RedisTestFailed => "新的 Redis 设置未通过测试",
         ProblemKind::RedisNotChecked => "新的 Redis 设置未经测试",
-        ProblemKind::KeyspaceShared => "另一套安装在使用相同的键",
+        ProblemKind::KeyspaceShared => "另一份资源在使用相同的键",
         ProblemKind::AwaitingMigration => "重启在等待数据库迁移",
         ProblemKind::RollingOut => "正在滚动更新",
         ProblemKind::RolloutFailed => "滚动更新失败",
@@ -195,7 +195,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::TestingRedis | Kind::AwaitingRedis => "测试通过之前，Pod 继续使用原来的设置。",
         Kind::RedisTestFailed => "Pod 仍在使用原来的设置。请改正或撤销这次修改。",
         Kind::KeyspaceShared => {
-            "请让每套安装使用自己的服务器或数据库。如果两者本来就是同一个应用，请填写 app.sharedWith。"
+            "请让每份资源使用自己的服务器或数据库。如果两者本来就是同一个应用，请填写 app.sharedWith。"
         }
         Kind::RollingOut
         | Kind::StartupPending
