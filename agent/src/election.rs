@@ -355,10 +355,11 @@ impl Driver {
         let mut inspection = tokio::time::interval(INSPECTION_INTERVAL);
         inspection.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            let timers = self.sets.iter().flat_map(|(epoch, set)| {
-                set.timers.iter().map(|(timer, at)| (*at, *epoch, *timer))
-            });
-            let due = timers.min();
+            let due = self
+                .sets
+                .iter()
+                .flat_map(|(epoch, set)| set.timers.iter().map(|(timer, at)| (*at, *epoch, *timer)))
+                .min();
 
             // Each branch feeds one event to the protocol, and executes the resulting actions.
             tokio::select! {

@@ -48,8 +48,9 @@ pub(crate) fn redact(text: &[u8], secrets: &[impl AsRef<str>]) -> Vec<u8> {
 
 /// Returns how many bytes at the start of `text` equal the start of `secret`, if they are enough to recognize it.
 fn match_length(text: &[u8], secret: &str) -> Option<usize> {
-    let pairs = secret.bytes().zip(text);
-    let matching = pairs
+    let matching = secret
+        .bytes()
+        .zip(text)
         .take_while(|(expected, actual)| expected == *actual)
         .count();
     // The end of the text may have cut the secret, so fewer bytes are enough there. A cut message ends in an ellipsis.

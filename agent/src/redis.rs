@@ -73,10 +73,11 @@ impl Server {
     /// Returns a hash of all that can come from a Secret.
     pub(crate) fn credentials_digest(&self) -> u128 {
         let text = |secret: &Option<SecretString>| {
-            let text = secret
+            secret
                 .as_ref()
-                .map(|secret| secret.expose_secret().as_bytes());
-            text.unwrap_or_default().to_vec()
+                .map(|secret| secret.expose_secret().as_bytes())
+                .unwrap_or_default()
+                .to_vec()
         };
         let tls = self.tls.as_ref().map(Tls::digest);
         digest::number(&[

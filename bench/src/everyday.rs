@@ -96,14 +96,14 @@ pub async fn processes(stage: &Testbed, name: &str) -> Vec<u32> {
     let uids = stage
         .kubectl(&["get", "pods", "--output=jsonpath={.items[*].metadata.uid}"])
         .await;
-    let all = uids
-        .split_whitespace()
+    uids.split_whitespace()
         .flat_map(processes_of)
-        .map(|pid| pid.as_raw_nonzero().get().unsigned_abs());
-    all.filter(|pid| {
-        std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|own| own.starts_with(name))
-    })
-    .collect()
+        .map(|pid| pid.as_raw_nonzero().get().unsigned_abs())
+        .filter(|pid| {
+            std::fs::read_to_string(format!("/proc/{pid}/comm"))
+                .is_ok_and(|own| own.starts_with(name))
+        })
+        .collect()
 }
 
 fn sum(processes: &[u32], read: fn(u32) -> anyhow::Result<f64>) -> anyhow::Result<f64> {
@@ -130,17 +130,19 @@ async fn commands(stage: &Testbed, rounds: u32, section: &mut Section) -> anyhow
         Timestamp::now()
     };
     let leader = async || {
-        let mut agents = stage.agents().await.into_iter();
-        agents
+        stage
+            .agents()
+            .await
+            .into_iter()
             .find(|agent| !agent.schedules.is_empty())
             .context("no agent leads")
     };
     let last_end = async |index: usize| {
-        let end = leader().await?.schedules[index]
+        leader().await?.schedules[index]
             .results
             .first()
-            .map(|run| run.at);
-        end.context("no run has ended")
+            .map(|run| run.at)
+            .context("no run has ended")
     };
     let mut record = |what, ended: Timestamp, effect| {
         section.record(what, OURS, ended.duration_since(effect).as_millis_f64());

@@ -170,7 +170,10 @@ fn longest_command_ms(server: &Redis) -> anyhow::Result<f64> {
     /// ID, time, duration in microseconds, command, address and name of the client.
     type Entry = (u64, u64, u32, redis::Value, redis::Value, redis::Value);
     let entries: Vec<Entry> = server.run(&["SLOWLOG", "GET", "-1"]);
-    let durations = entries.iter().map(|(_, _, duration, ..)| *duration);
-    let longest = durations.max().context("the slow log is empty")?;
+    let longest = entries
+        .iter()
+        .map(|(_, _, duration, ..)| *duration)
+        .max()
+        .context("the slow log is empty")?;
     Ok(f64::from(longest) / 1e3)
 }

@@ -84,11 +84,12 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
 }
 
 fn by_command(rates: &Rates) -> String {
-    let texts = rates
+    rates
         .sent
         .iter()
-        .map(|(command, rate)| format!("{command} {}", number(*rate)));
-    texts.collect::<Vec<_>>().join(", ")
+        .map(|(command, rate)| format!("{command} {}", number(*rate)))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 fn release() -> Release {

@@ -50,7 +50,11 @@ pub fn load() -> anyhow::Result<String> {
 pub fn cpu() -> anyhow::Result<f64> {
     // The first three numbers are the user, nice and system time, in hundredths of a second.
     let stat = fs::read_to_string("/proc/stat")?;
-    let times = stat.split_whitespace().skip(1).take(3);
-    let total: Result<f64, _> = times.map(str::parse::<f64>).sum();
+    let total: Result<f64, _> = stat
+        .split_whitespace()
+        .skip(1)
+        .take(3)
+        .map(str::parse::<f64>)
+        .sum();
     Ok(total? / 100.0)
 }

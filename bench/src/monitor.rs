@@ -42,10 +42,11 @@ pub struct Traffic {
 /// Returns the addresses of the server's clients, without those of the processes `agents`.
 fn app_clients(server: &Redis, agents: &[u32]) -> anyhow::Result<BTreeSet<String>> {
     let list: String = server.run(&["CLIENT", "LIST"]);
-    let addresses = list
+    let mut clients: BTreeSet<_> = list
         .split(' ')
-        .filter_map(|field| field.strip_prefix("addr="));
-    let mut clients: BTreeSet<_> = addresses.map(str::to_owned).collect();
+        .filter_map(|field| field.strip_prefix("addr="))
+        .map(str::to_owned)
+        .collect();
 
     let mut open_files = BTreeSet::new();
     for pid in agents {

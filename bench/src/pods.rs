@@ -321,12 +321,11 @@ async fn changes_under_stress(cluster: &'static Cluster, span: Duration) -> anyh
     }
     sleep(span).await;
     let (_, last) = stage.leader(POD).await;
-    let tokens = stage
+    let later: BTreeSet<_> = stage
         .calls()
         .await
         .into_iter()
-        .filter_map(|call| call.token);
-    let later: BTreeSet<_> = tokens
+        .filter_map(|call| call.token)
         .chain([last])
         .filter(|token| *token > first)
         .collect();

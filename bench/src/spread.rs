@@ -194,10 +194,9 @@ impl WaitingApp {
     fn active_connections(&self) -> f64 {
         // Subscribers are left out: for Redis, they are also active when they receive a message.
         let list: String = self.masters[0].run(&["CLIENT", "LIST", "TYPE", "normal"]);
-        let idle = list
-            .split_whitespace()
-            .filter_map(|field| field.strip_prefix("idle=")?.parse().ok());
-        idle.filter(|seconds: &u64| *seconds < SPAN.as_secs())
+        list.split_whitespace()
+            .filter_map(|field| field.strip_prefix("idle=")?.parse().ok())
+            .filter(|seconds: &u64| *seconds < SPAN.as_secs())
             .map(|_| 1.0)
             .sum()
     }

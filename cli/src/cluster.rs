@@ -154,8 +154,12 @@ impl Cluster {
 
     /// Reads the resource that the user means.
     pub async fn resource(&self) -> Result<CabloyCluster, Failure> {
-        let apps = self.apps().list(&ListParams::default()).await;
-        let apps = apps.map_err(failure)?.items;
+        let apps = self
+            .apps()
+            .list(&ListParams::default())
+            .await
+            .map_err(failure)?
+            .items;
         let names: Vec<_> = apps.iter().map(kube::ResourceExt::name_any).collect();
         let namespace = &self.namespace;
         let mut found = apps.into_iter().filter(|stored| {
@@ -273,8 +277,8 @@ impl Cluster {
         let leader = resource
             .status
             .as_ref()
-            .and_then(|status| status.leader.as_ref());
-        let leader = leader.map(|leader| leader.pod.as_str());
+            .and_then(|status| status.leader.as_ref())
+            .map(|leader| leader.pod.as_str());
         let is_ready = |pod: &Pod| {
             let status = pod.status.as_ref();
             status
@@ -367,8 +371,9 @@ impl Cluster {
             .create(&PostParams::default(), &SelfSubjectReview::default())
             .await;
         let status = review.ok().and_then(|review| review.status);
-        let user = status.and_then(|status| status.user_info?.username);
-        user.unwrap_or_else(|| "unknown".to_owned())
+        status
+            .and_then(|status| status.user_info?.username)
+            .unwrap_or_else(|| "unknown".to_owned())
     }
 
     /// Reads a history from the leader, or from another agent.

@@ -32,8 +32,11 @@ pub fn add(command: Command) -> Command {
     for (title, names) in GROUPS {
         _ = writeln!(template, "\n{header}{title}:{header:#}");
         for name in *names {
-            let about = command.find_subcommand(name).and_then(Command::get_about);
-            let about = about.map(ToString::to_string).unwrap_or_default();
+            let about = command
+                .find_subcommand(name)
+                .and_then(Command::get_about)
+                .map(ToString::to_string)
+                .unwrap_or_default();
             _ = writeln!(template, "  {literal}{name:width$}{literal:#}  {about}");
         }
     }

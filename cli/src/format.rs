@@ -23,8 +23,9 @@ pub fn local_zone() -> TimeZone {
 fn system_zone() -> Option<TimeZone> {
     let file = std::fs::canonicalize("/etc/localtime").ok()?;
     let path = file.to_string_lossy();
-    let name = path.rsplit_once("zoneinfo/");
-    let name = name.map_or(UNNAMED_ZONE, |(_, name)| name.trim_start_matches("Etc/"));
+    let name = path
+        .rsplit_once("zoneinfo/")
+        .map_or(UNNAMED_ZONE, |(_, name)| name.trim_start_matches("Etc/"));
     TimeZone::tzif(name, &std::fs::read(&file).ok()?).ok()
 }
 

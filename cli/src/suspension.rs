@@ -83,8 +83,11 @@ pub async fn await_leader(
     while started.elapsed() < MAX_WAIT {
         let resource = cluster.resource().await?;
         // If the user may not read pods or agents, the command relies on the status that the operator writes.
-        let app = cluster.read(&resource, 1).await.ok();
-        let app = app.filter(|app| app.summary_only.is_none());
+        let app = cluster
+            .read(&resource, 1)
+            .await
+            .ok()
+            .filter(|app| app.summary_only.is_none());
         let status = resource.status.clone().unwrap_or_default();
         let has_no_pod = match &app {
             Some(app) => app.pods.iter().all(|pod| pod.agent_version.is_none()),

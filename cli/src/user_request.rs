@@ -242,8 +242,12 @@ pub fn names(cluster: &CabloyCluster, now: Timestamp) -> Vec<String> {
             )
             .collect();
     }
-    let stored = cluster.status.iter().flat_map(|status| &status.schedules);
-    stored.map(|schedule| schedule.name.clone()).collect()
+    cluster
+        .status
+        .iter()
+        .flat_map(|status| &status.schedules)
+        .map(|schedule| schedule.name.clone())
+        .collect()
 }
 
 /// Returns the settings of one schedule or of its first shard, even if other schedules are invalid.
@@ -295,8 +299,11 @@ fn append(cluster: &CabloyCluster, new: &Request, now: Timestamp) -> Vec<String>
         }
         (Err(_), _) => true,
     };
-    let kept = parts(cluster.annotations(), new.annotation()).filter(stays);
-    let mut parts: Vec<_> = kept.map(str::to_owned).chain([new.to_string()]).collect();
+    let mut parts: Vec<_> = parts(cluster.annotations(), new.annotation())
+        .filter(stays)
+        .map(str::to_owned)
+        .chain([new.to_string()])
+        .collect();
     if let Request::Cancel(..) | Request::Dismiss(..) | Request::FailedJobs(_) = new {
         parts.drain(..parts.len().saturating_sub(MAX_PARTS));
         // The ids of jobs may be long, and all annotations of a resource share 256 KiB.
@@ -347,8 +354,9 @@ fn suspensions(
 /// Checks a request as the operator does, before it is sent.
 fn check(cluster: &CabloyCluster, edit: &Edit, now: Timestamp) -> Result<(), Failure> {
     let refusals = |cluster: &CabloyCluster| {
-        let refused = validated(cluster, now).map(|validated| validated.requests.refusals);
-        refused.unwrap_or_default()
+        validated(cluster, now)
+            .map(|validated| validated.requests.refusals)
+            .unwrap_or_default()
     };
     let known = refusals(cluster);
     let mut edited = cluster.clone();

@@ -303,10 +303,9 @@ impl Core {
         // A runner that answers discoveries records its result itself, so the operator need not watch its pod.
         let answering = self.runner_pool.processes();
         let is_answering = move |run: &&Run| {
-            let ticket = run
-                .attempt()
-                .and_then(|attempt| any_pod::ticket(&attempt.nonce));
-            ticket.is_some_and(|(process, _)| answering.contains(process))
+            run.attempt()
+                .and_then(|attempt| any_pod::ticket(&attempt.nonce))
+                .is_some_and(|(process, _)| answering.contains(process))
         };
         self.schedule_runs()
             .filter(move |run| !is_answering(run))
@@ -315,8 +314,11 @@ impl Core {
 
     /// Returns the open runs of all schedules, including removed ones.
     fn schedule_runs(&self) -> impl Iterator<Item = &Run> {
-        let runs = self.schedules.values().flat_map(|active| active.runs());
-        runs.map(|(_, run)| run).chain(self.removed.runs())
+        self.schedules
+            .values()
+            .flat_map(|active| active.runs())
+            .map(|(_, run)| run)
+            .chain(self.removed.runs())
     }
 
     /// Returns whether schedules run: the gate has opened, and the term still makes claims.

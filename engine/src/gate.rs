@@ -380,8 +380,11 @@ impl StartupGate {
                 return (id, BTreeSet::new());
             }
             let others = task.open_runs_of_others(&self.runs, now);
-            let runs = others.chain(self.runs.get(&id));
-            let pods = runs.filter_map(Run::awaited_pod).cloned().collect();
+            let pods = others
+                .chain(self.runs.get(&id))
+                .filter_map(Run::awaited_pod)
+                .cloned()
+                .collect();
             (id, pods)
         })
     }

@@ -162,8 +162,10 @@ fn requeue_unclaimed_ticks(
         if schedule.overlap == Overlap::AllowAll && state.rule == timetable_text(schedule) {
             // If the end of a suspension or a pause was not saved, only the first new record shows when it was over.
             let running_since = if state.suspended || state.stops().any() {
-                let ticks = open.keys().filter_map(RunKey::tick);
-                let new_ticks = ticks.filter(|tick| *tick > state.low_water);
+                let new_ticks = open
+                    .keys()
+                    .filter_map(RunKey::tick)
+                    .filter(|tick| *tick > state.low_water);
                 new_ticks.min().unwrap_or(last)
             } else {
                 state.low_water

@@ -368,18 +368,19 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
         .features
         .retain(|feature| Feature::ALL.iter().any(|known| known.name() == feature));
     status.receivers.truncate(MAX_ITEMS);
-    let errors = status.receivers.iter_mut();
-    errors
+    status
+        .receivers
+        .iter_mut()
         .filter_map(|receiver| receiver.error.as_mut())
         .for_each(shorten);
     if let Some(guard) = &mut status.guard {
         guard.last.truncate(1);
     }
-    let errors = status
+    status
         .connection_tests
         .values_mut()
-        .filter_map(|test| test.error.as_mut());
-    errors.for_each(|error| shorten(&mut error.message));
+        .filter_map(|test| test.error.as_mut())
+        .for_each(|error| shorten(&mut error.message));
     // Each failed job would start a reconciliation, which does not need them.
     status.queues_with_failures.clear();
     status.stalling_jobs.clear();
@@ -387,8 +388,8 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     status.moves.truncate(MAX_ITEMS);
     for progress in &mut status.moves {
         let details = progress.details.iter_mut();
-        let texts = details.flat_map(|details| [&mut details.awaited, &mut details.warning]);
-        texts
+        details
+            .flat_map(|details| [&mut details.awaited, &mut details.warning])
             .chain([&mut progress.error])
             .flatten()
             .for_each(shorten);

@@ -186,15 +186,18 @@ impl Metrics {
         let states = resources.flat_map(|cluster| {
             let namespace = cluster.namespace().unwrap_or_default();
             let resource = format!("{namespace}/{}", cluster.name_any());
-            let schedules = cluster.status.iter().flat_map(|status| &status.schedules);
-            schedules.map(move |schedule| StateLabels {
-                resource: resource.clone(),
-                schedule: schedule.name.clone(),
-                state: schedule
-                    .state
-                    .clone()
-                    .unwrap_or_else(|| "Unknown".to_owned()),
-            })
+            cluster
+                .status
+                .iter()
+                .flat_map(|status| &status.schedules)
+                .map(move |schedule| StateLabels {
+                    resource: resource.clone(),
+                    schedule: schedule.name.clone(),
+                    state: schedule
+                        .state
+                        .clone()
+                        .unwrap_or_else(|| "Unknown".to_owned()),
+                })
         });
         self.states.replace(namespace, states.collect());
     }

@@ -71,8 +71,9 @@ pub async fn observe_once(
         .collect();
     let observed =
         dereference(client, &stores, &AgentPoller::default(), &identity, &listed).await?;
-    let settings = installed_settings(client).await;
-    let settings = settings.unwrap_or_else(|| injected_settings(&observed));
+    let settings = installed_settings(client)
+        .await
+        .unwrap_or_else(|| injected_settings(&observed));
     Ok((observed, settings))
 }
 
@@ -85,10 +86,10 @@ async fn installed_settings(client: &Client) -> Option<Settings> {
     let parameters = ListParams::default().labels("app.kubernetes.io/name=cabloy-operator");
     let deployments = Api::<Deployment>::all(client.clone())
         .list(&parameters)
-        .await;
-    let deployments = deployments.inspect_err(|error| {
-        tracing::debug!(%error, "the operator's Deployment cannot be read");
-    });
+        .await
+        .inspect_err(|error| {
+            tracing::debug!(%error, "the operator's Deployment cannot be read");
+        });
     let pod = deployments.ok()?.items.pop()?.spec?.template.spec?;
     let arguments = pod
         .containers

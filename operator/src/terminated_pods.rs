@@ -60,11 +60,10 @@ fn has_terminated(pod: Option<&Pod>, uid: &str, since: Timestamp) -> bool {
     }
     let status = pod.status.as_ref();
     let app = app_container(pod).map(|container| container.name.as_str());
-    let containers = status
+    let container_states = status
         .and_then(|status| status.container_statuses.as_ref())
         .into_iter()
-        .flatten();
-    let container_states = containers
+        .flatten()
         .filter(|container| Some(&*container.name) == app)
         .flat_map(|container| [&container.state, &container.last_state]);
     container_states

@@ -51,13 +51,14 @@ pub(crate) fn shortened(text: &str) -> String {
 pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let known: Vec<_> = known.into_iter().collect();
     let name = shortened(name).to_lowercase();
-    let distances = known.iter().map(|candidate| {
-        (
-            strsim::osa_distance(&name, &candidate.to_lowercase()),
-            candidate,
-        )
-    });
-    let nearest = distances
+    let nearest = known
+        .iter()
+        .map(|candidate| {
+            (
+                strsim::osa_distance(&name, &candidate.to_lowercase()),
+                candidate,
+            )
+        })
         .min()
         .filter(|(distance, candidate)| *distance <= name.len().max(candidate.len()) / 3);
     // Such as `password` for `passwordSecretRef`.

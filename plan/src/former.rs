@@ -125,10 +125,9 @@ pub(crate) fn has_finished(
 ) -> bool {
     report.results.iter().any(|run| match request {
         Request::Trigger(_, id) => run.trigger.as_ref() == Some(id),
-        Request::Backfill(_, backfill) if run.backfill.as_ref() == Some(&backfill.id) => {
-            let timetable = schedule.and_then(|schedule| Timetable::new(schedule).ok());
-            timetable.is_some_and(|table| table.ticks(run.tick, backfill.to).nth(1).is_none())
-        }
+        Request::Backfill(_, backfill) if run.backfill.as_ref() == Some(&backfill.id) => schedule
+            .and_then(|schedule| Timetable::new(schedule).ok())
+            .is_some_and(|table| table.ticks(run.tick, backfill.to).nth(1).is_none()),
         _ => false,
     })
 }

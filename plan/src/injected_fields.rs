@@ -58,8 +58,11 @@ impl InjectedFields {
         let metadata = &template["metadata"];
         let pod = &template["spec"];
         let select = |object: &Value, list, is_ours: &dyn Fn(&Value) -> bool| {
-            let ours = items(object, list).iter().filter(|item| is_ours(item));
-            ours.cloned().collect::<Vec<_>>()
+            items(object, list)
+                .iter()
+                .filter(|item| is_ours(item))
+                .cloned()
+                .collect::<Vec<_>>()
         };
         let app = |container: &Value| {
             let mounts = select(container, "volumeMounts", &is_our_volume);

@@ -165,11 +165,12 @@ impl ObservedState {
     /// Returns the pods of a workload that are not terminating, newest first, and then the evicted ones.
     #[must_use]
     pub fn pods_of(&self, live: &LiveWorkload) -> Vec<&AgentPod> {
-        let revisions = self
+        let hashes: BTreeSet<_> = self
             .revisions
             .iter()
-            .filter(|revision| revision.owner == live.uid());
-        let hashes: BTreeSet<_> = revisions.map(|revision| &revision.hash).collect();
+            .filter(|revision| revision.owner == live.uid())
+            .map(|revision| &revision.hash)
+            .collect();
         let mut pods: Vec<_> = self
             .pods
             .iter()
@@ -225,11 +226,10 @@ impl ObservedState {
 
     /// Returns the recorded incidents that have not expired.
     pub fn incidents(&self) -> impl Iterator<Item = &Incident> {
-        let recorded = self
-            .agent_file
+        self.agent_file
             .iter()
-            .flat_map(|file| &file.operator_state.incidents.recent);
-        recorded.filter(|incident| self.at < incident.until)
+            .flat_map(|file| &file.operator_state.incidents.recent)
+            .filter(|incident| self.at < incident.until)
     }
 
     /// Returns the workload, if it exists.

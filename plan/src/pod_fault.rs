@@ -158,11 +158,11 @@ pub fn needs_events(
 
 /// Returns the statuses of all containers, init containers first.
 pub(crate) fn containers(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
-    let lists = pod
-        .status
+    pod.status
         .iter()
-        .flat_map(|status| [&status.init_container_statuses, &status.container_statuses]);
-    lists.flatten().flatten()
+        .flat_map(|status| [&status.init_container_statuses, &status.container_statuses])
+        .flatten()
+        .flatten()
 }
 
 /// Returns for how long a pod has been unready although its agent is ready. Before that, the app may still migrate.
@@ -207,8 +207,9 @@ fn unready(pod: &Pod, events: &[Event], agent: &AgentStatus, now: Timestamp) -> 
 }
 
 fn has_exec_probe(pod: &Pod) -> bool {
-    let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
-    containers
+    pod.spec
+        .iter()
+        .flat_map(|spec| &spec.containers)
         .flat_map(|container| {
             [
                 &container.readiness_probe,

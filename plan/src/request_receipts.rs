@@ -40,8 +40,10 @@ pub fn settle_requests(
     identity: &ClusterRef,
     observed: &ObservedState,
 ) {
-    let before = observed.agent_file.as_ref();
-    let mut known = before.map_or_else(Vec::new, |file| file.operator_state.requests.clone());
+    let mut known = observed
+        .agent_file
+        .as_ref()
+        .map_or_else(Vec::new, |file| file.operator_state.requests.clone());
 
     // Removes the ids of reruns and the triggers of native schedules. `distribute` adds those that still apply.
     for (_, text) in newest_tasks(file) {
@@ -236,10 +238,15 @@ fn follow_rerun(
         return Ok(RequestState::Open);
     }
 
-    let agents = observed.reports.values().filter_map(PollResult::status);
-    let ended = agents.flat_map(|agent| &agent.startups).filter(|status| {
-        status.name == task && [StartupState::Done, StartupState::Failed].contains(&status.state)
-    });
+    let ended = observed
+        .reports
+        .values()
+        .filter_map(PollResult::status)
+        .flat_map(|agent| &agent.startups)
+        .filter(|status| {
+            status.name == task
+                && [StartupState::Done, StartupState::Failed].contains(&status.state)
+        });
     let done = file.operator_state.startups.get(task).into_iter().flatten();
     let ended: Vec<_> = ended
         .map(|status| &status.revision)
@@ -341,11 +348,10 @@ fn has_request(file: &AgentFile, request: &Request) -> bool {
 
 /// Returns name and revision of each startup task of the newest revisions.
 fn newest_tasks(file: &mut AgentFile) -> impl Iterator<Item = (&String, &mut String)> {
-    let newest = file
-        .revisions
+    file.revisions
         .values_mut()
-        .filter(|revision| !revision.outdated);
-    newest.flat_map(|revision| &mut revision.startups)
+        .filter(|revision| !revision.outdated)
+        .flat_map(|revision| &mut revision.startups)
 }
 
 #[cfg(test)]

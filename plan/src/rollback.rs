@@ -12,10 +12,11 @@ use crate::{injected_fields::InjectedFields, workload::LiveWorkload};
 #[must_use]
 pub fn earlier_release(live: &LiveWorkload, revisions: &[(u64, Value)]) -> Option<u64> {
     let current = user_fields(&live.0["spec"]["template"]);
-    let others = revisions
+    revisions
         .iter()
-        .filter(|(_, template)| user_fields(template) != current);
-    others.map(|(number, _)| *number).max()
+        .filter(|(_, template)| user_fields(template) != current)
+        .map(|(number, _)| *number)
+        .max()
 }
 
 /// Returns a pod template without the fields of the operator and of Kubernetes.
@@ -24,12 +25,13 @@ fn user_fields(template: &Value) -> [Value; 3] {
     InjectedFields::by_names(template, |_| true).remove_from(&mut workload);
     let template = &workload["spec"]["template"];
     let without = |map: &str, key: &str| {
-        let entries = template["metadata"][map]
+        template["metadata"][map]
             .as_object()
             .into_iter()
             .flatten()
-            .filter(|(name, _)| *name != key);
-        entries.map(|(name, value)| (name, value.clone())).collect()
+            .filter(|(name, _)| *name != key)
+            .map(|(name, value)| (name, value.clone()))
+            .collect()
     };
     [
         without("labels", "pod-template-hash"),

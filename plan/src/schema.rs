@@ -283,12 +283,15 @@ fn item_path(list: &str, index: usize, item: &Value) -> String {
 
 /// Returns the fields of an object, without those of earlier releases.
 fn field_names(schema: &Value) -> impl Iterator<Item = &str> {
-    let fields = schema["properties"].as_object().into_iter().flatten();
-    let current = fields.filter(|(_, field)| {
-        !field["description"]
-            .as_str()
-            .is_some_and(Former::is_deprecated)
-    });
+    let current = schema["properties"]
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(_, field)| {
+            !field["description"]
+                .as_str()
+                .is_some_and(Former::is_deprecated)
+        });
     current.map(|(name, _)| name.as_str())
 }
 

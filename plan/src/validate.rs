@@ -332,8 +332,7 @@ fn resolve_as_written(
     let calendars = calendars::resolve(calendars, &mut errors);
     let (schedules, mut startups) =
         schedules::resolve(&context, &calendars, schedules, startups, &mut errors);
-    let mut runs = startups.iter().map(|task| task.run);
-    let has_revision_tasks = runs.any(|run| run == StartupRun::OncePerRevision);
+    let has_revision_tasks = has_revision_tasks(&startups);
     let needs_leader =
         !schedules.is_empty() || has_revision_tasks || has_guard || notifications.is_some();
     check_leader(spec, has_guard, &roles, &mut errors);
@@ -455,9 +454,15 @@ fn resolve_app(
     }
 }
 
+pub(crate) fn has_revision_tasks(startups: &[agent_config::Startup]) -> bool {
+    startups
+        .iter()
+        .any(|task| task.run == StartupRun::OncePerRevision)
+}
+
 fn config_secrets(app: &App) -> Vec<String> {
-    let sources = app.config_from.iter();
-    sources
+    app.config_from
+        .iter()
         .map(|source| source.secret_ref.name.clone())
         .collect()
 }

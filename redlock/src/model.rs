@@ -97,8 +97,10 @@ impl ModelNode {
             return self.run.clone();
         }
 
-        let seeded = self.state.seeded.as_ref();
-        seeded.map_or_else(|| "-".into(), |incarnation| incarnation.run.clone())
+        self.state
+            .seeded
+            .as_ref()
+            .map_or_else(|| "-".into(), |incarnation| incarnation.run.clone())
     }
 
     /// Returns whether the data was written under the current run id of the server.

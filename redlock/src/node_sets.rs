@@ -461,8 +461,9 @@ impl NodeSets {
             }
             // M5, M6: the next set starts with the records, except for the one that would close it.
             (Transfer::Read(next, records), _) if self.others.contains_key(&next) => {
-                let records = records.into_iter().filter(|record| record.id != NEXT);
                 let ledger = records
+                    .into_iter()
+                    .filter(|record| record.id != NEXT)
                     .map(|record| (record.id.clone(), record.into()))
                     .collect();
                 self.transfer = Transfer::Carrying;

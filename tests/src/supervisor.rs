@@ -293,10 +293,11 @@ async fn unless_ended(
         error = ended(processes) => return Err(error),
     };
     done.with_context(|| {
-        let logs = processes
+        processes
             .iter()
-            .map(|p| format!("{}:\n{}\n", p.name(), p.log_tail(15)));
-        logs.collect::<String>()
+            .map(|process| format!("{}:\n{}", process.name(), process.log_tail(15)))
+            .collect::<Vec<_>>()
+            .join("\n")
     })
 }
 

@@ -80,8 +80,11 @@ impl Tools {
     /// # Errors
     /// Fails if the download or the build fails.
     pub fn build() -> Result<Self> {
-        let names = SERVERS.into_iter().chain(CLIENTS);
-        let found: Vec<_> = names.map(|name| (name, installed(name))).collect();
+        let found: Vec<_> = SERVERS
+            .into_iter()
+            .chain(CLIENTS)
+            .map(|name| (name, installed(name)))
+            .collect();
         let version = kubernetes_version();
         let inputs = format!("{found:?} {version} {COMPILED_VERSION} {}", can_download());
         let digest = cache::sha256(inputs.as_bytes());

@@ -13,8 +13,9 @@ const LISTEN: &str = "0A";
 /// Returns the ports as a list for people. `None` if there are none or many, or if the system does not show them.
 pub(super) fn of_others() -> Option<String> {
     // These files are in memory, so reading them does not block. Other systems lack them, and then get no hint.
-    let descriptors = fs::read_dir("/proc/self/fd").ok()?.flatten();
-    let own: BTreeSet<_> = descriptors
+    let own: BTreeSet<_> = fs::read_dir("/proc/self/fd")
+        .ok()?
+        .flatten()
         .filter_map(|descriptor| fs::read_link(descriptor.path()).ok())
         .map(|target| target.to_string_lossy().into_owned())
         .collect();

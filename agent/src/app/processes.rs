@@ -161,8 +161,11 @@ impl Processes {
 
     /// Returns the queues that any process has opened.
     pub(crate) fn queues(&self) -> BTreeSet<String> {
-        let names = self.reports.values().flat_map(|report| &report.queues);
-        names.cloned().collect()
+        self.reports
+            .values()
+            .flat_map(|report| &report.queues)
+            .cloned()
+            .collect()
     }
 
     /// Returns a problem if a process has sent a report beyond the limit a short time ago.

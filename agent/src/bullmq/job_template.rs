@@ -100,10 +100,11 @@ impl JobTemplate {
             return 0;
         }
         let options = self.options();
-        let offset = options
+        options
             .get("repeat")
-            .and_then(|repeat| repeat.get("offset"));
-        offset.and_then(Value::as_i64).unwrap_or_default()
+            .and_then(|repeat| repeat.get("offset"))
+            .and_then(Value::as_i64)
+            .unwrap_or_default()
     }
 
     /// Returns the size of its texts, as if no other template shared them.

@@ -218,8 +218,10 @@ fn used_roles(file: &AgentFile) -> BTreeSet<&str> {
         .schedules
         .iter()
         .filter_map(|schedule| schedule.target.role());
-    let guard = file.guard.iter();
-    let guard = guard.flat_map(|guard| [guard.role.as_str(), guard.startups.role.as_str()]);
+    let guard = file
+        .guard
+        .iter()
+        .flat_map(|guard| [guard.role.as_str(), guard.startups.role.as_str()]);
     let takeover = file.takeover.iter().map(|takeover| takeover.role.as_str());
     let queues = file.queues.iter().map(|queues| queues.role.as_str());
     targets.chain(guard).chain(takeover).chain(queues).collect()

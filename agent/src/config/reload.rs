@@ -93,10 +93,9 @@ impl FolderWatcher {
             if event.map_or(true, |event| !event.kind.is_access()) {
                 let _ = sender.try_send(());
             }
-        });
-        let watcher = watcher
-            .inspect_err(|error| tracing::warn!(%error, "cannot watch files"))
-            .ok();
+        })
+        .inspect_err(|error| tracing::warn!(%error, "cannot watch files"))
+        .ok();
         Self {
             watcher,
             watched: BTreeSet::new(),

@@ -321,8 +321,10 @@ impl CommandConnection {
                     // With sentinels, the next late command closes the connection before `serve` has measured.
                     if self.missed_timeout.is_some() {
                         let measured = timeout(CONNECT_TIMEOUT, round_trip::measure(&connection));
-                        let measured = self.reject_commands_until(measured).await;
-                        let measured = measured.or_log("ping a master that was late");
+                        let measured = self
+                            .reject_commands_until(measured)
+                            .await
+                            .or_log("ping a master that was late");
                         self.record_round_trip(measured.flatten());
                     }
                     self.record_connected(&master, info);

@@ -16,8 +16,10 @@ use crate::redis::error::{NodeError, classify};
 pub(super) async fn measure(connection: &Connection) -> Option<Duration> {
     let ping = async || {
         let sent = Instant::now();
-        let answer = redis::cmd("PING").exec_async(&mut connection.clone()).await;
-        let answer = answer.map_err(|error| classify(&error));
+        let answer = redis::cmd("PING")
+            .exec_async(&mut connection.clone())
+            .await
+            .map_err(|error| classify(&error));
         answer.or_log("measure the round trip to a master")?;
         Some(sent.elapsed())
     };

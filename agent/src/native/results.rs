@@ -98,12 +98,13 @@ impl PollContext<'_> {
     fn move_start(&self) -> Option<Timestamp> {
         let role = &self.file.guard.as_ref()?.role;
         // After the removal of a role, the move has another name for it than an old pod.
-        let moves = self
+        let id = self
             .file
             .moves
             .iter()
-            .filter(|open| open.role == *role || matches!(open.data, MovedData::Jobs { .. }));
-        let id = moves.map(|open| open.id).max()?;
+            .filter(|open| open.role == *role || matches!(open.data, MovedData::Jobs { .. }))
+            .map(|open| open.id)
+            .max()?;
         Timestamp::from_second(id.try_into().ok()?).ok()
     }
 
@@ -160,8 +161,10 @@ async fn poll_and_save(
     let watch = slot.insert(watch);
 
     // A full server still shows results. The next round saves them.
-    let saved = watch.save(connection, round.term.token()).await;
-    let saved = saved.map_err(|error| classify(&error));
+    let saved = watch
+        .save(connection, round.term.token())
+        .await
+        .map_err(|error| classify(&error));
     if let Some(Some(higher_token)) = saved.or_log("save the results of native schedules") {
         tracing::debug!(
             higher_token,

@@ -343,18 +343,18 @@ impl HistoryLog {
             message: format!("the history of runs is not saved: {}", explain(error)),
             path: Some(address.clone()),
         };
-        let unmeasured = state
+        let shortened = state
             .unmeasured
             .iter()
-            .filter(|address| !state.errors.contains_key(*address));
-        let shortened = unmeasured.map(|address| Problem {
-            reason: ProblemKind::HistoryNotSaved,
-            message: format!(
-                "no history grows beyond {LAST_ROWS} runs, because the free memory is \
+            .filter(|address| !state.errors.contains_key(*address))
+            .map(|address| Problem {
+                reason: ProblemKind::HistoryNotSaved,
+                message: format!(
+                    "no history grows beyond {LAST_ROWS} runs, because the free memory is \
                  unknown: allow +info for the Redis user, or set history.runs to {LAST_ROWS}"
-            ),
-            path: Some(address.clone()),
-        });
+                ),
+                path: Some(address.clone()),
+            });
         refusals.map(problem).chain(shortened).collect()
     }
 

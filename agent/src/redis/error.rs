@@ -213,10 +213,10 @@ fn classify_tls(error: &rustls::Error) -> NodeError {
 
 /// Returns the name in `DnsName("redis")` or `IpAddress(10.0.0.1)`.
 fn bare_name(name: &str) -> &str {
-    let value = name
-        .split_once('(')
-        .and_then(|(_, rest)| rest.strip_suffix(')'));
-    value.unwrap_or(name).trim_matches('"')
+    name.split_once('(')
+        .and_then(|(_, rest)| rest.strip_suffix(')'))
+        .unwrap_or(name)
+        .trim_matches('"')
 }
 
 /// Returns an error of a TLS connection.

@@ -18,8 +18,9 @@ const KEEPALIVE: Duration = Duration::from_secs(5);
 const USER_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) async fn tcp(HostPort { host, port }: &HostPort) -> io::Result<TcpStream> {
-    let addresses = super::dns::addresses(host).await?.into_iter();
-    let addresses: Vec<_> = addresses
+    let addresses: Vec<_> = super::dns::addresses(host)
+        .await?
+        .into_iter()
         .map(|address| SocketAddr::new(address, *port))
         .collect();
     let tcp = TcpStream::connect(&addresses[..]).await?;

@@ -132,8 +132,10 @@ impl Tls {
         };
         let server_name = servername.clone().map(ServerName::try_from).transpose();
         let secret = |part: &Option<SecretString>| {
-            let part = part.as_ref().map(|pem| pem.expose_secret().as_bytes());
-            part.unwrap_or_default().to_vec()
+            part.as_ref()
+                .map(|pem| pem.expose_secret().as_bytes())
+                .unwrap_or_default()
+                .to_vec()
         };
         let parts = [secret(ca), secret(cert), secret(key)];
         let name = servername.as_deref().unwrap_or_default().as_bytes();

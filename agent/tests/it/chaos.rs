@@ -207,10 +207,9 @@ fn established(pod: u32, server: SocketAddrV4) -> usize {
         server.port()
     );
     let table = std::fs::read_to_string(format!("/proc/{pod}/net/tcp")).unwrap();
-    let lines = table
+    table
         .lines()
-        .map(|line| line.split_whitespace().collect::<Vec<_>>());
-    lines
+        .map(|line| line.split_whitespace().collect::<Vec<_>>())
         .filter(|fields| fields[2] == remote && fields[3] == "01")
         .count()
 }

@@ -13,10 +13,10 @@ fn with_debug_log(pod: Pod) -> Agent {
 /// Returns the lines of the log with this message.
 fn lines(agent: &Agent, message: &str) -> Vec<Value> {
     let log = agent.log();
-    let lines = log
-        .lines()
-        .filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    lines.filter(|line| line["message"] == message).collect()
+    log.lines()
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok())
+        .filter(|line| line["message"] == message)
+        .collect()
 }
 
 /// Waits for a line with this message whose `field` contains `text`.

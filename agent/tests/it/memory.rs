@@ -41,8 +41,10 @@ async fn all_remember(agent: &Agent) {
 /// Waits until a master that lost its data has been seeded.
 async fn seeded(server: &Redis) {
     let info: String = server.run(&["INFO", "server"]);
-    let run = info.lines().find_map(|line| line.strip_prefix("run_id:"));
-    let run = run.map(|run| run.trim().to_owned());
+    let run = info
+        .lines()
+        .find_map(|line| line.strip_prefix("run_id:"))
+        .map(|run| run.trim().to_owned());
     let is_seeded = || {
         let of: Option<String> = server.run(&["HGET", STATE, "run"]);
         let records: u32 = server.run(&["EXISTS", RECORDS]);

@@ -169,8 +169,11 @@ fn essence(reply: Reply) -> (bool, bool, Incarnation, u64, bool, Option<Owner>, 
 
 /// Returns the remaining time of the lock, according to a reply.
 fn left(reply: &Reply) -> Duration {
-    let left = reply.owner.as_ref().and_then(|(_, left)| *left);
-    left.unwrap_or_default()
+    reply
+        .owner
+        .as_ref()
+        .and_then(|(_, left)| *left)
+        .unwrap_or_default()
 }
 
 /// Returns the requests that initialize the state of a new node.

@@ -231,8 +231,11 @@ async fn a_run_waits_for_the_revision_whose_app_has_its_route() {
     stage.answer_of("a", "/a", Answer::Status(404));
     let old = stage.agent("a").revision("old").start();
     let by = |calls: &[Call], path: &str, agent: &str| {
-        let calls = calls.iter().filter(|call| call.path == path);
-        calls.filter(|call| call.agent == agent).count()
+        calls
+            .iter()
+            .filter(|call| call.path == path)
+            .filter(|call| call.agent == agent)
+            .count()
     };
     let tried = |calls: &[Call]| by(calls, "/a", "a") >= 2;
     stage.calls_until("two attempts in vain", tried).await;

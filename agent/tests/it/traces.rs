@@ -79,10 +79,8 @@ impl Collector {
 
     fn spans(&self) -> Vec<Span> {
         let text = fs::read_to_string(&self.log).unwrap();
-        let lines = text
-            .split_inclusive('\n')
-            .filter(|line| line.ends_with('\n'));
-        lines
+        text.split_inclusive('\n')
+            .filter(|line| line.ends_with('\n'))
             .map(|line| {
                 serde_json::from_str(line).unwrap_or_else(|error| panic!("{line}: {error}"))
             })

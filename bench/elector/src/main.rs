@@ -144,9 +144,12 @@ async fn main() -> anyhow::Result<()> {
         anyhow::bail!("CANDIDATES LEASE-MS SECONDS REDIS-PORT…");
     };
     let hosts = std::env::var("HOSTS").unwrap_or_else(|_| "127.0.0.1".to_owned());
-    let addresses = hosts.split(',').cycle().zip(ports);
-    let ports = addresses.map(|(host, port)| u16::try_from(*port).map(|port| master(host, port)));
-    let masters: Masters = ports.collect::<Result<_, _>>()?;
+    let masters: Masters = hosts
+        .split(',')
+        .cycle()
+        .zip(ports)
+        .map(|(host, port)| u16::try_from(*port).map(|port| master(host, port)))
+        .collect::<Result<_, _>>()?;
     let timing = Timing {
         ttl: Duration::from_millis(*lease),
     };

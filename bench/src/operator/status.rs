@@ -85,8 +85,10 @@ pub async fn measure(settings: &Settings, cluster: &Cluster) -> anyhow::Result<f
     sleep(Duration::from_secs(SECONDS.into())).await;
     let writes = status_writes(&client).await? - before;
     let last = well().await?;
-    let pairs = first.schedules.iter().zip(&last.schedules);
-    let changed = pairs
+    let changed = first
+        .schedules
+        .iter()
+        .zip(&last.schedules)
         .filter(|(first, last)| first.last_tick != last.last_tick)
         .count();
     ensure!(
@@ -106,12 +108,11 @@ async fn start_pod(
     let pods = Api::<Pod>::namespaced(client.clone(), namespace);
     let maps = Api::<ConfigMap>::namespaced(client.clone(), namespace);
     let read = async |name: &str, file: &str| {
-        let text = maps
-            .get(name)
+        maps.get(name)
             .await?
             .data
-            .and_then(|mut data| data.remove(file));
-        text.context("no such file")
+            .and_then(|mut data| data.remove(file))
+            .context("no such file")
     };
     let described = try_until("a pod whose revision is described", TIMEOUT, async || {
         let ours = ListParams::default().labels("cabloy.io/cluster");

@@ -36,8 +36,8 @@ impl Kubectl {
     pub(super) async fn output(&self, arguments: &[&str]) -> Result<String> {
         let output = tokio::time::timeout(READ_TIMEOUT, self.command(arguments).output())
             .await
-            .context("kubectl gets no answer")?;
-        let output = output.context("install kubectl, through which this works")?;
+            .context("kubectl gets no answer")?
+            .context("install kubectl, through which this works")?;
         let stderr = String::from_utf8_lossy(&output.stderr);
         // After the error of a command in a pod, kubectl adds only its exit code.
         let error = stderr

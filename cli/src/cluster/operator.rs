@@ -43,8 +43,9 @@ impl Cluster {
 /// Returns the number of available pods.
 pub fn available(operator: &Deployment) -> i32 {
     let status = operator.status.as_ref();
-    let pods = status.and_then(|status| status.available_replicas);
-    pods.unwrap_or_default()
+    status
+        .and_then(|status| status.available_replicas)
+        .unwrap_or_default()
 }
 
 /// An operator without a Deployment may run elsewhere, and one of several may serve other namespaces. So only

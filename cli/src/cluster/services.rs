@@ -14,8 +14,10 @@ use crate::model::app::App;
 impl Cluster {
     /// Puts that cause before the message of each problem about such a host.
     pub(super) async fn explain_redis_problems(&self, app: &mut App) {
-        let endpoints = app.roles.iter().flat_map(|role| &role.endpoints);
-        let hosts: BTreeSet<_> = endpoints
+        let hosts: BTreeSet<_> = app
+            .roles
+            .iter()
+            .flat_map(|role| &role.endpoints)
             .filter_map(|endpoint| Some(endpoint.split_once(':')?.0))
             .collect();
         for finding in &mut app.diagnosis {

@@ -22,8 +22,13 @@ impl Cluster {
             .guard
             .iter()
             .flat_map(|guard| &guard.requests.suspended);
-        let names = suspended.map(|schedule| &schedule.name).chain(native);
-        Some(names.cloned().collect())
+        Some(
+            suspended
+                .map(|schedule| &schedule.name)
+                .chain(native)
+                .cloned()
+                .collect(),
+        )
     }
 
     async fn agent_file(&self, app: &str) -> Option<AgentFile> {
@@ -41,11 +46,14 @@ fn accepted_suspensions(resource: &CabloyCluster) -> Option<Vec<String>> {
     }) {
         return None;
     }
-    let parts = status
-        .accepted_requests
-        .iter()
-        .filter_map(|request| request.strip_prefix(SUSPEND)?.strip_prefix('='));
-    Some(parts.map(str::to_owned).collect())
+    Some(
+        status
+            .accepted_requests
+            .iter()
+            .filter_map(|request| request.strip_prefix(SUSPEND)?.strip_prefix('='))
+            .map(str::to_owned)
+            .collect(),
+    )
 }
 
 #[cfg(test)]

@@ -311,12 +311,13 @@ fn edit(name: &str, result: Result<Vec<String>, Vec<String>>) -> Line {
 
 /// Returns the width of the column with the names of schedules and startup tasks.
 fn subject_width(file: &AgentFile) -> usize {
-    let names = file
-        .schedules
+    file.schedules
         .iter()
         .map(|schedule| schedule.name.len())
-        .chain(file.startups.iter().map(|task| task.name.len()));
-    names.max().unwrap_or_default().clamp(10, 20)
+        .chain(file.startups.iter().map(|task| task.name.len()))
+        .max()
+        .unwrap_or_default()
+        .clamp(10, 20)
 }
 
 /// Prints a line with the time of day.

@@ -316,10 +316,9 @@ fn app_checks(
         .diagnosis
         .iter()
         .filter(|finding| finding.kind() != ProblemKind::OperatorDown);
-    let causes = findings
+    let mut checks: Vec<_> = findings
         .clone()
-        .filter(|finding| finding.caused_by.is_none());
-    let mut checks: Vec<_> = causes
+        .filter(|finding| finding.caused_by.is_none())
         .map(|finding| finding_check(app, finding, cluster, zone))
         .collect();
 

@@ -146,8 +146,10 @@ async fn read_selected(
     jobs: &JobSelector,
     list: &str,
 ) -> Result<FailedJobs, Failure> {
-    let failed = cluster.failed_jobs(app, jobs, None).await;
-    let failed = failed.map_err(Failure::Cluster)?;
+    let failed = cluster
+        .failed_jobs(app, jobs, None)
+        .await
+        .map_err(Failure::Cluster)?;
     if failed.jobs.is_empty() && failed.problem.is_none() {
         let found = match jobs.id {
             Some(_) => cluster.jobs(app, jobs).await.ok(),

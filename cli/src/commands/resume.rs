@@ -37,8 +37,10 @@ pub async fn run(args: SuspendArgs) -> Result<(), Failure> {
 
 /// Returns the schedules that are paused after a failure.
 fn paused<'a>(resource: &'a CabloyCluster, names: &Names) -> Vec<&'a str> {
-    let schedules = resource.status.iter().flat_map(|status| &status.schedules);
-    schedules
+    resource
+        .status
+        .iter()
+        .flat_map(|status| &status.schedules)
         .filter(|schedule| schedule.paused == Some(true) && includes(names, &schedule.name))
         .map(|schedule| schedule.name.as_str())
         .collect()

@@ -34,15 +34,16 @@ struct Phrases<'a>(&'a Texts);
 impl Phrases<'_> {
     /// Lists values, with ranges for three or more in a row.
     fn list(&self, values: &[u16], name: impl Fn(u16) -> String) -> String {
-        let items = values
+        values
             .chunk_by(|one, next| one + 1 == *next)
             .flat_map(|run| match run {
                 [first, _, .., last] => {
                     vec![format!("{}{}{}", name(*first), self.0.to, name(*last))]
                 }
                 few => few.iter().copied().map(&name).collect(),
-            });
-        items.collect::<Vec<_>>().join(self.0.between_items)
+            })
+            .collect::<Vec<_>>()
+            .join(self.0.between_items)
     }
 
     fn numbers(&self, phrase: &str, values: &[u16]) -> String {

@@ -17,10 +17,9 @@ pub(super) fn line_of(object: &Node, message: &str) -> usize {
     let path = format!(".{message}");
     let annotation = format!(".metadata.annotations{path}");
     let candidates = [format!(".spec{path}"), path, annotation];
-    let found = candidates
+    candidates
         .iter()
-        .map(|path| deepest(object, object.line, path));
-    found
+        .map(|path| deepest(object, object.line, path))
         .min_by_key(|(rest, _)| *rest)
         .map_or(object.line, |(_, line)| line)
 }

@@ -291,8 +291,11 @@ impl App {
                 None => fill(texts.switched_without_data, &[&roles, to, from]),
             }
         };
-        let recent = self.switchovers.iter().filter(is_recent);
-        recent.map(line).collect()
+        self.switchovers
+            .iter()
+            .filter(is_recent)
+            .map(line)
+            .collect()
     }
 
     /// Returns the progress of the moves whose size is known.
@@ -594,21 +597,21 @@ fn schedules(
     now: Timestamp,
 ) -> Vec<Schedule> {
     let reports = leader.map(former::reports).unwrap_or_default();
-    let shards = cluster
+    let schedules = cluster
         .spec
         .schedules
         .iter()
-        .flat_map(|spec| spec.names().into_iter().map(move |name| (name, spec)));
-    let schedules = shards.map(|(name, spec)| {
-        let sources = Sources {
-            namespace: cluster.metadata.namespace.as_deref().unwrap_or_default(),
-            plan: plans.iter().find(|plan| plan.name == name),
-            report: reports.get(name.as_str()),
-            stored: status.schedules.iter().find(|stored| stored.name == name),
-            has_pod,
-        };
-        Schedule::new(&name, spec, &sources, now)
-    });
+        .flat_map(|spec| spec.names().into_iter().map(move |name| (name, spec)))
+        .map(|(name, spec)| {
+            let sources = Sources {
+                namespace: cluster.metadata.namespace.as_deref().unwrap_or_default(),
+                plan: plans.iter().find(|plan| plan.name == name),
+                report: reports.get(name.as_str()),
+                stored: status.schedules.iter().find(|stored| stored.name == name),
+                has_pod,
+            };
+            Schedule::new(&name, spec, &sources, now)
+        });
     let native = status.native_names(leader).into_iter().map(|name| {
         let stored = status.schedules.iter().find(|stored| stored.name == name);
         Schedule::reported(

@@ -46,10 +46,13 @@ impl OwnTimes {
             Some(kind) if kind.has(Trait::OwnTimes) => return Self::All,
             // No call of ours precedes a native run, so the cause has no answer of the app.
             Some(ProblemKind::TickOverdue) if is_native(name) => return Self::All,
-            Some(ProblemKind::TickOverdue) => {
-                let due = status.delayed.as_ref().map(|delayed| delayed.due);
-                due.into_iter().chain(status.next).collect()
-            }
+            Some(ProblemKind::TickOverdue) => status
+                .delayed
+                .as_ref()
+                .map(|delayed| delayed.due)
+                .into_iter()
+                .chain(status.next)
+                .collect(),
             Some(_) => {
                 let failed = status.results.iter().find(|run| run.has_failed());
                 Vec::from_iter(evaluation.tick.or(failed.map(|run| run.tick)))

@@ -175,11 +175,9 @@ impl Excerpt {
 
 /// Returns whether a log begins with the start of its container. No app fills a file so soon.
 pub fn is_at_start(pod: &Pod, container: &str, first_line: Timestamp) -> bool {
-    let statuses = pod
-        .status
+    pod.status
         .iter()
-        .flat_map(|status| status.container_statuses.iter().flatten());
-    statuses
+        .flat_map(|status| status.container_statuses.iter().flatten())
         .filter(|status| status.name == container)
         .flat_map(|status| status.state.iter().chain(&status.last_state))
         .filter_map(start_of)

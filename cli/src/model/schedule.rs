@@ -356,8 +356,10 @@ impl Schedule {
 
     /// Returns the pod of the open run, or else of the last one, if the schedule runs on any pod.
     pub fn pod(&self) -> Option<&str> {
-        let open = self.runs.first().map(|run| &run.pod);
-        open.or(self.results.first().map(|run| &run.pod))?
+        self.runs
+            .first()
+            .map(|run| &run.pod)
+            .or(self.results.first().map(|run| &run.pod))?
             .as_deref()
     }
 

@@ -109,8 +109,10 @@ async fn job(
 ) -> Result<Response, Response> {
     let app = &snapshot.app;
     let source = &context.shared.source;
-    let found = source.jobs(app, &selector).await;
-    let found = found.map_err(|why| context.unavailable(&why))?;
+    let found = source
+        .jobs(app, &selector)
+        .await
+        .map_err(|why| context.unavailable(&why))?;
     let job = only_job(&found, context.w).map_err(|why| {
         context.message(StatusCode::NOT_FOUND, context.w.not_found, &why.to_string())
     })?;
@@ -148,8 +150,10 @@ pub(super) async fn failed_jobs(
     let app = &snapshot.app;
     let source = &context.shared.source;
     let after = context.field("after").parse().ok();
-    let failed = source.failed_jobs(app, &selector, after).await;
-    let failed = failed.map_err(|why| context.unavailable(&why))?;
+    let failed = source
+        .failed_jobs(app, &selector, after)
+        .await
+        .map_err(|why| context.unavailable(&why))?;
 
     let receipts = || {
         app.job_receipts
@@ -177,10 +181,10 @@ pub(super) async fn failed_jobs(
         let queue = report
             .queues
             .iter()
-            .find(|queue| queue.name == selector.queue);
-        let queue = queue.ok_or_else(|| {
-            context.message(StatusCode::NOT_FOUND, context.w.not_found, &selector.queue)
-        })?;
+            .find(|queue| queue.name == selector.queue)
+            .ok_or_else(|| {
+                context.message(StatusCode::NOT_FOUND, context.w.not_found, &selector.queue)
+            })?;
         remarks.extend(why_none_is_kept(queue, context.w));
     }
 

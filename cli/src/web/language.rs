@@ -39,14 +39,14 @@ impl Words {
 
     /// Returns the texts for the header `Accept-Language`. The first known language counts.
     pub fn accepted(header: &str) -> &'static Self {
-        let mut known = header
+        header
             .split(',')
-            .filter_map(|part| match part.trim().get(..2)? {
+            .find_map(|part| match part.trim().get(..2)? {
                 "zh" => Some(&ZH_CN),
                 "en" => Some(&EN),
                 _ => None,
-            });
-        known.next().unwrap_or(&EN)
+            })
+            .unwrap_or(&EN)
     }
 
     /// Returns how long ago or ahead `time` is, such as `7 h ago`.
@@ -78,19 +78,24 @@ impl Words {
 
     /// Translates a duration such as `30s`.
     pub fn duration(&self, duration: &str) -> String {
-        let mut units = EN.duration_units.iter().zip(self.duration_units);
-        let translated = units.find_map(|(unit, name)| {
-            let count: u64 = duration.strip_suffix(unit)?.parse().ok()?;
-            Some(format!("{count}{name}"))
-        });
+        let translated =
+            EN.duration_units
+                .iter()
+                .zip(self.duration_units)
+                .find_map(|(unit, name)| {
+                    let count: u64 = duration.strip_suffix(unit)?.parse().ok()?;
+                    Some(format!("{count}{name}"))
+                });
 
         translated.unwrap_or_else(|| duration.to_owned())
     }
 
     /// Returns how far a move of jobs is, and when it ends.
     pub fn jobs_moved(&self, bar: &MoveBar, now: Timestamp) -> String {
-        let end = bar.end.filter(|end| *end > now);
-        let end = end.map(|end| fill(self.move_ends, &[&self.relative(end, now)]));
+        let end = bar
+            .end
+            .filter(|end| *end > now)
+            .map(|end| fill(self.move_ends, &[&self.relative(end, now)]));
         fill(self.jobs_moved, &[&bar.role, &bar.moved, &bar.all]) + &end.unwrap_or_default()
     }
 
@@ -106,11 +111,14 @@ impl Words {
 
     /// Describes the marks of the last runs, oldest first. `runs` has the length of each series, and its result.
     pub fn series(&self, runs: &[(usize, &str)]) -> String {
-        let parts = runs.iter().enumerate().map(|(index, (count, result))| {
-            let then = if index == 0 { "" } else { self.then };
-            format!("{then}{count} {}", result.to_lowercase())
-        });
-        parts.collect::<Vec<_>>().join(self.comma)
+        runs.iter()
+            .enumerate()
+            .map(|(index, (count, result))| {
+                let then = if index == 0 { "" } else { self.then };
+                format!("{then}{count} {}", result.to_lowercase())
+            })
+            .collect::<Vec<_>>()
+            .join(self.comma)
     }
 
     /// Returns the name of an overlap policy. English texts use the value of the manifest.

@@ -269,8 +269,9 @@ impl SchedulesPage {
 
     /// Returns the names of the startup tasks whose last run belongs into their row, as `startup/<name>`.
     pub fn finished_tasks(&self) -> Vec<String> {
-        let finished = self.startups.iter().filter(|task| task.is_finished);
-        finished
+        self.startups
+            .iter()
+            .filter(|task| task.is_finished)
             .map(|task| TaskId::Startup(&task.name).to_string())
             .collect()
     }
@@ -382,8 +383,10 @@ fn row(w: &'static Words, view: &View<'_>, now: Timestamp, zone: &TimeZone) -> R
     };
     let marks = schedule.last_outcomes().into_iter();
     let results: Vec<_> = marks.map(|past| result_style(w, past.verdict())).collect();
-    let runs = results.chunk_by(|one, other| one == other);
-    let runs: Vec<_> = runs.map(|runs| (runs.len(), runs[0].1)).collect();
+    let runs: Vec<_> = results
+        .chunk_by(|one, other| one == other)
+        .map(|runs| (runs.len(), runs[0].1))
+        .collect();
     let next = schedule.next.first();
     Row {
         name: view.name.to_owned(),

@@ -217,8 +217,7 @@ mod tests {
     #[test]
     fn one_failed_job_shows_in_the_bar_beside_a_million_waiting_ones() {
         let queue = json!({"failed": 1, "waiting": 1_000_000});
-        let parts = bar(&serde_json::from_value(queue).unwrap(), &EN);
-        let parts: Vec<_> = parts
+        let parts: Vec<_> = bar(&serde_json::from_value(queue).unwrap(), &EN)
             .iter()
             .map(|part| (part.class, part.x, part.width))
             .collect();

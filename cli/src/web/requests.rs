@@ -159,16 +159,20 @@ async fn remarks_on_jobs(
         return Err(refusal(&obstacle));
     }
     if action == JobAction::Cancel {
-        let found = source.jobs(app, &jobs).await;
-        let found = found.map_err(|why| context.unavailable(&why))?;
+        let found = source
+            .jobs(app, &jobs)
+            .await
+            .map_err(|why| context.unavailable(&why))?;
         let job = only_job(&found, w).map_err(|why| refusal(&why.to_string()))?;
         return match obstacle_to_cancel(job, w) {
             Some(why) => Err(refusal(why)),
             None => Ok(Vec::new()),
         };
     }
-    let failed = source.failed_jobs(app, &jobs, None).await;
-    let failed = failed.map_err(|why| context.unavailable(&why))?;
+    let failed = source
+        .failed_jobs(app, &jobs, None)
+        .await
+        .map_err(|why| context.unavailable(&why))?;
     if failed.jobs.is_empty() {
         let found = match jobs.id {
             Some(_) => source.jobs(app, &jobs).await.ok(),

@@ -109,8 +109,12 @@ impl RedisClient {
             } = tls;
             [ca, cert, key].into_iter().flatten()
         });
-        let address = address.into_iter().flatten();
-        address.chain(username).chain(password).chain(tls)
+        address
+            .into_iter()
+            .flatten()
+            .chain(username)
+            .chain(password)
+            .chain(tls)
     }
 }
 
@@ -203,13 +207,15 @@ impl FromStr for HostPort {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let parts = text.rsplit_once(':').filter(|(host, _)| !host.is_empty());
-        let server = parts.and_then(|(host, port)| {
-            Some(Self {
-                host: host.trim_matches(['[', ']']).to_owned(),
-                port: port.parse().ok()?,
-            })
-        });
+        let server = text
+            .rsplit_once(':')
+            .filter(|(host, _)| !host.is_empty())
+            .and_then(|(host, port)| {
+                Some(Self {
+                    host: host.trim_matches(['[', ']']).to_owned(),
+                    port: port.parse().ok()?,
+                })
+            });
         server.ok_or_else(|| format!("{text:?} is no server: write HOST:PORT"))
     }
 }

@@ -133,8 +133,8 @@ pub fn secret_sources<'a>(
         .into_iter()
         .flatten()
         .find(|other| other["name"] == volume);
-    let sources = found.and_then(|found| found["projected"]["sources"].as_array());
-    sources
+    found
+        .and_then(|found| found["projected"]["sources"].as_array())
         .into_iter()
         .flatten()
         .filter_map(|source| source.get("secret"))
@@ -143,12 +143,13 @@ pub fn secret_sources<'a>(
 /// Returns the [`named_path`] of each Redis Secret in the injected fields, by its path in the pod.
 #[must_use]
 pub fn named_paths(fields: &Value) -> BTreeMap<String, String> {
-    let paths = secret_sources(fields, SECRETS_VOLUME).filter_map(|secret| {
-        let item = &secret["items"][0];
-        let named = named_path(secret["name"].as_str()?, item["key"].as_str()?);
-        Some((format!("{SECRETS_DIR}/{}", item["path"].as_str()?), named))
-    });
-    paths.collect()
+    secret_sources(fields, SECRETS_VOLUME)
+        .filter_map(|secret| {
+            let item = &secret["items"][0];
+            let named = named_path(secret["name"].as_str()?, item["key"].as_str()?);
+            Some((format!("{SECRETS_DIR}/{}", item["path"].as_str()?), named))
+        })
+        .collect()
 }
 
 #[cfg(test)]

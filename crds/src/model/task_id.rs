@@ -118,8 +118,9 @@ impl<'a> TaskId<'a> {
     /// Reads the result of [`Self::path`].
     #[must_use]
     pub fn from_path(path: &'a str) -> Option<Self> {
-        let startup = path.strip_prefix(STARTUP_PATH).map(Self::Startup);
-        startup.or_else(|| path.strip_prefix(SCHEDULE_PATH).map(Self::parse))
+        path.strip_prefix(STARTUP_PATH)
+            .map(Self::Startup)
+            .or_else(|| path.strip_prefix(SCHEDULE_PATH).map(Self::parse))
     }
 }
 

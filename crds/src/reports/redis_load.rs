@@ -75,8 +75,11 @@ impl ServerLoad {
     pub fn memory_shares(&self) -> Vec<(&str, u64)> {
         let mut parts = Vec::from_iter(&self.role_memory_bytes);
         parts.sort_by_key(|(_, bytes)| Reverse(**bytes));
-        let sizes = self.role_memory_bytes.values().copied();
-        let all = sizes.fold(0, u64::saturating_add);
+        let all = self
+            .role_memory_bytes
+            .values()
+            .copied()
+            .fold(0, u64::saturating_add);
         let shares = parts.into_iter().filter_map(|(role, bytes)| {
             // Rounds to the nearest multiple of 5.
             let share = (percent(*bytes, all)? + 2) / 5 * 5;

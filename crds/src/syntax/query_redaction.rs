@@ -27,10 +27,11 @@ pub(super) fn hide_values(text: &str) -> String {
 /// `/login?ticket=x`. Clients quote a URL before they encode its spaces, so a word may also be the rest of a query.
 fn parameters_start(word: &str) -> Option<usize> {
     let query = word.find(['?', '&']);
-    let schemes = SEPARATORS
+    SEPARATORS
         .into_iter()
-        .filter_map(|separator| word.find(separator));
-    schemes.chain(query).min()
+        .filter_map(|separator| word.find(separator))
+        .chain(query)
+        .min()
 }
 
 /// Each receiver of a text filters it again, which must not replace the ellipsis.

@@ -29,8 +29,11 @@ impl Workdays {
     /// Returns the last day that is listed.
     #[must_use]
     pub fn last_listed(&self) -> Option<Date> {
-        let listed = self.holidays.iter().chain(&self.workdays);
-        listed.map(|days| days.last).max()
+        self.holidays
+            .iter()
+            .chain(&self.workdays)
+            .map(|days| days.last)
+            .max()
     }
 }
 

@@ -443,8 +443,11 @@ fn of_startup(file: &AgentFile, startup: &Startup, runs: &StartupRuns, now: Time
     let mut run = run.clone();
     run.apply_terminated_pods(&file.ended);
 
-    let lacking = current.iter().flat_map(|(_, run)| run.lacking_route());
-    let asked: BTreeSet<_> = lacking.map(|callee| callee.workload.as_str()).collect();
+    let asked: BTreeSet<_> = current
+        .iter()
+        .flat_map(|(_, run)| run.lacking_route())
+        .map(|callee| callee.workload.as_str())
+        .collect();
     if !asked.is_empty() && file.workloads.keys().all(|name| asked.contains(&**name)) {
         run.fail_for_missing_route(&asked);
     }

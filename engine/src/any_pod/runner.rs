@@ -280,8 +280,9 @@ impl Runner {
     /// Remembers that an attempt is started or refused. Returns whether it has a known ticket, and was neither before.
     fn decide(&mut self, nonce: &str) -> bool {
         let number = self.ticket_number(nonce);
-        let known = number.and_then(|number| self.tickets.get_mut(&number));
-        known.is_some_and(|ticket| ticket.decided.insert(nonce.to_owned()))
+        number
+            .and_then(|number| self.tickets.get_mut(&number))
+            .is_some_and(|ticket| ticket.decided.insert(nonce.to_owned()))
     }
 
     /// Returns the leader's time of day. An idle follower polls no master, so its own time may be out of date.

@@ -225,12 +225,13 @@ impl Core {
             .into_iter()
             .flat_map(|active| active.runs());
         // The start of an attempt may be lost, also if its schedule has been removed since.
-        let runs = runs.map(|(_, run)| run).chain(self.removed.runs_of(name));
-        let open = runs.filter(|run| run.runs_elsewhere() || run.claim_in_flight().is_some());
-        let attempts = open
+        let tickets = runs
+            .map(|(_, run)| run)
+            .chain(self.removed.runs_of(name))
+            .filter(|run| run.runs_elsewhere() || run.claim_in_flight().is_some())
             .filter_map(Run::attempt)
-            .filter(|attempt| now < attempt.deadline);
-        let tickets = attempts.filter_map(|attempt| any_pod::ticket(&attempt.nonce));
+            .filter(|attempt| now < attempt.deadline)
+            .filter_map(|attempt| any_pod::ticket(&attempt.nonce));
         self.runner_pool
             .set_open(name, tickets.map(|(process, _)| process));
     }

@@ -136,8 +136,11 @@ impl ConcurrencyLimit {
 
     /// Returns the next time at which a waiting schedule gets capacity although no call has ended.
     pub(super) fn wake(&self, now: Timestamp) -> Option<Timestamp> {
-        let claims = self.waiting().flat_map(|kind| self.new_of_other(kind, now));
-        claims.min()?.checked_add(NEW).ok()
+        self.waiting()
+            .flat_map(|kind| self.new_of_other(kind, now))
+            .min()?
+            .checked_add(NEW)
+            .ok()
     }
 
     /// Returns the kinds for which schedules wait.
@@ -148,8 +151,11 @@ impl ConcurrencyLimit {
 
     /// Returns the times at which new attempts of the other kind were claimed.
     fn new_of_other(&self, kind: CallKind, now: Timestamp) -> impl Iterator<Item = Timestamp> {
-        let claims = self.lanes[1 - kind as usize].attempts.values().copied();
-        claims.filter(move |at| now.duration_since(*at).abs() < NEW)
+        self.lanes[1 - kind as usize]
+            .attempts
+            .values()
+            .copied()
+            .filter(move |at| now.duration_since(*at).abs() < NEW)
     }
 }
 

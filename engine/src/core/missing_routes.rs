@@ -80,8 +80,13 @@ impl Core {
             let revision = self.file.revisions.get(&callee.revision);
             revision.is_none_or(|revision| !revision.outdated)
         };
-        let lacking = self.missing_routes.of(&schedule.name).into_iter().flatten();
-        let asked: Vec<_> = lacking.filter(is_current).collect();
+        let asked: Vec<_> = self
+            .missing_routes
+            .of(&schedule.name)
+            .into_iter()
+            .flatten()
+            .filter(is_current)
+            .collect();
 
         let workloads = self.file.workloads.iter().filter(|(name, workload)| {
             let serves = schedule.workloads.contains(name)

@@ -147,8 +147,11 @@ impl Pod {
     }
 
     fn awaited_pods(&self) -> Vec<String> {
-        let pods = self.gate.awaited_pods(self.now).flat_map(|(_, pods)| pods);
-        pods.map(|awaited| awaited.pod).collect()
+        self.gate
+            .awaited_pods(self.now)
+            .flat_map(|(_, pods)| pods)
+            .map(|awaited| awaited.pod)
+            .collect()
     }
 
     /// Returns the status of the first task.

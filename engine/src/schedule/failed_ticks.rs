@@ -261,8 +261,9 @@ impl ActiveSchedule {
 
     /// Returns the first failed tick after `time`.
     pub(super) fn next_failed_tick(&self, time: Timestamp) -> Option<Timestamp> {
-        let later = self.ranges().iter().filter(|range| range.last > time);
-        later
+        self.ranges()
+            .iter()
+            .filter(|range| range.last > time)
             .filter_map(|range| self.ticks_of(range).find(|tick| *tick > time))
             .min()
     }

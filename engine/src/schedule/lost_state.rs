@@ -40,11 +40,13 @@ impl ActiveSchedule {
             .ticks(from, self.state.low_water)
             .take(MAX_WAITING);
         let (before, after): (Vec<_>, Vec<_>) = all.partition(|tick| self.due(*tick) <= since);
-        let open = before
+        let mut ticks: Vec<_> = before
             .last()
             .copied()
-            .filter(|tick| elapsed(self.due(*tick), since) < self.timeout());
-        let mut ticks: Vec<_> = open.into_iter().chain(after).collect();
+            .filter(|tick| elapsed(self.due(*tick), since) < self.timeout())
+            .into_iter()
+            .chain(after)
+            .collect();
         // A tick with a record is not lost. Its run continues.
         ticks.retain(|tick| !self.open.contains_key(&RunKey::Tick(*tick)));
         let Some(tick) = ticks.last().copied() else {

@@ -79,10 +79,11 @@ fn claims(active: &mut ActiveSchedule, now: i64) -> Vec<String> {
 
 /// Returns the claimed ticks in milliseconds.
 fn drive(active: &mut ActiveSchedule, now: i64) -> Vec<i64> {
-    let ticks = claims(active, now)
+    claims(active, now)
         .into_iter()
-        .filter_map(|name| name.parse::<Timestamp>().ok());
-    ticks.map(Timestamp::as_millisecond).collect()
+        .filter_map(|name| name.parse::<Timestamp>().ok())
+        .map(Timestamp::as_millisecond)
+        .collect()
 }
 
 /// Returns the first open run.

@@ -269,8 +269,11 @@ fn log_refusal(cluster_uid: &str, object: &str, error: &str) {
 
 /// Returns why the signing key may have to be created now.
 fn signing_need(observed: &ObservedState, workloads: &[(WorkloadRef, WorkloadPlan)]) -> Need {
-    let statuses = observed.reports.values().filter_map(PollResult::status);
-    let mut problems = statuses.flat_map(|status| &status.problems);
+    let mut problems = observed
+        .reports
+        .values()
+        .filter_map(PollResult::status)
+        .flat_map(|status| &status.problems);
     // `apply` creates the key before it writes workloads. So a workload whose fields are unchanged already has a key.
     let is_new = |(reference, plan): &(WorkloadRef, WorkloadPlan)| {
         matches!(plan, WorkloadPlan::Apply { template, .. }

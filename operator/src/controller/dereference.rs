@@ -110,8 +110,9 @@ pub async fn dereference(
         workloads.insert(reference, live);
     }
     let all_revisions = revisions::stored(stores, identity);
-    let rollouts = revisions::rollouts(client, identity, &workloads, &all_revisions).await;
-    let rollouts = rollouts.map_err(|source| Error::ListRollouts(Box::new(source)))?;
+    let rollouts = revisions::rollouts(client, identity, &workloads, &all_revisions)
+        .await
+        .map_err(|source| Error::ListRollouts(Box::new(source)))?;
     let has_unknown_rollout = rollouts.is_none();
     let rollouts = rollouts.unwrap_or_default();
     for (reference, live) in &mut workloads {
@@ -198,8 +199,10 @@ async fn list_pods(client: &Client, identity: &ClusterRef) -> Result<Vec<AgentPo
     tracing::debug!("lists the pods: a switchover is announced");
     let selector = ListParams::default().labels(&format!("{CLUSTER_LABEL}={}", identity.name));
     let api = Api::<Pod>::namespaced(client.clone(), &identity.namespace);
-    let listed = api.list(&selector).await;
-    let listed = listed.map_err(|source| Error::ListPods(Box::new(source)))?;
+    let listed = api
+        .list(&selector)
+        .await
+        .map_err(|source| Error::ListPods(Box::new(source)))?;
     Ok(listed
         .iter()
         .filter_map(|pod| AgentPod::of(pod, Timestamp::now()))

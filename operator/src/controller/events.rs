@@ -144,22 +144,22 @@ pub fn removed_run_events(
     before: Option<&CabloyClusterStatus>,
     after: &CabloyClusterStatus,
 ) -> Vec<Event> {
-    let new = after
+    after
         .removed_runs
         .iter()
-        .filter(|run| before.is_none_or(|before| !before.removed_runs.contains(run)));
-    let events = new.filter_map(|run| {
-        let tick = run.last_tick.as_ref()?;
-        let name = &run.name;
-        let (type_, result) = match &run.message {
-            Some(message) => (EventType::Warning, message.as_str()),
-            None => (EventType::Normal, "done"),
-        };
-        let note = format!("{name} was renamed or removed during its run of {tick}: {result}");
-        let reason = "RemovedRunFinished".to_owned();
-        Some(change_event(type_, reason, "RunSchedule", note))
-    });
-    events.collect()
+        .filter(|run| before.is_none_or(|before| !before.removed_runs.contains(run)))
+        .filter_map(|run| {
+            let tick = run.last_tick.as_ref()?;
+            let name = &run.name;
+            let (type_, result) = match &run.message {
+                Some(message) => (EventType::Warning, message.as_str()),
+                None => (EventType::Normal, "done"),
+            };
+            let note = format!("{name} was renamed or removed during its run of {tick}: {result}");
+            let reason = "RemovedRunFinished".to_owned();
+            Some(change_event(type_, reason, "RunSchedule", note))
+        })
+        .collect()
 }
 
 /// Returns an Event for each removal or cancellation of jobs that has finished since the last file of the agents.

@@ -248,11 +248,10 @@ fn count_resources(context: &Context, namespace: Option<&str>) {
     metrics.set_schedule_states(namespace, stored);
     let problems = clusters.iter().flat_map(|cluster| {
         let identity = ClusterRef::of(cluster.meta());
-        let kinds = context
+        context
             .resources()
             .get(&identity.uid)
-            .map(|state| state.problems.clone());
-        kinds
+            .map(|state| state.problems.clone())
             .into_iter()
             .flatten()
             .map(move |kind| (format!("{}/{}", identity.namespace, identity.name), kind))

@@ -178,9 +178,12 @@ pub(super) fn requeue_for(status: &CabloyClusterStatus, now: Timestamp) -> Reque
         || !status.moves.is_empty()
     {
         // Ticks and counts trigger no reconciliation. Nor does a tick that becomes overdue.
-        let stored = status.schedules.iter().filter_map(ScheduleStatus::stored);
-        let overdue = stored.filter_map(|schedule| schedule.overdue_in(now));
-        let delay = overdue.fold(status::TICK_STATUS_INTERVAL, Duration::min);
+        let delay = status
+            .schedules
+            .iter()
+            .filter_map(ScheduleStatus::stored)
+            .filter_map(|schedule| schedule.overdue_in(now))
+            .fold(status::TICK_STATUS_INTERVAL, Duration::min);
         Requeue::new(delay, "schedules and moves advance without an event")
     } else if status.conditions.iter().any(|condition| {
         let is_stalled = condition.type_ == "Stalled" && condition.status == ConditionStatus::True;

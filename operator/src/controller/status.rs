@@ -72,11 +72,10 @@ fn stored_problems(
     observed: &ObservedState,
 ) -> Vec<Finding> {
     let suspended = Some(Health::Suspended.as_str());
-    let wanted = status
+    let mut names: Vec<_> = status
         .schedules
         .iter()
-        .filter(|schedule| schedule.state.as_deref() != suspended);
-    let mut names: Vec<_> = wanted
+        .filter(|schedule| schedule.state.as_deref() != suspended)
         .filter(|schedule| !is_native(&schedule.name))
         .map(|schedule| TaskId::parse(&schedule.name).whole())
         .collect();

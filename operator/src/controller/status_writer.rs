@@ -102,10 +102,9 @@ pub(super) fn last_status(
     seen: Option<&CabloyClusterStatus>,
 ) -> Option<CabloyClusterStatus> {
     let resources = context.resources();
-    let written = resources
+    resources
         .get(&identity.uid)
-        .and_then(|state| state.last_status.as_ref());
-    written
+        .and_then(|state| state.last_status.as_ref())
         .and_then(|(status, _)| status.get())
         .or_else(|| seen.filter(|status| status.is_written()).cloned())
 }

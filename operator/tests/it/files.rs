@@ -56,10 +56,11 @@ fn places(value: &Value, pointer: &str) -> Vec<String> {
             .collect(),
         _ => Vec::new(),
     };
-    let below = children
+    children
         .into_iter()
-        .flat_map(|(name, child)| places(child, &format!("{pointer}/{}", name.replace('/', "~1"))));
-    below.chain([pointer.to_owned()]).collect()
+        .flat_map(|(name, child)| places(child, &format!("{pointer}/{}", name.replace('/', "~1"))))
+        .chain([pointer.to_owned()])
+        .collect()
 }
 
 /// Returns the full example with one slip or oddity, and a body full of odd values.

@@ -99,10 +99,9 @@ impl Operator {
         let process = Process::spawn("operator", command, &log).expect("the operator starts");
         let listen = until("the operator to listen", SOON, async || {
             let text = std::fs::read_to_string(&log).unwrap_or_default();
-            let mut started = text
-                .lines()
-                .filter_map(|line| serde_json::from_str::<Value>(line).ok());
-            started.find_map(|line| line["listen"].as_str().map(str::to_owned))
+            text.lines()
+                .filter_map(|line| serde_json::from_str::<Value>(line).ok())
+                .find_map(|line| line["listen"].as_str().map(str::to_owned))
         })
         .await;
         let operator = Self {
@@ -223,8 +222,10 @@ impl Stage {
     /// Waits for a pod with an agent.
     pub async fn await_pod(&self) -> Value {
         until("a pod with the agent", SOON, async || {
-            let mut pods = self.list("pod").await.into_iter();
-            pods.find(|pod| pod["metadata"]["labels"]["cabloy.io/cluster"] == "shop")
+            self.list("pod")
+                .await
+                .into_iter()
+                .find(|pod| pod["metadata"]["labels"]["cabloy.io/cluster"] == "shop")
         })
         .await
     }
@@ -253,8 +254,12 @@ impl Stage {
 
     /// Returns all objects of a kind.
     pub async fn list(&self, kind: &str) -> Vec<Value> {
-        let objects = self.api(kind).list(&ListParams::default()).await;
-        let objects = objects.expect("the API server answers").items;
+        let objects = self
+            .api(kind)
+            .list(&ListParams::default())
+            .await
+            .expect("the API server answers")
+            .items;
         objects.into_iter().map(to_json).collect()
     }
 
@@ -280,10 +285,9 @@ impl Stage {
     /// Returns the data of the operator's ConfigMaps by name.
     pub async fn config_maps(&self) -> BTreeMap<String, Value> {
         let maps = self.list("configmap").await;
-        let ours = maps
-            .into_iter()
-            .filter(|map| map["metadata"]["labels"]["cabloy.io/cluster"].is_string());
-        ours.map(|map| (text(&map["metadata"]["name"]), map["data"].clone()))
+        maps.into_iter()
+            .filter(|map| map["metadata"]["labels"]["cabloy.io/cluster"].is_string())
+            .map(|map| (text(&map["metadata"]["name"]), map["data"].clone()))
             .collect()
     }
 
@@ -352,8 +356,10 @@ impl Stage {
     /// Waits for an Event with this reason whose note contains a text.
     pub async fn await_event(&self, reason: &str, part: &str) {
         until(&format!("Event {reason} with {part}"), SOON, async || {
-            let events = self.list("event").await.into_iter();
-            let notes: Vec<_> = events
+            let notes: Vec<_> = self
+                .list("event")
+                .await
+                .into_iter()
                 .filter(|event| event["reason"] == reason)
                 .map(|event| text(&event["note"]))
                 .collect();
@@ -452,8 +458,10 @@ impl Stage {
             }
         }
         let pods = self.list("pod").await;
-        let mut new = pods.iter().map(|pod| &pod["status"]);
-        let new = new.find(|status| !status["conditions"].is_array());
+        let new = pods
+            .iter()
+            .map(|pod| &pod["status"])
+            .find(|status| !status["conditions"].is_array());
         new.map_or(Ok(()), |status| Err(format!("pod: {status}")))
     }
 

@@ -35,8 +35,12 @@ async fn agents_of_the_last_release_read_the_files_of_this_operator() {
         let agent = pod.start();
         until("the agent to understand its files", SOON, async || {
             let status = agent.status_json().await;
-            let problems = status["problems"].as_array().into_iter().flatten();
-            let reasons: Vec<_> = problems.map(|problem| text(&problem["reason"])).collect();
+            let reasons: Vec<_> = status["problems"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .map(|problem| text(&problem["reason"]))
+                .collect();
             // The Secrets do not exist here. An agent reports that only about files that it understands.
             let is_understood = status["config"]["hash"].is_string()
                 || !reasons.is_empty() && reasons.iter().all(|reason| reason == "MissingSecret");

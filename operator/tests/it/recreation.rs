@@ -57,8 +57,10 @@ fn on_node() -> Value {
 }
 
 async fn grace_periods(stage: &Stage) -> Vec<Option<i64>> {
-    let pods = without_agent(stage, "pod").await.into_iter();
-    pods.map(|pod| pod["metadata"]["deletionGracePeriodSeconds"].as_i64())
+    without_agent(stage, "pod")
+        .await
+        .into_iter()
+        .map(|pod| pod["metadata"]["deletionGracePeriodSeconds"].as_i64())
         .collect()
 }
 

@@ -448,6 +448,17 @@ async fn the_overlays_of_the_examples_are_taken() {
     }
 }
 
+async fn until_the_move_is_an_event(stage: &Stage) {
+    until("an Event that reports it", SOON, async || {
+        let events = stage.list("event").await;
+        events
+            .iter()
+            .filter(|event| event["reason"] == "JobsMoved")
+            .any(|event| text(&event["note"]).contains("12 jobs moved from redis-old:6379/0"))
+    })
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn jobs_follow_an_edit_and_the_old_password_stays_readable() {
     let stage = Stage::set("jobs").await;
@@ -466,8 +477,10 @@ async fn jobs_follow_an_edit_and_the_old_password_stays_readable() {
         let boot = boot(&stage.get("deployment", "web").await);
         let name = until("a pod of the newest revision", SOON, async || {
             let pods = stage.list("pod").await;
-            let mut pods = pods.iter().map(|pod| &pod["metadata"]);
-            let pod = pods.find(|pod| pod["annotations"]["cabloy.io/boot"] == boot);
+            let pod = pods
+                .iter()
+                .map(|pod| &pod["metadata"])
+                .find(|pod| pod["annotations"]["cabloy.io/boot"] == boot);
             pod.map(|pod| text(&pod["name"]))
         })
         .await;
@@ -540,12 +553,7 @@ async fn jobs_follow_an_edit_and_the_old_password_stays_readable() {
     stage
         .await_condition("shop", "DataMoved", "True", "Moved")
         .await;
-    until("an Event that reports it", SOON, async || {
-        let events = stage.list("event").await;
-        let mut notes = events.iter().filter(|event| event["reason"] == "JobsMoved");
-        notes.any(|event| text(&event["note"]).contains("12 jobs moved from redis-old:6379/0"))
-    })
-    .await;
+    until_the_move_is_an_event(&stage).await;
     stage.settle("shop").await;
     let status = stage.get("cabloycluster", "shop").await["status"].clone();
     assert_eq!(status["switchovers"][0]["pauseMilliseconds"], 93);

@@ -37,11 +37,11 @@ fn named<'a>(list: &'a Value, name: &str) -> &'a Value {
 /// Returns the fields of `agent.json` and `leader.json`, with their current names.
 fn agent_file(config_maps: &Value) -> Value {
     let data = &named(config_maps, "shop-agent")["data"];
-    let files = ["agent.json", "leader.json"]
+    ["agent.json", "leader.json"]
         .into_iter()
-        .filter_map(|name| data[name].as_str());
-    let fields = files.flat_map(|file| format::json(file).unwrap().as_object().unwrap().clone());
-    fields.collect()
+        .filter_map(|name| data[name].as_str())
+        .flat_map(|file| format::json(file).unwrap().as_object().unwrap().clone())
+        .collect()
 }
 
 /// Retired names that have returned, and are protected again.

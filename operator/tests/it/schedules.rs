@@ -170,8 +170,9 @@ async fn failures_become_aggregated_events() {
         Duration::from_mins(1),
         async || {
             let shop = stage.get("cabloycluster", "shop").await;
-            let schedules = shop["status"]["schedules"].as_array().cloned();
-            let often = schedules
+            let often = shop["status"]["schedules"]
+                .as_array()
+                .cloned()
                 .into_iter()
                 .flatten()
                 .into_iter()

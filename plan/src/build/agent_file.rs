@@ -170,9 +170,13 @@ fn has_no_ready_pod(validated: &ValidatedCluster, observed: &ObservedState) -> b
 
 /// Returns the ports on which the app has answered, now or earlier.
 fn answered_ports(before: &OperatorState, observed: &ObservedState) -> BTreeSet<u16> {
-    let statuses = observed.reports.values().filter_map(PollResult::status);
-    let ports = statuses.filter_map(|status| status.app.port);
-    ports.chain(before.answered_ports.iter().copied()).collect()
+    observed
+        .reports
+        .values()
+        .filter_map(PollResult::status)
+        .filter_map(|status| status.app.port)
+        .chain(before.answered_ports.iter().copied())
+        .collect()
 }
 
 /// Returns the election with its sets of masters.
@@ -196,12 +200,17 @@ fn election(
         *master = names.former_master(master);
     }
 
-    let written = validated.spec.agent.as_ref();
-    let written_ttl = written.and_then(|agent| agent.election.as_ref()?.ttl);
+    let written_ttl = validated
+        .spec
+        .agent
+        .as_ref()
+        .and_then(|agent| agent.election.as_ref()?.ttl);
     if written_ttl.is_none() {
         let answers: Vec<_> = observed.reports.values().map(PollResult::status).collect();
-        let before = observed.agent_file.as_ref();
-        let current_ttl_ms = before.map(|file| file.election.ttl_ms);
+        let current_ttl_ms = observed
+            .agent_file
+            .as_ref()
+            .map(|file| file.election.ttl_ms);
         election.ttl_ms =
             crate::former::default_ttl_ms(&answers, current_ttl_ms).unwrap_or(election.ttl_ms);
     }
@@ -272,11 +281,10 @@ fn workloads(validated: &ValidatedCluster, observed: &ObservedState) -> BTreeMap
 }
 
 fn highest_token(observed: &ObservedState) -> u64 {
-    let statuses = observed
+    observed
         .reports
         .values()
-        .filter_map(|report| report.status());
-    statuses
+        .filter_map(|report| report.status())
         .filter_map(|status| status.election.as_ref()?.token)
         .max()
         .unwrap_or_default()

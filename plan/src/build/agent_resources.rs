@@ -62,11 +62,9 @@ pub fn is_quota_used_up(message: &str) -> bool {
         let list = message
             .split(", ")
             .find_map(|part| part.strip_prefix(label));
-        let amounts = list
-            .unwrap_or_default()
+        list.unwrap_or_default()
             .split(',')
-            .filter_map(|entry| entry.split_once('='));
-        amounts
+            .filter_map(|entry| entry.split_once('='))
             .map(|(name, amount)| (name, Quantity(amount.to_owned())))
             .collect()
     };

@@ -47,13 +47,13 @@ fn files_of_masters(file: &AgentFile) -> Vec<String> {
             .iter()
             .any(|entry| entry.blocks != Blocks::Edit && entry.connection.client == **master)
     };
-    let masters = file
-        .election
+    file.election
         .sets
         .iter()
         .flat_map(|set| &set.masters)
-        .filter(has_worked);
-    masters.flat_map(RedisClient::files).collect()
+        .filter(has_worked)
+        .flat_map(RedisClient::files)
+        .collect()
 }
 
 /// Returns the files that the pod template already mounts, as `<secret>/<key>`.

@@ -22,13 +22,14 @@ pub(super) fn usual(app: &App) -> impl Iterator<Item = u16> {
 
 /// Returns the TCP ports that a container declares, with their names.
 pub(super) fn declared(container: &Value) -> impl Iterator<Item = (u16, &str)> {
-    let ports = items_of(&container["ports"]).filter(|port| port["protocol"] != "UDP");
-    ports.filter_map(|port| {
-        Some((
-            number(&port["containerPort"])?,
-            port["name"].as_str().unwrap_or_default(),
-        ))
-    })
+    items_of(&container["ports"])
+        .filter(|port| port["protocol"] != "UDP")
+        .filter_map(|port| {
+            Some((
+                number(&port["containerPort"])?,
+                port["name"].as_str().unwrap_or_default(),
+            ))
+        })
 }
 
 /// Returns the port of the app in this container. Returns `None` if it has several, and nothing shows which one it is.

@@ -159,12 +159,14 @@ fn optional_data(
     switchovers: &Switchovers,
     before: &[RoleMove],
 ) -> Vec<RoleData> {
-    let open = before.iter().filter(|open| open.is_optional);
-    let open = open.map(|open| RoleData {
-        role: open.role.clone(),
-        data: open.data.clone(),
-        ownership: Ownership::Declared,
-    });
+    let open = before
+        .iter()
+        .filter(|open| open.is_optional)
+        .map(|open| RoleData {
+            role: open.role.clone(),
+            data: open.data.clone(),
+            ownership: Ownership::Declared,
+        });
     let mut optional: Vec<RoleData> = Vec::new();
     for data in switchovers.sign_ins.iter().cloned().chain(open) {
         let written = validated.spec.redis.roles.get(&data.role);
@@ -342,11 +344,10 @@ fn former_servers(
         };
 
         // For each server, a later step overrides an earlier one: the stored end, the use by pods, the end of a move.
-        let listed = file
+        let mut ends: BTreeMap<_, _> = file
             .iter()
             .flat_map(|file| &file.operator_state.former_servers)
-            .filter(|server| server.role == *name && server.to == to);
-        let mut ends: BTreeMap<_, _> = listed
+            .filter(|server| server.role == *name && server.to == to)
             .map(|server| (server.from.clone(), server.end))
             .collect();
         let used = used_servers(validated, boots, name)
@@ -412,11 +413,10 @@ pub fn progress<'a>(
     observed: &'a ObservedState,
     role_move: &RoleMove,
 ) -> Option<&'a RoleMoveProgress> {
-    let reports = observed
+    observed
         .reports
         .values()
-        .filter_map(|report| report.status());
-    reports
+        .filter_map(|report| report.status())
         .chain(observed.leader.as_deref())
         .flat_map(|status| &status.moves)
         .filter(|progress| progress.role == role_move.role && progress.id == role_move.id)
@@ -439,8 +439,10 @@ fn is_needed(
     from: &RedisClient,
 ) -> bool {
     let roles = validated.roles.iter().flat_map(ResolvedRole::clients);
-    let elections = observed.agent_file.iter().map(|file| &file.election);
-    let masters = elections
+    let masters = observed
+        .agent_file
+        .iter()
+        .map(|file| &file.election)
         .flat_map(|election| &election.sets)
         .flat_map(|set| &set.masters);
     let moves = open.iter().map(|role_move| &role_move.from);

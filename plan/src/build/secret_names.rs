@@ -92,8 +92,10 @@ impl SecretNames {
     /// Returns whether a pod has the Secret of another server under one of the client's paths.
     fn misleads(&self, client: &RedisClient, pod: &Mounts) -> bool {
         let own = pod.connections.iter().map(|own| &own.client);
-        let own = own.filter(|own| own.server() == client.server());
-        let of_same_server: Vec<_> = own.flat_map(RedisClient::files).collect();
+        let of_same_server: Vec<_> = own
+            .filter(|own| own.server() == client.server())
+            .flat_map(RedisClient::files)
+            .collect();
         client.files().iter().any(|path| {
             pod.paths.get(path).is_some_and(|named| {
                 self.wanted.get(path) != Some(named) && !of_same_server.contains(named)

@@ -137,11 +137,10 @@ fn kept_images(
 ) -> BTreeMap<String, BTreeMap<String, String>> {
     let mut images = before.startup_images.clone();
     for (task, of_task) in &mut images {
-        let listed = file
+        let codes: BTreeSet<_> = file
             .revisions
             .values()
-            .filter_map(|listed| listed.startups.get(task));
-        let codes: BTreeSet<_> = listed
+            .filter_map(|listed| listed.startups.get(task))
             .map(|revision| TaskRevision::parse(revision).code)
             .collect();
         of_task.retain(|revision, _| {
@@ -160,15 +159,18 @@ fn has_finished(state: &OperatorState, task: &str, revision: &str) -> bool {
 /// Returns the builds on which `revision` of a task, or any rerun of it, has succeeded.
 fn migrated<'a>(recorded: &'a BTreeMap<String, String>, revision: &str) -> BTreeSet<&'a str> {
     let code = TaskRevision::parse(revision).code;
-    let runs = recorded
+    recorded
         .iter()
-        .filter(|(run, _)| TaskRevision::parse(run).code == code);
-    runs.map(|(_, digest)| digest.as_str()).collect()
+        .filter(|(run, _)| TaskRevision::parse(run).code == code)
+        .map(|(_, digest)| digest.as_str())
+        .collect()
 }
 
 fn pod_of_success<'a>(observed: &'a ObservedState, task: &str, revision: &str) -> Option<&'a str> {
-    let statuses = observed.reports.values().filter_map(PollResult::status);
-    statuses
+    observed
+        .reports
+        .values()
+        .filter_map(PollResult::status)
         .flat_map(|status| &status.startups)
         .filter(|status| status.name == task && status.revision == revision)
         .filter(|status| status.state == StartupState::Done && !status.delegated)

@@ -188,11 +188,11 @@ fn is_known(observed: &ObservedState, task: &str, revision: &str) -> bool {
 fn ran_under_revision_hash(observed: &ObservedState, task: &str, hash: &str) -> bool {
     let before = observed.agent_file.as_ref();
     let done = before.and_then(|before| before.operator_state.startups.get(task));
-    let statuses = observed
+    let mut startups = observed
         .reports
         .values()
-        .filter_map(|report| report.status());
-    let mut startups = statuses.flat_map(|status| &status.startups);
+        .filter_map(|report| report.status())
+        .flat_map(|status| &status.startups);
     done.is_some_and(|done| done.iter().any(|finished| finished == hash))
         || startups.any(|status| status.name == task && status.revision == hash)
 }

@@ -357,11 +357,11 @@ impl Planner<'_> {
     ) -> Switchovers {
         // If the commit wins against a withdrawal, the pods of the next edit borrow the new server.
         let state = &self.next.state;
-        let withdrawing = state
+        let may_become_active = state
             .open
             .iter()
-            .filter(|open| matches!(open.stage, Stage::Withdrawing(_)));
-        let may_become_active = withdrawing.map(|open| open.to.client.clone());
+            .filter(|open| matches!(open.stage, Stage::Withdrawing(_)))
+            .map(|open| open.to.client.clone());
         let active = self
             .wanted_registers()
             .into_iter()

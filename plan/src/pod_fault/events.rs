@@ -105,8 +105,11 @@ fn newest<'a>(
 }
 
 fn first_time(event: &Event) -> Option<Timestamp> {
-    let first = event.deprecated_first_timestamp.as_ref().map(|time| time.0);
-    first.or(event.event_time.as_ref().map(|time| time.0))
+    event
+        .deprecated_first_timestamp
+        .as_ref()
+        .map(|time| time.0)
+        .or(event.event_time.as_ref().map(|time| time.0))
 }
 
 fn last_time(event: &Event) -> Option<Timestamp> {

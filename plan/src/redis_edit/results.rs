@@ -114,10 +114,13 @@ impl<'a> TestResults<'a> {
                 .push(connection.role.as_str());
         }
 
-        let parts = parts.iter().map(|((server, text), roles)| {
-            format!("role {} cannot use {server}: {text}", roles.join(", "))
-        });
-        let message = parts.collect::<Vec<_>>().join("; ");
+        let message = parts
+            .iter()
+            .map(|((server, text), roles)| {
+                format!("role {} cannot use {server}: {text}", roles.join(", "))
+            })
+            .collect::<Vec<_>>()
+            .join("; ");
         (!message.is_empty()).then_some(TestFailure {
             message,
             is_transient: may_pass,
@@ -140,8 +143,9 @@ impl<'a> TestResults<'a> {
         }
 
         // Without the password of the masters, a new agent loads nothing, and so it tests nothing.
-        let unloaded = agents.iter().filter(|agent| agent.config.hash.is_none());
-        let missing = unloaded
+        let missing = agents
+            .iter()
+            .filter(|agent| agent.config.hash.is_none())
             .flat_map(|agent| &agent.problems)
             .find(|problem| problem.reason == ProblemKind::MissingSecret)?;
         let boot_connections = self.observed.connections([boot].into_iter());

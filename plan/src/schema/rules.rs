@@ -64,17 +64,19 @@ impl Rules {
         };
         let mut context = self.0.new_inner_scope();
         context.add_variable_from_value("self", to_cel(schema, value));
-        let broken = rules.iter().filter_map(|rule| {
-            let text = rule["rule"]
-                .as_str()
-                .filter(|text| !text.contains("oldSelf"))?;
-            (!holds(text, &context)).then(|| Broken {
-                message: rule["message"].as_str().unwrap_or(text),
-                path: item_of(text, schema, value, &context)
-                    .unwrap_or_else(|| field_of(text, "self", value)),
+        rules
+            .iter()
+            .filter_map(|rule| {
+                let text = rule["rule"]
+                    .as_str()
+                    .filter(|text| !text.contains("oldSelf"))?;
+                (!holds(text, &context)).then(|| Broken {
+                    message: rule["message"].as_str().unwrap_or(text),
+                    path: item_of(text, schema, value, &context)
+                        .unwrap_or_else(|| field_of(text, "self", value)),
+                })
             })
-        });
-        broken.collect()
+            .collect()
     }
 }
 
@@ -98,22 +100,23 @@ fn to_cel(schema: &Value, value: &Value) -> cel::Value {
             .map(|item| to_cel(&schema["items"], item))
             .collect::<Vec<_>>()
             .into(),
-        Value::Object(fields) => {
-            let typed = fields.iter().filter_map(|(name, value)| {
+        Value::Object(fields) => fields
+            .iter()
+            .filter_map(|(name, value)| {
                 let schema = child(schema, name).filter(|field| field.get("type").is_some())?;
                 Some((name.as_str(), to_cel(schema, value)))
-            });
-            typed.collect::<HashMap<_, _>>().into()
-        }
+            })
+            .collect::<HashMap<_, _>>()
+            .into(),
     }
 }
 
 /// Returns the schema of a field, or of an entry of a map.
 pub(super) fn child<'a>(schema: &'a Value, name: &str) -> Option<&'a Value> {
-    let field = schema
+    schema
         .get("properties")
-        .and_then(|properties| properties.get(name));
-    field.or_else(|| schema.get("additionalProperties"))
+        .and_then(|properties| properties.get(name))
+        .or_else(|| schema.get("additionalProperties"))
 }
 
 /// Returns the first item that breaks a rule about all items of a list or map, and its field that the rule reads.
@@ -163,8 +166,11 @@ fn field_of(rule: &str, variable: &str, value: &Value) -> Vec<String> {
         return Vec::new();
     };
     let paths = fields.captures_iter(rule).map(|captures| {
-        let names = captures[1].split('.').skip(1);
-        names.map(str::to_owned).collect::<Vec<_>>()
+        captures[1]
+            .split('.')
+            .skip(1)
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
     });
     let existing = paths.filter(|path| path.iter().try_fold(value, Value::get).is_some());
     // A later path wins only if it continues the chosen one, as `retry.limit` continues `retry`.

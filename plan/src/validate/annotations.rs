@@ -82,8 +82,9 @@ impl Requests<'_> {
     ) -> CheckedRequests {
         let mut checked = CheckedRequests::default();
         let runs = [TRIGGER, BACKFILL].into_iter().flat_map(|annotation| {
-            let parts = parts(self.annotations, annotation).take(MAX_PARTS);
-            parts.map(move |part| (annotation, part))
+            parts(self.annotations, annotation)
+                .take(MAX_PARTS)
+                .map(move |part| (annotation, part))
         });
         let surplus = request_size::surplus(schedules, startups, runs.collect(), self.accepted);
         for annotation in ANNOTATIONS {

@@ -45,16 +45,16 @@ fn mistake(argv: &[String]) -> Option<&'static str> {
 
 /// Kubelet replaces `$(NAME)` in the command of a `CronJob`, from which people copy theirs.
 fn has_kubernetes_variable(word: &str) -> bool {
-    let names = word
-        .split("$(")
+    word.split("$(")
         .skip(1)
-        .filter_map(|rest| rest.split_once(')'));
-    names.map(|(name, _)| name).any(|name| {
-        name.starts_with(|first: char| first.is_ascii_uppercase())
-            && name
-                .bytes()
-                .all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
-    })
+        .filter_map(|rest| rest.split_once(')'))
+        .map(|(name, _)| name)
+        .any(|name| {
+            name.starts_with(|first: char| first.is_ascii_uppercase())
+                && name
+                    .bytes()
+                    .all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
+        })
 }
 
 /// Marks the commands for which the app waits: those that gate the pod, and those before them. A command that has
@@ -77,10 +77,11 @@ pub(super) fn order_before_boot(startups: &mut [Startup], written: &[StartupTask
         }
     }
 
-    let gating = startups
+    let mut before_boot: BTreeSet<_> = startups
         .iter()
-        .filter(|task| task.gate == Gate::Ready && independent.contains(&task.name));
-    let mut before_boot: BTreeSet<_> = gating.map(|task| task.name.clone()).collect();
+        .filter(|task| task.gate == Gate::Ready && independent.contains(&task.name))
+        .map(|task| task.name.clone())
+        .collect();
     for _ in 0..startups.len() {
         for task in startups.iter() {
             if before_boot.contains(&task.name) {

@@ -46,10 +46,9 @@ fn check_limits(schedules: &[(&resource::Schedule, Schedule)]) -> Result<(), Val
         return Err(ValidationError::invalid("schedules", message));
     }
 
-    let sharded = schedules
+    let sizes: Vec<_> = schedules
         .iter()
-        .filter(|(written, _)| written.shards.is_some());
-    let sizes: Vec<_> = sharded
+        .filter(|(written, _)| written.shards.is_some())
         .map(|(written, whole)| (written.names().len() * bytes(whole), &written.name))
         .collect();
     let total: usize = sizes.iter().map(|(size, _)| size).sum();
@@ -80,17 +79,24 @@ fn expand(
     let Some(total) = written.shards else {
         return Ok(vec![whole.clone()]);
     };
-    let shards = written.names().into_iter().zip(0..).map(|(name, index)| {
-        let mut shard = Schedule {
-            name,
-            ..whole.clone()
-        };
-        add_shard(&mut shard.target, index, total).map_err(|(field, message)| {
-            ValidationError::invalid(format!("schedules[{}].target.{field}", whole.name), message)
-        })?;
-        Ok(shard)
-    });
-    shards.collect()
+    written
+        .names()
+        .into_iter()
+        .zip(0..)
+        .map(|(name, index)| {
+            let mut shard = Schedule {
+                name,
+                ..whole.clone()
+            };
+            add_shard(&mut shard.target, index, total).map_err(|(field, message)| {
+                ValidationError::invalid(
+                    format!("schedules[{}].target.{field}", whole.name),
+                    message,
+                )
+            })?;
+            Ok(shard)
+        })
+        .collect()
 }
 
 /// Writes the shard into a target. An error has the field, and what to write instead.

@@ -347,11 +347,13 @@ fn one_secret_can_have_the_password_and_the_certificates() {
         let redis = json!({ "connections": { "default": connection } });
         let validated = sound(&json!({ "redis": redis }));
         let secrets = &validated.role("cache").unwrap().secrets;
-        let lines = secrets.iter().map(|secret| {
-            let SecretKeyRef { name, key } = &secret.key;
-            format!("{}: {name}.{key}", secret.file)
-        });
-        lines.collect::<Vec<_>>()
+        secrets
+            .iter()
+            .map(|secret| {
+                let SecretKeyRef { name, key } = &secret.key;
+                format!("{}: {name}.{key}", secret.file)
+            })
+            .collect::<Vec<_>>()
     };
     let svcbind = json!({ "host": "r", "username": "u", "secretRef": { "name": "svcbind" } });
     assert_eq!(secrets(svcbind), ["password: svcbind.password"]);
@@ -1250,9 +1252,9 @@ fn invalid_headers_and_receivers_are_refused_with_their_field() {
             annotations: &BTreeMap::new(),
             accepted: &[],
         };
-        let validated = spec(&over)
-            .and_then(|spec| validate(&identity(), &spec, requests, Timestamp::UNIX_EPOCH));
-        let errors = validated.expect_err(message);
+        let errors = spec(&over)
+            .and_then(|spec| validate(&identity(), &spec, requests, Timestamp::UNIX_EPOCH))
+            .expect_err(message);
         assert!(
             errors
                 .iter()

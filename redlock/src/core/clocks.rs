@@ -100,8 +100,10 @@ impl Core {
     pub fn time_offset(&self) -> Option<i128> {
         let readings = || self.nodes.iter().filter_map(|node| node.clock.reading);
         let newest = readings().map(|reading| reading.at).max()?;
-        let recent = readings().filter(|reading| newest.since(reading.at) <= self.timing.ttl);
-        let mut known: Vec<_> = recent.map(|reading| reading.low).collect();
+        let mut known: Vec<_> = readings()
+            .filter(|reading| newest.since(reading.at) <= self.timing.ttl)
+            .map(|reading| reading.low)
+            .collect();
         known.sort_unstable();
         let rank = if self.rules.hold(Rule::MedianTime) {
             self.majority()

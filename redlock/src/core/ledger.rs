@@ -757,8 +757,10 @@ impl Core {
                 Operation::Put(items) => Some(items),
                 _ => None,
             });
-        let undecided = puts.flatten().filter(|item| item.outcome.is_none());
-        undecided.map(|item| Record::clone(&item.record)).collect()
+        puts.flatten()
+            .filter(|item| item.outcome.is_none())
+            .map(|item| Record::clone(&item.record))
+            .collect()
     }
 
     /// Ends the writes of a term. Their outcome stays unknown. Results do not depend on the term, so they continue.

@@ -638,12 +638,14 @@ impl Core {
         // The carried records get the lowest `(token, seq)`. A later agent may carry the same ledger again, with a
         // higher token than this set has. The nodes' own records must still win: they were written after that ledger
         // was closed.
-        let ledger = carried.into_iter().flat_map(BTreeMap::values);
-        let closed = ledger.map(|record| Record {
-            token: 0,
-            seq: 0,
-            ..Record::clone(record)
-        });
+        let closed = carried
+            .into_iter()
+            .flat_map(BTreeMap::values)
+            .map(|record| Record {
+                token: 0,
+                seq: 0,
+                ..Record::clone(record)
+            });
         record::merge_into(&mut bootstrap.merged, closed, self.rules);
         let last_term = bootstrap.merged.remove(LAST_TERM);
         let records: Arc<[Arc<Record>]> = bootstrap.merged.values().cloned().collect();

@@ -546,11 +546,13 @@ fn release(node: &mut ModelNode, now: Instant, owner: Owner) {
 impl TestCluster {
     /// Returns the tokens of all terms so far.
     fn terms(&self) -> Vec<u64> {
-        let tokens = self.updates.iter().filter_map(|update| match update {
-            ElectionUpdate::Leading { token, .. } => Some(*token),
-            _ => None,
-        });
-        tokens.collect()
+        self.updates
+            .iter()
+            .filter_map(|update| match update {
+                ElectionUpdate::Leading { token, .. } => Some(*token),
+                _ => None,
+            })
+            .collect()
     }
 }
 

@@ -9,8 +9,10 @@ use crate::resources;
 static SPEC: LazyLock<CabloyClusterSpec> = LazyLock::new(resources::sample);
 
 pub(crate) fn check(text: &str) -> bool {
-    let pairs = text.split('\t').filter_map(|pair| pair.split_once('='));
-    let annotations = pairs.map(|(key, value)| (format!("cabloy.io/{key}"), value.to_owned()));
+    let annotations = text
+        .split('\t')
+        .filter_map(|pair| pair.split_once('='))
+        .map(|(key, value)| (format!("cabloy.io/{key}"), value.to_owned()));
     let Ok(validated) = resources::validate(&SPEC, &annotations.collect()) else {
         panic!("an annotation has made the resource invalid");
     };

@@ -43,8 +43,10 @@ fn edited(seeds: &[&str], random: &mut StdRng) -> String {
     let parts_of = |seed: &str| {
         let is_one = |a: &char, b: &char| a.is_alphanumeric() && b.is_alphanumeric();
         let letters: Vec<_> = seed.chars().collect();
-        let parts = letters.chunk_by(is_one).map(String::from_iter);
-        parts.collect::<Vec<_>>()
+        letters
+            .chunk_by(is_one)
+            .map(String::from_iter)
+            .collect::<Vec<_>>()
     };
     let mut parts = parts_of(seeds.choose(random).unwrap());
     for _ in 0..random.random_range(1..=3) {

@@ -281,8 +281,9 @@ fn sources(program: &Path, checkout: &Path) -> Result<Vec<String>> {
     let list = program.with_extension("d");
     let text = fs::read_to_string(&list).with_context(|| list.display().to_string())?;
     let (_, files) = text.split_once(": ").unwrap_or_default();
-    let files = files.split_whitespace().map(Path::new);
     let sources: Vec<_> = files
+        .split_whitespace()
+        .map(Path::new)
         .filter_map(|file| file.strip_prefix(checkout).ok())
         .filter(|file| !file.starts_with("target"))
         .map(|file| file.display().to_string())
@@ -313,6 +314,9 @@ fn debian_mirror(suite: &str) -> Result<String> {
             .args(["indextargets", "--format", "$(REPO_URI)"])
             .args(filters),
     )?;
-    let first = listed.lines().next().map(str::to_owned);
-    first.with_context(|| format!("apt knows no mirror of Debian {suite}: run apt-get update"))
+    listed
+        .lines()
+        .next()
+        .map(str::to_owned)
+        .with_context(|| format!("apt knows no mirror of Debian {suite}: run apt-get update"))
 }

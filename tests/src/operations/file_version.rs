@@ -55,13 +55,17 @@ until cabloy status | grep "running startup a-version:databaseInit .* for [0-9].
 /// Checks that each step has updated the tables once, and has initialized each tenant once. A further start means that
 /// two pods have migrated, or that a probe has ended the first attempt.
 pub fn ran_once(calls: &[Call], steps: &[Step]) -> Result<(), String> {
-    let operations = steps.iter().flat_map(|step| &step.operations);
-    let expected = operations.filter_map(|operation| match operation.kind {
-        Kind::FileVersion => Some((1, vec![""])),
-        Kind::OneCommit if operation.changes.contains(&Change::FileVersion) => Some((1, vec![""])),
-        Kind::TroubledFileVersion => Some((2, vec!["", SECOND_TENANT])),
-        _ => None,
-    });
+    let expected = steps
+        .iter()
+        .flat_map(|step| &step.operations)
+        .filter_map(|operation| match operation.kind {
+            Kind::FileVersion => Some((1, vec![""])),
+            Kind::OneCommit if operation.changes.contains(&Change::FileVersion) => {
+                Some((1, vec![""]))
+            }
+            Kind::TroubledFileVersion => Some((2, vec!["", SECOND_TENANT])),
+            _ => None,
+        });
     let mut wrong = Vec::new();
     for ((starts, tenants), number) in expected.zip(1_u32..) {
         let key = Some(number.to_string());

@@ -30,11 +30,14 @@ impl Masters<'_> {
 
 /// Returns a script that runs a command in the pods of these Redis servers, with the name of the Secret in `$secret`.
 pub fn on_each<'a>(servers: impl IntoIterator<Item = &'a str>, command: &str) -> String {
-    let commands = servers.into_iter().map(|server| {
-        let secret = secret_of(server);
-        format!("secret={secret}; kubectl exec deployment/{server} -- {command}")
-    });
-    commands.collect::<Vec<_>>().join("\n")
+    servers
+        .into_iter()
+        .map(|server| {
+            let secret = secret_of(server);
+            format!("secret={secret}; kubectl exec deployment/{server} -- {command}")
+        })
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 impl Kind {

@@ -48,11 +48,10 @@ pub fn audit(calls: &[Call], seconds: impl Iterator<Item = i64>) -> Result<Strin
         .filter(|call| call.path == "/message")
         .filter_map(|call| serde_json::from_str(call.key.as_ref()?).ok())
         .collect();
-    let lines = messages
+    let failed_ticks = messages
         .iter()
         .filter_map(|message| message["items"].as_array())
-        .flatten();
-    let failed_ticks = lines
+        .flatten()
         .filter(|line| line["name"] == "night")
         .filter_map(|line| serde_json::from_value::<FailedTicks>(line["undone"].clone()).ok());
     let ranges: Vec<_> = failed_ticks

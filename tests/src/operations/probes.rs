@@ -158,8 +158,10 @@ impl Report {
                 .unwrap_or_default();
             if verified < since {
                 let time = checks::time(verified);
-                let findings = self.wrong.iter().chain(&self.failures);
-                let last = findings
+                let last = self
+                    .wrong
+                    .iter()
+                    .chain(&self.failures)
                     .filter(|finding| finding.probe == probe)
                     .max_by_key(|finding| finding.ended);
                 return Err(format!(

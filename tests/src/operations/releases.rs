@@ -15,8 +15,9 @@ const STEADY_TICKS: usize = 6;
 
 /// Checks that no request, job or tick has met a database that lacks a column of its release.
 pub fn no_old_schema(calls: &[Call]) -> Result<(), String> {
-    let failed = calls.iter().filter(|call| call.event == "fail");
-    let wrong: Vec<_> = failed
+    let wrong: Vec<_> = calls
+        .iter()
+        .filter(|call| call.event == "fail")
         .map(|call| format!("the database lacked a column: {call:?}"))
         .collect();
     none(&wrong)
@@ -112,9 +113,12 @@ fn runs_around(calls: &[Call], second: i64) -> String {
 
 /// Returns the ticks that have run, in seconds since the Unix epoch, sorted.
 fn seconds(calls: &[Call], path: &str) -> Vec<i64> {
-    let runs = calls.iter().filter(|call| call.path == path);
-    let ticks = runs.filter_map(|call| call.tick.as_ref()?.parse().ok());
-    let mut seconds: Vec<_> = ticks.map(Timestamp::as_second).collect();
+    let mut seconds: Vec<_> = calls
+        .iter()
+        .filter(|call| call.path == path)
+        .filter_map(|call| call.tick.as_ref()?.parse().ok())
+        .map(Timestamp::as_second)
+        .collect();
     seconds.sort_unstable();
     seconds
 }

@@ -93,7 +93,7 @@ pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
     };
     let secrets = secrets(0);
     // The server that records the calls exists already, except when somebody repeats a failed run.
-    let all = [
+    Ok([
         redis_manifest("audit", "[]"),
         redis_manifest("redis-replica", r#"[--replicaof, 127.0.0.1, "1"]"#),
     ]
@@ -101,8 +101,9 @@ pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
     .chain(servers)
     .chain(has_receiver.then(night::receiver))
     .chain(others.iter().chain(&secrets).map(Value::to_string))
-    .chain(of_app);
-    Ok(all.collect::<Vec<_>>().join("\n---\n"))
+    .chain(of_app)
+    .collect::<Vec<_>>()
+    .join("\n---\n"))
 }
 
 /// Returns the same manifests, with the app's Deployment scaled to zero.

@@ -44,13 +44,13 @@ pub struct Log(Vec<i64>);
 impl Log {
     /// Reads the calls. A run that comes long before its tick is no good run.
     pub fn new(calls: &[Call]) -> Self {
-        let ends = calls
+        let ticks = calls
             .iter()
-            .filter(|call| call.path == "/report" && call.event == "end");
-        let ticks = ends.filter_map(|call| {
-            let tick = call.tick.as_ref()?.parse::<Timestamp>().ok()?.as_second();
-            (tick <= call.at / 1_000 + MINUTE).then_some(tick)
-        });
+            .filter(|call| call.path == "/report" && call.event == "end")
+            .filter_map(|call| {
+                let tick = call.tick.as_ref()?.parse::<Timestamp>().ok()?.as_second();
+                (tick <= call.at / 1_000 + MINUTE).then_some(tick)
+            });
         Self(ticks.collect())
     }
 

@@ -40,16 +40,23 @@ fn cell<'a>(titles: &str, row: &'a str, title: &str) -> Option<&'a str> {
 }
 
 fn daily_without_result(status: &str) -> usize {
-    let daily = status.lines().filter(|row| row.contains(" every 24h "));
-    daily.filter(|row| row.contains("not run yet")).count()
+    status
+        .lines()
+        .filter(|row| row.contains(" every 24h "))
+        .filter(|row| row.contains("not run yet"))
+        .count()
 }
 
 /// Reads the column SCHEDULES of `kubectl get`. `not_due` is the number of schedules that cannot have a result yet.
 fn table(output: &str, not_due: usize) -> Result<View, String> {
     let text = format!("kubectl get:\n{output}");
     let (titles, row) = output.split_once('\n').ok_or(&text)?;
-    let summary = cell(titles, row, "SCHEDULES").filter(|summary| summary.contains(" ok"));
-    let others: Vec<_> = summary.ok_or(&text)?.split(", ").skip(1).collect();
+    let others: Vec<_> = cell(titles, row, "SCHEDULES")
+        .filter(|summary| summary.contains(" ok"))
+        .ok_or(&text)?
+        .split(", ")
+        .skip(1)
+        .collect();
     let waits = |part: &&str| part.ends_with("running") || part.ends_with("not run yet");
     let says = match others[..] {
         [] => Says::Ok,

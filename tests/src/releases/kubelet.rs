@@ -119,8 +119,12 @@ impl<'a> LocalKubelet<'a> {
     }
 
     fn logs(&self) -> String {
-        let agents = self.pods.values().map(|pod| pod.agent.process.log_tail(10));
-        let logs: Vec<_> = agents.chain([self.operator.log_tail()]).collect();
+        let logs: Vec<_> = self
+            .pods
+            .values()
+            .map(|pod| pod.agent.process.log_tail(10))
+            .chain([self.operator.log_tail()])
+            .collect();
         logs.join("\n")
     }
 }

@@ -225,9 +225,10 @@ impl LocalPod {
 
 /// Returns the injected variables of a container that have a fixed value.
 fn variables(container: &Value, root: &Path) -> BTreeMap<String, String> {
-    let variables = items_of(&container["env"]).filter_map(|variable| {
-        let value = relocate(variable["value"].as_str()?, root);
-        Some((variable["name"].as_str()?.to_owned(), value))
-    });
-    variables.collect()
+    items_of(&container["env"])
+        .filter_map(|variable| {
+            let value = relocate(variable["value"].as_str()?, root);
+            Some((variable["name"].as_str()?.to_owned(), value))
+        })
+        .collect()
 }

@@ -331,10 +331,10 @@ impl App for RealApp {
     /// Shows whether each pod has finished the startups of each tenant.
     fn describe(&self) -> String {
         let work = fs::read_to_string(self.shared.path().join("work")).unwrap_or_default();
-        let others = work
-            .lines()
-            .filter(|line| !line.contains(r#""kind":"tick""#));
-        others.collect::<Vec<_>>().join("\n")
+        work.lines()
+            .filter(|line| !line.contains(r#""kind":"tick""#))
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     fn stop_signal(&self) -> Signal {

@@ -95,8 +95,11 @@ impl<A: App> Shop<A> {
     /// # Errors
     /// There is no such workload, or nothing has reconciled yet.
     pub fn newest_revision(&self, workload: &str) -> Result<Revision> {
-        let newest = self.deployments.get(workload).and_then(|one| one.newest());
-        newest.cloned().context("the workload has no revision")
+        self.deployments
+            .get(workload)
+            .and_then(|one| one.newest())
+            .cloned()
+            .context("the workload has no revision")
     }
 
     /// Starts a pod of the newest revision, and returns its name.

@@ -90,15 +90,20 @@ impl Sources<'_> {
     /// Returns the keys of the `ConfigMap` or the Secret that a source names.
     fn data(&self, source: &Value) -> BTreeMap<String, String> {
         if let Some(name) = source["configMap"]["name"].as_str() {
-            let data = self.config_maps.get(name).and_then(|map| map.data.clone());
-            return data.unwrap_or_default();
+            return self
+                .config_maps
+                .get(name)
+                .and_then(|map| map.data.clone())
+                .unwrap_or_default();
         }
         let secret = &source["secret"];
         let name = secret["name"].as_str().or(secret["secretName"].as_str());
-        let keys = self.secrets.iter().filter_map(|(path, text)| {
-            let key = path.strip_prefix(name?)?.strip_prefix('/')?;
-            Some((key.to_owned(), text.clone()))
-        });
-        keys.collect()
+        self.secrets
+            .iter()
+            .filter_map(|(path, text)| {
+                let key = path.strip_prefix(name?)?.strip_prefix('/')?;
+                Some((key.to_owned(), text.clone()))
+            })
+            .collect()
     }
 }

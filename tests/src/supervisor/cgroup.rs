@@ -67,13 +67,15 @@ fn enable_all(root: &Path, controllers: &str) {
 /// Returns the mount points of all hierarchies, cgroup v1 and v2.
 fn hierarchies() -> anyhow::Result<Vec<PathBuf>> {
     let mounts = fs::read_to_string("/proc/mounts").context("/proc/mounts")?;
-    let roots = mounts.lines().filter_map(|mount| {
-        let mut fields = mount.split(' ').skip(1);
-        let root = fields.next()?;
-        let kind = fields.next()?;
-        kind.starts_with("cgroup").then(|| PathBuf::from(root))
-    });
-    Ok(roots.collect())
+    Ok(mounts
+        .lines()
+        .filter_map(|mount| {
+            let mut fields = mount.split(' ').skip(1);
+            let root = fields.next()?;
+            let kind = fields.next()?;
+            kind.starts_with("cgroup").then(|| PathBuf::from(root))
+        })
+        .collect())
 }
 
 fn remove_tree(group: &Path) -> io::Result<()> {

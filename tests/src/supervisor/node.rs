@@ -104,8 +104,11 @@ fn missing_packages() -> Vec<&'static str> {
         ("iproute2", vec!["ip"]),
         ("util-linux", vec!["setpriv", "unshare", "nsenter"]),
     ];
-    let missing = needed.iter().filter(|(_, files)| files.iter().any(lacks));
-    missing.map(|(package, _)| *package).collect()
+    needed
+        .iter()
+        .filter(|(_, files)| files.iter().any(lacks))
+        .map(|(package, _)| *package)
+        .collect()
 }
 
 /// Returns the socket of the node's containerd, as a path on the machine.

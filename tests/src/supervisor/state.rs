@@ -247,8 +247,10 @@ fn processes(id: &str) -> Vec<u32> {
             .split(|byte| *byte == 0)
             .any(|variable| variable == marker.as_bytes())
     };
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    entries
+    fs::read_dir("/proc")
+        .into_iter()
+        .flatten()
+        .flatten()
         .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
         .filter(carries)
         .collect()

@@ -29,10 +29,8 @@ pub struct Event {
 pub fn read(path: &Path) -> Vec<Event> {
     let text = fs::read_to_string(path).unwrap_or_default();
     // The last line may be incomplete.
-    let lines = text
-        .split_inclusive('\n')
-        .filter(|line| line.ends_with('\n'));
-    lines
+    text.split_inclusive('\n')
+        .filter(|line| line.ends_with('\n'))
         .map(|line| serde_json::from_str(line).unwrap_or_else(|error| panic!("{line}: {error}")))
         .collect()
 }
@@ -79,6 +77,7 @@ pub fn ticks(events: &[Event]) -> (Vec<Tick>, Vec<Tick>) {
 /// The job belongs to no schedule.
 #[must_use]
 pub fn tick_of(job: &str) -> i64 {
-    let tick = job.rsplit_once(':').and_then(|(_, tick)| tick.parse().ok());
-    tick.unwrap_or_else(|| panic!("{job:?} is no job of a schedule"))
+    job.rsplit_once(':')
+        .and_then(|(_, tick)| tick.parse().ok())
+        .unwrap_or_else(|| panic!("{job:?} is no job of a schedule"))
 }

@@ -126,10 +126,13 @@ mod tests {
         // A file lock belongs to the open file, not to the process.
         let other = File::create(lock_folder().join((first + 1).to_string())).unwrap();
         let is_ours = other.try_lock().is_ok();
-        let listens = free_port()
+        let next = free_port()
             .ok()
-            .map(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).unwrap());
-        let next = listens.unwrap().local_addr().unwrap().port();
+            .map(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).unwrap())
+            .unwrap()
+            .local_addr()
+            .unwrap()
+            .port();
         assert!(!is_ours || next != first + 1, "{first} {next}");
     }
 }

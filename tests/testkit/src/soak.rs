@@ -80,10 +80,9 @@ struct Schedule {
 
 /// Returns a thousand schedules, with intervals and with cron expressions, and with all overlap policies.
 fn schedules() -> Vec<Schedule> {
-    let periods = PERIOD_MIX
+    PERIOD_MIX
         .iter()
-        .flat_map(|(seconds, count)| std::iter::repeat_n(*seconds, *count));
-    periods
+        .flat_map(|(seconds, count)| std::iter::repeat_n(*seconds, *count))
         .enumerate()
         .map(|(index, seconds)| schedule(index, seconds))
         .collect()

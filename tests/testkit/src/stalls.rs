@@ -93,14 +93,14 @@ impl StallMonitor {
 /// Returns how long the threads of a process have waited for a processor so far. Zero if the process has ended.
 #[must_use]
 pub fn queued(process: u32) -> Duration {
-    let threads = fs::read_dir(format!("/proc/{process}/task"))
+    let nanoseconds = fs::read_dir(format!("/proc/{process}/task"))
         .into_iter()
         .flatten()
-        .flatten();
-    let nanoseconds = threads.filter_map(|thread| {
-        let text = fs::read_to_string(thread.path().join("schedstat")).ok()?;
-        text.split_whitespace().nth(1)?.parse::<u64>().ok()
-    });
+        .flatten()
+        .filter_map(|thread| {
+            let text = fs::read_to_string(thread.path().join("schedstat")).ok()?;
+            text.split_whitespace().nth(1)?.parse::<u64>().ok()
+        });
     Duration::from_nanos(nanoseconds.sum())
 }
 

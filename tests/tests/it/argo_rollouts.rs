@@ -49,8 +49,10 @@ async fn nightly_each_revision_of_a_rollout_runs_its_startup_tasks() {
     let deploy = async |version: &str, is_done: bool| {
         stage.app(0, version).await;
         let starts = async || {
-            let all = migrations(&stage).await.into_iter();
-            all.filter(|(_, event)| event == "start")
+            migrations(&stage)
+                .await
+                .into_iter()
+                .filter(|(_, event)| event == "start")
                 .map(|migration| migration.0)
                 .collect::<Vec<_>>()
         };

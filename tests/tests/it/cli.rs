@@ -372,8 +372,11 @@ async fn assert_range(admin: &User<'_>, stage: &Testbed) {
     admin
         .expect(&["run", "restock", from, to], 0, "12/12 runs, 12 ok")
         .await;
-    let calls = stage.calls().await.into_iter();
-    let ticks = calls.filter_map(|call| call.tick.filter(|_| call.event == "start"));
+    let ticks = stage
+        .calls()
+        .await
+        .into_iter()
+        .filter_map(|call| call.tick.filter(|_| call.event == "start"));
     assert_eq!(
         ticks
             .filter(|tick| tick.starts_with("2026-01-01T00:00"))

@@ -354,11 +354,10 @@ fn processes(info: &Info) -> Vec<String> {
         let content = fs::read(pid.join(file)).unwrap_or_default();
         String::from_utf8_lossy(&content).replace('\0', " ")
     };
-    let entries = fs::read_dir("/proc")
+    fs::read_dir("/proc")
         .expect("/proc")
         .flatten()
-        .map(|entry| entry.path());
-    entries
+        .map(|entry| entry.path())
         .filter(|pid| {
             read(pid, "environ").contains(&marker) || read(pid, "cgroup").contains(&group)
         })

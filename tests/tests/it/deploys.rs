@@ -18,8 +18,10 @@ pub(crate) fn migration(path: &str) -> Value {
 
 /// Returns the start and end events of all migrations, each with the version of the app.
 pub(crate) async fn migrations(stage: &Testbed) -> Vec<(String, String)> {
-    let calls = stage.calls().await.into_iter();
-    calls
+    stage
+        .calls()
+        .await
+        .into_iter()
         .filter(|call| call.path == "/migrate")
         .map(|call| (call.version, call.event))
         .collect()
@@ -54,8 +56,11 @@ async fn nightly_a_new_version_is_deployed_while_the_resource_is_paused_or_inval
     stage.rolled_out("deployment/shop-web").await;
     more_ticks(&stage, "/tick", 2).await;
     let calls = assert_each_second_once(&stage, "/tick").await;
-    let starts = calls.iter().filter(|call| call.event == "start");
-    let tokens: Vec<_> = starts.map(|call| call.token).collect();
+    let tokens: Vec<_> = calls
+        .iter()
+        .filter(|call| call.event == "start")
+        .map(|call| call.token)
+        .collect();
     assert!(tokens.is_sorted(), "tokens never fall: {tokens:?}");
     let versions: BTreeSet<_> = calls.iter().map(|call| call.version.as_str()).collect();
     assert_eq!(versions, ["1", "2", "3"].into(), "each version has led");

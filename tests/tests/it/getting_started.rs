@@ -44,10 +44,11 @@ pub(crate) fn blocks(guide: &str, end_heading: &str) -> Vec<(String, String)> {
         .step_by(2)
         .filter_map(|block| block.split_once('\n'));
     let code = |block: &str| {
-        let lines = block
+        block
             .lines()
-            .map(|line| line.split("  #").next().unwrap().trim_end());
-        lines.flat_map(|line| [line, "\n"]).collect()
+            .map(|line| line.split("  #").next().unwrap().trim_end())
+            .flat_map(|line| [line, "\n"])
+            .collect()
     };
     blocks
         .map(|(language, block)| (language.to_owned(), code(block)))

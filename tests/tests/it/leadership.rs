@@ -57,8 +57,11 @@ async fn nightly_a_resource_becomes_roles_agents_one_leader_and_ticks() {
         "each token has one pod: {owners:?}"
     );
     let is_leader = |call: &&Call| call.token == Some(token) && call.pod == leader;
-    let starts = calls.iter().filter(|call| call.event == "start");
-    let since: Vec<_> = starts.skip_while(|call| !is_leader(call)).collect();
+    let since: Vec<_> = calls
+        .iter()
+        .filter(|call| call.event == "start")
+        .skip_while(|call| !is_leader(call))
+        .collect();
     assert!(
         since.len() >= 5 && since.iter().all(is_leader),
         "only the leader calls: {calls:?}"
@@ -158,8 +161,10 @@ async fn nightly_a_run_that_went_with_its_pod_is_not_waited_for() {
     let second = begun(2).await.swap_remove(1);
     assert_ne!((&second.tick, &second.pod), (&first.tick, &first.pod));
     let over = until("the result of the first run", OPERATOR, async || {
-        let schedules = stage.schedules().await.into_iter();
-        schedules
+        stage
+            .schedules()
+            .await
+            .into_iter()
             .flat_map(|schedule| schedule.results)
             .find(|result| Some(result.tick.to_string()) == first.tick)
     })

@@ -10,8 +10,10 @@ use crate::cli::User;
 /// Waits until the app has finished this number of migrations, and the resource is ready.
 async fn assert_migrations(stage: &Testbed, count: usize) {
     let ended = async || {
-        let calls = stage.calls().await.into_iter();
-        calls
+        stage
+            .calls()
+            .await
+            .into_iter()
             .filter(|call| call.path == "/migrate" && call.event == "end")
             .count()
     };

@@ -23,8 +23,9 @@ async fn pod_names(stage: &Testbed) -> BTreeSet<String> {
 
 /// Returns the resource with these masters for role redlock. Edits do not restart its pods.
 fn with_masters(names: &[&str]) -> String {
-    let hosts = names.iter().map(|name| (*name, *name));
-    let connections: Map<_, _> = hosts
+    let connections: Map<_, _> = names
+        .iter()
+        .map(|name| (*name, *name))
         .chain([("default", "redis-main")])
         .map(|(name, host)| (name.to_owned(), json!({"host": host})))
         .collect();

@@ -145,8 +145,9 @@ async fn autoscale(stage: &Testbed, wanted: u64) {
         let text = stage.kubectl(&exec).await;
         let answer: Value = serde_json::from_str(&text).unwrap_or_default();
         let value = answer[setting("valueLocation")].as_u64();
-        let workers = value.map(|value| value.div_ceil(setting("targetValue").parse().unwrap()));
-        let workers = workers.map(|workers| workers.min(MAX_WORKERS));
+        let workers = value
+            .map(|value| value.div_ceil(setting("targetValue").parse().unwrap()))
+            .map(|workers| workers.min(MAX_WORKERS));
         workers.filter(|workers| *workers == wanted).ok_or(text)
     })
     .await;

@@ -58,13 +58,17 @@ async fn with_install_yaml(user: &User<'_>, test: impl AsyncFnOnce()) {
 
 /// Returns the names of the pods, each with the image of its agent.
 async fn pods(stage: &Testbed) -> BTreeSet<(String, String)> {
-    let pods = stage.pods().await.into_iter().map(|pod| {
-        let agent = pod.spec.as_ref().unwrap().init_containers.as_ref().unwrap()[0]
-            .image
-            .clone();
-        (pod.name_any(), agent.unwrap())
-    });
-    pods.collect()
+    stage
+        .pods()
+        .await
+        .into_iter()
+        .map(|pod| {
+            let agent = pod.spec.as_ref().unwrap().init_containers.as_ref().unwrap()[0]
+                .image
+                .clone();
+            (pod.name_any(), agent.unwrap())
+        })
+        .collect()
 }
 
 /// Waits until all pods are ready with the agent of this version, and have run some ticks.
@@ -73,8 +77,12 @@ async fn runs_with(stage: &Testbed, version: &str) {
     until(&format!("agents of {version}"), POD, async || {
         stage.rolled_out("deployment/shop-web").await;
         let pods = pods(stage).await;
-        let agents = stage.agents().await.into_iter();
-        let running: Vec<_> = agents.map(|agent| agent.version).collect();
+        let running: Vec<_> = stage
+            .agents()
+            .await
+            .into_iter()
+            .map(|agent| agent.version)
+            .collect();
         (pods.iter().all(|(_, agent)| *agent == image) && running == [version; 2])
             .then_some(())
             .ok_or(format!("{pods:?} run {running:?}"))
@@ -102,11 +110,12 @@ async fn update_agents_that_ignore_a_request(stage: &Testbed, user: &User<'_>) {
 }
 
 async fn migrated_versions(stage: &Testbed) -> Vec<String> {
-    let starts = migrations(stage)
+    migrations(stage)
         .await
         .into_iter()
-        .filter(|(_, event)| event == "start");
-    starts.map(|(version, _)| version).collect()
+        .filter(|(_, event)| event == "start")
+        .map(|(version, _)| version)
+        .collect()
 }
 
 #[tokio::test]

@@ -180,8 +180,11 @@ impl AppRedis {
     /// Returns the names of a client's Secrets. Outside Kubernetes, returns the paths of its files.
     pub(crate) fn secret_names(&self, client: &RedisClient) -> BTreeSet<String> {
         let paths = client.with_paths(&self.named_paths).files();
-        let names = paths.iter().map(|path| secret_name(path).unwrap_or(path));
-        names.map(str::to_owned).collect()
+        paths
+            .iter()
+            .map(|path| secret_name(path).unwrap_or(path))
+            .map(str::to_owned)
+            .collect()
     }
 
     /// Returns whether the operator has configured the app.

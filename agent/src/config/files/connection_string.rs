@@ -129,8 +129,10 @@ fn parse_url(scheme: &str, rest: &str) -> Option<Address> {
         return None;
     };
     let login = parsed.redis_settings();
-    let query = rest.split(['?', '&']).skip(1);
-    let mut databases = query.filter_map(|parameter| parameter.strip_prefix("db="));
+    let mut databases = rest
+        .split(['?', '&'])
+        .skip(1)
+        .filter_map(|parameter| parameter.strip_prefix("db="));
     Some(Address {
         endpoint: Endpoint::Server(HostPort { host, port }),
         username: login.username().map(str::to_owned),

@@ -166,8 +166,10 @@ fn leader_file(text: &str, problems: &mut Vec<Problem>) -> serde_json::Result<Le
 
 /// Takes the items out of a list. Any other value stays, so that the file is refused.
 fn take_list(json: &mut Value, field: &str) -> Vec<Value> {
-    let list = json.get_mut(field).and_then(Value::as_array_mut);
-    list.map(std::mem::take).unwrap_or_default()
+    json.get_mut(field)
+        .and_then(Value::as_array_mut)
+        .map(std::mem::take)
+        .unwrap_or_default()
 }
 
 /// Parses a part that may be absent or `null`.

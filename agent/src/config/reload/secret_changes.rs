@@ -102,11 +102,12 @@ fn apply_secret_tests(
 ) -> bool {
     // An edit often replaces the Secret together with its server. Only old pods still have that server.
     let is_named = |client: &RedisClient| {
-        let roles = config
+        config
             .loaded
             .iter()
-            .flat_map(|loaded| loaded.roles.values());
-        roles.flatten().any(|server| *server == client.server())
+            .flat_map(|loaded| loaded.roles.values())
+            .flatten()
+            .any(|server| *server == client.server())
     };
     let rejected: BTreeSet<_> = tests
         .rejected

@@ -80,15 +80,17 @@ async fn read(
     let mut call = SCRIPT.arg(root);
     call.arg(MAX_TEXT).arg(ranges);
     let jobs: Vec<[Vec<u8>; 4]> = call.invoke_async(connection).await?;
-    let failures = jobs.into_iter().map(|fields| {
-        let [id, at, name, error] =
-            fields.map(|field| String::from_utf8_lossy(&field).into_owned());
-        Failure {
-            id,
-            at: at.parse().unwrap_or_default(),
-            name,
-            error,
-        }
-    });
-    Ok(failures.collect())
+    Ok(jobs
+        .into_iter()
+        .map(|fields| {
+            let [id, at, name, error] =
+                fields.map(|field| String::from_utf8_lossy(&field).into_owned());
+            Failure {
+                id,
+                at: at.parse().unwrap_or_default(),
+                name,
+                error,
+            }
+        })
+        .collect())
 }

@@ -21,8 +21,9 @@ pub(super) async fn remove_old_jobs(
     };
 
     let prefix = format!("{}:", store.config.prefix);
-    let owners = Owners::read(&mut store.client.connection, &prefix, &loaded.file).await;
-    let owners = owners.map_err(|error| store.error(&error))?;
+    let owners = Owners::read(&mut store.client.connection, &prefix, &loaded.file)
+        .await
+        .map_err(|error| store.error(&error))?;
     if let Some(other) = owners.any_active() {
         tracing::trace!(%other, "keeps old jobs: they may belong to another installation");
         return Ok(());
@@ -41,8 +42,9 @@ pub(super) async fn remove_old_jobs(
             if let Some(keep) = keep
                 && jobs > u64::from(keep)
             {
-                let removed = trim(&mut store.client.connection, &root, state, keep).await;
-                let removed = removed.map_err(|error| store.error(&error))?;
+                let removed = trim(&mut store.client.connection, &root, state, keep)
+                    .await
+                    .map_err(|error| store.error(&error))?;
                 tracing::debug!(queue = queue.name, state, keep, removed, "trimmed a queue");
             }
         }

@@ -46,6 +46,9 @@ async fn read(
 ) -> Result<BTreeSet<String>, CountError> {
     let mut store = QueueStore::open(connections, loaded).await?;
     let entries = store.entries().await?;
-    let tenants = entries.keys().filter_map(|queue| tenant_of(queue));
-    Ok(tenants.map(str::to_owned).collect())
+    Ok(entries
+        .keys()
+        .filter_map(|queue| tenant_of(queue))
+        .map(str::to_owned)
+        .collect())
 }

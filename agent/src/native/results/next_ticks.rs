@@ -60,11 +60,10 @@ impl<'a> TenantQueue<'a> {
             .filter_map(|hash| self.state.declared.get(hash))
             .flat_map(BTreeMap::values);
         // The map keeps the last key for each name.
-        let keys = self
-            .ticks
+        self.ticks
             .keys()
-            .chain(declared.filter(|key| self.ticks.contains_key(*key)));
-        keys.filter_map(|key| Some((self.schedule_of(key)?, key)))
+            .chain(declared.filter(|key| self.ticks.contains_key(*key)))
+            .filter_map(|key| Some((self.schedule_of(key)?, key)))
             .collect()
     }
 

@@ -18,11 +18,13 @@ impl Fifos {
     /// Makes none if that fails. The command then gets sockets.
     pub(super) fn make(dir: &Path) -> Self {
         let id = uuid::Uuid::new_v4().simple();
-        let files = ["stdout", "stderr"].map(|stream| dir.join(format!("{stream}-{id}")));
-        let made = files.into_iter().map_while(|file| {
-            make_fifo(&file).or_log("make a pipe for the output of a command")?;
-            Some(file)
-        });
+        let made = ["stdout", "stderr"]
+            .map(|stream| dir.join(format!("{stream}-{id}")))
+            .into_iter()
+            .map_while(|file| {
+                make_fifo(&file).or_log("make a pipe for the output of a command")?;
+                Some(file)
+            });
         Self(made.collect())
     }
 

@@ -278,8 +278,11 @@ impl Lists {
     ) -> Result<Vec<Arc<str>>, NodeError> {
         let index = format!("{}:names", self.root);
         let known: BTreeMap<String, String> = self.connection.hgetall(index).await?;
-        let known = known.into_keys().map(Arc::from);
-        Ok(known.filter(|name| !current.contains(name)).collect())
+        Ok(known
+            .into_keys()
+            .map(Arc::from)
+            .filter(|name| !current.contains(name))
+            .collect())
     }
 
     async fn trim_to(

@@ -167,8 +167,8 @@ async fn repair(
             .iter()
             .filter(|source| !source.same_address(master))
             .collect();
-        let copies = join_all(others.iter().map(|source| log.lists(loaded, source))).await;
-        let mut copies: Vec<_> = copies
+        let mut copies: Vec<_> = join_all(others.iter().map(|source| log.lists(loaded, source)))
+            .await
             .into_iter()
             .filter_map(|copy| copy.or_log("connect to a source of the history"))
             .collect();

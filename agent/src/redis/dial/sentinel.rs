@@ -322,8 +322,8 @@ mod tests {
     }
 
     fn fields(text: &str) -> Fields {
-        let pairs = text.split(' ').filter_map(|pair| pair.split_once('='));
-        pairs
+        text.split(' ')
+            .filter_map(|pair| pair.split_once('='))
             .map(|(name, value)| (name.to_owned(), value.to_owned()))
             .collect()
     }

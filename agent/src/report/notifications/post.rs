@@ -236,8 +236,8 @@ impl Destination {
     /// Returns an answer without the tokens of the address and the headers.
     fn sanitize(&self, url: &Url, headers: &HeaderMap, answer: &str) -> ForeignText<MAX_SHOWN> {
         // A token is a part of the URL with a digit or a capital letter, unlike words such as `robot` and `send`.
-        let parts = url[Position::BeforePath..].split(['/', '?', '&', '=']);
-        let mut secrets: Vec<_> = parts
+        let mut secrets: Vec<_> = url[Position::BeforePath..]
+            .split(['/', '?', '&', '='])
             .filter(|part| {
                 part.contains(|letter: char| letter.is_ascii_digit() || letter.is_uppercase())
             })

@@ -101,12 +101,13 @@ mod tests {
             error: error.map(Into::into),
         };
         report(&runner, &serde_json::from_value(file).unwrap(), &mut status);
-        let lines = status
+        status
             .problems
             .iter()
             .chain(&status.more_problems)
-            .map(|problem| format!("{}: {}", problem.reason, problem.message));
-        lines.collect::<Vec<_>>().join("\n")
+            .map(|problem| format!("{}: {}", problem.reason, problem.message))
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     #[test]

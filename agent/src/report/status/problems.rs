@@ -119,47 +119,51 @@ impl Overview {
 fn missing_headers(file: &AgentFile) -> impl Iterator<Item = Problem> + '_ {
     // Several headers may share a file, which is reported once.
     let mut seen = BTreeSet::new();
-    let headers = file
-        .headers()
-        .filter(move |header| header.file().is_some_and(|file| seen.insert(file)));
-    let errors = headers.filter_map(|header| user_headers::read(header).err());
-    errors.map(|error| problem(ProblemKind::MissingSecret, error.to_string(), None))
+    file.headers()
+        .filter(move |header| header.file().is_some_and(|file| seen.insert(file)))
+        .filter_map(|header| user_headers::read(header).err())
+        .map(|error| problem(ProblemKind::MissingSecret, error.to_string(), None))
 }
 
 fn ignored_databases(config: &ConfigState) -> BTreeSet<Problem> {
-    let roles = config
+    config
         .loaded
         .iter()
-        .flat_map(|loaded| loaded.clients.values());
-    roles.flatten().filter_map(ignored_database).collect()
+        .flat_map(|loaded| loaded.clients.values())
+        .flatten()
+        .filter_map(ignored_database)
+        .collect()
 }
 
 pub(super) fn startup_problems(startups: &[StartupStatus]) -> impl Iterator<Item = Problem> {
-    let failed = startups
+    startups
         .iter()
-        .filter(|task| task.state == StartupState::Failed);
-    failed.map(|task| {
-        problem(
-            ProblemKind::StartupFailed,
-            format!("{}: {}", task.name, task.message),
-            Some(TaskId::Startup(&task.name).path()),
-        )
-    })
+        .filter(|task| task.state == StartupState::Failed)
+        .map(|task| {
+            problem(
+                ProblemKind::StartupFailed,
+                format!("{}: {}", task.name, task.message),
+                Some(TaskId::Startup(&task.name).path()),
+            )
+        })
 }
 
 pub(super) fn silent_startups(startups: &[StartupStatus], place: Place<'_>) -> Vec<Problem> {
-    let silent = startups.iter().filter(|task| task.silent).map(|task| {
-        let id = TaskId::Startup(&task.name);
-        let advice = match (place, &task.lost_pod) {
-            (Place::App(namespace, _) | Place::Namespace(namespace), Some(pod)) => {
-                pod.advice(namespace)
-            }
-            _ => format!("if its work has stopped, run: cabloy run {id}"),
-        };
-        let message = format!("{}; {advice}", task.message);
-        problem(ProblemKind::StartupSilent, message, Some(id.path()))
-    });
-    silent.collect()
+    startups
+        .iter()
+        .filter(|task| task.silent)
+        .map(|task| {
+            let id = TaskId::Startup(&task.name);
+            let advice = match (place, &task.lost_pod) {
+                (Place::App(namespace, _) | Place::Namespace(namespace), Some(pod)) => {
+                    pod.advice(namespace)
+                }
+                _ => format!("if its work has stopped, run: cabloy run {id}"),
+            };
+            let message = format!("{}; {advice}", task.message);
+            problem(ProblemKind::StartupSilent, message, Some(id.path()))
+        })
+        .collect()
 }
 
 /// Returns the problems that concern the state of all masters together.

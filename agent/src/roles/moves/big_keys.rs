@@ -67,6 +67,8 @@ fn entry_digest(kind: Kind, position: u64, entry: &[Vec<u8>]) -> u128 {
         _ => {}
     }
     hash.update(entry.first().map_or(&[][..], Vec::as_slice));
-    let bytes = hash.finalize().into_iter().take(16);
-    bytes.fold(0, |number, byte| number << 8 | u128::from(byte))
+    hash.finalize()
+        .into_iter()
+        .take(16)
+        .fold(0, |number, byte| number << 8 | u128::from(byte))
 }

@@ -174,8 +174,10 @@ impl Mover {
     /// Returns the server with this address. If no move names it any more, returns the new server.
     async fn server_at(&self, address: &str, route: &Route) -> Result<OpenServer, Error> {
         let loaded = self.pod.loaded();
-        let moves = loaded.iter().flat_map(|loaded| &loaded.file.moves);
-        let mut clients = moves.flat_map(|open| [&open.from, &open.to]);
+        let mut clients = loaded
+            .iter()
+            .flat_map(|loaded| &loaded.file.moves)
+            .flat_map(|open| [&open.from, &open.to]);
         let is_at = |client: &&RedisClient| {
             self.server(client)
                 .is_ok_and(|server| server.address() == address)

@@ -107,11 +107,10 @@ impl Queues {
             from.read(&meta),
             from.read::<Vec<Vec<u8>>>(repeat.arg(0).arg(MAX_SCHEDULES - 1)),
         )?;
-        let members = members
+        let native = members
             .iter()
             .flatten()
-            .map(|member| String::from_utf8_lossy(member));
-        let native = members
+            .map(|member| String::from_utf8_lossy(member))
             .filter(|member| self.version.is_native(&name, member))
             .count();
         let counter = counter
@@ -171,8 +170,11 @@ impl Mover {
             is_last = from.with_address(queues.finder.step(&mut connection).await)?;
         }
         let queues = &*queues;
-        let read = stream::iter(queues.finder.names().clone()).map(|name| queues.read(from, name));
-        read.buffered(QUEUES_AT_ONCE).try_collect().await
+        stream::iter(queues.finder.names().clone())
+            .map(|name| queues.read(from, name))
+            .buffered(QUEUES_AT_ONCE)
+            .try_collect()
+            .await
     }
 
     /// Copies counters of new queues, and settings that have changed.

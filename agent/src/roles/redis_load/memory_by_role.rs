@@ -159,8 +159,9 @@ async fn pipelined_keys(connection: &mut Connection) -> RedisResult<Vec<(Vec<u8>
     {
         return Err(error.clone());
     }
-    let pairs = keys.into_iter().zip(sizes);
-    Ok(pairs
+    Ok(keys
+        .into_iter()
+        .zip(sizes)
         .filter_map(|(key, size)| Some((key, size.ok()??)))
         .collect())
 }

@@ -46,17 +46,19 @@ pub(super) async fn read(
     let clients = distinct_clients(loaded, settings);
     let app_redis = Arc::clone(&loaded.app_redis);
     let with_secrets = move || {
-        let read = clients.into_iter().map(|(client, roles)| {
-            let field = roles.first().map_or("", String::as_str);
-            let server = app_redis
-                .server(&client, field)
-                .map_err(|problem| problem.message);
-            (client, roles, server)
-        });
-        read.collect::<Vec<_>>()
+        clients
+            .into_iter()
+            .map(|(client, roles)| {
+                let field = roles.first().map_or("", String::as_str);
+                let server = app_redis
+                    .server(&client, field)
+                    .map_err(|problem| problem.message);
+                (client, roles, server)
+            })
+            .collect::<Vec<_>>()
     };
-    let clients = tokio::task::spawn_blocking(with_secrets).await;
-    let clients = clients
+    let clients = tokio::task::spawn_blocking(with_secrets)
+        .await
         .or_log("read the credentials of the measured servers")
         .unwrap_or_default();
     let servers = clients

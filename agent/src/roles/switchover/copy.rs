@@ -69,8 +69,9 @@ impl<'a> KeyCopy<'a> {
 
     /// Returns the keys and values of the markers that the commit writes to the new server.
     pub(super) fn markers(&self) -> Vec<(&'a str, &'a str)> {
-        let markers = self.lineage.into_iter().flat_map(Lineage::markers);
-        markers
+        self.lineage
+            .into_iter()
+            .flat_map(Lineage::markers)
             .map(|marker| (marker.key.as_str(), marker.id.as_str()))
             .collect()
     }

@@ -64,8 +64,11 @@ impl Prefixes {
         }
 
         for client in &spec.clients {
-            let own = reported.iter().filter(|own| own.client == client.name);
-            let mut own = own.map(|own| &own.prefix).chain(&client.emptied);
+            let mut own = reported
+                .iter()
+                .filter(|own| own.client == client.name)
+                .map(|own| &own.prefix)
+                .chain(&client.emptied);
             if client.copies_changes || own.any(|prefix| is_within(prefix, &prefixes.copied)) {
                 prefixes.tracked.push(client.name.clone());
             }

@@ -71,8 +71,10 @@ impl OpenServer {
         connections: &RoleConnections,
     ) -> Result<Self, Error> {
         let address = master.address();
-        let connection = connections.connection(&address, &master).await;
-        let connection = connection.map_err(|error| Error::NoConnection(address, error))?;
+        let connection = connections
+            .connection(&address, &master)
+            .await
+            .map_err(|error| Error::NoConnection(address, error))?;
         Ok(Self { master, connection })
     }
 

@@ -132,11 +132,10 @@ fn ours(case: &Case) -> Ticks {
 }
 
 fn show(case: &Case, ticks: &Ticks) -> String {
-    let times = ticks
+    ticks
         .ticks
         .iter()
-        .map(|tick| tick.to_zoned(case.tz()).strftime("%F %T%z").to_string());
-    times
+        .map(|tick| tick.to_zoned(case.tz()).strftime("%F %T%z").to_string())
         .chain(ticks.end.clone())
         .collect::<Vec<_>>()
         .join("  ")

@@ -125,10 +125,8 @@ pub fn of_expression(meaning: &Meaning, version: u32) -> Option<Rule> {
 /// Returns the days of the week as version 5 counts them. A range that contains 7 also contains 0, and a single 7
 /// becomes 0.
 fn as_weekdays(text: &str) -> Vec<i8> {
-    let items = text
-        .split(',')
-        .map(|item| (item, Field::weekdays(item).values));
-    items
+    text.split(',')
+        .map(|item| (item, Field::weekdays(item).values))
         .flat_map(|(item, mut values)| {
             if !item.contains(['-', '/', '*', '?']) {
                 for value in &mut values {

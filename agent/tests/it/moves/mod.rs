@@ -274,8 +274,9 @@ async fn nightly_no_job_is_lost_or_doubled_if_agents_are_killed() {
         assert_eq!(world.done(&agent).await.moved, JOBS);
         let numbers = || {
             let lines = after.said();
-            let numbers = lines.iter().filter(|line| line["did"].is_string());
-            numbers
+            lines
+                .iter()
+                .filter(|line| line["did"].is_string())
                 .filter_map(|line| line["data"]["n"].as_u64())
                 .collect::<Vec<_>>()
         };
@@ -364,8 +365,9 @@ async fn broadcasts_arrive_once_on_both_servers() {
     let relay = usize::from(relay == "b");
     let received = |app: &App| {
         let lines = app.said();
-        let received = lines.iter().filter(|line| line.get("heard").is_some());
-        received
+        lines
+            .iter()
+            .filter(|line| line.get("heard").is_some())
             .map(|line| line["heard"]["data"].to_string())
             .collect::<Vec<_>>()
     };

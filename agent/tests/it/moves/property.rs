@@ -135,8 +135,11 @@ async fn check(seed: u64, [old, new]: [Redis; 2], standby: Option<Redis>) {
         app.wait().unwrap();
     });
     let mut said = async || -> Value {
-        let line = timeout(MANY, lines.recv()).await.ok().flatten();
-        let line = line.unwrap_or_else(|| panic!("{settings}: no answer"));
+        let line = timeout(MANY, lines.recv())
+            .await
+            .ok()
+            .flatten()
+            .unwrap_or_else(|| panic!("{settings}: no answer"));
         serde_json::from_str(&line).unwrap()
     };
     let built = said().await;

@@ -190,10 +190,9 @@ impl Pod {
 
 /// Returns the facts that the app's processes printed about their configuration.
 fn facts(stdout: &str) -> Vec<Value> {
-    let lines = stdout
+    stdout
         .lines()
-        .filter_map(|line| line.strip_prefix("FACTS "));
-    lines
+        .filter_map(|line| line.strip_prefix("FACTS "))
         .map(|line| serde_json::from_str(line).unwrap())
         .collect()
 }

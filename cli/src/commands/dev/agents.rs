@@ -170,11 +170,10 @@ impl Agents {
                 Err(error) => tracing::debug!(error, "an agent does not answer"),
             }
         }
-        let known = self
-            .running
+        self.running
             .iter()
-            .filter_map(|(name, agent)| Some((name.clone(), agent.status.clone()?)));
-        known.collect()
+            .filter_map(|(name, agent)| Some((name.clone(), agent.status.clone()?)))
+            .collect()
     }
 
     /// Returns the address of the leader's endpoints.

@@ -18,19 +18,19 @@ pub fn resolve(
     dir: Option<&Path>,
     session_dir: &Path,
 ) -> io::Result<Vec<String>> {
-    let targets = file
+    let target_headers = file
         .schedules
         .iter_mut()
         .map(|schedule| &mut schedule.target)
-        .chain(file.startups.iter_mut().map(|task| &mut task.target));
-    let target_headers = targets.filter_map(|target| match target {
-        Target::Http(http) => Some(&mut http.headers),
-        Target::Bean(_)
-        | Target::Queue(_)
-        | Target::Broadcast(_)
-        | Target::WarmUp(_)
-        | Target::Command(_) => None,
-    });
+        .chain(file.startups.iter_mut().map(|task| &mut task.target))
+        .filter_map(|target| match target {
+            Target::Http(http) => Some(&mut http.headers),
+            Target::Bean(_)
+            | Target::Queue(_)
+            | Target::Broadcast(_)
+            | Target::WarmUp(_)
+            | Target::Command(_) => None,
+        });
     let mut hints = Vec::new();
     for header in target_headers.flatten().chain(&mut file.app.headers) {
         let OrFile::File(secret) = &mut header.value else {

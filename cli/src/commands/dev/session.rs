@@ -144,10 +144,10 @@ impl Session {
             // The next poll tries again.
             _ = self.write(self.cluster.clone());
         }
-        let new = self
-            .abandoned()
-            .filter(|(status, _)| !before.contains(status));
-        new.map(|(_, line)| line).collect()
+        self.abandoned()
+            .filter(|(status, _)| !before.contains(status))
+            .map(|(_, line)| line)
+            .collect()
     }
 
     fn abandoned(&self) -> impl Iterator<Item = (RequestStatus, Line)> {

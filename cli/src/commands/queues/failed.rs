@@ -20,8 +20,11 @@ pub(super) async fn show(
     jobs: &JobSelector,
     after: Option<Cursor>,
 ) -> Result<(), Failure> {
-    let failed = context.cluster.failed_jobs(context.app, jobs, after).await;
-    let failed = failed.map_err(Failure::Cluster)?;
+    let failed = context
+        .cluster
+        .failed_jobs(context.app, jobs, after)
+        .await
+        .map_err(Failure::Cluster)?;
     if let Some(output) = context.output {
         return output.print(&failed);
     }

@@ -44,8 +44,10 @@ pub(super) async fn show_failed(
     selector: &JobSelector,
 ) -> Result<(), Failure> {
     let Context { cluster, app, .. } = context;
-    let failed = cluster.failed_jobs(app, selector, None).await;
-    let failed = failed.map_err(Failure::Cluster)?;
+    let failed = cluster
+        .failed_jobs(app, selector, None)
+        .await
+        .map_err(Failure::Cluster)?;
     if failed.jobs.is_empty() && failed.problem.is_none() {
         let found = cluster.jobs(app, selector).await;
         return Err(anyhow!(why_not_failed(found.ok().as_ref(), &EN)).into());

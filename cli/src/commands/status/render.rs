@@ -283,13 +283,17 @@ fn headline(app: &App) -> Styled {
     let leader = match &app.leader {
         None => "no leader".to_owned(),
         Some(leader) => {
-            let since = leader.since.map(|since| span(since, app.read_at));
-            let since = since.map(|since| format!(" for {since}"));
+            let since = leader
+                .since
+                .map(|since| span(since, app.read_at))
+                .map(|since| format!(" for {since}"));
             format!("leader {}{}", leader.pod, since.unwrap_or_default())
         }
     };
-    let context = app.context.as_ref();
-    let context = context.map(|context| format!("context {context}, "));
+    let context = app
+        .context
+        .as_ref()
+        .map(|context| format!("context {context}, "));
     let rest = format!(
         "   {ready} of {all} pods ready{without_agent}   {leader}   ({}namespace {})\n",
         context.unwrap_or_default(),
@@ -327,8 +331,7 @@ fn row(schedule: &Schedule, now: Timestamp) -> Vec<Styled> {
         ticks => format!(", {ticks} wait"),
     };
     let dash = || "-".to_owned();
-    let zone = schedule.time_zone.as_ref();
-    let zone = zone.map(|zone| format!(" ({zone})"));
+    let zone = schedule.time_zone.as_ref().map(|zone| format!(" ({zone})"));
     let symbols: String = schedule.last_outcomes().into_iter().map(symbol).collect();
     vec![
         schedule.name.as_str().into(),
@@ -471,8 +474,8 @@ fn details(
     }
     lines.extend(schedule.suspended_by(&EN, zone));
     lines.extend(finding.and_then(|finding| next_command(app, finding, cluster)));
-    let names = std::iter::once(name.clone()).chain(std::iter::repeat(String::new()));
-    names
+    std::iter::once(name.clone())
+        .chain(std::iter::repeat(String::new()))
         .zip(lines)
         .map(|(name, line)| cells([name, line]))
         .collect()

@@ -176,15 +176,19 @@ fn open_runs(w: &'static Words, app: &App, schedule: &Schedule, zone: &TimeZone)
         format!("{time} ({})", w.relative(at, app.read_at))
     };
     let due = times(schedule.runs.iter().map(|run| run.tick), zone);
-    let runs = schedule.runs.iter().zip(due).map(|(run, due)| OpenRun {
-        due,
-        start: run.start.map(clock).unwrap_or_default(),
-        attempt: run.attempt,
-        pod: app.pod_of(run).to_owned(),
-        deadline: run.deadline.map_or_else(|| "-".to_owned(), clock),
-        by: started_by(run.trigger.as_ref().or(run.backfill.as_ref())),
-    });
-    runs.collect()
+    schedule
+        .runs
+        .iter()
+        .zip(due)
+        .map(|(run, due)| OpenRun {
+            due,
+            start: run.start.map(clock).unwrap_or_default(),
+            attempt: run.attempt,
+            pod: app.pod_of(run).to_owned(),
+            deadline: run.deadline.map_or_else(|| "-".to_owned(), clock),
+            by: started_by(run.trigger.as_ref().or(run.backfill.as_ref())),
+        })
+        .collect()
 }
 
 #[cfg(test)]

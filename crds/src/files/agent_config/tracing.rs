@@ -48,10 +48,9 @@ fn is_collector(endpoint: &str) -> bool {
         return false;
     };
     let is_address = |host: &str| {
-        let inner = host
-            .strip_prefix('[')
-            .and_then(|rest| rest.strip_suffix(']'));
-        inner.is_some_and(|address| address.parse::<std::net::Ipv6Addr>().is_ok())
+        host.strip_prefix('[')
+            .and_then(|rest| rest.strip_suffix(']'))
+            .is_some_and(|address| address.parse::<std::net::Ipv6Addr>().is_ok())
     };
     let is_name = |host: &str| {
         !host.is_empty()

@@ -40,8 +40,11 @@ pub enum SpecialDay {
 /// Returns the numbers of an item such as `5` or `1-5`.
 fn range(text: &str) -> impl Iterator<Item = u16> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
-    let ends = first.parse().ok().zip(last.parse().ok());
-    ends.into_iter()
+    first
+        .parse()
+        .ok()
+        .zip(last.parse().ok())
+        .into_iter()
         .flat_map(|(first, last): (u16, u16)| first..=last)
 }
 

@@ -171,10 +171,10 @@ fn rewrite(text: &str, kind: usize) -> String {
             text = text.replace(&name[..length], &name[..3]);
         }
     }
-    let items = text
-        .split(',')
-        .map(|item| expand_wrapping_range(item, kind).unwrap_or_else(|| item.to_owned()));
-    items.collect::<Vec<_>>().join(",")
+    text.split(',')
+        .map(|item| expand_wrapping_range(item, kind).unwrap_or_else(|| item.to_owned()))
+        .collect::<Vec<_>>()
+        .join(",")
 }
 
 /// Lists the values of a range such as `22-6`. Returns `None` for other items.

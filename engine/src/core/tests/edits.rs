@@ -13,11 +13,13 @@ impl Term {
     }
 
     fn invalid_schedules(&self) -> Vec<&str> {
-        let names = self.updates.iter().filter_map(|update| match update {
-            EngineUpdate::ScheduleInvalid { schedule, .. } => Some(&**schedule),
-            _ => None,
-        });
-        names.collect()
+        self.updates
+            .iter()
+            .filter_map(|update| match update {
+                EngineUpdate::ScheduleInvalid { schedule, .. } => Some(&**schedule),
+                _ => None,
+            })
+            .collect()
     }
 
     /// Adds a record whose data is no state and no claim.

@@ -154,11 +154,13 @@ impl Term {
             self.offer(pod, revision);
         }
         self.pass(self.now + 1_000);
-        let sent = self.others.drain(..).filter_map(|action| match action {
-            Action::Send(Envelope { to, message }) => Some((to?, message)),
-            _ => None,
-        });
-        sent.collect()
+        self.others
+            .drain(..)
+            .filter_map(|action| match action {
+                Action::Send(Envelope { to, message }) => Some((to?, message)),
+                _ => None,
+            })
+            .collect()
     }
 }
 

@@ -25,11 +25,12 @@ fn spread(names: &[&str], workloads: &[&str], limit: u32) -> Term {
 
 /// Returns the schedule and the runner of each start.
 fn starts(sent: &[(String, Message)]) -> Vec<(&str, &str)> {
-    let starts = sent.iter().filter_map(|(to, message)| match message {
-        Message::Start(start) => Some((RecordId::schedule_of_run(&start.id)?, to.as_str())),
-        _ => None,
-    });
-    starts.collect()
+    sent.iter()
+        .filter_map(|(to, message)| match message {
+            Message::Start(start) => Some((RecordId::schedule_of_run(&start.id)?, to.as_str())),
+            _ => None,
+        })
+        .collect()
 }
 
 impl Term {

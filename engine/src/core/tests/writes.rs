@@ -38,11 +38,15 @@ impl Term {
 
     /// Returns the schedules whose success is recorded by nonce.
     fn recorded_by_nonce(&self) -> Vec<&str> {
-        let ids = self.others.iter().filter_map(|action| match action {
-            Action::RecordSuccess(success) => RecordId::schedule_of_run(&success.id),
-            _ => None,
-        });
-        ids.collect::<BTreeSet<_>>().into_iter().collect()
+        self.others
+            .iter()
+            .filter_map(|action| match action {
+                Action::RecordSuccess(success) => RecordId::schedule_of_run(&success.id),
+                _ => None,
+            })
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect()
     }
 }
 

@@ -149,11 +149,10 @@ pub async fn templates(
 
 /// Returns the labels by which a workload selects its pods, each as `name=value`.
 pub(super) fn match_labels(live: &LiveWorkload) -> Vec<String> {
-    let labels = live.0["spec"]["selector"]["matchLabels"]
+    live.0["spec"]["selector"]["matchLabels"]
         .as_object()
         .into_iter()
-        .flatten();
-    labels
+        .flatten()
         .filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)))
         .collect()
 }

@@ -34,8 +34,9 @@ pub async fn read(
             && !live.refuses_injection()
             && may_have_ungated_pods(live, reference.kind)
         {
-            let listed = list(client, &validated.identity.namespace, reference.kind, live).await;
-            let listed = listed.map_err(|source| Error::ListPods(Box::new(source)))?;
+            let listed = list(client, &validated.identity.namespace, reference.kind, live)
+                .await
+                .map_err(|source| Error::ListPods(Box::new(source)))?;
             all.insert(reference.clone(), listed);
         }
     }
@@ -56,8 +57,10 @@ async fn list(
     let mut labels = revisions::match_labels(live);
     labels.push(format!("!{CLUSTER_LABEL}"));
     let selector = ListParams::default().labels(&labels.join(","));
-    let pods = Api::<Pod>::namespaced(client.clone(), namespace);
-    let pods = pods.list(&selector).await?.items;
+    let pods = Api::<Pod>::namespaced(client.clone(), namespace)
+        .list(&selector)
+        .await?
+        .items;
     let mut found = Vec::new();
     if pods.is_empty() {
         return Ok(found);

@@ -63,8 +63,8 @@ pub(super) fn know_startups(observed: &ObservedState) -> bool {
 
 /// Returns whether an agent names a leader that has neither answered nor failed to answer.
 pub(super) fn awaits_leader(observed: &ObservedState) -> bool {
-    let elections = answers(observed).filter_map(|(_, status)| status.election.as_ref());
-    let leaders: Vec<_> = elections
+    let leaders: Vec<_> = answers(observed)
+        .filter_map(|(_, status)| status.election.as_ref())
         .filter_map(|election| election.leader.as_ref())
         .collect();
     expected(observed)
@@ -78,8 +78,10 @@ pub(super) fn findings(observed: &ObservedState, needs_leader: bool) -> Vec<Find
     let mut problems: BTreeMap<&Problem, Vec<&AgentPod>> = BTreeMap::new();
     for (pod, status) in answers(observed) {
         // During a move, agents still use the former masters. They report problems of the new ones only in `next`.
-        let next = status.election.iter().flat_map(|election| &election.next);
-        let next = next
+        let next = status
+            .election
+            .iter()
+            .flat_map(|election| &election.next)
             .flat_map(|next| &next.masters)
             .filter_map(|master| master.problem.as_ref());
         // An agent up to release 0.3.0 tries the new masters even if only new pods have their Secret.

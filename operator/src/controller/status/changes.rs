@@ -92,8 +92,12 @@ fn first_pod(revision: &ObservedRevision, observed: &ObservedState) -> Option<Ti
 }
 
 fn images(revision: &ObservedRevision) -> String {
-    let images = revision.containers.iter().map(|(_, image)| image.as_str());
-    images.collect::<Vec<_>>().join(", ")
+    revision
+        .containers
+        .iter()
+        .map(|(_, image)| image.as_str())
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// Limits the list. The newest deploy of a workload stays, or it would be recorded again.

@@ -245,20 +245,24 @@ pub(super) fn replace_conditions(
     now: Timestamp,
 ) {
     let now = whole_seconds(now);
-    let dated = drafts.into_iter().map(|draft| {
-        let mut old = before.into_iter().flat_map(|before| &before.conditions);
-        let old = old.find(|old| old.type_ == draft.type_ && old.status == draft.status);
-        Condition {
-            type_: draft.type_.to_owned(),
-            status: draft.status.as_str().to_owned(),
-            reason: draft.reason,
-            message: draft.message,
-            observed_generation: Some(identity.generation),
-            last_transition_time: old
-                .map_or_else(|| now.clone(), |old| old.last_transition_time.clone()),
-        }
-    });
-    let mut conditions: Vec<_> = dated.collect();
+    let mut conditions: Vec<_> = drafts
+        .into_iter()
+        .map(|draft| {
+            let old = before
+                .into_iter()
+                .flat_map(|before| &before.conditions)
+                .find(|old| old.type_ == draft.type_ && old.status == draft.status);
+            Condition {
+                type_: draft.type_.to_owned(),
+                status: draft.status.as_str().to_owned(),
+                reason: draft.reason,
+                message: draft.message,
+                observed_generation: Some(identity.generation),
+                last_transition_time: old
+                    .map_or_else(|| now.clone(), |old| old.last_transition_time.clone()),
+            }
+        })
+        .collect();
     let is_summary = |type_: &str| matches!(type_, "Ready" | "Reconciling" | "Stalled");
     let kept: Vec<_> = std::mem::take(&mut status.conditions)
         .into_iter()

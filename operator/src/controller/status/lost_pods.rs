@@ -10,14 +10,17 @@ use cabloy_crds::diagnosis::Finding;
 
 /// Returns a problem for each such pod that leads or has an open run.
 pub(super) fn findings(observed: &ObservedState) -> impl Iterator<Item = Finding> {
-    let overdue = observed.pods.iter().filter(|pod| pod.is_overdue);
-    overdue.filter_map(|pod| {
-        let work = work_of(pod, observed)?;
-        let lost = pod.as_lost();
-        let advice = lost.advice(&pod.namespace);
-        let message = format!("{lost} should have ended, but {work}; {advice}");
-        Some(Finding::new(ProblemKind::PodLost, message))
-    })
+    observed
+        .pods
+        .iter()
+        .filter(|pod| pod.is_overdue)
+        .filter_map(|pod| {
+            let work = work_of(pod, observed)?;
+            let lost = pod.as_lost();
+            let advice = lost.advice(&pod.namespace);
+            let message = format!("{lost} should have ended, but {work}; {advice}");
+            Some(Finding::new(ProblemKind::PodLost, message))
+        })
 }
 
 fn work_of(pod: &AgentPod, observed: &ObservedState) -> Option<&'static str> {

@@ -91,11 +91,10 @@ fn addresses(set: &MasterSet) -> impl Iterator<Item = String> + '_ {
 }
 
 fn waits_for_masters(observed: &ObservedState, newest: &MasterSet) -> String {
-    let elections = observed
+    let mut next: Vec<_> = observed
         .reports
         .values()
-        .filter_map(|report| report.status()?.election.as_ref());
-    let mut next: Vec<_> = elections
+        .filter_map(|report| report.status()?.election.as_ref())
         .filter_map(|election| election.next.as_ref())
         .filter(|next| next.epoch == newest.epoch)
         .collect();

@@ -35,10 +35,11 @@ pub(super) fn role_moves(
     // A move from an unused server only corrects a typing error. It stays hidden, unless an agent finds jobs there.
     let has_jobs =
         |role_move| progress(observed, role_move).is_some_and(|progress| progress.left > 0);
-    let moves = moves
+    moves
         .iter()
-        .filter(|role_move| !role_move.unused || has_jobs(*role_move));
-    moves.map(report).unzip()
+        .filter(|role_move| !role_move.unused || has_jobs(*role_move))
+        .map(report)
+        .unzip()
 }
 
 /// Returns the finding about the election. It keeps people from switching off the former masters.

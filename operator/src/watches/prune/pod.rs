@@ -85,16 +85,18 @@ fn pruned_status(status: PodStatus) -> PodStatus {
 }
 
 fn pruned_containers(containers: Vec<ContainerStatus>) -> Vec<ContainerStatus> {
-    let pruned = containers.into_iter().map(|container| ContainerStatus {
-        name: container.name,
-        ready: container.ready,
-        restart_count: container.restart_count,
-        image_id: container.image_id,
-        state: container.state,
-        last_state: container.last_state,
-        ..ContainerStatus::default()
-    });
-    pruned.collect()
+    containers
+        .into_iter()
+        .map(|container| ContainerStatus {
+            name: container.name,
+            ready: container.ready,
+            restart_count: container.restart_count,
+            image_id: container.image_id,
+            state: container.state,
+            last_state: container.last_state,
+            ..ContainerStatus::default()
+        })
+        .collect()
 }
 
 #[cfg(test)]

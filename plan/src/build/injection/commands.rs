@@ -75,11 +75,12 @@ fn checked_time(probe: &Value, validated: &ValidatedCluster) -> Result<i64, Bloc
     // The first probe comes at once.
     let seconds = delay + period * (failures - 1);
 
-    let tasks = validated
+    let timeouts_ms: u64 = validated
         .startups
         .iter()
-        .filter(|task| task.target.runs_before_boot());
-    let timeouts_ms: u64 = tasks.map(|task| task.timeout_ms).sum();
+        .filter(|task| task.target.runs_before_boot())
+        .map(|task| task.timeout_ms)
+        .sum();
     let needed = timeouts_ms.div_ceil(1_000).cast_signed() + OVERHEAD_SECONDS;
     if seconds >= needed {
         return Ok(seconds);

@@ -123,11 +123,10 @@ fn emptied_list(live: &LiveWorkload, observed: &ObservedState) -> Option<String>
 }
 
 fn has_node_options(live: &LiveWorkload, container: &str) -> bool {
-    let apps = live
-        .containers()
+    live.containers()
         .iter()
-        .filter(|app| app["name"] == container);
-    apps.filter_map(|app| app["env"].as_array())
+        .filter(|app| app["name"] == container)
+        .filter_map(|app| app["env"].as_array())
         .flatten()
         .any(|variable| variable["name"] == "NODE_OPTIONS")
 }

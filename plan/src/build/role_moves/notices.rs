@@ -106,9 +106,10 @@ fn other_jobs(details: &MoveDetails) -> String {
             details.renamed,
             "jobs got a new ID, because theirs was taken",
         ),
-    ];
-    let parts = parts.iter().filter(|(count, _)| *count > 0);
-    let parts = parts.map(|(count, text)| format!("; {count} {text}"));
+    ]
+    .into_iter()
+    .filter(|(count, _)| *count > 0)
+    .map(|(count, text)| format!("; {count} {text}"));
     let none = (stay == 0).then(|| "; none stays".to_owned());
     none.into_iter().chain(parts).collect()
 }

@@ -169,8 +169,12 @@ impl Planner<'_> {
             return Some(Obstacle::OldServerRefuses(reason.clone()));
         }
 
-        let mut open = self.next.state.open.iter();
-        let open = open.find(|open| register.is_of(open))?;
+        let open = self
+            .next
+            .state
+            .open
+            .iter()
+            .find(|open| register.is_of(open))?;
         let reports = SwitchoverReports::of(self.observed, open);
         match reports.old_server_refusal() {
             Some(reason) => Some(Obstacle::OldServerRefuses(reason)),

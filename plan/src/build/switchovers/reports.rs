@@ -18,8 +18,11 @@ impl<'a> SwitchoverReports<'a> {
     /// Collects the reports from the last answers of the agents.
     #[must_use]
     pub fn of(observed: &'a ObservedState, switchover: &Switchover) -> Self {
-        let answers = observed.reports.values().filter_map(PollResult::status);
-        let reports = answers.flat_map(|status| &status.switchovers);
+        let reports = observed
+            .reports
+            .values()
+            .filter_map(PollResult::status)
+            .flat_map(|status| &status.switchovers);
         Self(
             reports
                 .filter(|report| report.id == switchover.id)
@@ -98,11 +101,10 @@ impl<'a> SwitchoverReports<'a> {
     /// Returns the longest outage of the old server that any agent reports.
     #[must_use]
     pub fn longest_old_server_outage(&self) -> Option<&'a Outage> {
-        let outages = self
-            .0
+        self.0
             .iter()
-            .filter_map(|report| report.old_server_outage.as_ref());
-        outages.max_by_key(|outage| outage.seconds)
+            .filter_map(|report| report.old_server_outage.as_ref())
+            .max_by_key(|outage| outage.seconds)
     }
 
     /// Returns the outage of the new server, if no agent reaches it.

@@ -251,11 +251,11 @@ impl TestCluster {
 
     /// Returns the node of each such command so far.
     pub(super) fn sent_to(&self, filter: Filter) -> Vec<NodeId> {
-        let selected = self
-            .sent
+        self.sent
             .iter()
-            .filter(|(node, request)| filter(*node, request));
-        selected.map(|(node, _)| *node).collect()
+            .filter(|(node, request)| filter(*node, request))
+            .map(|(node, _)| *node)
+            .collect()
     }
 
     pub(super) fn lock_owner(&mut self, node: NodeId) -> Option<Owner> {

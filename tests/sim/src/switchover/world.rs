@@ -221,8 +221,10 @@ impl World {
     }
 
     pub(super) fn reads_are_current(&self, rules: Rules) -> bool {
-        let processes = self.pods.iter().flatten().filter_map(|pod| pod.process);
-        processes
+        self.pods
+            .iter()
+            .flatten()
+            .filter_map(|pod| pod.process)
             .filter_map(|process| process.destination(rules))
             .all(|server| self.data.is_current(server))
     }

@@ -17,11 +17,10 @@ const LIBRARY: &str = "faketime/libfaketimeMT.so.1";
 /// # Errors
 /// It is not installed.
 pub fn library() -> Result<PathBuf, Unavailable> {
-    let folders = fs::read_dir(LIBRARIES)
+    fs::read_dir(LIBRARIES)
         .into_iter()
         .flatten()
-        .filter_map(Result::ok);
-    folders
+        .filter_map(Result::ok)
         .map(|folder| folder.path().join(LIBRARY))
         .find(|path| path.exists())
         .ok_or_else(|| {

@@ -185,8 +185,11 @@ async fn until_started(shop: &mut Shop, pod: &str, times: usize) -> Result<()> {
 async fn delete_until_restored(shop: &mut Shop, name: &str) -> Result<()> {
     // Either agent may lead.
     let restored = |shop: &Shop| {
-        let guards = shop.agents().filter_map(|agent| agent.guard.as_ref());
-        guards.map(|guard| guard.restored).max().unwrap_or_default()
+        shop.agents()
+            .filter_map(|agent| agent.guard.as_ref())
+            .map(|guard| guard.restored)
+            .max()
+            .unwrap_or_default()
     };
     let before = restored(shop);
     shop.until("a deleted schedule to be restored", |shop| {

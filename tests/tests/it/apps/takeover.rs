@@ -107,16 +107,15 @@ async fn removed(agent: &Agent) -> f64 {
 
 /// Returns the ticks that agents have called for a tenant.
 fn called_ticks(shop: &Shop, tenant: &str) -> Vec<i64> {
-    let ticks = shop
-        .app
+    shop.app
         .runs("night")
         .into_iter()
         .filter(|run| run.more["tenant"] == tenant)
         .filter_map(|run| {
             let (_, tick) = run.more.get("key")?.as_str()?.rsplit_once('@')?;
             Some(tick.parse::<Timestamp>().unwrap().as_millisecond())
-        });
-    ticks.collect()
+        })
+        .collect()
 }
 
 async fn until_more_ticks(

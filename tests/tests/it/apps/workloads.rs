@@ -36,8 +36,10 @@ async fn deploy_pause_scale_and_undo<A: App>(
     let mut shop = cabloy_tests::shop::Shop::apply(app, &spec)?;
     let roll_out = async |shop: &mut cabloy_tests::shop::Shop<A>| {
         shop.roll_out().await?;
-        let revisions = shop.pods.iter().map(|pod| &pod.revision);
-        let mut pods: Vec<_> = revisions
+        let mut pods: Vec<_> = shop
+            .pods
+            .iter()
+            .map(|pod| &pod.revision)
             .map(|revision| format!("{} {}", revision.workload, revision.release.tag))
             .collect();
         pods.sort();

@@ -86,8 +86,9 @@ async fn a_timeout_waits_for_a_person(stage: &Testbed) {
         .await;
     until("a new pod that waits too", POD, async || {
         let agents = stage.agents().await;
-        let waiting = agents.iter().filter(|agent| !agent.ready);
-        let waits = waiting
+        let waits = agents
+            .iter()
+            .filter(|agent| !agent.ready)
             .flat_map(|agent| &agent.startups)
             .all(|task| task.timed_out);
         let is_replaced = !log(stage).await.contains("migrating to 2");

@@ -56,8 +56,9 @@ pub(super) async fn assert_places(stage: &Testbed, replicas: usize, places: &Pla
                             .insert(pod);
                     }
                 }
-                let here = places.values().filter(|(on, ..)| *on == server);
-                let wanted: BTreeMap<_, _> = here
+                let wanted: BTreeMap<_, _> = places
+                    .values()
+                    .filter(|(on, ..)| *on == server)
                     .map(|(_, db, by)| ((user(by), *db), pods.clone()))
                     .collect();
                 if seen != wanted {

@@ -29,8 +29,8 @@ fn page(ending: &str) -> String {
 }
 
 fn code_blocks(text: &str) -> Vec<&str> {
-    let blocks = text.split("```sh\n").skip(1);
-    blocks
+    text.split("```sh\n")
+        .skip(1)
         .map(|rest| rest.split_once("```").unwrap().0)
         .collect()
 }
@@ -85,8 +85,11 @@ impl<'a> User<'a> {
 
     /// Runs the first step, which must find this version and the registry. Then runs the steps with these headings.
     pub(super) async fn follow(&self, version: &str, headings: &[&str]) {
-        let steps = ["1. Find your release"].iter().chain(headings);
-        let script: String = steps.map(|heading| commands(heading)).collect();
+        let script: String = ["1. Find your release"]
+            .iter()
+            .chain(headings)
+            .map(|heading| commands(heading))
+            .collect();
         let output = self.shell(&script).await;
         let found = format!("version {version}, registry {REGISTRY},");
         assert!(output.starts_with(&found), "{output}");

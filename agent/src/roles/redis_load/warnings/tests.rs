@@ -65,10 +65,11 @@ impl Server {
             let failure = self.failure.clone();
             problems = (self.advisor).advise(&mut load, counters, failure, &self.app, self.now);
         }
-        let lines = problems
+        problems
             .iter()
-            .map(|problem| format!("{} {}", problem.reason, problem.message));
-        lines.collect::<Vec<_>>().join("\n")
+            .map(|problem| format!("{} {}", problem.reason, problem.message))
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     fn warnings(&mut self) -> String {

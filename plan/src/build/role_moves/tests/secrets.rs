@@ -14,8 +14,10 @@ impl World {
     /// Returns the files of the masters, oldest set first.
     fn files_of_masters(&self) -> Vec<String> {
         let sets = &self.observed.agent_file.as_ref().unwrap().election.sets;
-        let masters = sets.iter().flat_map(|set| &set.masters);
-        masters.flat_map(RedisClient::files).collect()
+        sets.iter()
+            .flat_map(|set| &set.masters)
+            .flat_map(RedisClient::files)
+            .collect()
     }
 }
 

@@ -77,8 +77,10 @@ impl World {
 
     /// Returns for each client what happens to its keys.
     fn keys(&self) -> Vec<String> {
-        let clients = self.all_open().iter().flat_map(|open| &open.clients);
-        let mut keys: Vec<_> = clients
+        let mut keys: Vec<_> = self
+            .all_open()
+            .iter()
+            .flat_map(|open| &open.clients)
             .map(|client| {
                 let copied = client.copied.iter().map(|prefix| format!(" +{prefix}"));
                 let emptied = client.emptied.iter().map(|prefix| format!(" -{prefix}"));
@@ -239,8 +241,13 @@ fn another_edit_waits_for_the_withdrawal_or_the_commit() {
         // A late report of another incarnation says nothing about this permit.
         world.agents_see(|progress| progress.incarnation = Some("zero".into()));
         assert_eq!(world.open().stage, Stage::Withdrawing("one".into()));
-        let borrowed = world.planned.switchovers.borrowed.iter();
-        let borrowed: Vec<_> = borrowed.map(RedisClient::server).collect();
+        let borrowed: Vec<_> = world
+            .planned
+            .switchovers
+            .borrowed
+            .iter()
+            .map(RedisClient::server)
+            .collect();
         assert_eq!(borrowed, ["a:6379/0", "b:6379/0"]);
 
         world.agents_see(|progress| {

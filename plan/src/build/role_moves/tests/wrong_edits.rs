@@ -329,12 +329,13 @@ fn without_a_ready_pod_an_edit_blocks_nothing_and_its_server_counts_as_unused() 
     world.start();
     world.reconcile();
     world.edit_field("/redis/host", json!("b"));
-    let jobs = world
+    let unused: Vec<_> = world
         .planned
         .open
         .iter()
-        .filter(|open| open.role == "queue");
-    let unused: Vec<_> = jobs.map(|open| (open.from.server(), open.unused)).collect();
+        .filter(|open| open.role == "queue")
+        .map(|open| (open.from.server(), open.unused))
+        .collect();
     assert_eq!(
         unused,
         [("a:6379/0".into(), false), ("typo:6379/0".into(), true)]

@@ -73,10 +73,10 @@ fn ticks(
     to: Timestamp,
 ) -> impl Iterator<Item = (String, Timestamp)> {
     let every = i128::from(schedule.every_ms.unwrap_or(1)) * 1_000_000;
-    let all = (0..=to.as_nanosecond() / every)
+    (0..=to.as_nanosecond() / every)
         .rev()
-        .map(move |index| time(index * every));
-    all.take_while(move |tick| *tick >= from)
+        .map(move |index| time(index * every))
+        .take_while(move |tick| *tick >= from)
         .map(|tick| (schedule.name.clone(), tick))
 }
 

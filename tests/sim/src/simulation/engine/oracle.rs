@@ -191,8 +191,9 @@ impl RunOracle {
 
     /// Marks attempts whose results need no report.
     pub(super) fn are_unreported(&mut self, nonces: &BTreeSet<String>) {
-        let attempts = self.runs.values_mut().flat_map(|run| &mut run.attempts);
-        attempts
+        self.runs
+            .values_mut()
+            .flat_map(|run| &mut run.attempts)
             .filter(|attempt| nonces.contains(&attempt.nonce))
             .for_each(|attempt| attempt.calm = false);
     }
@@ -268,11 +269,9 @@ impl RunOracle {
 
     /// Returns the tasks and revisions that are recorded as done.
     pub(super) fn startups_done(&self) -> Vec<(String, String)> {
-        let parts = self
-            .done
+        self.done
             .iter()
-            .filter_map(|id| id.strip_prefix("u/")?.split_once('/'));
-        parts
+            .filter_map(|id| id.strip_prefix("u/")?.split_once('/'))
             .map(|(task, revision)| (task.to_owned(), revision.to_owned()))
             .collect()
     }
@@ -326,8 +325,11 @@ impl Simulation {
     /// Returns the median that the nodes' clocks would have without these jumps.
     fn median_without(&self, set_backs: &[SetBack]) -> i128 {
         self.median_with_offsets(|node| {
-            let own = set_backs.iter().filter(|set_back| set_back.node == node);
-            own.map(|set_back| i128::from(set_back.by)).sum()
+            set_backs
+                .iter()
+                .filter(|set_back| set_back.node == node)
+                .map(|set_back| i128::from(set_back.by))
+                .sum()
         })
     }
 
@@ -444,14 +446,14 @@ impl Simulation {
     ) -> Result<(), Violation> {
         let CallRequest { kind, name, .. } = start;
         let nonce = &start.attempt.nonce;
-        let claimer = self
+        let caller = self
             .run_oracle
             .senders
             .get(nonce)
-            .filter(|_| any_pod::ticket(nonce).is_some());
-        let caller = claimer.map_or((pod, self.pods[pod].process), |(pod, process, _)| {
-            (*pod, *process)
-        });
+            .filter(|_| any_pod::ticket(nonce).is_some())
+            .map_or((pod, self.pods[pod].process), |(pod, process, _)| {
+                (*pod, *process)
+            });
         if *self.run_oracle.callers.entry(token).or_insert(caller) != caller {
             return broken(
                 Invariant::OneCaller,
@@ -590,15 +592,13 @@ impl Simulation {
         {
             return Ok(());
         }
-        let runs = self
+        let busy: Vec<_> = self
             .run_oracle
             .runs
             .iter()
-            .filter(|(id, run)| **id != start.id && run.edited != Edits::TakenOut);
-        let others = runs.filter(
+            .filter(|(id, run)| **id != start.id && run.edited != Edits::TakenOut).filter(
             |(id, _)| matches!(RecordId::parse_run(id), Some((of, RunKey::Tick(_))) if of == name),
-        );
-        let busy: Vec<_> = others
+        )
             .flat_map(|(id, run)| run.attempts.iter().map(move |attempt| (id, attempt)))
             .filter(|(_, attempt)| attempt.runs)
             .map(|(id, attempt)| (id.clone(), attempt.deadline))

@@ -178,8 +178,11 @@ impl Releases {
     fn newer_than(&self, release: u64) -> impl Iterator<Item = u64> {
         let last = self.deploys.iter().rposition(|other| *other == release);
         let (before, after) = self.deploys.split_at(last.unwrap_or_default());
-        let newer = after.iter().skip(1).copied();
-        newer.filter(|other| !before.contains(other))
+        after
+            .iter()
+            .skip(1)
+            .copied()
+            .filter(|other| !before.contains(other))
     }
 }
 
