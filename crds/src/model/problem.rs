@@ -363,6 +363,7 @@ problems! {
         RedisNotChecked: Hint, Redis, Operator, None, None, [LikelyCause];
         /// An edit will restart the pods, and waits because one of them migrates. It waits for a startup task until the
         /// `timeout` of its attempt, and for a step of `fileVersion` at most `progressDeadlineSeconds` of the workload.
+        /// The first pod of a new image gets two minutes to begin.
         ///
         /// Wait. If the migration hangs, and the edit would repair that, delete the pod that the message names.
         AwaitingMigration: Transient, Pods, Operator, ClusterNotReady, None, [Progress, OwnTimes];

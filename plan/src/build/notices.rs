@@ -185,9 +185,20 @@ impl WorkloadNotice {
     #[must_use]
     pub fn migration_message(&self) -> Option<String> {
         match self {
-            Self::AwaitsMigration(OpenMigration { pod, deadline }) => Some(format!(
-                "its restart waits while pod {pod} migrates, at most until {deadline:.0}"
-            )),
+            Self::AwaitsMigration(OpenMigration {
+                pod,
+                has_begun,
+                deadline,
+            }) => {
+                let activity = if *has_begun {
+                    "migrates"
+                } else {
+                    "starts and may migrate"
+                };
+                Some(format!(
+                    "its restart waits while pod {pod} {activity}, at most until {deadline:.0}"
+                ))
+            }
             Self::ContainerNotGated(container) => Some(format!(
                 "its container {container} has the app's image, but does not wait for startup \
                  tasks: if it takes jobs or uses the database, move it to a Deployment of its own, \

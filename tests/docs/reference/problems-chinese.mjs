@@ -15,7 +15,7 @@ export const LONGER_ADVICE = {
   RedisNotChecked: '请留意新 Pod 能否就绪。如果提示信息提到注解 `cabloy.io/skip-redis-test`，现在可以删除它。',
   RolloutPending: '`rollout.onRedisChange` 是 Manual，所以 Pod 仍在使用旧配置。可以重启 Pod 时，请把它改为 `Restart`。',
   StartupFailed: '如果命令已超时，请先等数据库执行完该语句；如果它已提交，请在迁移工具中把它标记为已执行。如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 `cabloy run startup/NAME`。',
-  AwaitingMigration: '对启动任务，重启最多等到这次尝试的 `timeout`；对 `fileVersion` 的步骤，最多等待工作负载的 `progressDeadlineSeconds`。如果迁移卡住了，而这次修改正是为了修复它，请删除提示中的 Pod。',
+  AwaitingMigration: '对启动任务，重启最多等到这次尝试的 `timeout`；对 `fileVersion` 的步骤，最多等待工作负载的 `progressDeadlineSeconds`。新镜像的第一个 Pod 有两分钟时间来开始迁移。如果迁移卡住了，而这次修改正是为了修复它，请删除提示中的 Pod。',
   StartupProbeTooShort: 'Operator 不会修改这个工作负载。请按提示信息中的数值设置 `failureThreshold`，或缩短该启动任务的 `timeout`。',
   StartupBypassed: `${STAYS_AN_HOUR}请在应用日志中查找失败的请求，并重试失败的作业。`,
   SuspensionLost: `${STAYS_AN_HOUR}如果任务仍不应执行，请再次运行 \`cabloy suspend NAME\`。发布时不要使用 \`kubectl replace --force\`。`,

@@ -4,37 +4,136 @@
 //! resource, and that stops the first new pod. MySQL does not roll back changes of tables, so a step that is cut off
 //! fails in each later pod.
 
+use cabloy_crds::agent_config::{CommandsFile, Target};
 use cabloy_crds::agent_status::{AgentStatus, StartupState};
+use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::resource::Framework;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::{former, observed::ObservedState, pod::AgentPod, workload::LiveWorkload};
+use crate::build::boot_config_map::stored_commands;
+use crate::{
+    former,
+    observed::{ObservedState, PollResult},
+    pod::AgentPod,
+    validate::{ValidatedCluster, has_revision_tasks},
+    workload::LiveWorkload,
+};
 
 /// Longest wait for a step of `fileVersion`. The highest `progressDeadlineSeconds` means that there is no deadline.
 const MAX_WAIT: SignedDuration = SignedDuration::from_hours(24);
 
-/// Migration that runs in a pod.
+/// Longest wait for a new pod to begin its migration. The pod may need the edit to start at all.
+const MAX_WAIT_FOR_START: SignedDuration = SignedDuration::from_mins(2);
+
+/// Migration that runs in a pod, or may begin at any moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenMigration {
     /// Name of the pod.
     pub pod: String,
+    /// Whether the pod has reported it.
+    pub has_begun: bool,
     /// Time at which a restart no longer waits for it.
     pub deadline: Timestamp,
 }
 
-/// Returns the migration in a workload's pods for which a restart waits longest.
-pub(super) fn find(live: &LiveWorkload, observed: &ObservedState) -> Option<OpenMigration> {
+/// Returns the migration in a workload's pods for which a restart waits. One that has begun comes first.
+pub(super) fn find(
+    validated: &ValidatedCluster,
+    live: &LiveWorkload,
+    observed: &ObservedState,
+) -> Option<OpenMigration> {
     observed
         .pods_of(live)
         .into_iter()
         .filter(|pod| pod.agent_runs)
         .filter_map(|pod| {
-            let status = observed.reports.get(&pod.uid)?.status()?;
-            let deadline = deadline_of_task(status).max(deadline_of_step(pod, status, live))?;
-            let pod = pod.name.clone();
-            Some(OpenMigration { pod, deadline })
+            let status = observed.reports.get(&pod.uid).and_then(PollResult::status);
+            let running = status.and_then(|status| {
+                deadline_of_task(status).max(deadline_of_step(pod, status, live))
+            });
+            let deadline = match running {
+                Some(deadline) => deadline,
+                None if is_first_of_image(pod, live, observed)
+                    && may_begin(validated, pod, status, observed) =>
+                {
+                    let start = pod.container_starts.values().max().unwrap_or(&pod.created);
+                    start.checked_add(MAX_WAIT_FOR_START).ok()?
+                }
+                None => return None,
+            };
+            Some(OpenMigration {
+                pod: pod.name.clone(),
+                has_begun: running.is_some(),
+                deadline,
+            })
         })
         .filter(|migration| observed.at < migration.deadline)
-        .max_by_key(|migration| migration.deadline)
+        .max_by_key(|migration| (migration.has_begun, migration.deadline))
+}
+
+/// Returns whether the pod's revision brings another image, and has had no ready pod.
+fn is_first_of_image(pod: &AgentPod, live: &LiveWorkload, observed: &ObservedState) -> bool {
+    let has_served = observed
+        .pods
+        .iter()
+        .any(|other| other.revision == pod.revision && other.was_ready);
+    let mut own_and_earlier = observed
+        .revisions
+        .iter()
+        .rev()
+        .filter(|revision| revision.owner == live.uid())
+        .skip_while(|revision| revision.hash != pod.revision);
+    match (own_and_earlier.next(), own_and_earlier.next()) {
+        (Some(own), Some(previous)) => !has_served && own.containers != previous.containers,
+        _ => false,
+    }
+}
+
+/// Returns whether a pod that starts may begin a migration.
+///
+/// It learns of a restart a second or more after its last report. A migration that begins meanwhile would get only the
+/// grace period.
+fn may_begin(
+    validated: &ValidatedCluster,
+    pod: &AgentPod,
+    status: Option<&AgentStatus>,
+    observed: &ObservedState,
+) -> bool {
+    let has_failed = [ProblemKind::StartupFailed, ProblemKind::NativeStartupFailed]
+        .into_iter()
+        .any(|kind| observed.problem(pod, kind).is_some());
+    if has_failed || pod.fault.is_some() {
+        return false;
+    }
+
+    let commands = commands_of(pod, observed);
+    let has_former_commands = validated.startups.iter().any(|task| {
+        matches!(&task.target, Target::Command(command)
+            if commands.of_startup(&task.name) != Some(&command.argv))
+    });
+    let has_file_versions = validated.app.framework != Framework::Generic;
+    if !has_former_commands {
+        return has_file_versions || has_revision_tasks(&validated.startups);
+    }
+
+    // A former command must not get more time to start, and a missing one never ends. So only the boot is awaited.
+    let are_tasks_done = status.is_some_and(|status| {
+        status
+            .startups
+            .iter()
+            .all(|task| task.state == StartupState::Done)
+    });
+    let may_boot = commands.before_boot.is_empty() || are_tasks_done;
+    let has_booted = status.is_some_and(|status| status.app.healthy);
+    has_file_versions && may_boot && !has_booted
+}
+
+fn commands_of(pod: &AgentPod, observed: &ObservedState) -> CommandsFile {
+    pod.boot_config_map
+        .as_ref()
+        .and_then(|name| observed.config_maps.get(name))
+        .and_then(stored_commands)
+        .unwrap_or_default()
 }
 
 /// Returns the deadline of the attempt that this pod makes at a task with `OncePerRevision`.

@@ -90,7 +90,7 @@ pub(super) fn decide(
 
     let is_restart_due = !is_up_to_date && !defers_change && !awaits_test && injected.is_some();
     let awaited_migration = if is_restart_due {
-        open_migration::find(live, observed)
+        open_migration::find(validated, live, observed)
     } else {
         None
     };

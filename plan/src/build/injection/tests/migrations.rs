@@ -97,6 +97,101 @@ fn the_wait_follows_the_progress_deadline_and_ends_when_the_pod_is_deleted() {
     assert_eq!(awaited_until(world, 20), None);
 }
 
+/// Returns a workload with this spec, whose first pod of a new image has started at second 10.
+fn with_starting_pod(spec: &Value, report: &Value) -> World {
+    let mut world = with_report(report);
+    let pods = std::mem::take(&mut world.observed.pods);
+    world.reconcile(&sound(spec));
+    world.observed.pods = pods;
+
+    world.observed.revisions = ["1", "2"]
+        .map(|version| ObservedRevision {
+            owner: "uid-of-web".into(),
+            hash: version.into(),
+            containers: vec![("app".into(), format!("shop:{version}"))],
+            ..ObservedRevision::default()
+        })
+        .into();
+    let pod = &mut world.observed.pods[0];
+    pod.revision = "2".into();
+    pod.boot_config_map = world.live.boot().map(str::to_owned);
+    pod.container_starts = [("app".into(), at(10))].into();
+    world
+}
+
+#[test]
+fn a_restart_waits_two_minutes_for_the_first_pod_of_an_image_to_begin_its_migration() {
+    let starting = || with_starting_pod(&json!({}), &json!({}));
+    assert_eq!(awaited_until(starting(), 20), Some(130));
+    assert_eq!(awaited_until(starting(), 130), None);
+
+    let mut silent = starting();
+    silent.observed.reports.clear();
+    assert_eq!(awaited_until(silent, 20), Some(130));
+
+    let changes: [fn(&mut ObservedState); 5] = [
+        |observed| observed.pods[0].was_ready = true,
+        |observed| observed.pods[0].agent_runs = false,
+        |observed| observed.pods[0].fault = Some("it crashes".into()),
+        |observed| observed.revisions[0].containers[0].1 = "shop:2".into(),
+        |observed| drop(observed.revisions.remove(0)),
+    ];
+    for (index, change) in changes.into_iter().enumerate() {
+        let mut world = starting();
+        change(&mut world.observed);
+        assert_eq!(awaited_until(world, 20), None, "change {index}");
+    }
+
+    let failed = json!({"moreProblems": [{"reason": "NativeStartupFailed", "message": ""}]});
+    assert_eq!(
+        awaited_until(with_starting_pod(&json!({}), &failed), 20),
+        None
+    );
+}
+
+#[test]
+fn a_restart_waits_only_for_a_start_that_can_reach_a_wanted_migration() {
+    let task = |program: &str, after_boot: bool| json!([{"name": "migrate", "afterBoot": after_boot, "target": {"command": [program]}}]);
+    let report = |state: &str, is_healthy: bool| {
+        json!({
+            "startups": [{"name": "migrate", "state": state, "attempt": 0}],
+            "app": {"healthy": is_healthy},
+        })
+    };
+    let (none, pending) = (json!([]), report("Pending", false));
+    let [first, edited, later, edited_later] = [
+        task("knex", false),
+        task("typeorm", false),
+        task("knex", true),
+        task("typeorm", true),
+    ];
+    for (framework, before, after, report, waits) in [
+        ("generic", &none, &none, &json!({}), false),
+        ("generic", &first, &first, &pending, true),
+        ("generic", &first, &edited, &pending, false),
+        ("generic", &none, &first, &pending, false),
+        ("vona", &later, &later, &report("Pending", true), true),
+        ("vona", &first, &edited, &pending, false),
+        ("vona", &first, &edited, &report("Done", false), true),
+        ("vona", &later, &edited_later, &pending, true),
+        ("vona", &none, &later, &pending, true),
+        ("vona", &none, &later, &report("Pending", true), false),
+    ] {
+        let spec = |startups: &Value, pause: &str| {
+            let app = json!({"name": "shop", "framework": framework, "drain": {"pause": pause}});
+            json!({"app": app, "startups": startups})
+        };
+        let mut world = with_starting_pod(&spec(before, "5s"), report);
+        let template = world.template().clone();
+        world.reconcile(&sound(&spec(after, "7s")));
+        assert_eq!(
+            *world.template() == template,
+            waits,
+            "{framework}: {before} becomes {after}, {report}"
+        );
+    }
+}
+
 #[test]
 fn a_second_container_of_the_app_and_recreate_get_notices_only_with_a_migration() {
     let container = |name: &str, image: &str| json!({"name": name, "image": image});
