@@ -232,6 +232,8 @@ impl Collector<'_> {
         let mut facts = Vec::new();
         if let Some(error) = &pod.app_error
             && !is_reported(ProblemKind::AppUnhealthy, None)
+            // The error of a pod that migrates is the progress of that.
+            && !is_reported(ProblemKind::NativeStartupRunning, None)
         {
             facts.push(note(fill(self.texts.app_is_unhealthy, &[error])));
         }
@@ -345,6 +347,7 @@ mod tests {
         let app = app.as_str();
         for (kind, path, message, expected) in [
             (ProblemKind::AppUnhealthy, None, "reworded", &[file][..]),
+            (ProblemKind::NativeStartupRunning, None, "", &[file]),
             (
                 ProblemKind::MissingFile,
                 Some("queue.json"),

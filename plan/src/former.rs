@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::json::items_of;
 use cabloy_crds::{
     agent_config::{ClientEndpoint, Endpoint, Schedule},
-    agent_status::{AgentStatus, Problem, ScheduleStatus},
+    agent_status::{AgentStatus, BootState, Problem, ScheduleStatus},
     former::{is_before_alpha_3, is_format_1},
     names::BOOT_FILE,
     object_names::CLAIMED_BY,
@@ -115,6 +115,15 @@ pub(crate) fn reports_migration(status: &AgentStatus) -> bool {
             .starts_with("the app has been running startup a-version:")
     };
     status.version == "0.5.0" && status.more_problems.iter().any(migrates)
+}
+
+/// Returns the progress of the app's start. Agents up to 0.5.0 report only its health.
+pub(crate) fn boot_state(status: &AgentStatus) -> BootState {
+    match status.boot {
+        Some(state) => state,
+        None if status.app.healthy => BootState::Done,
+        None => BootState::Starting,
+    }
 }
 
 /// Returns whether the last results show the end of a request. Leaders before 0.2.0 report nothing else.

@@ -66,6 +66,7 @@ impl Overview {
 
         let moves = config.loaded.iter().flat_map(|loaded| &loaded.file.moves);
         let ready_since = self.ready_since();
+        let boot = self.pod.processes.borrow().boot_state(app.healthy);
         let mut status = AgentStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             cluster: config
@@ -99,6 +100,7 @@ impl Overview {
             removed_runs,
             startups: board.startups.clone(),
             migrating_since: self.pod.processes.borrow().migrating_since(),
+            boot: Some(boot),
             awaits,
             queues_with_failures: queues.with_failures(),
             stalling_jobs: queues.stalling_jobs(),

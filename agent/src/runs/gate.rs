@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::Problem;
+use cabloy_crds::agent_status::{BootState, Problem};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::core::CallRequest;
 use cabloy_engine::gate::StartupGate;
@@ -172,11 +172,10 @@ pub(crate) async fn watch_gate(
 
 fn observe_capabilities(pod: &Pod) -> Capabilities {
     let app = pod.app.borrow().clone();
-    // Vona passes its health check before the startups of its tenants have finished.
-    let is_in_startups = pod.processes.borrow().are_ready() == Some(false);
+    let boot = pod.processes.borrow().boot_state(app.healthy);
     Capabilities {
         takes_calls: takes_calls(&app),
-        has_booted: app.healthy && !is_in_startups,
+        has_booted: boot == BootState::Done,
         has_runner: pod.commands.is_connected(),
         command_slots: pod.commands.slots(),
     }

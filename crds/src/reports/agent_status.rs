@@ -71,6 +71,8 @@ pub struct AgentStatus {
     pub startups: Vec<StartupStatus>,
     /// Start of the migration by `fileVersion` that the app runs in this pod. Agents up to 0.5.0 leave it out.
     pub migrating_since: Option<Timestamp>,
+    /// Progress of the app's own start. Agents up to 0.5.0 leave it out.
+    pub boot: Option<BootState>,
     /// Pods for whose attempts the leader waits, because they may still run.
     #[serde(default)]
     pub awaits: BTreeSet<AwaitedPod>,
@@ -263,6 +265,17 @@ pub struct AppStatus {
     /// Whether the app has passed a check since the agent started.
     #[serde(skip)]
     pub was_healthy: bool,
+}
+
+/// Progress of the app's own start, which includes the startups of its framework.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BootState {
+    /// The app does not answer yet, or its startups have not finished.
+    Starting,
+    /// The app answers, and its startups have finished.
+    Done,
+    /// A startup has failed, and keeps the pod unready.
+    Failed,
 }
 
 /// Kind of a failed health check.

@@ -167,6 +167,26 @@ mod tests {
         processes
     }
 
+    #[test]
+    fn an_app_has_booted_when_it_answers_and_its_startups_have_finished() {
+        use cabloy_crds::agent_status::BootState::{Done, Failed, Starting};
+
+        let started = [json!({"started": true})];
+        let starts = [json!({"started": false})];
+        let failure = json!({"startup": "shop:seed", "message": "no", "blocks": true});
+        for (reports, is_healthy, expected) in [
+            (&[][..], false, Starting),
+            (&[], true, Done),
+            (&starts, true, Starting),
+            (&started, false, Starting),
+            (&started, true, Done),
+            (&[json!({"failures": [failure]})], false, Failed),
+        ] {
+            let state = processes(reports).boot_state(is_healthy);
+            assert_eq!(state, expected, "{reports:?} {is_healthy}");
+        }
+    }
+
     fn unhealthy() -> AgentStatus {
         let problems = json!([{"reason": "AppUnhealthy", "message": "refused"}]);
         AgentStatus {

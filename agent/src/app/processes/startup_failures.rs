@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use cabloy_crds::{foreign_text::ForeignText, one_line::one_line};
+use cabloy_crds::{agent_status::BootState, foreign_text::ForeignText, one_line::one_line};
 use serde::{Deserialize, Serialize};
 
 use super::Processes;
@@ -92,6 +92,17 @@ impl Processes {
             .into_iter()
             .find(|failure| failure.blocks)
             .map(|failure| format!("{failure}{}", failure.remedy()))
+    }
+
+    /// Vona passes its health check before the startups of its tenants have finished, so both count.
+    pub(crate) fn boot_state(&self, is_healthy: bool) -> BootState {
+        if self.blocker().is_some() {
+            BootState::Failed
+        } else if is_healthy && self.are_ready() != Some(false) {
+            BootState::Done
+        } else {
+            BootState::Starting
+        }
     }
 
     /// Returns whether the startups let the pod be ready. `None` if no process reports.

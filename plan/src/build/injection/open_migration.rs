@@ -4,16 +4,17 @@
 //! resource, and that stops the first new pod. MySQL does not roll back changes of tables, so a step that is cut off
 //! fails in each later pod.
 
-use cabloy_crds::agent_config::{CommandsFile, Target};
-use cabloy_crds::agent_status::{AgentStatus, StartupState};
+use cabloy_crds::agent_config::{CommandsFile, Startup, Target};
+use cabloy_crds::agent_status::{AgentStatus, BootState, StartupState};
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::resource::Framework;
+use cabloy_crds::resource::{Framework, StartupRun};
+use cabloy_crds::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::build::boot_config_map::stored_commands;
 use crate::{
     former,
-    observed::{ObservedState, PollResult},
+    observed::{ObservedRevision, ObservedState, PollResult},
     pod::AgentPod,
     validate::{ValidatedCluster, has_revision_tasks},
     workload::LiveWorkload,
@@ -71,22 +72,33 @@ pub(super) fn find(
         .max_by_key(|migration| (migration.has_begun, migration.deadline))
 }
 
-/// Returns whether the pod's revision brings another image, and has had no ready pod.
+/// Returns whether the pod has another image than the pods that serve, or than the previous revision if none does.
 fn is_first_of_image(pod: &AgentPod, live: &LiveWorkload, observed: &ObservedState) -> bool {
-    let has_served = observed
-        .pods
-        .iter()
-        .any(|other| other.revision == pod.revision && other.was_ready);
-    let mut own_and_earlier = observed
-        .revisions
-        .iter()
-        .rev()
-        .filter(|revision| revision.owner == live.uid())
-        .skip_while(|revision| revision.hash != pod.revision);
-    match (own_and_earlier.next(), own_and_earlier.next()) {
-        (Some(own), Some(previous)) => !has_served && own.containers != previous.containers,
-        _ => false,
+    let revisions = || {
+        observed
+            .revisions
+            .iter()
+            .filter(|revision| revision.owner == live.uid())
+    };
+    let Some(own) = revisions().rfind(|revision| revision.hash == pod.revision) else {
+        return false;
+    };
+    let has_served = |revision: &&ObservedRevision| {
+        observed
+            .pods
+            .iter()
+            .any(|pod| pod.revision == revision.hash && pod.was_ready)
+    };
+    let mut before: Vec<_> = revisions().filter(has_served).collect();
+    if before.is_empty() {
+        before.extend(
+            revisions().rfind(|other| other.rollout == own.rollout && other.number < own.number),
+        );
     }
+    !before.is_empty()
+        && before
+            .iter()
+            .all(|other| other.containers != own.containers)
 }
 
 /// Returns whether a pod that starts may begin a migration.
@@ -99,33 +111,42 @@ fn may_begin(
     status: Option<&AgentStatus>,
     observed: &ObservedState,
 ) -> bool {
-    let has_failed = [ProblemKind::StartupFailed, ProblemKind::NativeStartupFailed]
-        .into_iter()
-        .any(|kind| observed.problem(pod, kind).is_some());
-    if has_failed || pod.fault.is_some() {
+    let boot = status.map_or(BootState::Starting, former::boot_state);
+    let has_failed_task = observed.problem(pod, ProblemKind::StartupFailed).is_some();
+    if boot == BootState::Failed || has_failed_task || pod.fault.is_some() {
         return false;
     }
 
     let commands = commands_of(pod, observed);
-    let has_former_commands = validated.startups.iter().any(|task| {
-        matches!(&task.target, Target::Command(command)
-            if commands.of_startup(&task.name) != Some(&command.argv))
-    });
+    let is_edited = |task: &Startup| match &task.target {
+        Target::Command(command) => commands.of_startup(&task.name) != Some(&command.argv),
+        _ => false,
+    };
     let has_file_versions = validated.app.framework != Framework::Generic;
-    if !has_former_commands {
+    if !validated.startups.iter().any(is_edited) {
         return has_file_versions || has_revision_tasks(&validated.startups);
     }
 
-    // A former command must not get more time to start, and a missing one never ends. So only the boot is awaited.
-    let are_tasks_done = status.is_some_and(|status| {
+    // The pod has a former command, or lacks a new one and never gets ready. So only what it can do now is awaited.
+    let is_done = |name: &str| {
         status
-            .startups
             .iter()
-            .all(|task| task.state == StartupState::Done)
-    });
-    let may_boot = commands.before_boot.is_empty() || are_tasks_done;
-    let has_booted = status.is_some_and(|status| status.app.healthy);
-    has_file_versions && may_boot && !has_booted
+            .flat_map(|status| &status.startups)
+            .any(|task| task.name == name && task.state == StartupState::Done)
+    };
+    let may_boot = commands
+        .before_boot
+        .iter()
+        .all(|key| is_done(TaskId::parse(key).name()));
+    let may_run = |task: &Startup| {
+        task.run == StartupRun::OncePerRevision
+            && !is_edited(task)
+            && !is_done(&task.name)
+            && task.after.iter().all(|name| is_done(name))
+            && (may_boot || task.target.runs_before_boot())
+    };
+    let may_run_step = has_file_versions && may_boot && boot == BootState::Starting;
+    may_run_step || validated.startups.iter().any(may_run)
 }
 
 fn commands_of(pod: &AgentPod, observed: &ObservedState) -> CommandsFile {

@@ -104,10 +104,11 @@ fn with_starting_pod(spec: &Value, report: &Value) -> World {
     world.reconcile(&sound(spec));
     world.observed.pods = pods;
 
-    world.observed.revisions = ["1", "2"]
+    world.observed.revisions = [1, 2]
         .map(|version| ObservedRevision {
             owner: "uid-of-web".into(),
-            hash: version.into(),
+            hash: version.to_string(),
+            number: version,
             containers: vec![("app".into(), format!("shop:{version}"))],
             ..ObservedRevision::default()
         })
@@ -142,7 +143,7 @@ fn a_restart_waits_two_minutes_for_the_first_pod_of_an_image_to_begin_its_migrat
         assert_eq!(awaited_until(world, 20), None, "change {index}");
     }
 
-    let failed = json!({"moreProblems": [{"reason": "NativeStartupFailed", "message": ""}]});
+    let failed = json!({"boot": "Failed"});
     assert_eq!(
         awaited_until(with_starting_pod(&json!({}), &failed), 20),
         None
@@ -150,36 +151,84 @@ fn a_restart_waits_two_minutes_for_the_first_pod_of_an_image_to_begin_its_migrat
 }
 
 #[test]
+fn an_image_is_new_until_a_pod_has_served_with_it_whatever_revisions_lie_between() {
+    let mut world = with_starting_pod(&json!({}), &json!({}));
+    let revisions = &mut world.observed.revisions;
+    revisions.push(ObservedRevision {
+        hash: "3".into(),
+        number: 3,
+        ..revisions[1].clone()
+    });
+    world.observed.pods[0].revision = "3".into();
+    for (served, expected) in [("1", Some(130)), ("2", None)] {
+        let mut world = world.clone();
+        world.observed.pods.push(AgentPod {
+            revision: served.into(),
+            was_ready: true,
+            ..AgentPod::default()
+        });
+        assert_eq!(awaited_until(world, 20), expected, "{served}");
+    }
+
+    // An Argo Rollout has its own history.
+    let mut world = with_starting_pod(&json!({}), &json!({}));
+    world.observed.revisions[0].rollout = Some("uid-of-rollout".into());
+    assert_eq!(awaited_until(world, 20), None);
+}
+
+#[test]
 fn a_restart_waits_only_for_a_start_that_can_reach_a_wanted_migration() {
-    let task = |program: &str, after_boot: bool| json!([{"name": "migrate", "afterBoot": after_boot, "target": {"command": [program]}}]);
-    let report = |state: &str, is_healthy: bool| {
-        json!({
-            "startups": [{"name": "migrate", "state": state, "attempt": 0}],
-            "app": {"healthy": is_healthy},
-        })
+    let tasks = |names: &str| -> Value {
+        let command = |name: &str, program: &str, after_boot: bool| json!({"name": name, "afterBoot": after_boot, "target": {"command": [program]}});
+        let route = json!({"http": {"path": "/fill"}});
+        names
+            .split_whitespace()
+            .map(|name| match name {
+                "knex" | "typeorm" => command("migrate", name, false),
+                "late-knex" | "late-typeorm" => command("migrate", name, true),
+                "seed" => command("seed", name, false),
+                "route" => json!({"name": "fill", "target": route}),
+                _ => json!({"name": "fill", "after": ["migrate"], "target": route}),
+            })
+            .collect()
     };
-    let (none, pending) = (json!([]), report("Pending", false));
-    let [first, edited, later, edited_later] = [
-        task("knex", false),
-        task("typeorm", false),
-        task("knex", true),
-        task("typeorm", true),
-    ];
+    let report = |state: &str, boot: Option<&str>, is_healthy: bool| {
+        let task = json!({"name": "migrate", "state": state, "attempt": 0});
+        json!({"startups": [task], "boot": boot, "app": {"healthy": is_healthy}})
+    };
+    let pending = report("Pending", Some("Starting"), false);
+    let done = report("Done", Some("Starting"), false);
+    let starts_tenants = report("Pending", Some("Starting"), true);
+    let booted = report("Pending", Some("Done"), true);
+    let [starting_0_5_0, booted_0_5_0] = [false, true].map(|is_up| report("Pending", None, is_up));
     for (framework, before, after, report, waits) in [
-        ("generic", &none, &none, &json!({}), false),
-        ("generic", &first, &first, &pending, true),
-        ("generic", &first, &edited, &pending, false),
-        ("generic", &none, &first, &pending, false),
-        ("vona", &later, &later, &report("Pending", true), true),
-        ("vona", &first, &edited, &pending, false),
-        ("vona", &first, &edited, &report("Done", false), true),
-        ("vona", &later, &edited_later, &pending, true),
-        ("vona", &none, &later, &pending, true),
-        ("vona", &none, &later, &report("Pending", true), false),
+        ("generic", "", "", &pending, false),
+        ("generic", "knex", "knex", &pending, true),
+        ("generic", "knex", "typeorm", &pending, false),
+        ("generic", "", "knex", &pending, false),
+        ("generic", "knex", "knex seed", &pending, true),
+        ("generic", "knex", "knex seed", &done, false),
+        ("generic", "knex route", "typeorm route", &pending, false),
+        ("generic", "knex route", "typeorm route", &done, true),
+        (
+            "generic",
+            "late-knex next",
+            "late-typeorm next",
+            &booted,
+            false,
+        ),
+        ("vona", "late-knex", "late-knex", &booted, true),
+        ("vona", "knex", "typeorm", &pending, false),
+        ("vona", "knex", "typeorm", &done, true),
+        ("vona", "late-knex", "late-typeorm", &pending, true),
+        ("vona", "", "late-knex", &starts_tenants, true),
+        ("vona", "", "late-knex", &booted, false),
+        ("vona", "", "late-knex", &starting_0_5_0, true),
+        ("vona", "", "late-knex", &booted_0_5_0, false),
     ] {
-        let spec = |startups: &Value, pause: &str| {
+        let spec = |names: &str, pause: &str| {
             let app = json!({"name": "shop", "framework": framework, "drain": {"pause": pause}});
-            json!({"app": app, "startups": startups})
+            json!({"app": app, "startups": tasks(names)})
         };
         let mut world = with_starting_pod(&spec(before, "5s"), report);
         let template = world.template().clone();

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use cabloy_crds::agent_status::BootState;
 use cabloy_crds::problem::ProblemKind::{AppUnhealthy, NativeStartupFailed, NativeStartupRunning};
 use cabloy_testkit::{npm, process::child_command};
 use cabloy_tests::shop::App as _;
@@ -68,8 +69,10 @@ async fn neither_an_edit_nor_the_end_of_its_pod_cuts_a_step_off(
 async fn assert_step_runs_for(shop: &mut Shop, pod: &str, time: Duration) -> Result<()> {
     let end = Instant::now() + time;
     shop.until("the step to go on", |shop| {
-        let migrating_since = shop.status(pod).and_then(|status| status.migrating_since);
-        Instant::now() > end && migrating_since.is_some()
+        let is_migrating = shop.status(pod).is_some_and(|status| {
+            status.migrating_since.is_some() && status.boot == Some(BootState::Starting)
+        });
+        Instant::now() > end && is_migrating
     })
     .await
 }
