@@ -332,8 +332,10 @@ kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revision
 
     fn move_redis(&mut self, old_server: OldServer, operation: &mut Operation) {
         let mut lines = Vec::new();
-        // If the only master loses its data, runs may repeat: see docs/operate/backup.md.
-        if old_server == OldServer::Emptied && self.placement.masters == ["default"] {
+        // If the only master loses its data or cannot hand its records over, runs may repeat, and `StateLost` says so
+        // for an hour: see docs/operate/backup.md, and rule M9 of the protocol.
+        let loses_records = matches!(old_server, OldServer::Emptied | OldServer::ReadOnly);
+        if loses_records && self.placement.masters == ["default"] {
             lines.push(self.right_edit("redlock"));
             lines.extend(AWAIT_END.map(str::to_owned));
             lines.push(AWAIT_ELECTION.to_owned());
