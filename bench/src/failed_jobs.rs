@@ -48,8 +48,10 @@ const REQUESTS: u32 = 50;
 
 const FEW: &str = "100 jobs";
 const MANY: &str = "100,000 jobs";
+const FEW_WAITING: &str = "100 waiting jobs";
+const MANY_WAITING: &str = "a million waiting jobs";
 const LIST: &str = "the agent's answer with the list, ms";
-const PAGE: &str = "the agent's answer with the open jobs, of 100 or of a million waiting ones, ms";
+const PAGE: &str = "the agent's answer with the open jobs, ms";
 const SEARCH: &str = "`--match`: the agent's answer, s";
 const SEARCH_BLOCK: &str = "`--match`: longest command in Redis, ms";
 const BLOCK: &str = "`remove --all`: longest command in Redis, ms";
@@ -61,8 +63,14 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         "Each job has a kilobyte of data and a stack of ten frames. The longest command is that of `SLOWLOG`.",
     );
     for _ in 0..settings.rounds {
-        measure(settings, &mut section, FEW, 100, 100).await?;
-        measure(settings, &mut section, MANY, 100_000, 1_000_000).await?;
+        measure(settings, &mut section, (FEW, 100), (FEW_WAITING, 100)).await?;
+        measure(
+            settings,
+            &mut section,
+            (MANY, 100_000),
+            (MANY_WAITING, 1_000_000),
+        )
+        .await?;
     }
 
     section.below(
@@ -73,7 +81,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     );
     section.below(
         "the page of a queue with a million waiting jobs takes less than 1.25 times as long as with 100",
-        section.median(PAGE, MANY) / section.median(PAGE, FEW),
+        section.median(PAGE, MANY_WAITING) / section.median(PAGE, FEW_WAITING),
         1.25,
         String::new(),
     );
@@ -101,9 +109,8 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
 async fn measure(
     settings: &Settings,
     section: &mut Section,
-    label: &str,
-    count: u64,
-    waiting: u64,
+    (label, count): (&str, u64),
+    (waiting_label, waiting): (&str, u64),
 ) -> anyhow::Result<()> {
     let server = Redis::start();
     let () = server.run(&["EVAL", FILL, "0", ROOT, &count.to_string()]);
@@ -125,7 +132,7 @@ async fn measure(
     let page = format!("/queues/jobs?name={QUEUE}");
     let open: Jobs = serde_json::from_str(&get(address, &page).await?)?;
     ensure!(open.jobs.len() == 10, "{} jobs are open", open.jobs.len());
-    section.record(PAGE, label, mean_ms(address, &page).await?);
+    section.record(PAGE, waiting_label, mean_ms(address, &page).await?);
 
     let () = server.run(&["CONFIG", "SET", "slowlog-log-slower-than", "100"]);
     let () = server.run(&["CONFIG", "SET", "slowlog-max-len", "100000"]);
