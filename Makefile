@@ -11,8 +11,7 @@ ignored = tests/run.sh --run-ignored only
 # Needs Rust and Node.js. Ctrl-C ends it.
 try: ## Runs a sample app with schedules on this computer.
 	@cargo build --workspace --locked --bin cabloy
-	@node examples/try/app.js & app=$$!; trap 'kill $$app 2> /dev/null' EXIT; trap : INT; \
-		target/debug/cabloy dev examples/try/shop.yaml --agents 3
+	@node examples/try/run.js target/debug/cabloy dev examples/try/shop.yaml --agents 3
 
 help: ## Prints this list.
 	@awk -F ':.* ## ' '/^[a-z0-9-]+:.* ## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile

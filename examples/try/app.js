@@ -16,4 +16,4 @@ const server = http.createServer(async (request, response) => {
   const status = (await routes[request.url]?.()) ?? 404;
   response.writeHead(status).end(status === 500 ? 'the printer has no paper' : 'done');
 });
-server.listen(7012, '127.0.0.1');
+module.exports = server.listen(7012, '127.0.0.1');

@@ -1,8 +1,10 @@
 // Gives the examples of all pages to `cabloy`.
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { CORE_SCHEMA, load, loadAll } from 'js-yaml';
-import { blocks, captures, files, read, run, spans } from './manual.mjs';
+import { ROOT, blocks, captures, files, read, run, spans } from './manual.mjs';
 import { SCHEMA } from './reference/fields.mjs';
 
 const PAGES = files('*.md');
@@ -77,4 +79,15 @@ test('each cabloy command in a sentence exists, with its options', () => {
   // A sentence may leave out arguments.
   const errors = [...lines].flatMap(usageErrors).filter(it => !/required arguments|value is required/.test(it));
   assert.deepEqual(errors, []);
+});
+
+test('a second `make try` gives the agents the port of its own app, and ends with them', () => {
+  const runner = join(ROOT, 'examples/try/run.js');
+  const agents = 'fetch(`http://127.0.0.1:${process.argv.at(-1)}/restock`).then(it => console.log(it.url, it.status))';
+  // The first one stays while the second one runs as its command.
+  const first = ['sh', '-c', 'echo "$3"; node "$0" node -e "$1" --; exit 7', runner, agents];
+  const { status, stdout } = spawnSync(process.execPath, [runner, ...first], { encoding: 'utf8', timeout: 60_000 });
+  const [, firstPort, secondPort] = /^(\d+)\nhttp:\/\/127.0.0.1:(\d+)\/restock 200\n$/.exec(stdout) ?? assert.fail(stdout);
+  assert.notEqual(secondPort, firstPort);
+  assert.equal(status, 7);
 });
