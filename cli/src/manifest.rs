@@ -211,16 +211,27 @@ impl Manifest {
             return self.cluster();
         };
         if let Some(spec) = object.get_mut("spec").filter(|spec| spec.is_object()) {
-            for (field, default) in [
-                ("workloads", json!([{ "name": "dev" }])),
-                ("redis", json!({ "host": "localhost" })),
-            ] {
-                if spec[field].is_null() {
-                    spec[field] = default;
-                }
+            for (field, placeholder) in self.placeholders() {
+                spec[field] = placeholder;
             }
         }
         read_file(&object.to_string()).map_err(|errors| self.mistakes(&errors))
+    }
+
+    /// Returns a value for each field of the specification that the file lacks, and that only a cluster needs.
+    pub fn placeholders(&self) -> Vec<(&'static str, serde_json::Value)> {
+        let lacks = |field: &str| {
+            let value = self.object.get("spec").and_then(|spec| spec.get(field));
+            value.is_none_or(|value| {
+                matches!(value.content, Content::Scalar(serde_json::Value::Null))
+            })
+        };
+        let mut placeholders = vec![
+            ("workloads", json!([{ "name": "dev" }])),
+            ("redis", json!({ "host": "localhost" })),
+        ];
+        placeholders.retain(|(field, _)| lacks(field));
+        placeholders
     }
 
     /// Returns the resource as JSON that can be parsed.

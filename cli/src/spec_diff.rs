@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::resource::CabloyClusterSpec;
+use serde::Serialize;
 use serde_json::Value;
 
 /// Maximum number of characters of a value that are shown.
@@ -21,7 +21,7 @@ pub struct Difference {
 }
 
 /// Returns the fields that differ. List items with equal names are the same item.
-pub fn differences(before: &CabloyClusterSpec, after: &CabloyClusterSpec) -> Vec<Difference> {
+pub fn differences<Spec: Serialize>(before: &Spec, after: &Spec) -> Vec<Difference> {
     let json = |spec| serde_json::to_value(spec).unwrap_or_default();
     let mut found = Vec::new();
     compare("", &json(before), &json(after), &mut found);

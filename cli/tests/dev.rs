@@ -506,6 +506,30 @@ fn generic_app(more: &str) -> String {
 }
 
 #[test]
+fn a_failed_startup_task_is_shown_and_runs_again_on_request_and_after_an_edit() {
+    let with_path = |path: &str| {
+        let target = format!("{{http: {{path: {path}}}}}\n      retry: {{limit: 0}}");
+        SHOP.replace("{http: {path: /migrate}}", &target)
+    };
+    let mut dev = Dev::with(&with_path("/fail"), &["dev", "shop.yaml", "--agents", "3"]);
+    let _app = dev.start_app();
+    let failure = ["migrate", "FAILED", "POST /fail", "500"];
+    dev.wait_for(&failure, 0);
+    let seen = dev.wait_for(&["type r migrate"], 0);
+    let page = Browser::open(&dev).get("/shop/");
+    assert!(page.contains("startup task migrate"), "{page}");
+
+    // A line that is not UTF-8 must not end the input.
+    dev.input.write_all(b"\xff\nr migrate\n").unwrap();
+    let seen = dev.wait_for(&failure, seen);
+
+    fs::write(dev.path("shop.yaml"), with_path("/migrate")).unwrap();
+    dev.wait_for(&["migrate", "ok", "POST /migrate"], seen);
+    dev.wait_for(&["restock", "ok"], seen);
+    assert_eq!(dev.log().matches("FAILED").count(), 2, "{}", dev.log());
+}
+
+#[test]
 fn a_command_runs_on_a_laptop_only_with_the_flag() {
     let task =
         "startups: [{name: migrate, target: {command: [node, -p, process.env.CABLOY_NAME + 41]}}]";

@@ -282,14 +282,14 @@ async fn with_answers(
 
 /// Applies the text of an edited file. Returns the lines about its effects.
 fn apply_edit(session: &mut Session, name: &str, text: &Result<String, String>) -> Vec<Line> {
-    let previous_preview = session.preview().cloned();
+    let previous_preview = session.preview().cloned().unwrap_or_default();
     let changes = match text {
         Ok(text) => session.apply(text),
         Err(error) => Err(vec![format!("it cannot be read: {error}")]),
     };
     let mut lines = vec![edit(name, changes)];
-    if let (Some(before), Some(preview)) = (&previous_preview, session.preview()) {
-        lines.extend(preview.changes_since(before));
+    if let Some(preview) = session.preview() {
+        lines.extend(preview.changes_since(&previous_preview));
     }
     lines
 }

@@ -11,10 +11,12 @@ use cabloy_crds::{
         AgentFile, CommandsFile, Election, HostPort, OperatorState, Queues, RedisClient, Revision,
         RunHistory, Target, UnprobedPort, Workload, to_text,
     },
+    digest::hex,
     enums::{Framework, StartupRun},
     names::{AGENT_FILE, COMMANDS_FILE, role_file},
 };
 use cabloy_plan::ValidatedCluster;
+use serde_json::json;
 
 /// Revision of all agents of `cabloy dev`.
 pub const REVISION: &str = "dev";
@@ -111,7 +113,12 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         position: None,
         first_seen: None,
         startups: once
-            .map(|task| (task.name.clone(), laptop.started.clone()))
+            .map(|task| {
+                (
+                    task.name.clone(),
+                    task_revision(validated, laptop, &task.name),
+                )
+            })
             .collect(),
     };
     // The agents belong to no workload. Without commands, only the port shows that an app runs.
@@ -157,6 +164,20 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         unprobed_ports,
         unusable_schedules: BTreeSet::new(),
     }
+}
+
+/// Returns the revision of a startup task. As in a cluster, it changes with the task's `revision`, or else with its
+/// target. The session takes the place of the image.
+fn task_revision(validated: &ValidatedCluster, laptop: &Laptop, task: &str) -> String {
+    let inputs = validated
+        .tasks
+        .get(task)
+        .map(|written| match &written.revision {
+            Some(named) => json!(named),
+            None => json!(written.target),
+        });
+    let hash = hex(&[json!(inputs).to_string().as_bytes()], 8);
+    format!("{}.{hash}", laptop.started)
 }
 
 /// Returns the place of the app's queues on a laptop, where agents remove no old jobs.
@@ -251,8 +272,6 @@ pub fn describe(target: &Target) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
     use crate::manifest;
 
@@ -301,7 +320,11 @@ mod tests {
     fn a_laptop_has_its_own_port_and_repeats_startup_tasks() {
         let file = file(include_str!("../../../../examples/shop.yaml"));
         assert_eq!((file.app.port, file.election.ttl_ms), (7102, TTL_MS));
-        assert_eq!(file.revisions[REVISION].startups["migrate"], "now~2");
+        let revision = &file.revisions[REVISION].startups["migrate"];
+        assert!(
+            revision.starts_with("now.") && revision.ends_with("~2"),
+            "{revision}"
+        );
     }
 
     #[test]

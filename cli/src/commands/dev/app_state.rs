@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::CabloyCluster;
-use cabloy_crds::agent_status::{AgentStatus, StartupStatus};
+use cabloy_crds::agent_status::{AgentStatus, StartupState, StartupStatus};
 use cabloy_crds::resource::{self, CabloyClusterStatus};
 use jiff::Timestamp;
 
-use super::log::leads;
+use super::log::{leads, startups};
 use crate::model::app::{self, App, AppState};
 use crate::model::own_times::OwnTimes;
 use crate::model::pod::{Pod, pod_problems};
@@ -16,12 +16,9 @@ use crate::model::problems::Operator;
 /// Returns the state of the app, from what its agents report.
 pub fn app(cluster: &CabloyCluster, agents: &BTreeMap<String, AgentStatus>, now: Timestamp) -> App {
     let leader = agents.values().find(|agent| leads(agent));
+    let tasks = startups(agents);
     let status = CabloyClusterStatus {
-        startups: leader
-            .iter()
-            .flat_map(|agent| &agent.startups)
-            .map(startup)
-            .collect(),
+        startups: tasks.iter().copied().map(startup).collect(),
         ..CabloyClusterStatus::default()
     };
     let cluster = CabloyCluster {
@@ -39,14 +36,18 @@ pub fn app(cluster: &CabloyCluster, agents: &BTreeMap<String, AgentStatus>, now:
         }
     }
     (app.state, app.message) = match leader {
-        None => (
-            AppState::NotReady,
-            "no agent leads: is the app running?".to_owned(),
-        ),
+        None => (AppState::NotReady, why_no_agent_leads(&tasks)),
         Some(_) if app.needs_attention() => (AppState::Attention, String::new()),
         Some(_) => (AppState::Ok, String::new()),
     };
     app
+}
+
+fn why_no_agent_leads(tasks: &[&StartupStatus]) -> String {
+    match tasks.iter().find(|task| task.state == StartupState::Failed) {
+        Some(task) => format!("no agent leads: startup task {} has failed", task.name),
+        None => "no agent leads: is the app running?".to_owned(),
+    }
 }
 
 fn startup(task: &StartupStatus) -> resource::StartupStatus {

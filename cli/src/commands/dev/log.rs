@@ -14,7 +14,7 @@ use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::ScheduleView;
 use jiff::{Timestamp, Unit};
 
-use super::agent_files::describe;
+use super::agent_files::{REVISION, describe};
 use crate::model::pod::message;
 use crate::model::schedule::Schedule;
 
@@ -114,18 +114,31 @@ impl Log {
             lines.push(Line::good(name, "leads"));
             self.leader = Some(name.clone());
         }
+        let mut tasks = startups(agents);
+        if leader.is_none() {
+            // The line about a success waits for the leader, which has the app's answer.
+            tasks.retain(|task| task.state != StartupState::Done);
+        }
+        lines.extend(self.new_startup_lines(&tasks, file));
         // Only the leader is sure to know the newest state.
         if let Some((_, leader)) = leader {
-            lines.extend(self.new_startup_lines(leader, file));
             lines.extend(self.new_schedule_lines(leader, file));
         }
         lines.extend(self.new_problem_lines(agents));
         lines
     }
 
-    fn new_startup_lines(&mut self, leader: &AgentStatus, file: &AgentFile) -> Vec<Line> {
+    fn new_startup_lines(&mut self, tasks: &[&StartupStatus], file: &AgentFile) -> Vec<Line> {
         let mut lines = Vec::new();
-        for task in &leader.startups {
+        for task in tasks {
+            // An agent that has not read an edit yet still reports the former target's result.
+            let revision = file
+                .revisions
+                .get(REVISION)
+                .and_then(|pods| pods.startups.get(&task.name));
+            if revision.is_some_and(|revision| *revision != task.revision) {
+                continue;
+            }
             let spec = file.startups.iter().find(|spec| spec.name == task.name);
             let target = spec.map_or_else(String::new, |spec| describe(&spec.target));
             let Some(line) = startup(task, &target) else {
@@ -290,6 +303,23 @@ pub fn leads(agent: &AgentStatus) -> bool {
         .is_some_and(|election| election.leading)
 }
 
+/// Returns the states of the startup tasks. No agent keeps leading before they are done, so without a leader the agent
+/// that has seen the most attempts end counts.
+pub fn startups(agents: &BTreeMap<String, AgentStatus>) -> Vec<&StartupStatus> {
+    let ended_attempts = |task: &StartupStatus| match task.state {
+        StartupState::Running => task.attempt.saturating_sub(1),
+        StartupState::Pending | StartupState::Done | StartupState::Failed => task.attempt,
+    };
+    let progress = |agent: &AgentStatus| agent.startups.iter().map(ended_attempts).sum::<u32>();
+    let best_informed = agents
+        .values()
+        .max_by_key(|agent| (leads(agent), progress(agent)));
+    best_informed
+        .iter()
+        .flat_map(|agent| &agent.startups)
+        .collect()
+}
+
 /// Returns whether lines about the app, about runs and about startup tasks already report this problem.
 fn has_other_line(kind: ProblemKind) -> bool {
     matches!(kind, ProblemKind::AppUnhealthy | ProblemKind::StartupFailed)
@@ -312,10 +342,15 @@ fn app(agent: &AgentStatus, address: &str) -> Option<Line> {
 fn startup(task: &StartupStatus, target: &str) -> Option<Line> {
     match task.state {
         StartupState::Done => Some(Line::good(&task.name, format!("ok       {target}"))),
-        StartupState::Failed => Some(Line::bad(
-            &task.name,
-            format!("FAILED   {target}   {}", task.message),
-        )),
+        StartupState::Failed => {
+            let StartupStatus { name, message, .. } = task;
+            let mut text = format!("FAILED   {target}   {message}");
+            // A task with `run: OncePerPod` has no revision, and takes no request.
+            if !task.revision.is_empty() {
+                text.extend(["\nTo try it again, type r ", name, " and Enter."]);
+            }
+            Some(Line::bad(name, text))
+        }
         StartupState::Pending if task.attempt > 0 => Some(Line::bad(
             &task.name,
             format!("failed   {target}   {}", task.message),

@@ -51,6 +51,8 @@ pub struct Session {
 /// What the user learns about a valid file.
 #[derive(Debug)]
 struct FileNotes {
+    /// Specification without the placeholders for fields that only a cluster needs.
+    spec: serde_json::Value,
     /// Warnings, with their lines.
     warnings: Vec<String>,
     /// `None` if the file lacks fields that only a cluster needs.
@@ -91,14 +93,21 @@ impl Session {
     /// # Errors
     /// Returns the reasons why the file is refused. The agents keep the version before.
     pub fn apply(&mut self, text: &str) -> Result<Vec<String>, Vec<String>> {
-        let before = self.cluster.spec.clone();
         let (mut cluster, notes) = read(&self.path, text, self.app.as_deref())?;
+        // The election and all records depend on these names, so running agents would refuse each further edit.
+        if (cluster.name_any(), cluster.namespace())
+            != (self.cluster.name_any(), self.cluster.namespace())
+        {
+            return Err(vec![
+                "metadata: name and namespace cannot change while the command runs: end it, and start it again".to_owned(),
+            ]);
+        }
         for edit in self.edits.values() {
             edit.apply(&mut cluster);
         }
         self.write(cluster)?;
-        self.notes = notes;
-        Ok(differences(&before, &self.cluster.spec)
+        let before = std::mem::replace(&mut self.notes, notes);
+        Ok(differences(&before.spec, &self.notes.spec)
             .into_iter()
             .map(|difference| format!("{} {}", difference.path, difference.change))
             .collect())
@@ -266,7 +275,12 @@ fn read(
     let planned =
         validated(&cluster, Timestamp::now()).map_err(|errors| manifest.mistakes(&errors))?;
     let preview = Preview::new(&planned).map_err(|error| manifest.mistakes(&[error]))?;
+    let mut spec = serde_json::json!(cluster.spec);
+    for (field, _) in manifest.placeholders() {
+        spec[field].take();
+    }
     let notes = FileNotes {
+        spec,
         warnings: planned
             .warnings
             .iter()
@@ -386,6 +400,53 @@ mod tests {
     }
 
     #[test]
+    fn an_edit_that_adds_the_fields_of_a_cluster_shows_them_and_their_config_maps() {
+        let mut session = session();
+        let for_laptop = SHOP
+            .replace("  workloads: [{name: shop-web}]\n", "")
+            .replace("  redis: {host: redis}\n", "");
+        session.apply(&for_laptop).unwrap();
+        let lines = super::super::apply_edit(&mut session, "shop.yaml", &Ok(SHOP.to_owned()));
+        let texts: Vec<_> = lines.iter().map(|line| &line.text).collect();
+        assert_eq!(
+            texts,
+            [
+                "changed: redis.host unset -> redis; workloads.shop-web new",
+                "would write ConfigMap shop-redis-default: redis:6379/0",
+                "would write ConfigMap shop-redis-redlock: redis:6379/0",
+            ]
+        );
+    }
+
+    #[test]
+    fn an_edit_of_name_or_namespace_is_refused() {
+        let mut session = session();
+        for metadata in ["  name: mall", "  name: shop\n  namespace: prod"] {
+            let edited = SHOP.replace("metadata:\n  name: shop", &format!("metadata:\n{metadata}"));
+            let refusal = session.apply(&edited).unwrap_err();
+            assert!(refusal[0].contains("start it again"), "{refusal:?}");
+            assert_eq!(session.file().cluster, "dev/shop");
+        }
+    }
+
+    #[test]
+    fn a_startup_task_runs_again_after_the_same_edits_as_in_a_cluster() {
+        let revision = |target: &str| {
+            let mut session = session();
+            let edited = SHOP.replace("{http: {path: /migrate}}", target);
+            session.apply(&edited).unwrap();
+            session.file().revisions[REVISION].startups["migrate"].clone()
+        };
+        let first = revision("{http: {path: /a}}");
+        assert_ne!(revision("{http: {path: /b}}"), first);
+        assert_eq!(revision("{http: {path: /a}}\n      timeout: 1m"), first);
+
+        let named = revision("{http: {path: /a}}\n      revision: v1");
+        assert_eq!(revision("{http: {path: /b}}\n      revision: v1"), named);
+        assert_ne!(revision("{http: {path: /a}}\n      revision: v2"), named);
+    }
+
+    #[test]
     fn requests_survive_an_edit_of_the_file() {
         let mut session = session();
         for name in ["restock", "migrate"] {
@@ -397,7 +458,7 @@ mod tests {
             .unwrap();
         assert_eq!(session.file().schedules[0].triggers.len(), 1);
         let revision = &session.file().revisions[REVISION].startups["migrate"];
-        assert!(revision.starts_with("now~dev."), "{revision}");
+        assert!(revision.contains("~dev."), "{revision}");
         let refusal = session
             .request(&session.run("sell"))
             .unwrap_err()

@@ -71,8 +71,12 @@ pub fn run_command(
 pub fn commands() -> mpsc::UnboundedReceiver<String> {
     let (sender, lines) = mpsc::unbounded_channel();
     std::thread::spawn(move || {
-        for line in io::stdin().lock().lines().map_while(Result::ok) {
-            if sender.send(line).is_err() {
+        // Deleting half of a Chinese character can leave bytes that are not UTF-8, at which `lines` would end.
+        for line in io::stdin().lock().split(b'\n').map_while(Result::ok) {
+            if sender
+                .send(String::from_utf8_lossy(&line).into_owned())
+                .is_err()
+            {
                 return;
             }
         }
