@@ -1,6 +1,9 @@
 // Starts the sample app, and then the command in the arguments with `--port` of that app. Both end together.
 const { spawn } = require('node:child_process');
-const server = require('./app.js');
+
+// The sample has no types, and the type checker would follow a literal path.
+/** @type {import('node:http').Server} */
+const server = require(`${__dirname}/app.js`);
 
 const [program, ...args] = process.argv.slice(2);
 

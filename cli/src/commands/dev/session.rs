@@ -99,7 +99,9 @@ impl Session {
             != (self.cluster.name_any(), self.cluster.namespace())
         {
             return Err(vec![
-                "metadata: name and namespace cannot change while the command runs: end it, and start it again".to_owned(),
+                "metadata: name and namespace cannot change while the command runs: end it, \
+                 and start it again"
+                    .to_owned(),
             ]);
         }
         for edit in self.edits.values() {
