@@ -26,7 +26,7 @@ const WATCHED_FOR: Duration = Duration::from_secs(20);
 const METHOD: &str = "Both run the same script of Node.js once a minute, half a minute apart, on a real node that has \
     the image. The script sends one request to the app, which notes the time. The memory is resident memory, so it \
     includes the program of Node.js, which the runner shares with the app. The container has a limit of \
-    256 MiB. For the last row, a command sleeps, and memory is taken until half of that limit is free.";
+    256 MiB. The last row has a command that sleeps, while half of that limit is free.";
 
 /// Runs all rounds.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
