@@ -303,8 +303,8 @@ pub fn leads(agent: &AgentStatus) -> bool {
         .is_some_and(|election| election.leading)
 }
 
-/// Returns the states of the startup tasks. No agent keeps leading before they are done, so without a leader the agent
-/// that has seen the most attempts end counts.
+/// Returns the states of the startup tasks. While a task fails, no agent keeps leading. The states then come from the
+/// agent that knows the results of the most attempts.
 pub fn startups(agents: &BTreeMap<String, AgentStatus>) -> Vec<&StartupStatus> {
     let ended_attempts = |task: &StartupStatus| match task.state {
         StartupState::Running => task.attempt.saturating_sub(1),

@@ -460,6 +460,7 @@ mod tests {
             .unwrap();
         assert_eq!(session.file().schedules[0].triggers.len(), 1);
         let revision = &session.file().revisions[REVISION].startups["migrate"];
+        assert!(revision.starts_with("now."), "{revision}");
         assert!(revision.contains("~dev."), "{revision}");
         let refusal = session
             .request(&session.run("sell"))
