@@ -73,6 +73,14 @@ test('each cabloy line of a code block parses', () => {
   assert.deepEqual([...new Set(lines)].flatMap(usageErrors), []);
 });
 
+// By default, zsh has no comments at its prompt: their words become arguments, and an apostrophe opens a quote.
+test('no comment changes a command that is pasted into zsh', () => {
+  const harmful = BLOCKS.filter(it => it.language === 'sh').flatMap(({ code, place }) =>
+    captures(code, /^(.*\S +# .*| *# .*['"`$;&|<>].*)$/gm).map(line => `${place}: ${line}`),
+  );
+  assert.deepEqual(harmful, []);
+});
+
 test('each cabloy command in a sentence exists, with its options', () => {
   const lines = new Set(PAGES.flatMap(spans).filter(it => /^cabloy\s/.test(it)));
   assert.ok(lines.size > 10, `only ${lines.size} commands`);
