@@ -30,7 +30,7 @@ const isPodDraining = () => fs.existsSync(DRAINING);
 class Drain {
   /** @param {string} [name] Name of this worker process of egg. */
   constructor(name) {
-    this.draining = false;
+    this.draining = isPodDraining();
     this.ending = false;
     this.responses = new Map();
     this.jobs = 0;

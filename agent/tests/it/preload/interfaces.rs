@@ -40,9 +40,8 @@ fn a_worker_from_any_file_takes_no_job_during_the_drain() {
           async moveToActive() {}
           async processJob() {}
         }
-        const take = () => new Worker().getNextJob('token', { block: false });
-        const poll = setInterval(async () => await take() || clearInterval(poll), 10);
-        setTimeout(() => process.exit(1), 30000).unref();",
+        process.exitCode = 2;
+        new Worker().getNextJob('token', { block: false }).then(job => process.exit(job ? 1 : 0));",
     );
     pod.text(
         "app/lib/loader/mixin/config.js",
