@@ -142,9 +142,10 @@ impl Guard {
     ) -> Result<Report<GuardFindings>, QueueError> {
         let file = &round.loaded.file;
         let connection = &mut client.connection;
+        let keys = Keys::new(config, file.app.framework);
 
         // Two guards would overwrite each other's state, and end each other's terms.
-        let owners = Owners::read(connection, &format!("{}:", config.prefix), file).await?;
+        let owners = Owners::read(connection, &keys.root(), file).await?;
         if let Some(other) = owners.active().find(|other| owners.is_older(other)) {
             return Err(QueueError::Shared(other.to_string()));
         }
@@ -153,7 +154,6 @@ impl Guard {
             return Ok(guarded_by_partner(&partner.cluster));
         }
 
-        let keys = Keys::new(config, file.app.framework);
         let revisions = &revisions(file, &self.environment);
         // A session with other keys is freed before the new one loads, because both may be large.
         let current = slot.take().filter(|session| session.keys == keys);
@@ -190,6 +190,8 @@ impl Guard {
         let process = self.processes.borrow().reports.values().next().cloned();
         let context = PollContext {
             file,
+            app_redis: &round.loaded.app_redis,
+            server: client.server,
             requests: &config.requests,
             keys: &session.keys,
             snapshot,
@@ -200,7 +202,8 @@ impl Guard {
         };
         let results = results::watch(&mut session.results, connection, &context, round);
         let results = Box::pin(results).await?;
-        if !status.rolling {
+        // An event on the old server of a move would not end the wait.
+        if !status.rolling && context.move_start().is_none() {
             session
                 .events
                 .plan(client.server, &session.keys, snapshot, &results.schedules);

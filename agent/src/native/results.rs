@@ -2,7 +2,7 @@
 //!
 //! BullMQ knows only single jobs, in one queue for each tenant. The leader reads their events (`jobs`) and next ticks
 //! (`next_ticks`, `next_jobs`), finds those that are `overdue`, and combines them for each schedule
-//! (`schedule_state`). It also starts `manual_runs`.
+//! (`schedule_state`). It also starts `manual_runs`, and reads the `old_servers` of a move.
 //! A suspension is only reported here: the preload carries it out, see
 //! [`suspensions_and_tenants`](crate::native::suspensions_and_tenants).
 
@@ -11,6 +11,7 @@ mod jobs;
 mod manual_runs;
 mod next_jobs;
 mod next_ticks;
+mod old_servers;
 mod overdue;
 mod schedule_state;
 mod tenant_ticks;
@@ -31,6 +32,7 @@ use serde_json::json;
 
 use self::jobs::{Cursor, FinishedJob, JobReader};
 use self::next_ticks::{TenantQueue, time};
+use self::old_servers::OldServers;
 use self::schedule_state::{Observed, ScheduleRecord, Suspension};
 pub(super) use self::wake_worker::WAKE_AFTER_MS;
 use self::wake_worker::wake_idle_worker;
@@ -41,21 +43,17 @@ use super::schedules::state::{GuardState, Revisions, Snapshot};
 use super::schedules::store::Keys;
 use crate::app::processes::ProcessReport;
 use crate::bullmq::version::tenant_of;
+use crate::config::files::AppRedis;
 use crate::log::OrLog as _;
 use crate::native::stored_json;
 use crate::pod::duty::Round;
 use crate::pod::history::HistoryLog;
+use crate::redis::Server;
 use crate::redis::dial::Connection;
 use crate::redis::error::classify;
 
 /// Maximum number of schedules in the status.
 const MAX_SCHEDULES: usize = 500;
-
-/// Once a round has read this many results, the remaining queues wait for the next round.
-const MAX_RESULTS_PER_ROUND: usize = 20_000;
-
-/// With more queues than this, the events of a newly found queue are read from now on, not from their start.
-const MAX_QUEUES_WITH_PAST_EVENTS: usize = 10;
 
 /// Longest time from the loss of a schedule to the end of the warning about it, in milliseconds.
 const MAX_LOSS_AGE_MS: i64 = 7 * 60_000;
@@ -63,6 +61,9 @@ const MAX_LOSS_AGE_MS: i64 = 7 * 60_000;
 /// Inputs from the current poll of the guard.
 pub(super) struct PollContext<'a> {
     pub file: &'a AgentFile,
+    pub app_redis: &'a AppRedis,
+    /// Server on which the app in the leader's pod has its queues.
+    pub server: &'a Server,
     pub requests: &'a NativeRequests,
     pub keys: &'a Keys,
     pub snapshot: &'a Snapshot,
@@ -94,8 +95,13 @@ impl PollContext<'_> {
         })
     }
 
+    /// Returns those of the queues that have schedules.
+    fn scheduled_queues(&self) -> impl Iterator<Item = TenantQueue<'_>> {
+        self.queues().filter(|queue| !queue.ticks.is_empty())
+    }
+
     /// Returns the start of the open move of the queues. Its ID is that time.
-    fn move_start(&self) -> Option<Timestamp> {
+    pub(super) fn move_start(&self) -> Option<Timestamp> {
         let role = &self.file.guard.as_ref()?.role;
         // After the removal of a role, the move has another name for it than an old pod.
         let id = self
@@ -203,13 +209,18 @@ pub(super) struct ResultWatch {
     /// By the name of the queue.
     cursors: BTreeMap<String, Cursor>,
     saved: SavedHash,
+    old_servers: OldServers,
 }
 
 impl ResultWatch {
+    fn key(keys: &Keys) -> String {
+        keys.agent_key("results")
+    }
+
     /// Loads what earlier leaders have saved. Unreadable parts are ignored.
     async fn load(connection: &mut Connection, keys: &Keys) -> RedisResult<Self> {
         let mut watch = Self {
-            saved: SavedHash::new(keys.agent_key("results")),
+            saved: SavedHash::new(Self::key(keys)),
             ..Self::default()
         };
         let parse = |field: String, text: &str| {
@@ -249,6 +260,9 @@ impl ResultWatch {
     ) -> RedisResult<Results> {
         let now = time(context.snapshot.now);
         let pod_reports = PodReports::read(connection, context.keys, context.snapshot.now).await?;
+        self.old_servers
+            .merge_records(connection, context, &mut self.records)
+            .await;
         manual_runs::start(connection, context, &mut self.records).await?;
         let (mut observations, finished) = self.read_queues(connection, context).await?;
 
@@ -262,7 +276,7 @@ impl ResultWatch {
         }
         self.drop_removed_schedules(connection, context, &mut observations)
             .await?;
-        self.add_and_remove_records(&observations, now);
+        self.add_and_remove_records(context, &observations, now);
         self.record_finished_jobs(finished, &observations);
         let schedules = self.update_records(context, &observations, &pod_reports, now);
 
@@ -286,29 +300,12 @@ impl ResultWatch {
         let snapshot = context.snapshot;
         self.cursors
             .retain(|name, _| snapshot.queues.contains_key(name));
-        let queues: Vec<_> = context
-            .queues()
-            .filter(|queue| !queue.ticks.is_empty())
-            .collect();
 
         let mut observations = BTreeMap::<_, Observed>::new();
         let mut finished = Vec::new();
-        for queue in queues {
-            let cursor = self.cursors.entry(queue.name.to_owned()).or_default();
-            if snapshot.queues.len() > MAX_QUEUES_WITH_PAST_EVENTS {
-                cursor.after.get_or_insert_with(|| snapshot.now.to_string());
-            }
-            let mut reader = JobReader {
-                connection,
-                keys: context.keys,
-                queue: &queue,
-                cursor,
-            };
-            // In this order, a job that finishes in between is not overlooked.
-            let active = reader.read_active().await?;
-            if finished.len() < MAX_RESULTS_PER_ROUND {
-                reader.read_finished(&mut finished).await?;
-            }
+        for queue in context.scheduled_queues() {
+            let mut reader = JobReader::new(connection, context, &queue, &mut self.cursors);
+            let active = reader.read(&mut finished).await?;
 
             let next_jobs = next_jobs::read(connection, context.keys, &queue, snapshot.now).await?;
             for (name, key) in queue.keys(context.revisions.newest.iter()) {
@@ -319,6 +316,12 @@ impl ResultWatch {
 
             if active.is_empty() {
                 wake_idle_worker(connection, context.keys, &queue, snapshot.now).await?;
+            }
+        }
+
+        for job in self.old_servers.read_jobs(context, &mut finished).await {
+            if let Some(observed) = observations.get_mut(&job.schedule) {
+                observed.active.push(job);
             }
         }
         Ok((observations, finished))
@@ -361,11 +364,16 @@ impl ResultWatch {
 
     fn add_and_remove_records(
         &mut self,
+        context: &PollContext<'_>,
         observations: &BTreeMap<String, Observed>,
         now: Timestamp,
     ) {
-        self.records
-            .retain(|name, record| observations.contains_key(name) || record.in_grace_period(now));
+        // The new server of a move lacks the schedules until an app has started there.
+        if context.move_start().is_none() {
+            self.records.retain(|name, record| {
+                observations.contains_key(name) || record.in_grace_period(now)
+            });
+        }
         for (name, observed) in observations.iter().take(MAX_SCHEDULES) {
             self.records
                 .entry(name.clone())

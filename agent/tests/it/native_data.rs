@@ -3,7 +3,8 @@
 use cabloy_crds::agent_status::{AgentStatus, Problem};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::redis::Redis;
-use serde_json::json;
+use jiff::Timestamp;
+use serde_json::{Value, json};
 
 use crate::harness::Stage;
 
@@ -58,6 +59,16 @@ pub fn guard(stage: &Stage) -> &Redis {
     redis
 }
 
+/// Starts a move of the queues. Agents that start from now on are those of new pods.
+pub fn start_move(stage: &Stage, from: &Value, to: &Value) {
+    stage.files.role("queue", to);
+    let id = Timestamp::now().as_second();
+    let data = json!({"jobs": {"prefix": "bull_shop:queue"}});
+    let role_move =
+        json!({"id": id, "role": "queue", "data": data, "from": from, "to": to, "rolling": true});
+    stage.files.edit(|file| file["moves"] = json!([role_move]));
+}
+
 /// Adds `each` schedules per tenant, each with `data_bytes` of job data. Their next tick is months away.
 pub fn add_schedules(redis: &Redis, tenants: usize, each: usize, data_bytes: usize) {
     for first in (0..tenants).step_by(100) {
@@ -78,6 +89,13 @@ pub fn fail_tick(redis: &Redis, tick: usize, text: &str, repetitions: usize) {
         text,
         &repetitions.to_string(),
     ]);
+}
+
+/// Records a successful tick of the first schedule.
+pub fn complete_tick(redis: &Redis, tick: usize) {
+    let id = format!("repeat:t0.shop-report.schedule.task1:{tick}");
+    let events = format!("{QUEUE}events");
+    let () = redis.run(&["XADD", &events, "*", "event", "completed", "jobId", &id]);
 }
 
 /// Returns the number of failed runs of the first schedule.

@@ -10,6 +10,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::certs::Authority;
+use cabloy_testkit::redis::Redis;
 use cabloy_testkit::release::Release;
 use cabloy_testkit::{require, wait};
 use hmac::{Hmac, KeyInit as _, Mac as _};
@@ -23,6 +24,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{self, ServerConfig};
 
 use crate::harness::{Agent, Answer, RARELY_MS, SOON, Stage, TTL_MS, schedule, startup};
+use crate::native_data::{self, add_schedules, complete_tick, fail_tick};
 
 /// Token in all addresses.
 const TOKEN: &str = "t0k3n-of-the-robot";
@@ -527,4 +529,38 @@ async fn nightly_a_pause_under_a_leader_of_alpha_2_stays_and_is_reported_afterwa
         &old.until("the schedule", |status| !status.schedules.is_empty())
             .await
     ));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_alert_that_waits_is_sent_after_a_move_of_the_queues() {
+    let on_call = OnCall::new().await;
+    let old = native_data::guard(&on_call.stage);
+    let new = Redis::start();
+    for server in [old, &new] {
+        add_schedules(server, 1, 1, 0);
+    }
+    on_call.add(&json!({"name": "team", "type": "Webhook"}));
+    let before = on_call.agent("before", "a");
+    on_call.round(&before, "first").await;
+
+    // Like the limit of one message a minute, a missing address makes the alert wait.
+    std::fs::remove_file(on_call.file("team.url")).unwrap();
+    fail_tick(old, 1, "no paper", 1);
+    complete_tick(old, 2);
+    let has_recovered = |status: &AgentStatus| {
+        let mut schedules = status.all_schedules();
+        schedules.any(|schedule| (schedule.failed, schedule.done) == (1, 1))
+    };
+    before.until("the success", has_recovered).await;
+    before.kill();
+    assert_eq!(on_call.requests("team").len(), 1);
+
+    native_data::start_move(&on_call.stage, &old.client(), &new.client());
+    let after = on_call.agent("after", "a");
+    after
+        .until("the schedule", |status| status.native_schedules.is_some())
+        .await;
+    on_call.write("team.url", &on_call.url("team"));
+    let (_, body) = on_call.request("team", 2).await;
+    assert!(body.contains("no paper"), "{body}");
 }

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use redis::{AsyncCommands as _, RedisResult};
 use serde::{Deserialize, Serialize};
 
+use super::PollContext;
 use super::next_ticks::{TenantQueue, time};
 use super::schedule_state::{JobOutcome, NativeJob};
 use crate::bullmq::events::{self, Event};
@@ -21,6 +22,12 @@ const EVENTS_PER_READ: usize = 500;
 
 /// Maximum number of reads of a queue in one round. `BullMQ` keeps ten thousand events.
 const MAX_READS: usize = 24;
+
+/// Once a round has read this many results, the remaining queues wait for the next round.
+const MAX_RESULTS_PER_ROUND: usize = 20_000;
+
+/// With more queues than this, a newly found queue is read only from now on, or from the start of an open move.
+const MAX_QUEUES_WITH_PAST_EVENTS: usize = 10;
 
 /// Maximum number of active jobs that are read or remembered for a queue.
 const MAX_ACTIVE: u8 = 100;
@@ -81,18 +88,50 @@ fn outcome_of(event: &Event) -> Option<JobOutcome> {
 
 /// Reader of one queue.
 pub(super) struct JobReader<'a> {
-    pub connection: &'a mut Connection,
-    pub keys: &'a Keys,
-    pub queue: &'a TenantQueue<'a>,
-    pub cursor: &'a mut Cursor,
+    connection: &'a mut Connection,
+    keys: &'a Keys,
+    queue: &'a TenantQueue<'a>,
+    cursor: &'a mut Cursor,
 }
 
-impl JobReader<'_> {
-    /// Adds the jobs that have ended since the last call.
-    pub(super) async fn read_finished(
+impl<'a> JobReader<'a> {
+    /// Continues at the queue's cursor among `cursors`, which belong to the server of `connection`.
+    pub(super) fn new(
+        connection: &'a mut Connection,
+        context: &'a PollContext<'_>,
+        queue: &'a TenantQueue<'a>,
+        cursors: &'a mut BTreeMap<String, Cursor>,
+    ) -> Self {
+        let snapshot = context.snapshot;
+        let cursor = cursors.entry(queue.name.to_owned()).or_default();
+        if snapshot.queues.len() > MAX_QUEUES_WITH_PAST_EVENTS {
+            let start = queue.move_start.map_or(i64::MAX, Timestamp::as_millisecond);
+            cursor
+                .after
+                .get_or_insert_with(|| start.min(snapshot.now).to_string());
+        }
+        Self {
+            connection,
+            keys: context.keys,
+            queue,
+            cursor,
+        }
+    }
+
+    /// Adds the jobs that have ended since the last call, and returns the active ones.
+    pub(super) async fn read(
         &mut self,
         finished: &mut Vec<FinishedJob>,
-    ) -> RedisResult<()> {
+    ) -> RedisResult<Vec<NativeJob>> {
+        // In this order, a job that finishes in between is not overlooked.
+        let active = self.read_active().await?;
+        if finished.len() < MAX_RESULTS_PER_ROUND {
+            self.read_finished(finished).await?;
+        }
+        Ok(active)
+    }
+
+    async fn read_finished(&mut self, finished: &mut Vec<FinishedJob>) -> RedisResult<()> {
         let stream = self.keys.queue_key(self.queue.name, "events");
         for _ in 0..MAX_READS {
             let after = self.cursor.after.as_deref().unwrap_or("0");
@@ -124,7 +163,7 @@ impl JobReader<'_> {
     }
 
     /// Returns the jobs that workers have taken, the oldest first.
-    pub(super) async fn read_active(&mut self) -> RedisResult<Vec<NativeJob>> {
+    async fn read_active(&mut self) -> RedisResult<Vec<NativeJob>> {
         // The oldest jobs are at the end of the list.
         let list = self.keys.queue_key(self.queue.name, "active");
         let ids: Vec<String> = self

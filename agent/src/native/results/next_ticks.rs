@@ -88,6 +88,7 @@ impl<'a> TenantQueue<'a> {
         active: &[NativeJob],
         now: i64,
     ) {
+        observed.is_moving = self.move_start.is_some();
         let timetable = timetable(key);
         if *observed.timetable.get_or_insert_with(|| timetable.clone()) != timetable {
             observed.has_mixed_timetables = true;

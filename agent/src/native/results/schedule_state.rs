@@ -4,6 +4,7 @@
 //! runs. A run usually has one job of each tenant, and more of the fast ones while it waits for a slow one. It has
 //! failed if the last job of any tenant has. Its result is unknown if it lacks the job of a tenant that was due.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_status::{
@@ -80,6 +81,8 @@ pub(super) struct Observed {
     pub has_mixed_timetables: bool,
     /// Ticks of each tenant. Absent if the schedule has ended for it.
     pub tenants: BTreeMap<String, Option<TenantTicks>>,
+    /// Whether a move of the queues is open.
+    pub is_moving: bool,
     /// Earliest tick that no worker has taken. Absent if the schedule has ended for all its tenants.
     pub next: Option<Timestamp>,
     /// Jobs that workers have taken.
@@ -91,6 +94,11 @@ impl Observed {
     /// Returns whether no job is active, and the grace period after `since` is over.
     fn is_idle_since(&self, since: Timestamp, now: Timestamp) -> bool {
         self.active.is_empty() && now.duration_since(since) > GRACE_PERIOD
+    }
+
+    /// The app adds its tenants to the new server of a move one by one.
+    fn may_have(&self, tenant: &str) -> bool {
+        self.is_moving || self.tenants.contains_key(tenant)
     }
 
     fn ticks_of(&self, tenant: &str) -> Option<TenantTicks> {
@@ -232,6 +240,40 @@ impl ScheduleRecord {
         }
     }
 
+    /// Returns the time of the last job that has ended, or of the last manual run that has started.
+    pub(super) fn last_activity(&self) -> Option<Timestamp> {
+        let manual = self.manual_runs.values().map(|(run, _)| run);
+        let open = self.run.iter().chain(manual).map(|run| run.end);
+        let closed = self.status.results.iter().map(|result| result.at);
+        open.chain(closed).max()
+    }
+
+    /// Continues with the newer of two records. It gets the results of both, because an alert may still need them.
+    pub(super) fn merge(&mut self, mut other: Self) {
+        if other.last_activity() > self.last_activity() {
+            std::mem::swap(self, &mut other);
+        }
+        let status = &mut self.status;
+        status.done = status.done.max(other.status.done);
+        status.failed = status.failed.max(other.status.failed);
+        status.last_success = status.last_success.max(other.status.last_success);
+        for result in other.status.results {
+            if !status.results.contains(&result) {
+                status.results.push(result);
+            }
+        }
+        self.sort_results();
+    }
+
+    /// Puts the newest result first. Those of two servers do not arrive in their order.
+    fn sort_results(&mut self) {
+        let status = &mut self.status;
+        status.results.sort_by_key(|result| Reverse(result.at));
+        let success = status.results.iter().find(|result| !result.has_failed());
+        status.last_success = status.last_success.max(success.map(|result| result.at));
+        status.results.truncate(MAX_RESULTS);
+    }
+
     /// Expects no result of a tick from before a move of the jobs. A server to which the app returns still has the
     /// record from its last day there, but that tick has run on the other server.
     pub(super) fn forget_tick_before(&mut self, move_start: Timestamp) {
@@ -330,9 +372,8 @@ impl ScheduleRecord {
     /// Closes the runs that are complete, and notices a tick without a result.
     pub(super) fn observe(&mut self, observed: &Observed, now: Timestamp) {
         self.missing_since = None;
-        self.tenants = observed.tenants.len();
-        self.failing
-            .retain(|tenant| observed.tenants.contains_key(tenant));
+        self.failing.retain(|tenant| observed.may_have(tenant));
+        self.tenants = observed.tenants.len().max(self.failing.len());
         self.excused
             .retain(|tenant| observed.tenants.contains_key(tenant));
 
@@ -343,6 +384,9 @@ impl ScheduleRecord {
                 .retain(|tenant| !is_changing && observed.ticks_of(tenant).is_some());
         }
         self.close_complete_runs(observed, now);
+        if observed.is_moving {
+            self.sort_results();
+        }
 
         self.status.timetable.clone_from(&observed.timetable);
         // A tick in the future is read again below. One of an old timetable or of a suspended schedule needs no result.
@@ -377,7 +421,7 @@ impl ScheduleRecord {
         let complete = self.manual_runs.extract_if(.., |_, (run, expected)| {
             expected
                 .iter()
-                .filter(|tenant| observed.tenants.contains_key(*tenant))
+                .filter(|tenant| observed.may_have(tenant))
                 .all(|tenant| run.tenants.contains(tenant))
         });
         for (id, (run, _)) in complete.collect::<Vec<_>>() {

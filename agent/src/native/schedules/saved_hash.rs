@@ -58,6 +58,14 @@ impl SavedHash {
         }
     }
 
+    /// Returns the fencing token of the last writer.
+    pub(in crate::native) async fn token(
+        &self,
+        connection: &mut Connection,
+    ) -> RedisResult<Option<u64>> {
+        connection.hget(&self.key, "token").await
+    }
+
     async fn read_page(
         &self,
         connection: &mut Connection,

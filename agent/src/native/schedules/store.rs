@@ -91,12 +91,17 @@ impl Keys {
         self.version
     }
 
+    /// Returns the start of all keys.
+    pub(in crate::native) fn root(&self) -> String {
+        format!("{}:", self.prefix)
+    }
+
     pub(crate) fn agent_key(&self, name: &str) -> String {
         format!("{}:cabloy-agent:{name}", self.prefix)
     }
 
     pub(in crate::native) fn registry_key(&self) -> String {
-        registry::key(&format!("{}:", self.prefix))
+        registry::key(&self.root())
     }
 
     pub(crate) fn queue_key(&self, queue: &str, name: &str) -> String {

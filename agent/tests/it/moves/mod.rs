@@ -3,6 +3,7 @@
 mod copies;
 mod evidence;
 mod failover;
+mod native_results;
 mod property;
 mod wrong_edits;
 

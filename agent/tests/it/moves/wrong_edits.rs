@@ -7,7 +7,7 @@ use cabloy_crds::role_move::Doubt;
 
 use super::*;
 
-fn install(stage: &Stage, id: &str, queue: &Redis) {
+pub(super) fn install(stage: &Stage, id: &str, queue: &Redis) {
     stage.files.role("queue", &client(queue.addr().port()));
     stage.files.edit(|file| {
         file["installation"] =

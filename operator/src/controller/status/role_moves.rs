@@ -104,8 +104,8 @@ fn report(
         let mut message = match (rolling, progress, &details.awaited) {
             (true, ..) => waiting_for(pods, observed),
             (false, _, Some(work)) => format!("waits for {work}"),
-            (false, Some(_), None) => "in progress".to_owned(),
-            (false, None, None) => "waits for a leader".to_owned(),
+            (false, Some(progress), None) if !progress.done => "in progress".to_owned(),
+            (false, _, None) => "waits for a leader".to_owned(),
         };
         if let Some(warning) = &details.warning {
             message = format!("{message}; {warning}");

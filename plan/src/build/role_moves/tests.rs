@@ -154,6 +154,7 @@ impl World {
         let file = self.observed.agent_file.as_mut().unwrap();
         file.operator_state.token = 1_000;
         self.observed.reports.clear();
+        self.observed.leader = None;
     }
 
     fn stop_oldest(&mut self) {
@@ -187,7 +188,9 @@ impl World {
             moves,
             ..AgentStatus::default()
         };
-        let report = PollResult::Answered(Arc::new(status));
+        let status = Arc::new(status);
+        self.observed.leader = Some(Arc::clone(&status));
+        let report = PollResult::Answered(status);
         self.observed.reports = [("agent".to_owned(), report)].into();
     }
 
@@ -276,6 +279,30 @@ fn a_move_ends_only_after_a_search_and_reports_what_stays() {
          completed; 2 native schedules stay, because the app adds them itself; 3 jobs got a \
          new ID, because theirs was taken"
     );
+}
+
+#[test]
+fn a_move_of_native_schedules_stays_open_until_a_leader_can_take_their_state() {
+    let spec = json!({ "redis": { "host": "a" }, "nativeSchedules": "Guard" });
+    let mut world = World::with(spec, "0.2.0");
+    world.edit("b");
+    world.reconcile();
+    world.roll();
+    world.reconcile();
+    world.report();
+    let leader = world.observed.leader.take();
+    let ended = AgentStatus {
+        pod: "old".into(),
+        ..AgentStatus::default()
+    };
+    for absent in [None, Some(Arc::new(ended))] {
+        world.observed.leader = absent;
+        world.reconcile();
+        assert_eq!(world.moves("queue"), ["a b"]);
+    }
+    world.observed.leader = leader;
+    world.reconcile();
+    assert_eq!(world.moves("queue"), [""; 0]);
 }
 
 #[test]

@@ -241,3 +241,67 @@ fn after_a_return_to_a_server_a_run_from_before_the_move_misses_no_tenant() {
         assert_eq!(record.status.results[0].verdict, verdict);
     }
 }
+
+/// Returns a new server on which only the default tenant has started.
+fn half_moved() -> Observed {
+    Observed {
+        tenants: [(String::new(), None)].into(),
+        is_moving: true,
+        ..Observed::default()
+    }
+}
+
+fn verdicts(record: &ScheduleRecord) -> Vec<Verdict> {
+    let results = record.status.results.iter();
+    results.map(|result| result.verdict).collect()
+}
+
+#[test]
+fn a_merge_continues_the_newer_record_with_the_results_of_both() {
+    let mut older = ScheduleRecord::new("app/shop.bill", 1, at(0));
+    finish(&mut older, "", JobOutcome::Failed("no ink".into()), 10);
+    older.observe(&half_moved(), at(11));
+    let mut newer = ScheduleRecord::new("app/shop.bill", 1, at(15));
+    finish(&mut newer, "", JobOutcome::Done, 20);
+    newer.observe(&half_moved(), at(21));
+
+    for (mut record, other) in [(older.clone(), &newer), (newer.clone(), &older)] {
+        record.merge(other.clone());
+        record.merge(other.clone());
+        assert_eq!(verdicts(&record), [Verdict::Done, Verdict::Failed]);
+        assert_eq!((record.status.done, record.status.failed), (1, 1));
+        assert_eq!((record.status.created, record.failing.len()), (at(15), 0));
+    }
+}
+
+#[test]
+fn a_manual_run_that_has_started_on_the_old_server_does_not_start_again() {
+    let mut record = ScheduleRecord::new("app/shop.bill", 1, at(0));
+    let mut old = record.clone();
+    old.start_manual("once", [String::new()].into(), at(11));
+    record.merge(old);
+    assert!(!record.is_pending_trigger("once", at(10)));
+}
+
+#[test]
+fn an_earlier_result_from_the_other_server_does_not_become_the_last_one() {
+    let mut record = ScheduleRecord::new("app/shop.bill", 1, at(0));
+    let failed = JobOutcome::Failed("no ink".into());
+    for (outcome, second) in [(JobOutcome::Done, 20), (failed, 30), (JobOutcome::Done, 10)] {
+        finish(&mut record, "", outcome, second);
+        record.observe(&half_moved(), at(31));
+    }
+    assert_eq!(verdicts(&record)[0], Verdict::Failed);
+    assert_eq!(record.status.last_success, Some(at(20)));
+}
+
+#[test]
+fn a_tenant_that_has_not_started_on_the_new_server_still_counts() {
+    let mut record = ScheduleRecord::new("app/shop.bill", 2, at(0));
+    record.start_manual("once", ["acme".to_owned()].into(), at(5));
+    finish(&mut record, "acme", JobOutcome::Failed("no ink".into()), 10);
+    finish(&mut record, "", JobOutcome::Done, 10);
+    record.observe(&half_moved(), at(11));
+    assert_eq!(verdicts(&record), [Verdict::Failed]);
+    assert!(record.finished_triggers.is_empty());
+}

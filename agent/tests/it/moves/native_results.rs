@@ -1,0 +1,175 @@
+//! The state of native schedules follows the queues to their new server.
+
+use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus};
+use cabloy_crds::problem::ProblemKind;
+use jiff::Timestamp;
+
+use super::*;
+use crate::harness::TTL_MS;
+use crate::native_data::{self, QUEUE, TASK, add_schedules, fail_tick, failures, problem};
+
+const RESULTS: &str = "bull_shop:queue:cabloy-agent:results";
+
+/// Returns a world whose app has one native schedule on both servers. Its agents use the old one.
+fn world() -> World {
+    let world = World::new("vona", jobs());
+    native_data::guard(&world.stage);
+    let short_lease = |file: &mut Value| file["election"]["ttlMs"] = json!(TTL_MS);
+    world.stage.files.edit(short_lease);
+    let old = client(world.old.addr().port());
+    world.stage.files.role("queue", &old);
+    for server in [&world.old, &world.new] {
+        add_schedules(server, 1, 1, 0);
+    }
+    world
+}
+
+fn schedule(status: &AgentStatus) -> &ScheduleStatus {
+    let mut schedules = status.all_schedules();
+    schedules.find(|schedule| schedule.name == TASK).unwrap()
+}
+
+/// Waits until the last run has failed with this error, and returns the errors of all runs, newest first.
+async fn errors(agent: &Agent, last: &str) -> Vec<String> {
+    let has_error = |status: &AgentStatus| {
+        let mut results = status
+            .all_schedules()
+            .filter_map(|schedule| schedule.results.first());
+        results.any(|run| run.message.ends_with(last))
+    };
+    let status = agent.until(last, has_error).await;
+    let results = &schedule(&status).results;
+    assert_eq!(failures(&status), results.len() as u64);
+    let error = |run: &FinishedRun| run.message.replace("1 of 1 tenants failed (t0): ", "");
+    results.iter().map(error).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_result_counts_once_through_a_move_and_a_return() {
+    let world = world();
+    let [old, new] =
+        [&world.old, &world.new].map(|server| world.user(server, server.addr().port(), &[]));
+    let before = world.stage.agent("before").start();
+    fail_tick(&world.old, 1, "last night", 1);
+    errors(&before, "last night").await;
+    let created = schedule(&before.status().await).created;
+    before.kill();
+
+    // Old pods still run ticks, and no leader is among them.
+    fail_tick(&world.old, 2, "without a leader", 1);
+    native_data::start_move(&world.stage, &old, &new);
+    let first = world.stage.agent("first").start();
+    errors(&first, "without a leader").await;
+    assert_eq!(schedule(&first.status().await).created, created);
+    fail_tick(&world.old, 3, "in an old pod", 1);
+    errors(&first, "in an old pod").await;
+    fail_tick(&world.new, 4, "in a new pod", 1);
+    errors(&first, "in a new pod").await;
+    first.kill();
+
+    let second = world.stage.agent("second").start();
+    fail_tick(&world.new, 5, "after a handover", 1);
+    errors(&second, "after a handover").await;
+    fail_tick(&world.old, 6, "at the last moment", 1);
+    world.stage.files.edit(|file| file["moves"] = json!([]));
+    errors(&second, "at the last moment").await;
+    second.kill();
+
+    // A move has the time of its edit in whole seconds.
+    let ended = Timestamp::now().as_second();
+    wait::until("the next second", SOON, async || {
+        Timestamp::now().as_second() > ended
+    })
+    .await;
+    native_data::start_move(&world.stage, &new, &old);
+    let back = world.stage.agent("back").start();
+    fail_tick(&world.old, 7, "after the return", 1);
+    assert_eq!(
+        errors(&back, "after the return").await,
+        [
+            "after the return",
+            "at the last moment",
+            "after a handover",
+            "in a new pod",
+            "in an old pod",
+            "without a leader",
+            "last night"
+        ]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_that_runs_on_the_old_server_is_shown_until_it_ends() {
+    let world = world();
+    let before = world.stage.agent("before").start();
+    fail_tick(&world.old, 1, "last night", 1);
+    errors(&before, "last night").await;
+    before.kill();
+
+    let id = "repeat:t0.shop-report.schedule.task1:2";
+    let active = format!("{QUEUE}active");
+    let () = world.old.run(&["LPUSH", &active, id]);
+    let [old, new] = [&world.old, &world.new].map(|server| client(server.addr().port()));
+    native_data::start_move(&world.stage, &old, &new);
+    let agent = world.stage.agent("after").start();
+    let is_running = |status: &AgentStatus| status.all_schedules().any(|one| one.running.is_some());
+    agent.until("the run", is_running).await;
+
+    let () = world.old.run(&["DEL", &active]);
+    fail_tick(&world.old, 2, "tonight", 1);
+    assert_eq!(errors(&agent, "tonight").await, ["tonight", "last night"]);
+    assert!(!is_running(&agent.status().await));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn another_address_of_the_same_server_repeats_no_result() {
+    let world = world();
+    let before = world.stage.agent("before").start();
+    fail_tick(&world.old, 1, "first", 1);
+    errors(&before, "first").await;
+    before.kill();
+
+    let port = world.old.addr().port();
+    let alias = json!({"host": "localhost", "port": port, "db": 0});
+    native_data::start_move(&world.stage, &alias, &client(port));
+    let agent = world.stage.agent("after").start();
+    errors(&agent, "first").await;
+    fail_tick(&world.old, 2, "second", 1);
+    assert_eq!(errors(&agent, "second").await, ["second", "first"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dead_old_server_does_not_stop_the_guard() {
+    let world = world();
+    let [old, new] = [&world.old, &world.new].map(|server| client(server.addr().port()));
+    world.old.pause();
+    native_data::start_move(&world.stage, &old, &new);
+    let agent = world.stage.agent("a").start();
+    fail_tick(&world.new, 1, "no paper", 1);
+    assert_eq!(errors(&agent, "no paper").await, ["no paper"]);
+    let status = agent.status().await;
+    assert_eq!(problem(&status, ProblemKind::NotGuarded), None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_results_of_another_installation_are_not_taken() {
+    let world = world();
+    let production = Stage::new(1);
+    native_data::guard(&production);
+    super::wrong_edits::install(&production, "live", &world.old);
+    let live = production.agent("live").start();
+    fail_tick(&world.old, 1, "in production", 1);
+    errors(&live, "in production").await;
+    wait::until("the owner and the results", SOON, async || {
+        let owners = "bull_shop:queue:cabloy-agent:users";
+        world.old.run::<u8>(&["EXISTS", owners, RESULTS]) == 2
+    })
+    .await;
+
+    super::wrong_edits::install(&world.stage, "copy", &world.new);
+    let [old, new] = [&world.old, &world.new].map(|server| client(server.addr().port()));
+    native_data::start_move(&world.stage, &old, &new);
+    let copy = world.stage.agent("copy").start();
+    fail_tick(&world.new, 2, "in staging", 1);
+    assert_eq!(errors(&copy, "in staging").await, ["in staging"]);
+}
