@@ -395,10 +395,11 @@ fn end_of(role_move: &RoleMove, observed: &ObservedState) -> MoveEnd {
 /// Returns whether a move whose old server no pod uses has ended.
 fn has_ended(validated: &ValidatedCluster, observed: &ObservedState, role_move: &RoleMove) -> bool {
     let id = (role_move.role.clone(), role_move.id);
-    // Only a leader takes over the state of native schedules, and only while the move is open.
+    // Only a leader takes over the state of native schedules, and only while the move is open. It reads those that the
+    // app has added to the new server, so a pod that only leads to claim a migration is too early.
     let awaits_leader = validated.guard.is_some()
         && matches!(role_move.data, MovedData::Jobs { .. })
-        && !has_leading_pod(observed);
+        && !has_ready_leader(observed);
     let is_finished = |progress: &RoleMoveProgress| {
         let has_nothing = progress.done || (progress.error.is_some() && progress.left == 0);
         (progress.is_verified(&role_move.data) && !awaits_leader)
@@ -410,11 +411,12 @@ fn has_ended(validated: &ValidatedCluster, observed: &ObservedState, role_move: 
         || progress(observed, role_move).is_some_and(is_finished)
 }
 
-/// Returns whether the leader's pod still runs. The last answer of one that has ended counts a little longer.
-fn has_leading_pod(observed: &ObservedState) -> bool {
+/// Returns whether the leader is ready, and its pod still runs. The last answer of one that has ended counts a little
+/// longer.
+fn has_ready_leader(observed: &ObservedState) -> bool {
     observed.leader.as_ref().is_some_and(|leader| {
         let mut pods = observed.pods.iter();
-        pods.any(|pod| pod.name == leader.pod && !pod.is_lost)
+        leader.ready && pods.any(|pod| pod.name == leader.pod && !pod.is_lost)
     })
 }
 

@@ -105,7 +105,8 @@ fn report(
             (true, ..) => waiting_for(pods, observed),
             (false, _, Some(work)) => format!("waits for {work}"),
             (false, Some(progress), None) if !progress.done => "in progress".to_owned(),
-            (false, _, None) => "waits for a leader".to_owned(),
+            (false, Some(_), None) => "waits for a leader in a ready pod".to_owned(),
+            (false, None, None) => "waits for a leader".to_owned(),
         };
         if let Some(warning) = &details.warning {
             message = format!("{message}; {warning}");

@@ -185,6 +185,7 @@ impl World {
             }
         }
         let status = AgentStatus {
+            ready: true,
             moves,
             ..AgentStatus::default()
         };
@@ -293,10 +294,12 @@ fn a_move_of_native_schedules_stays_open_until_a_leader_can_take_their_state() {
     let leader = world.observed.leader.take();
     let ended = AgentStatus {
         pod: "old".into(),
+        ready: true,
         ..AgentStatus::default()
     };
-    for absent in [None, Some(Arc::new(ended))] {
-        world.observed.leader = absent;
+    let unready = AgentStatus::default();
+    for absent in [None, Some(ended), Some(unready)] {
+        world.observed.leader = absent.map(Arc::new);
         world.reconcile();
         assert_eq!(world.moves("queue"), ["a b"]);
     }
