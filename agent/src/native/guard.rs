@@ -5,12 +5,13 @@
 //!
 //! * `lost_schedules` decides which schedules are missing. `restore_and_trim` restores them.
 //! * Each poll also updates the `results`, because they need the same snapshot of Redis.
-//! * `event_wait` delays the next poll until something happens.
+//! * `event_wait` delays the next poll until something happens, except during a `recent_move` of the queues.
 //! * [`heartbeat`] and [`startup_flags`] are the part that runs in each pod.
 
 mod event_wait;
 pub mod heartbeat;
 mod lost_schedules;
+mod recent_move;
 mod restore_and_trim;
 pub mod startup_flags;
 
@@ -24,6 +25,7 @@ use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::startup::RuntimeEnvironment;
 use prometheus_client::metrics::counter::Counter;
 
+use self::recent_move::RecentMove;
 use self::restore_and_trim::GuardSession;
 use super::results::{self, PollContext};
 use super::role_client::RoleClient;
@@ -67,6 +69,7 @@ pub(crate) struct Guard {
     trimmed: Counter,
     history: Arc<HistoryLog>,
     processes: tokio::sync::watch::Receiver<Processes>,
+    recent_move: RecentMove,
 }
 
 /// Whether this agent may still write as the leader.
@@ -91,6 +94,8 @@ impl Duty for Guard {
             *session = None;
             return Next::AfterEdit.into();
         };
+        self.recent_move
+            .observe(&round.loaded.file.moves, &config.role);
         match self.connect_and_poll(config, session, round).await {
             Ok(report) => report,
             Err(error) => {
@@ -118,6 +123,7 @@ impl Guard {
             trimmed: pod.metrics.native_trimmed.clone(),
             history: Arc::clone(&pod.history),
             processes: pod.processes.subscribe(),
+            recent_move: RecentMove::default(),
         }
     }
 
@@ -199,11 +205,13 @@ impl Guard {
             revisions,
             process,
             history: &self.history,
+            token: round.term.token(),
+            move_start: self.recent_move.start(),
         };
         let results = results::watch(&mut session.results, connection, &context, round);
         let results = Box::pin(results).await?;
-        // An event on the old server of a move would not end the wait.
-        if !status.rolling && context.move_start().is_none() {
+        // An event on the other server of a move would not end the wait.
+        if !status.rolling && context.move_start.is_none() {
             session
                 .events
                 .plan(client.server, &session.keys, snapshot, &results.schedules);

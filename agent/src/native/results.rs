@@ -2,7 +2,8 @@
 //!
 //! BullMQ knows only single jobs, in one queue for each tenant. The leader reads their events (`jobs`) and next ticks
 //! (`next_ticks`, `next_jobs`), finds those that are `overdue`, and combines them for each schedule
-//! (`schedule_state`). It also starts `manual_runs`, and reads the `old_servers` of a move.
+//! (`schedule_state`). It also starts `manual_runs`, and reads the `other_servers` of a move.
+//! The next leader continues from the `saved_results`.
 //! A suspension is only reported here: the preload carries it out, see
 //! [`suspensions_and_tenants`](crate::native::suspensions_and_tenants).
 
@@ -11,41 +12,40 @@ mod jobs;
 mod manual_runs;
 mod next_jobs;
 mod next_ticks;
-mod old_servers;
+mod other_servers;
 mod overdue;
+mod saved_results;
 mod schedule_state;
 mod tenant_ticks;
 mod wake_worker;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{Problem, ScheduleStatus};
 use cabloy_crds::native_requests::{NativeRequests, suspends};
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::role_move::MovedData;
-use cabloy_crds::task_id::{is_native, native_name};
+use cabloy_crds::task_id::native_name;
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
 use redis::RedisResult;
-use serde_json::json;
 
-use self::jobs::{Cursor, FinishedJob, JobReader};
+use self::jobs::{FinishedJob, JobReader};
 use self::next_ticks::{TenantQueue, time};
-use self::old_servers::OldServers;
+use self::other_servers::OtherServers;
+use self::saved_results::SavedResults;
 use self::schedule_state::{Observed, ScheduleRecord, Suspension};
 pub(super) use self::wake_worker::WAKE_AFTER_MS;
 use self::wake_worker::wake_idle_worker;
 use super::pod_reports::{LossCause, PodReports};
 use super::releases::Releases;
-use super::schedules::saved_hash::SavedHash;
-use super::schedules::state::{GuardState, Revisions, Snapshot};
+use super::schedules::state::{GuardState, QueueState, Revisions, Snapshot};
 use super::schedules::store::Keys;
 use crate::app::processes::ProcessReport;
 use crate::bullmq::version::tenant_of;
 use crate::config::files::AppRedis;
 use crate::log::OrLog as _;
-use crate::native::stored_json;
 use crate::pod::duty::Round;
 use crate::pod::history::HistoryLog;
 use crate::redis::Server;
@@ -72,46 +72,46 @@ pub(super) struct PollContext<'a> {
     /// Report of one process of the app in the leader's pod.
     pub process: Option<ProcessReport>,
     pub history: &'a HistoryLog,
+    /// Fencing token of the term.
+    pub token: u64,
+    /// Start of a move of the queues that is open, or has just ended.
+    pub move_start: Option<Timestamp>,
 }
 
 impl PollContext<'_> {
+    /// Returns a queue if the app serves its tenant. It is empty if only the other server of a move has it.
+    fn queue<'a>(&'a self, name: &'a str) -> Option<TenantQueue<'a>> {
+        static NO_TICKS: BTreeMap<String, i64> = BTreeMap::new();
+        static NO_STATE: LazyLock<QueueState> = LazyLock::new(QueueState::default);
+
+        let tenant = tenant_of(name)?;
+        if let Some(process) = &self.process
+            && process.unserved_tenants.contains(tenant)
+        {
+            return None;
+        }
+        let snapshot = self.snapshot.queues.get(name);
+        Some(TenantQueue {
+            name,
+            tenant,
+            version: self.keys.version(),
+            ticks: snapshot.map_or(&NO_TICKS, |queue| &queue.schedules),
+            state: self.state.queues.get(name).unwrap_or(&NO_STATE),
+            move_start: self.move_start,
+        })
+    }
+
     /// Returns the queues of the tenants that the app serves.
     fn queues(&self) -> impl Iterator<Item = TenantQueue<'_>> {
-        self.snapshot.queues.iter().filter_map(|(name, queue)| {
-            let tenant = tenant_of(name)?;
-            if let Some(process) = &self.process
-                && process.unserved_tenants.contains(tenant)
-            {
-                return None;
-            }
-            Some(TenantQueue {
-                name,
-                tenant,
-                version: self.keys.version(),
-                ticks: &queue.schedules,
-                state: self.state.queues.get(name)?,
-                move_start: self.move_start(),
-            })
-        })
+        let names = self.snapshot.queues.keys();
+        names
+            .filter(|name| self.state.queues.contains_key(*name))
+            .filter_map(|name| self.queue(name))
     }
 
     /// Returns those of the queues that have schedules.
     fn scheduled_queues(&self) -> impl Iterator<Item = TenantQueue<'_>> {
         self.queues().filter(|queue| !queue.ticks.is_empty())
-    }
-
-    /// Returns the start of the open move of the queues. Its ID is that time.
-    pub(super) fn move_start(&self) -> Option<Timestamp> {
-        let role = &self.file.guard.as_ref()?.role;
-        // After the removal of a role, the move has another name for it than an old pod.
-        let id = self
-            .file
-            .moves
-            .iter()
-            .filter(|open| open.role == *role || matches!(open.data, MovedData::Jobs { .. }))
-            .map(|open| open.id)
-            .max()?;
-        Timestamp::from_second(id.try_into().ok()?).ok()
     }
 
     /// Returns the names of the schedules that the app in the leader's pod declares, if its preload reports them.
@@ -161,14 +161,18 @@ async fn poll_and_save(
 ) -> RedisResult<Results> {
     let mut watch = match slot.take() {
         Some(watch) => watch,
-        None => ResultWatch::load(connection, context.keys).await?,
+        None => ResultWatch {
+            saved: SavedResults::load(connection, context.keys).await?,
+            other_servers: OtherServers::default(),
+        },
     };
     let results = watch.poll(connection, context).await?;
     let watch = slot.insert(watch);
 
     // A full server still shows results. The next round saves them.
     let saved = watch
-        .save(connection, round.term.token())
+        .saved
+        .save(connection, context.token)
         .await
         .map_err(|error| classify(&error));
     if let Some(Some(higher_token)) = saved.or_log("save the results of native schedules") {
@@ -201,57 +205,13 @@ async fn loss_cause(
     }
 }
 
-/// Records and cursors. One write saves both, so each result counts once, also after a change of the leader.
-#[derive(Default)]
+/// Results during one term.
 pub(super) struct ResultWatch {
-    /// By the name of the schedule.
-    records: BTreeMap<String, ScheduleRecord>,
-    /// By the name of the queue.
-    cursors: BTreeMap<String, Cursor>,
-    saved: SavedHash,
-    old_servers: OldServers,
+    saved: SavedResults,
+    other_servers: OtherServers,
 }
 
 impl ResultWatch {
-    fn key(keys: &Keys) -> String {
-        keys.agent_key("results")
-    }
-
-    /// Loads what earlier leaders have saved. Unreadable parts are ignored.
-    async fn load(connection: &mut Connection, keys: &Keys) -> RedisResult<Self> {
-        let mut watch = Self {
-            saved: SavedHash::new(Self::key(keys)),
-            ..Self::default()
-        };
-        let parse = |field: String, text: &str| {
-            if is_native(&field) {
-                if let Some(record) = stored_json::parse(text).or_log("read a schedule's results") {
-                    watch.records.insert(field, record);
-                }
-            } else if let Some(cursor) = stored_json::parse(text).or_log("read a queue's cursor") {
-                watch.cursors.insert(field, cursor);
-            }
-        };
-        watch.saved.load(connection, parse).await?;
-        Ok(watch)
-    }
-
-    /// Saves the changes. Returns the token of another leader if it is higher.
-    async fn save(&mut self, connection: &mut Connection, token: u64) -> RedisResult<Option<u64>> {
-        let records = self
-            .records
-            .iter()
-            .map(|(name, record)| (name.clone(), json!(record).to_string()));
-        let cursors = self
-            .cursors
-            .iter()
-            .filter(|(_, cursor)| cursor.after.is_some())
-            .map(|(queue, cursor)| (queue.clone(), json!(cursor).to_string()));
-        self.saved
-            .save(connection, token, &mut records.chain(cursors), usize::MAX)
-            .await
-    }
-
     /// Reads the new results, and updates the records. After an error, the watch must be loaded again.
     async fn poll(
         &mut self,
@@ -260,10 +220,10 @@ impl ResultWatch {
     ) -> RedisResult<Results> {
         let now = time(context.snapshot.now);
         let pod_reports = PodReports::read(connection, context.keys, context.snapshot.now).await?;
-        self.old_servers
-            .merge_records(connection, context, &mut self.records)
+        self.other_servers
+            .merge_results(connection, context, &mut self.saved)
             .await;
-        manual_runs::start(connection, context, &mut self.records).await?;
+        manual_runs::start(connection, context, &mut self.saved.records).await?;
         let (mut observations, finished) = self.read_queues(connection, context).await?;
 
         // A schedule that is taken over has its state in the ledger.
@@ -271,7 +231,7 @@ impl ResultWatch {
             if let Some(native) = &schedule.takes_over {
                 let name = native_name(native);
                 observations.remove(&name);
-                self.records.remove(&name);
+                self.saved.records.remove(&name);
             }
         }
         self.drop_removed_schedules(connection, context, &mut observations)
@@ -298,13 +258,14 @@ impl ResultWatch {
         context: &PollContext<'_>,
     ) -> RedisResult<(BTreeMap<String, Observed>, Vec<FinishedJob>)> {
         let snapshot = context.snapshot;
-        self.cursors
+        self.saved
+            .cursors
             .retain(|name, _| snapshot.queues.contains_key(name));
 
         let mut observations = BTreeMap::<_, Observed>::new();
         let mut finished = Vec::new();
         for queue in context.scheduled_queues() {
-            let mut reader = JobReader::new(connection, context, &queue, &mut self.cursors);
+            let mut reader = JobReader::new(connection, context, &queue, &mut self.saved.cursors);
             let active = reader.read(&mut finished).await?;
 
             let next_jobs = next_jobs::read(connection, context.keys, &queue, snapshot.now).await?;
@@ -319,7 +280,11 @@ impl ResultWatch {
             }
         }
 
-        for job in self.old_servers.read_jobs(context, &mut finished).await {
+        let counted = &mut self.saved.counted;
+        let others = self
+            .other_servers
+            .read_jobs(context, counted, &mut finished);
+        for job in others.await {
             if let Some(observed) = observations.get_mut(&job.schedule) {
                 observed.active.push(job);
             }
@@ -339,7 +304,7 @@ impl ResultWatch {
         };
         if observations
             .keys()
-            .chain(self.records.keys())
+            .chain(self.saved.records.keys())
             .all(|name| declared.contains(name))
         {
             return Ok(());
@@ -354,10 +319,11 @@ impl ResultWatch {
         }
         let has_several_workloads = context.revisions.newest.len() > 1;
         observations.retain(|name, _| {
-            let may_still_run = has_several_workloads || self.records.contains_key(name);
+            let may_still_run = has_several_workloads || self.saved.records.contains_key(name);
             declared.contains(name) || (has_unknown_code && may_still_run)
         });
-        self.records
+        self.saved
+            .records
             .retain(|name, _| declared.contains(name) || observations.contains_key(name));
         Ok(())
     }
@@ -369,13 +335,14 @@ impl ResultWatch {
         now: Timestamp,
     ) {
         // The new server of a move lacks the schedules until an app has started there.
-        if context.move_start().is_none() {
-            self.records.retain(|name, record| {
+        if context.move_start.is_none() {
+            self.saved.records.retain(|name, record| {
                 observations.contains_key(name) || record.in_grace_period(now)
             });
         }
         for (name, observed) in observations.iter().take(MAX_SCHEDULES) {
-            self.records
+            self.saved
+                .records
                 .entry(name.clone())
                 .or_insert_with(|| ScheduleRecord::new(name, observed.tenants.len(), now));
         }
@@ -390,7 +357,7 @@ impl ResultWatch {
         // The jobs were read queue by queue, but a record combines the queues of all tenants.
         finished.sort_by_key(|finished| finished.at);
         for FinishedJob { job, outcome, at } in finished {
-            if let Some(record) = self.records.get_mut(&job.schedule) {
+            if let Some(record) = self.saved.records.get_mut(&job.schedule) {
                 tracing::debug!(
                     schedule = job.schedule,
                     tenant = job.tenant,
@@ -419,7 +386,7 @@ impl ResultWatch {
         } = context;
         let absent = Observed::default();
         let mut schedules = Vec::new();
-        for (name, record) in &mut self.records {
+        for (name, record) in &mut self.saved.records {
             let suspension = if !suspends(&requests.suspended, name) {
                 Suspension::NotRequested
             } else if pod_reports.all_acknowledged_suspension(name) {
@@ -428,7 +395,7 @@ impl ResultWatch {
                 Suspension::Requested
             };
             record.apply_requests(requests.triggers.get(name), suspension, now);
-            if let Some(start) = context.move_start() {
+            if let Some(start) = context.move_start {
                 record.forget_tick_before(start);
             }
 
@@ -442,7 +409,7 @@ impl ResultWatch {
             }
             schedules.push(record.status(observed.unwrap_or(&absent), now));
         }
-        history.set_native(self.records.keys().cloned().collect());
+        history.set_native(self.saved.records.keys().cloned().collect());
         schedules
     }
 }

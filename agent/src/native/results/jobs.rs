@@ -15,7 +15,7 @@ use super::next_ticks::{TenantQueue, time};
 use super::schedule_state::{JobOutcome, NativeJob};
 use crate::bullmq::events::{self, Event};
 use crate::bullmq::schedule::split_id;
-use crate::native::schedules::store::Keys;
+use crate::native::schedules::store::{JobNames, Keys};
 use crate::redis::dial::Connection;
 
 const EVENTS_PER_READ: usize = 500;
@@ -92,6 +92,8 @@ pub(super) struct JobReader<'a> {
     keys: &'a Keys,
     queue: &'a TenantQueue<'a>,
     cursor: &'a mut Cursor,
+    /// Names that the guard has saved on the other server of a move.
+    names: Option<&'a JobNames>,
 }
 
 impl<'a> JobReader<'a> {
@@ -115,7 +117,12 @@ impl<'a> JobReader<'a> {
             keys: context.keys,
             queue,
             cursor,
+            names: None,
         }
+    }
+
+    pub(super) fn with_names(self, names: Option<&'a JobNames>) -> Self {
+        Self { names, ..self }
     }
 
     /// Adds the jobs that have ended since the last call, and returns the active ones.
@@ -212,6 +219,8 @@ impl<'a> JobReader<'a> {
         let mut templates = self.queue.state.templates.values();
         let name = if let Some(template) = templates.find(|known| *known.id_prefix == *id_prefix) {
             Some(template.name())
+        } else if let Some(name) = self.names.and_then(|names| names.get(id_prefix)) {
+            Some(name.clone())
         } else {
             let key = self.keys.queue_key(self.queue.name, id);
             self.connection.hget(key, "name").await?

@@ -56,7 +56,7 @@ pub(super) async fn start(
                 tenants = jobs.len(),
                 "started a manual run"
             );
-            record.start_manual(trigger, jobs.into_keys().collect(), time(now));
+            record.start_manual(trigger, *accepted_at, jobs.into_keys().collect(), time(now));
         }
     }
     Ok(())

@@ -33,7 +33,7 @@ pub(super) struct TenantQueue<'a> {
     /// Next tick of each schedule, by key.
     pub ticks: &'a BTreeMap<String, i64>,
     pub state: &'a QueueState,
-    /// Start of the open move of the queues.
+    /// Start of a move of the queues that is open, or has just ended.
     pub move_start: Option<Timestamp>,
 }
 

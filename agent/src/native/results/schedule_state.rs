@@ -25,6 +25,9 @@ const GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(1);
 /// Time for which a schedule that Redis lacks keeps its record. The preload adds a lost one again before that.
 const MISSING_FOR: SignedDuration = SignedDuration::from_mins(3);
 
+/// Number of started manual runs that a record remembers beyond their request.
+const MAX_STARTED_TRIGGERS: usize = 8;
+
 const NO_RESULT: &str = "NoResult";
 
 /// How a job has ended.
@@ -81,7 +84,7 @@ pub(super) struct Observed {
     pub has_mixed_timetables: bool,
     /// Ticks of each tenant. Absent if the schedule has ended for it.
     pub tenants: BTreeMap<String, Option<TenantTicks>>,
-    /// Whether a move of the queues is open.
+    /// Whether a move of the queues is open, or has just ended.
     pub is_moving: bool,
     /// Earliest tick that no worker has taken. Absent if the schedule has ended for all its tenants.
     pub next: Option<Timestamp>,
@@ -162,6 +165,10 @@ pub(super) struct ScheduleRecord {
     #[serde(rename = "manual")]
     manual_runs: BTreeMap<String, (OpenRun, BTreeSet<String>)>,
     finished_triggers: BTreeSet<String>,
+    /// The last started manual runs, as time of acceptance and id. The next leader's files may still request one that
+    /// has finished, and after a move, its queue has never seen the job.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    started_triggers: BTreeSet<(Timestamp, String)>,
     /// Tenants whose last job failed.
     failing: BTreeSet<String>,
     /// Tenants whose last tick was not wanted. No run waits for them.
@@ -204,15 +211,32 @@ impl ScheduleRecord {
         self.status.created <= accepted_at
             && !self.manual_runs.contains_key(id)
             && !self.finished_triggers.contains(id)
+            && !self
+                .started_triggers
+                .contains(&(accepted_at, id.to_owned()))
     }
 
-    pub(super) fn start_manual(&mut self, id: &str, tenants: BTreeSet<String>, now: Timestamp) {
+    pub(super) fn start_manual(
+        &mut self,
+        id: &str,
+        accepted_at: Timestamp,
+        tenants: BTreeSet<String>,
+        now: Timestamp,
+    ) {
+        self.remember_started([(accepted_at, id.to_owned())]);
         let run = OpenRun {
             tick: now,
             end: now,
             ..OpenRun::default()
         };
         self.manual_runs.insert(id.to_owned(), (run, tenants));
+    }
+
+    fn remember_started(&mut self, triggers: impl IntoIterator<Item = (Timestamp, String)>) {
+        self.started_triggers.extend(triggers);
+        while self.started_triggers.len() > MAX_STARTED_TRIGGERS {
+            self.started_triggers.pop_first();
+        }
     }
 
     /// Applies the requests. A schedule counts as suspended once all pods have acknowledged, and until one runs a tick.
@@ -241,7 +265,7 @@ impl ScheduleRecord {
     }
 
     /// Returns the time of the last job that has ended, or of the last manual run that has started.
-    pub(super) fn last_activity(&self) -> Option<Timestamp> {
+    fn last_activity(&self) -> Option<Timestamp> {
         let manual = self.manual_runs.values().map(|(run, _)| run);
         let open = self.run.iter().chain(manual).map(|run| run.end);
         let closed = self.status.results.iter().map(|result| result.at);
@@ -253,15 +277,19 @@ impl ScheduleRecord {
         if other.last_activity() > self.last_activity() {
             std::mem::swap(self, &mut other);
         }
+        self.remember_started(other.started_triggers);
         let status = &mut self.status;
-        status.done = status.done.max(other.status.done);
-        status.failed = status.failed.max(other.status.failed);
         status.last_success = status.last_success.max(other.status.last_success);
         for result in other.status.results {
             if !status.results.contains(&result) {
                 status.results.push(result);
             }
         }
+        // A sum would count twice what one record has already taken from the other.
+        let failed = status.results.iter().filter(|run| run.has_failed()).count();
+        let done = status.results.len() - failed;
+        status.done = status.done.max(other.status.done).max(done as u64);
+        status.failed = status.failed.max(other.status.failed).max(failed as u64);
         self.sort_results();
     }
 

@@ -66,6 +66,16 @@ impl SavedHash {
         connection.hget(&self.key, "token").await
     }
 
+    /// Writes only the token, unless a higher one is there.
+    pub(in crate::native) async fn write_token(
+        &mut self,
+        connection: &mut Connection,
+        token: u64,
+    ) -> RedisResult<()> {
+        let written = self.write(connection, token, Vec::new(), BTreeSet::new());
+        written.await.map(drop)
+    }
+
     async fn read_page(
         &self,
         connection: &mut Connection,

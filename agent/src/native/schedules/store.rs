@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::memory_budget::Budget;
 use super::saved_hash::SavedHash;
-use super::state::{Added, GuardState, QueueSnapshot, Snapshot};
+use super::state::{Added, GuardState, QueueSnapshot, QueueState, Snapshot};
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::schedule::{Job, JobTemplate, ScheduleJob, split_id};
 use crate::bullmq::trim::trim;
@@ -163,6 +163,36 @@ fn first_and_last(mut added: Vec<Added>) -> Vec<Added> {
     added
 }
 
+fn saved_state(keys: &Keys) -> SavedHash {
+    SavedHash::new(keys.agent_key("guard"))
+}
+
+/// Name of each schedule's jobs, by the prefix of their IDs.
+pub type JobNames = BTreeMap<Box<str>, String>;
+
+/// Loads only the names from the saved state of each queue. A second whole state might not fit into memory.
+///
+/// # Errors
+/// Returns an error if the Redis server does not answer, or answers with an error.
+pub async fn load_job_names(
+    connection: &mut Connection,
+    keys: &Keys,
+) -> RedisResult<BTreeMap<String, JobNames>> {
+    let mut queues = BTreeMap::new();
+    let parse = |field: String, text: &str| {
+        if let Some(name) = field.strip_prefix(QUEUE_FIELD_PREFIX)
+            && let Some(QueueState { templates, .. }) = from_json(text)
+        {
+            let names = templates
+                .values()
+                .map(|template| (template.id_prefix.clone(), template.name()));
+            queues.insert(name.to_owned(), names.collect());
+        }
+    };
+    saved_state(keys).load(connection, parse).await?;
+    Ok(queues)
+}
+
 /// Access to the queues of one app during one term.
 #[derive(Debug)]
 pub struct Store {
@@ -183,7 +213,7 @@ impl Store {
             BullMqVersion::V5 => QueueFinder::with_schedules(&keys.prefix, &keys.queue),
         };
         Self {
-            saved: SavedHash::new(keys.agent_key("guard")),
+            saved: saved_state(&keys),
             keys,
             token,
             queues,

@@ -122,6 +122,105 @@ async fn a_job_that_runs_on_the_old_server_is_shown_until_it_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_old_server_is_read_before_the_app_has_started_on_the_new_one() {
+    let world = world();
+    let () = world.new.run(&["FLUSHALL"]);
+    let before = world.stage.agent("before").start();
+    fail_tick(&world.old, 1, "last night", 1);
+    errors(&before, "last night").await;
+    before.kill();
+
+    fail_tick(&world.old, 2, "in the last pod", 1);
+    let [old, new] = [&world.old, &world.new].map(|server| client(server.addr().port()));
+    native_data::start_move(&world.stage, &old, &new);
+    let agent = world.stage.agent("after").start();
+    assert_eq!(
+        errors(&agent, "in the last pod").await,
+        ["in the last pod", "last night"]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_in_an_old_pod_sees_the_failures_of_new_pods() {
+    let world = world();
+    let [old, new] = [&world.old, &world.new].map(|server| client(server.addr().port()));
+    // A pod keeps the server with which it has started.
+    let boot = json!({"app": "shop", "framework": "vona", "roles": ["queue"]});
+    for (name, json) in [("boot.json", &boot), ("queue.json", &old)] {
+        std::fs::write(world.stage.dir().join(name), json.to_string()).unwrap();
+    }
+    let before = world.stage.agent("before").boot_dir(world.stage.dir());
+    let before = before.start();
+    fail_tick(&world.old, 1, "last night", 1);
+    errors(&before, "last night").await;
+    native_data::start_move(&world.stage, &old, &new);
+    fail_tick(&world.new, 2, "in a new pod", 1);
+    errors(&before, "in a new pod").await;
+    before.kill();
+
+    let after = world.stage.agent("after").start();
+    fail_tick(&world.new, 3, "after the rollout", 1);
+    assert_eq!(
+        errors(&after, "after the rollout").await,
+        ["after the rollout", "in a new pod", "last night"]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revert_finds_the_failures_that_no_leader_has_read() {
+    let world = world();
+    let agent = world.stage.agent("a").start();
+    fail_tick(&world.old, 1, "last night", 1);
+    errors(&agent, "last night").await;
+    fail_tick(&world.new, 2, "in a new pod", 1);
+    let failed = Timestamp::now().as_millisecond();
+    wait::until("a later time", SOON, async || {
+        Timestamp::now().as_millisecond() > failed
+    })
+    .await;
+    fail_tick(&world.old, 3, "in an old pod", 1);
+    errors(&agent, "in an old pod").await;
+
+    let [old, new] = [&world.old, &world.new].map(|server| client(server.addr().port()));
+    native_data::start_move(&world.stage, &new, &old);
+    let has_all = |status: &AgentStatus| failures(status) == 3;
+    agent.until("the unread failure", has_all).await;
+    assert_eq!(
+        errors(&agent, "in an old pod").await,
+        ["in an old pod", "in a new pod", "last night"]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_promoted_replica_gets_the_results_since_its_promotion() {
+    let world = world();
+    let before = world.stage.agent("before").start();
+    fail_tick(&world.old, 1, "last night", 1);
+    errors(&before, "last night").await;
+    let saved = async |error: &str| {
+        let has_error = async || {
+            let record: Option<String> = world.old.run(&["HGET", RESULTS, TASK]);
+            record.is_some_and(|record| record.contains(error))
+        };
+        wait::until("the saved result", SOON, has_error).await;
+    };
+    saved("last night").await;
+    let fields: Vec<String> = world.old.run(&["HGETALL", RESULTS]);
+    for pair in fields.chunks(2) {
+        let () = world.new.run(&["HSET", RESULTS, &pair[0], &pair[1]]);
+    }
+    fail_tick(&world.old, 2, "after the promotion", 1);
+    saved("after the promotion").await;
+    before.kill();
+
+    let [old, new] = [&world.old, &world.new].map(|server| client(server.addr().port()));
+    native_data::start_move(&world.stage, &old, &new);
+    let agent = world.stage.agent("after").start();
+    let first = agent.until("the schedule", |status| failures(status) > 0);
+    assert_eq!(failures(&first.await), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn another_address_of_the_same_server_repeats_no_result() {
     let world = world();
     let before = world.stage.agent("before").start();
@@ -139,16 +238,27 @@ async fn another_address_of_the_same_server_repeats_no_result() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dead_old_server_does_not_stop_the_guard() {
+async fn an_old_server_that_is_down_until_the_move_ends_stops_nothing_and_is_read_then() {
     let world = world();
+    let before = world.stage.agent("before").start();
+    fail_tick(&world.old, 1, "last night", 1);
+    errors(&before, "last night").await;
+    before.kill();
+
     let [old, new] = [&world.old, &world.new].map(|server| client(server.addr().port()));
     world.old.pause();
     native_data::start_move(&world.stage, &old, &new);
     let agent = world.stage.agent("a").start();
-    fail_tick(&world.new, 1, "no paper", 1);
+    fail_tick(&world.new, 2, "no paper", 1);
     assert_eq!(errors(&agent, "no paper").await, ["no paper"]);
     let status = agent.status().await;
     assert_eq!(problem(&status, ProblemKind::NotGuarded), None);
+
+    world.old.resume();
+    world.stage.files.edit(|file| file["moves"] = json!([]));
+    let has_both = |status: &AgentStatus| schedule(status).results.len() == 2;
+    agent.until("the earlier result", has_both).await;
+    assert_eq!(errors(&agent, "no paper").await, ["no paper", "last night"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -41,7 +41,7 @@ fn a_record_starts_a_manual_run_once_and_none_that_is_older_than_itself() {
     let mut record = ScheduleRecord::new("app/shop.bill", 1, at(10));
     assert!(!record.is_pending_trigger("before-the-record", at(9)));
     assert!(record.is_pending_trigger("once", at(10)));
-    record.start_manual("once", [String::new()].into(), at(11));
+    record.start_manual("once", at(10), [String::new()].into(), at(11));
     assert!(!record.is_pending_trigger("once", at(10)));
 }
 
@@ -278,9 +278,23 @@ fn a_merge_continues_the_newer_record_with_the_results_of_both() {
 fn a_manual_run_that_has_started_on_the_old_server_does_not_start_again() {
     let mut record = ScheduleRecord::new("app/shop.bill", 1, at(0));
     let mut old = record.clone();
-    old.start_manual("once", [String::new()].into(), at(11));
+    old.start_manual("once", at(10), [String::new()].into(), at(11));
     record.merge(old);
     assert!(!record.is_pending_trigger("once", at(10)));
+}
+
+#[test]
+fn a_finished_manual_run_does_not_start_again_for_a_leader_with_older_files() {
+    let mut record = ScheduleRecord::new("app/shop.bill", 1, at(0));
+    for accepted in 1..=9 {
+        record.start_manual("again", at(accepted), BTreeSet::new(), at(10));
+    }
+    record.observe(&half_moved(), at(11));
+    record.apply_requests(None, Suspension::NotRequested, at(12));
+    evaluated(&mut record, 13, 500);
+
+    let pending = [1, 2, 9, 20].map(|accepted| record.is_pending_trigger("again", at(accepted)));
+    assert_eq!(pending, [true, false, false, true]);
 }
 
 #[test]
@@ -298,7 +312,7 @@ fn an_earlier_result_from_the_other_server_does_not_become_the_last_one() {
 #[test]
 fn a_tenant_that_has_not_started_on_the_new_server_still_counts() {
     let mut record = ScheduleRecord::new("app/shop.bill", 2, at(0));
-    record.start_manual("once", ["acme".to_owned()].into(), at(5));
+    record.start_manual("once", at(4), ["acme".to_owned()].into(), at(5));
     finish(&mut record, "acme", JobOutcome::Failed("no ink".into()), 10);
     finish(&mut record, "", JobOutcome::Done, 10);
     record.observe(&half_moved(), at(11));

@@ -1,0 +1,243 @@
+//! Continues the results of native schedules across a move of the queues.
+//!
+//! The records are stored beside the queues. During a move, pods run ticks on both servers, and a pod of either one may
+//! lead. So the leader merges the records of the other server into its own, and reads the events of both.
+//! It only reads there. So each term repeats this, and skips the events that earlier leaders have counted.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use cabloy_crds::agent_config::RedisClient;
+use cabloy_crds::role_move::{MovedData, Ownership};
+use jiff::Timestamp;
+use redis::{RedisError, RedisResult};
+use tokio::time::Instant;
+
+use super::PollContext;
+use super::jobs::{Cursor, FinishedJob, JobReader};
+use super::saved_results::SavedResults;
+use super::schedule_state::NativeJob;
+use crate::log::OrLog as _;
+use crate::native::schedules::saved_hash::SavedHash;
+use crate::native::schedules::store::{JobNames, load_job_names};
+use crate::redis::dial::Connection;
+use crate::redis::error::{NodeError, classify};
+use crate::redis::keyspace_owners::Owners;
+use crate::redis::role_connections::connect_to_read;
+
+/// Interval between attempts to open a server. One that does not answer delays the guard by each attempt.
+const RETRY_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Reason why the other server is not read.
+#[derive(Debug, thiserror::Error)]
+enum Error {
+    /// An old pod may lack the password of the new server.
+    #[error("{0}")]
+    NoLogin(String),
+    #[error("{0}")]
+    Redis(NodeError),
+    #[error("its results may be those of {0}")]
+    OtherOwner(String),
+    #[error("it is the leader's own server under another address")]
+    Alias,
+}
+
+impl From<RedisError> for Error {
+    fn from(error: RedisError) -> Self {
+        Self::Redis(classify(&error))
+    }
+}
+
+/// Open move of jobs, as the leader's pod sees it.
+struct MoveEnds {
+    /// Name of the server that the app in this pod uses.
+    own: String,
+    other: RedisClient,
+    role: String,
+    ownership: Ownership,
+}
+
+/// Returns the moves of jobs to or from the leader's server, by the name of their other server.
+fn open_moves(context: &PollContext<'_>) -> BTreeMap<String, MoveEnds> {
+    let mut moves = BTreeMap::new();
+    for role_move in &context.file.moves {
+        if !matches!(role_move.data, MovedData::Jobs { .. }) || role_move.unused {
+            continue;
+        }
+        let is_own = |client| {
+            let server = context.app_redis.server(client, &role_move.role);
+            server.is_ok_and(|server| server.same_address(context.server))
+        };
+        let (own, other) = if is_own(&role_move.to) {
+            (&role_move.to, &role_move.from)
+        } else if is_own(&role_move.from) {
+            (&role_move.from, &role_move.to)
+        } else {
+            continue;
+        };
+        let ends = MoveEnds {
+            own: own.server(),
+            other: other.clone(),
+            role: role_move.role.clone(),
+            ownership: role_move.ownership,
+        };
+        moves.insert(other.server(), ends);
+    }
+    moves
+}
+
+/// Server whose records are merged.
+struct OtherServer {
+    connection: Connection,
+    cursors: BTreeMap<String, Cursor>,
+    /// By the name of the queue. The leader's server lacks a queue until the app has started there.
+    job_names: BTreeMap<String, JobNames>,
+    /// Time up to which earlier leaders have counted the events of this server.
+    counted: Option<Timestamp>,
+    /// The same for the leader's own server.
+    own_counted: Option<Timestamp>,
+}
+
+impl OtherServer {
+    /// Merges its results into `results`.
+    async fn open(
+        ends: &MoveEnds,
+        own: &mut Connection,
+        context: &PollContext<'_>,
+        results: &mut SavedResults,
+    ) -> Result<Self, Error> {
+        let server = context.app_redis.server(&ends.other, &ends.role);
+        let server = server.map_err(|problem| Error::NoLogin(problem.message))?;
+        let mut connection = connect_to_read(&server).await.map_err(Error::Redis)?;
+        if ends.ownership != Ownership::Confirmed {
+            let owners = Owners::read(&mut connection, &context.keys.root(), context.file).await?;
+            if let Some(other) = owners.other_owner() {
+                return Err(Error::OtherOwner(other.to_string()));
+            }
+        }
+
+        // A term writes to one server only. A promoted replica has the same token until then.
+        let hash = &mut results.hash;
+        if has_same_token(hash, own, &mut connection).await? {
+            hash.write_token(own, context.token).await?;
+            if has_same_token(hash, own, &mut connection).await? {
+                return Err(Error::Alias);
+            }
+        }
+
+        let job_names = load_job_names(&mut connection, context.keys).await?;
+        let mut other = SavedResults::load(&mut connection, context.keys).await?;
+        tracing::debug!(
+            from = server.address(),
+            schedules = other.records.len(),
+            "merges the results of native schedules"
+        );
+        let cursors = std::mem::take(&mut other.cursors);
+        results.merge(other);
+        Ok(Self {
+            connection,
+            cursors,
+            job_names,
+            counted: results.counted.get(&ends.other.server()).copied(),
+            own_counted: results.counted.get(&ends.own).copied(),
+        })
+    }
+
+    async fn read(
+        &mut self,
+        context: &PollContext<'_>,
+        active: &mut Vec<NativeJob>,
+        finished: &mut Vec<FinishedJob>,
+    ) -> RedisResult<()> {
+        let own = context.scheduled_queues().map(|queue| queue.name);
+        let names: BTreeSet<_> = own
+            .chain(self.job_names.keys().map(String::as_str))
+            .collect();
+        for queue in names.into_iter().filter_map(|name| context.queue(name)) {
+            let reader = JobReader::new(&mut self.connection, context, &queue, &mut self.cursors);
+            let mut reader = reader.with_names(self.job_names.get(queue.name));
+            active.extend(reader.read(finished).await?);
+        }
+        Ok(())
+    }
+}
+
+async fn has_same_token(
+    hash: &SavedHash,
+    own: &mut Connection,
+    other: &mut Connection,
+) -> RedisResult<bool> {
+    Ok(hash.token(own).await? == hash.token(other).await?)
+}
+
+/// Other servers of the open moves, by their names.
+#[derive(Default)]
+pub(super) struct OtherServers {
+    open: BTreeMap<String, OtherServer>,
+    /// The rest, with the time of the next attempt to open them.
+    unread: BTreeMap<String, (MoveEnds, Instant)>,
+}
+
+impl OtherServers {
+    /// Merges the results of each server that is not open yet. One whose move has ended gets a last attempt.
+    pub(super) async fn merge_results(
+        &mut self,
+        own: &mut Connection,
+        context: &PollContext<'_>,
+        results: &mut SavedResults,
+    ) {
+        let now = Instant::now();
+        let moves = open_moves(context);
+        let moving: BTreeSet<_> = moves.keys().cloned().collect();
+        for (name, ends) in moves {
+            if !self.open.contains_key(&name) {
+                let next = self.unread.get(&name).map_or(now, |(_, at)| *at);
+                self.unread.insert(name, (ends, next));
+            }
+        }
+
+        let due = self
+            .unread
+            .extract_if(.., |name, (_, next)| *next <= now || !moving.contains(name));
+        for (name, (ends, _)) in due.collect::<Vec<_>>() {
+            let opened = Box::pin(OtherServer::open(&ends, own, context, results)).await;
+            if let Some(server) = opened.or_log("read the results on the other server of a move") {
+                self.open.insert(name, server);
+            } else if moving.contains(&name) {
+                self.unread.insert(name, (ends, now + RETRY_INTERVAL));
+            }
+        }
+    }
+
+    /// Adds their finished jobs to those of the leader's server, and returns their active ones. A server whose move has
+    /// ended is read a last time.
+    pub(super) async fn read_jobs(
+        &mut self,
+        context: &PollContext<'_>,
+        counted: &mut BTreeMap<String, Timestamp>,
+        finished: &mut Vec<FinishedJob>,
+    ) -> Vec<NativeJob> {
+        for server in self.open.values() {
+            finished.retain(|job| Some(job.at) > server.own_counted);
+        }
+
+        let moves = open_moves(context);
+        let mut active = Vec::new();
+        for (name, mut server) in std::mem::take(&mut self.open) {
+            let mut other = Vec::new();
+            let read = server.read(context, &mut active, &mut other).await;
+            other.retain(|job| Some(job.at) > server.counted);
+            if let Some(newest) = other.iter().map(|job| job.at).max() {
+                counted.insert(name.clone(), newest);
+            }
+            finished.append(&mut other);
+
+            let read = read.map_err(|error| classify(&error));
+            let read = read.or_log("read the jobs on the other server of a move");
+            if read.is_some() && moves.contains_key(&name) {
+                self.open.insert(name, server);
+            }
+        }
+        active
+    }
+}
