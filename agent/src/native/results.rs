@@ -30,6 +30,7 @@ use cabloy_crds::task_id::native_name;
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
 use redis::RedisResult;
+use tokio::time::Instant;
 
 use self::jobs::{FinishedJob, JobReader};
 use self::next_ticks::{TenantQueue, time};
@@ -164,6 +165,7 @@ async fn poll_and_save(
         None => ResultWatch {
             saved: SavedResults::load(connection, context.keys).await?,
             other_servers: OtherServers::default(),
+            began: Instant::now(),
         },
     };
     let results = watch.poll(connection, context).await?;
@@ -209,6 +211,7 @@ async fn loss_cause(
 pub(super) struct ResultWatch {
     saved: SavedResults,
     other_servers: OtherServers,
+    began: Instant,
 }
 
 impl ResultWatch {
@@ -277,6 +280,12 @@ impl ResultWatch {
 
             if active.is_empty() {
                 wake_idle_worker(connection, context.keys, &queue, snapshot.now).await?;
+            }
+        }
+
+        if let Some(start) = context.move_start {
+            for observed in observations.values_mut() {
+                observed.excuse_tick_before(start, self.began.elapsed());
             }
         }
 

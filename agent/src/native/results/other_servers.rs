@@ -1,7 +1,7 @@
 //! Continues the results of native schedules across a move of the queues.
 //!
 //! The records are stored beside the queues. During a move, pods run ticks on both servers, and a pod of either one may
-//! lead. So the leader merges the records of the other server into its own, and reads the events of both.
+//! lead. So the leader merges the records of each other server into its own, and reads its events too.
 //! It only reads there. So each term repeats this, and skips the events that earlier leaders have counted.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,42 +48,38 @@ impl From<RedisError> for Error {
     }
 }
 
-/// Open move of jobs, as the leader's pod sees it.
-struct MoveEnds {
-    /// Name of the server that the app in this pod uses.
-    own: String,
-    other: RedisClient,
+/// Old or new server of an open move of jobs.
+struct MoveEnd {
+    client: RedisClient,
     role: String,
     ownership: Ownership,
 }
 
-/// Returns the moves of jobs to or from the leader's server, by the name of their other server.
-fn open_moves(context: &PollContext<'_>) -> BTreeMap<String, MoveEnds> {
-    let mut moves = BTreeMap::new();
+impl MoveEnd {
+    /// Returns whether the app in the leader's pod uses this server.
+    fn is_own(&self, context: &PollContext<'_>) -> bool {
+        let server = context.app_redis.server(&self.client, &self.role);
+        server.is_ok_and(|server| server.same_address(context.server))
+    }
+}
+
+/// Returns the servers of all open moves of jobs, by their names. After a second edit, there are three.
+fn move_ends(context: &PollContext<'_>) -> BTreeMap<String, MoveEnd> {
+    let mut ends = BTreeMap::new();
     for role_move in &context.file.moves {
         if !matches!(role_move.data, MovedData::Jobs { .. }) || role_move.unused {
             continue;
         }
-        let is_own = |client| {
-            let server = context.app_redis.server(client, &role_move.role);
-            server.is_ok_and(|server| server.same_address(context.server))
-        };
-        let (own, other) = if is_own(&role_move.to) {
-            (&role_move.to, &role_move.from)
-        } else if is_own(&role_move.from) {
-            (&role_move.from, &role_move.to)
-        } else {
-            continue;
-        };
-        let ends = MoveEnds {
-            own: own.server(),
-            other: other.clone(),
-            role: role_move.role.clone(),
-            ownership: role_move.ownership,
-        };
-        moves.insert(other.server(), ends);
+        for client in [&role_move.from, &role_move.to] {
+            let end = MoveEnd {
+                client: client.clone(),
+                role: role_move.role.clone(),
+                ownership: role_move.ownership,
+            };
+            ends.insert(client.server(), end);
+        }
     }
-    moves
+    ends
 }
 
 /// Server whose records are merged.
@@ -92,24 +88,20 @@ struct OtherServer {
     cursors: BTreeMap<String, Cursor>,
     /// By the name of the queue. The leader's server lacks a queue until the app has started there.
     job_names: BTreeMap<String, JobNames>,
-    /// Time up to which earlier leaders have counted the events of this server.
-    counted: Option<Timestamp>,
-    /// The same for the leader's own server.
-    own_counted: Option<Timestamp>,
 }
 
 impl OtherServer {
     /// Merges its results into `results`.
     async fn open(
-        ends: &MoveEnds,
+        end: &MoveEnd,
         own: &mut Connection,
         context: &PollContext<'_>,
         results: &mut SavedResults,
     ) -> Result<Self, Error> {
-        let server = context.app_redis.server(&ends.other, &ends.role);
+        let server = context.app_redis.server(&end.client, &end.role);
         let server = server.map_err(|problem| Error::NoLogin(problem.message))?;
         let mut connection = connect_to_read(&server).await.map_err(Error::Redis)?;
-        if ends.ownership != Ownership::Confirmed {
+        if end.ownership != Ownership::Confirmed {
             let owners = Owners::read(&mut connection, &context.keys.root(), context.file).await?;
             if let Some(other) = owners.other_owner() {
                 return Err(Error::OtherOwner(other.to_string()));
@@ -138,8 +130,6 @@ impl OtherServer {
             connection,
             cursors,
             job_names,
-            counted: results.counted.get(&ends.other.server()).copied(),
-            own_counted: results.counted.get(&ends.own).copied(),
         })
     }
 
@@ -175,7 +165,11 @@ async fn has_same_token(
 pub(super) struct OtherServers {
     open: BTreeMap<String, OtherServer>,
     /// The rest, with the time of the next attempt to open them.
-    unread: BTreeMap<String, (MoveEnds, Instant)>,
+    unread: BTreeMap<String, (MoveEnd, Instant)>,
+    /// Name of the leader's own server in the moves.
+    own: Option<String>,
+    /// [`SavedResults::counted`] at the last merge. Later events are told apart by cursors, which are exact.
+    counted_before: BTreeMap<String, Timestamp>,
 }
 
 impl OtherServers {
@@ -187,24 +181,27 @@ impl OtherServers {
         results: &mut SavedResults,
     ) {
         let now = Instant::now();
-        let moves = open_moves(context);
-        let moving: BTreeSet<_> = moves.keys().cloned().collect();
-        for (name, ends) in moves {
-            if !self.open.contains_key(&name) {
+        let ends = move_ends(context);
+        let moving: BTreeSet<_> = ends.keys().cloned().collect();
+        for (name, end) in ends {
+            if end.is_own(context) {
+                self.own = Some(name);
+            } else if !self.open.contains_key(&name) {
                 let next = self.unread.get(&name).map_or(now, |(_, at)| *at);
-                self.unread.insert(name, (ends, next));
+                self.unread.insert(name, (end, next));
             }
         }
 
         let due = self
             .unread
             .extract_if(.., |name, (_, next)| *next <= now || !moving.contains(name));
-        for (name, (ends, _)) in due.collect::<Vec<_>>() {
-            let opened = Box::pin(OtherServer::open(&ends, own, context, results)).await;
-            if let Some(server) = opened.or_log("read the results on the other server of a move") {
+        for (name, (end, _)) in due.collect::<Vec<_>>() {
+            let opened = Box::pin(OtherServer::open(&end, own, context, results)).await;
+            if let Some(server) = opened.or_log("read the results on another server of a move") {
                 self.open.insert(name, server);
+                self.counted_before.clone_from(&results.counted);
             } else if moving.contains(&name) {
-                self.unread.insert(name, (ends, now + RETRY_INTERVAL));
+                self.unread.insert(name, (end, now + RETRY_INTERVAL));
             }
         }
     }
@@ -217,27 +214,35 @@ impl OtherServers {
         counted: &mut BTreeMap<String, Timestamp>,
         finished: &mut Vec<FinishedJob>,
     ) -> Vec<NativeJob> {
-        for server in self.open.values() {
-            finished.retain(|job| Some(job.at) > server.own_counted);
+        if context.move_start.is_some()
+            && let Some(own) = &self.own
+        {
+            self.drop_counted(own, finished);
         }
 
-        let moves = open_moves(context);
+        let ends = move_ends(context);
         let mut active = Vec::new();
         for (name, mut server) in std::mem::take(&mut self.open) {
             let mut other = Vec::new();
             let read = server.read(context, &mut active, &mut other).await;
-            other.retain(|job| Some(job.at) > server.counted);
+            self.drop_counted(&name, &mut other);
             if let Some(newest) = other.iter().map(|job| job.at).max() {
                 counted.insert(name.clone(), newest);
             }
             finished.append(&mut other);
 
             let read = read.map_err(|error| classify(&error));
-            let read = read.or_log("read the jobs on the other server of a move");
-            if read.is_some() && moves.contains_key(&name) {
+            let read = read.or_log("read the jobs on another server of a move");
+            if read.is_some() && ends.contains_key(&name) {
                 self.open.insert(name, server);
             }
         }
         active
+    }
+
+    fn drop_counted(&self, server: &str, finished: &mut Vec<FinishedJob>) {
+        if let Some(until) = self.counted_before.get(server) {
+            finished.retain(|job| job.at > *until);
+        }
     }
 }

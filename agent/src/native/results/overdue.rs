@@ -3,6 +3,8 @@
 //! All schedules of a tenant share a worker, so one slow run delays the others. The status of a delayed schedule
 //! therefore names the run that it waits for.
 
+use std::time::Duration;
+
 use cabloy_crds::agent_status::DelayedTick;
 use jiff::Timestamp;
 
@@ -14,6 +16,16 @@ pub(super) const MIN_ALLOWED_DELAY_MS: i64 = 60_000;
 
 /// Longest time that a tick may wait, whatever its period, in milliseconds.
 const MAX_ALLOWED_DELAY_MS: i64 = 300_000;
+
+impl Observed {
+    /// Gives the workers time for a tick from before a move. A server to which the app returns can still have its job,
+    /// although the tick has run elsewhere. A tick that waits for longer than that is overdue all the same.
+    pub(super) fn excuse_tick_before(&mut self, move_start: Timestamp, watched_for: Duration) {
+        if watched_for < Duration::from_millis(MIN_ALLOWED_DELAY_MS.unsigned_abs()) {
+            self.delayed.take_if(|delayed| delayed.due < move_start);
+        }
+    }
+}
 
 impl TenantQueue<'_> {
     /// Records the tick of this tenant in `observed` if it has waited too long.
@@ -191,6 +203,25 @@ mod tests {
                 80_000,
             );
             assert_eq!(observed.delayed.is_some(), is_overdue, "{move_start:?}");
+        }
+    }
+
+    #[test]
+    fn a_new_leader_gives_the_workers_a_minute_for_a_tick_from_before_a_move() {
+        for (due, watched_for, is_overdue) in [(999, 59, false), (999, 60, true), (1_000, 0, true)]
+        {
+            let cause = String::new();
+            let due = time(due);
+            let mut observed = Observed {
+                delayed: Some(DelayedTick { due, cause }),
+                ..Observed::default()
+            };
+            observed.excuse_tick_before(time(1_000), Duration::from_secs(watched_for));
+            assert_eq!(
+                observed.delayed.is_some(),
+                is_overdue,
+                "{due} {watched_for}"
+            );
         }
     }
 }

@@ -401,7 +401,11 @@ impl ScheduleRecord {
     pub(super) fn observe(&mut self, observed: &Observed, now: Timestamp) {
         self.missing_since = None;
         self.failing.retain(|tenant| observed.may_have(tenant));
-        self.tenants = observed.tenants.len().max(self.failing.len());
+        if observed.is_moving {
+            self.tenants = self.tenants.max(observed.tenants.len());
+        } else {
+            self.tenants = observed.tenants.len();
+        }
         self.excused
             .retain(|tenant| observed.tenants.contains_key(tenant));
 

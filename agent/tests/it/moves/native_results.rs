@@ -167,6 +167,34 @@ async fn a_leader_in_an_old_pod_sees_the_failures_of_new_pods() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn after_a_second_edit_a_leader_on_the_server_in_between_takes_the_state() {
+    let world = world();
+    let before = world.stage.agent("before").start();
+    fail_tick(&world.old, 1, "last night", 1);
+    errors(&before, "last night").await;
+    before.kill();
+
+    let third = Redis::start();
+    let [old, new, last] =
+        [&world.old, &world.new, &third].map(|server| client(server.addr().port()));
+    native_data::start_move(&world.stage, &old, &new);
+    world.stage.files.edit(|file| {
+        let mut second = file["moves"][0].clone();
+        second["id"] = json!(second["id"].as_u64().unwrap() + 1);
+        (second["from"], second["to"]) = (new.clone(), last.clone());
+        let mut first = file["moves"][0].clone();
+        first["to"] = last.clone();
+        file["moves"] = json!([first, second]);
+    });
+    let agent = world.stage.agent("between").start();
+    fail_tick(&world.old, 2, "in the first pod", 1);
+    assert_eq!(
+        errors(&agent, "in the first pod").await,
+        ["in the first pod", "last night"]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_revert_finds_the_failures_that_no_leader_has_read() {
     let world = world();
     let agent = world.stage.agent("a").start();

@@ -317,5 +317,7 @@ fn a_tenant_that_has_not_started_on_the_new_server_still_counts() {
     finish(&mut record, "", JobOutcome::Done, 10);
     record.observe(&half_moved(), at(11));
     assert_eq!(verdicts(&record), [Verdict::Failed]);
+    let message = &record.status.results[0].message;
+    assert_eq!(message, "1 of 2 tenants failed (acme): no ink");
     assert!(record.finished_triggers.is_empty());
 }
