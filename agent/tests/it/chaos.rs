@@ -304,39 +304,49 @@ fn a_clock_that_was_an_hour_ahead_locks_nobody_out() {
             server.shift_clock(ms);
         }
     };
-    shift(3_600_000);
-    let renewed = || {
-        servers
-            .iter()
-            .all(|server| server.run::<i64>(&["PTTL", LOCK]) > 0)
-    };
-    try_until_blocking("the lock by the new time", SOON, renewed).unwrap();
-    world.served(SOON).unwrap();
     let owners = || {
         servers
             .iter()
             .map(|server| server.run::<Option<String>>(&["GET", LOCK]))
             .collect::<Vec<_>>()
     };
-    let dead = owners();
-    world.pod(world.leader().unwrap()).kill();
-    shift(0);
-    let left: Vec<_> = servers
-        .iter()
-        .map(|server| server.run::<i64>(&["PTTL", LOCK]))
-        .collect();
-    assert!(
-        left.iter().all(|left| *left > 3_000_000),
-        "the locks are as they were: {left:?}"
-    );
+    // The jump ends the term, and the next leader may lack one server until its first renewal.
+    let sole_owner = || {
+        let mut owners = owners();
+        owners.dedup();
+        match owners.as_slice() {
+            [Some(owner)] => Ok(owner.clone()),
+            _ => Err(format!("{owners:?}")),
+        }
+    };
+    let pods = || (0..config.pods).map(|index| world.pod(index));
+    // The agents are paused while the clocks go back, because each of their scripts would shorten the lock. On a busy
+    // machine the lease can end just before that, and then the jump is repeated.
+    let leave_long_locks = || {
+        shift(3_600_000);
+        pods().for_each(|pod| pod.thaw());
+        world.served(SOON).unwrap();
+        try_until_blocking("one agent's lock on each server", SOON, sole_owner).unwrap();
+        pods().for_each(|pod| pod.freeze_agent());
+        shift(0);
+        let left: Vec<_> = servers
+            .iter()
+            .map(|server| server.run::<i64>(&["PTTL", LOCK]))
+            .collect();
+        if left.iter().all(|left| *left > 3_000_000) {
+            sole_owner()
+        } else {
+            Err(format!("{left:?} ms"))
+        }
+    };
+    let dead = try_until_blocking("locks that last an hour", SOON, leave_long_locks).unwrap();
+    let leader = pods().find(|pod| dead.starts_with(&format!("{}/", pod.agent())));
+    leader.unwrap().kill();
+    pods().for_each(|pod| pod.thaw());
     // The app has already received the ticks of that hour, so new calls do not show a new leader. The lock does.
     let followed = || {
-        owners()
-            .iter()
-            .zip(&dead)
-            .filter(|(owner, dead)| owner.is_some() && owner != dead)
-            .count()
-            >= 2
+        let others = owners().into_iter().flatten();
+        others.filter(|owner| *owner != dead).count() >= 2
     };
     try_until_blocking("another leader", chaos::RECOVERY, followed).unwrap();
 }
