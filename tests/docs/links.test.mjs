@@ -48,21 +48,13 @@ test('each page that a message or a comment names exists', () => {
   assert.deepEqual(missing, []);
 });
 
-/** Former pages that messages and examples of releases name. They point to the present page, and no index lists them. */
-const POINTERS = [
-  'docs/guides/schedules-in-docker-compose.md',
-  'docs/guides/upgrade.md',
-  'docs/preload.md',
-  'docs/start/docker-compose.md',
-];
-
-test('each path that a release has printed still exists', () => {
-  const released = ['docs/guides/troubleshooting.md', ...POINTERS];
+test('the page that the alerts of the last release link to still exists', () => {
+  const released = ['docs/guides/troubleshooting.md'];
   const missing = released.filter(page => !PAGES.includes(page));
   assert.deepEqual(missing, []);
 });
 
-const MANUAL = files('docs/*.md', ':!docs/*.zh-CN.md', ':!docs/README.md').filter(page => !POINTERS.includes(page));
+const MANUAL = files('docs/*.md', ':!docs/*.zh-CN.md', ':!docs/README.md');
 
 /**
  * Returns the Chinese version of a page, or the page itself if it has none.

@@ -3,9 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { blocks, captures, files, prose } from './manual.mjs';
 
-/** Pages that link to some English sections instead of translating them. Only their code must match. */
-const ABRIDGED = ['docs/operate/upgrade-from-alpha.zh-CN.md'];
-
 /**
  * Returns the parts of a page that a translation keeps.
  * @param {string} page
@@ -19,7 +16,6 @@ const skeleton = page => ({
 for (const page of files('*.zh-CN.md')) {
   test(`${page} is in step with the English page`, () => {
     const [chinese, english] = [page, page.replace('.zh-CN', '')].map(skeleton);
-    if (ABRIDGED.includes(page)) assert.deepEqual(chinese.code, english.code);
-    else assert.deepEqual(chinese, english);
+    assert.deepEqual(chinese, english);
   });
 }
