@@ -98,8 +98,6 @@ export interface Store {
   claim(claim: Claim): Promise<Claimed>;
   /** Returns what is known about a run, and starts nothing. Without this method, all runs are unknown. */
   find?(call: Claim): Promise<Known>;
-  /** @deprecated Write `find`. */
-  look?(call: Claim): Promise<Known>;
 }
 
 export interface GuardOptions {
@@ -109,8 +107,6 @@ export interface GuardOptions {
   toleranceMs?: number;
   /** Time after its deadline for which a run is remembered. Default: one hour, or four days if its schedule is rare. */
   retentionMs?: number;
-  /** @deprecated Write `retentionMs`. */
-  marginMs?: number;
   /** Maximum size of a body in bytes. Default 1048576. */
   bodyLimit?: number;
   /** Default: `createMemoryStore()`. */

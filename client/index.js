@@ -5,7 +5,6 @@
 const { attachSignal } = require('./lib/abort');
 const { Accepted, Failure, answerTo, answerToError, forStore, json, refusal, replayed } = require('./lib/answer');
 const { checkFunction, checkNames, checkNumber, refuse } = require('./lib/check');
-const { findOf, renameOptions } = require('./lib/former');
 const { createMemoryStore } = require('./lib/memory');
 const { answerToParts, mapConcurrently, runPart } = require('./lib/parts');
 const { patience } = require('./lib/patience');
@@ -79,7 +78,10 @@ class Guard {
     const keepMs = this.keepMs(run);
     const { key, attempt, token, scope } = run;
     const call = { scope, token, key, attempt, keepMs };
-    const claim = header('only-if-known') === '?1' ? await this.find(call) : await this.store.claim(call);
+    // An unknown value may forbid a start too.
+    const onlyIfKnown = header('only-if-known') || '?0';
+    if (!['?0', '?1'].includes(onlyIfKnown)) throw new Malformed('the header only-if-known is not ?0 or ?1');
+    const claim = onlyIfKnown === '?1' ? await this.find(call) : await this.store.claim(call);
     switch (claim.state) {
       case 'claimed': break;
       case 'done': return { answer: replayed(claim.answer) };
@@ -113,8 +115,7 @@ class Guard {
   /** Returns what is known about a run, and starts nothing. A restarted agent asks about its earlier calls. */
   async find(call) {
     // The method is optional in custom stores.
-    const find = findOf(this.store);
-    return find ? find.call(this.store, call) : { state: 'unknown' };
+    return typeof this.store.find === 'function' ? this.store.find(call) : { state: 'unknown' };
   }
 
   /** Returns the time for which a run is remembered. */
@@ -290,9 +291,8 @@ function koaAnswerToError(error) {
 }
 
 /** Creates a guard. README.md describes the options. */
-function createGuard(given = {}) {
+function createGuard(options = {}) {
   const where = 'createGuard';
-  const options = renameOptions(given);
   checkNames(where, options, OPTIONS);
   const {
     keyFile = KEY_FILE, toleranceMs = 5 * 60 * 1000, retentionMs = 3600 * 1000, bodyLimit = 1024 * 1024,

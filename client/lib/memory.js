@@ -1,7 +1,6 @@
 'use strict';
 
 const { checkNames, checkNumber } = require('./check');
-const { look } = require('./former');
 const { isAccepted } = require('./answer');
 
 /** Returns milliseconds of a clock that nobody can set. */
@@ -81,7 +80,7 @@ function createMemoryStore(options = {}) {
   checkNames(where, options, ['maxEntries']);
   const { maxEntries = 10000 } = options;
   checkNumber(where, 'maxEntries', maxEntries, 1, 'the maximum number of remembered runs, such as 10000');
-  return Object.assign(new MemoryStore(maxEntries), { look });
+  return new MemoryStore(maxEntries);
 }
 
 module.exports = { createMemoryStore };

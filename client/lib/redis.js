@@ -3,7 +3,6 @@
 const crypto = require('crypto');
 
 const { checkFunction, checkNames, checkNumber, refuse } = require('./check');
-const { look } = require('./former');
 const { isAccepted } = require('./answer');
 
 // Each run is a hash:
@@ -119,7 +118,7 @@ function createRedisStore(options) {
   checkFunction(where, 'client.eval', client.eval, 'a client of ioredis, such as app.redis.get("cache")');
   if (typeof prefix !== 'string') refuse(where, 'prefix', prefix, 'the prefix of all its keys, such as "{shop-runs}:"');
   checkNumber(where, 'leaseMs', leaseMs, 1000, 'at least 1000 milliseconds, such as 30000');
-  return Object.assign(new RedisStore(client, prefix, leaseMs), { look });
+  return new RedisStore(client, prefix, leaseMs);
 }
 
 module.exports = { createRedisStore };

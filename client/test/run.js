@@ -724,6 +724,14 @@ function testRedis(folder) {
   });
 }
 
+test('an unknown value of Only-If-Known starts no run', async () => {
+  const enter = value => guardWith().enter(headers({ id: fresh() }, { 'only-if-known': value }), none);
+  const { answer, run } = await enter('?1;wait');
+  assert.strictEqual(run, undefined);
+  assert.deepStrictEqual([answer.status, JSON.parse(answer.body).message], [400, 'the header only-if-known is not ?0 or ?1']);
+  await (await enter('?0')).failed();
+});
+
 // ---- Options ----
 
 test('invalid options are refused, and the error names a valid value', () => {
@@ -749,22 +757,6 @@ test('invalid options are refused, and the error names a valid value', () => {
   ]) {
     assert.throws(make, error => error instanceof TypeError && (assert.strictEqual(error.message, message), true));
   }
-});
-
-test('marginMs is the former name of retentionMs', () => {
-  assert.strictEqual(guardWith({ marginMs: 7 }).retentionMs, 7);
-  assert.throws(() => guardWith({ marginMs: 7, retentionMs: 8 }), /remove marginMs/);
-  assert.throws(() => guardWith({ marginMs: -1 }), /is -1/);
-});
-
-test('look is the former name of find, in custom stores and in built-in ones', async () => {
-  const inner = createMemoryStore();
-  const call = { scope: 's', key: 'k', attempt: 1, keepMs: 1000 };
-  await inner.claim(call);
-  const wrapper = { claim: it => inner.claim(it), look: it => inner.look(it) };
-  assert.deepStrictEqual(await guardWith({ store: wrapper }).find(call), { state: 'running' });
-  const derived = Object.assign(createMemoryStore(), { look: async () => ({ state: 'running' }) });
-  assert.deepStrictEqual(await guardWith({ store: derived }).find(call), { state: 'running' });
 });
 
 async function main() {
