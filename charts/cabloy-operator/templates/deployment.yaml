@@ -1,3 +1,7 @@
+{{- /*
+`helm upgrade --reuse-values` passes the values.yaml of the first installation on to each later chart. So `replicas` and
+`agent.resources` can be absent.
+*/ -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -7,11 +11,7 @@ metadata:
     {{- include "cabloy-operator.labels" . | nindent 4 }}
 spec:
   # One replica works, and another takes over if it ends. Apps run without any operator.
-  replicas: {{ include "cabloy-operator.replicas" . }}
-  {{- if include "cabloy-operator.replacesFormat1" . }}
-  strategy:
-    type: Recreate
-  {{- end }}
+  replicas: {{ kindIs "invalid" .Values.replicas | ternary 1 .Values.replicas }}
   selector:
     matchLabels:
       {{- include "cabloy-operator.selectorLabels" . | nindent 6 }}
@@ -51,7 +51,7 @@ spec:
             - --agent-image={{ .Values.agent.image.repository }}
             - --agent-version={{ .Values.agent.image.tag | default .Chart.AppVersion }}
             - --agent-pull-policy={{ .Values.agent.image.pullPolicy }}
-            {{- if include "cabloy-operator.hasAgentResources" . }}
+            {{- if not (kindIs "invalid" .Values.agent.resources) }}
             - {{ printf "--agent-resources=%s" (toJson .Values.agent.resources) | quote }}
             {{- end }}
             - --listen=[::]:8080
