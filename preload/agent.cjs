@@ -25,14 +25,13 @@ const NODE_OPTIONS = {
  * @property {boolean} [watches] Whether the agent watches native work. Otherwise the app is left alone.
  * @property {boolean} [ready] Whether the pod is ready.
  * @property {boolean} [outdated] Whether the workload has a newer revision.
- * @property {import('./schedule-rules.cjs').Release} [release] That of this pod. Agents up to 0.4.0 do not say.
+ * @property {import('./schedule-rules.cjs').Release} [release] That of this pod.
  * @property {number} [releasesChangedAt] Last time at which a release got its first pod, or lost its last one.
- * @property {boolean} [leads] Whether the agent of this pod leads. Agents up to 0.2.0 do not say.
+ * @property {boolean} [leads] Whether the agent of this pod leads.
  * @property {string[]} [suspended] Schedules whose ticks must not run. `app/*` means all.
  * @property {string[]} [tenants] Tenants to start.
  * @property {string[]} [optionalStartups] Startups that may fail.
  * @property {string[]} [takenOver] Native schedules that schedules of the resource have replaced.
- * @property {string} [incarnation] Only from agents of 0.2.0. Changes when the Redis of the queues has lost its data.
  */
 
 class AgentLink {

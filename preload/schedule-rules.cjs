@@ -10,10 +10,8 @@ const CONFIRM_MS = 3000;
 /** Time that the owner has to add a schedule. It may not serve that tenant. */
 const OWNER_TIMEOUT_MS = 10000;
 
-/**
- * Longest wait of a new schedule for old pods. Those of 0.4.0 would lose its ticks, so they get the time of a rollout.
- */
-const ROLLOUT_TIMEOUT_MS = { listed: 45000, unlisted: 600000 };
+/** Longest wait of a new schedule for old pods. */
+const ROLLOUT_TIMEOUT_MS = 45000;
 
 /**
  * Time for which a tick that nobody declares stays in its queue. After an outage, pods need a moment to list
@@ -37,8 +35,8 @@ const ROLLOUT_RUN_TIMEOUT_MS = 60000;
 /**
  * @typedef {object} Peers The pods that take ticks from this server.
  * @property {Release[]} releases In the order in which they were listed.
- * @property {string[]} revisions All that have pods. Pods of 0.4.0 and earlier are not among `releases`.
- * @property {string[][]} outdated Names of the schedules of each outdated release, also of 0.4.0.
+ * @property {string[]} revisions All that have pods. A ready pod is not among `releases` if its app does not report
+ *   its schedules, as without a working preload.
  */
 
 /**
@@ -96,11 +94,10 @@ function isOwner({ name, state, isSettled }, own, peers) {
 /** @type {(facts: Facts, own: Release, peers: Peers) => boolean} */
 function waitsForRollout({ name, ageMs, wasStored, immediately }, own, peers) {
   if (wasStored) return false;
-  const oldPodsLackIt = peers.outdated.some(names => !names.includes(name));
-  if (oldPodsLackIt && hasUnlisted(peers)) return ageMs < ROLLOUT_TIMEOUT_MS.unlisted;
-  const isBeingRolledBack =
-    Boolean(own.outdated) && peers.releases.some(release => release.schedules && !digestOf(release, name));
-  return (oldPodsLackIt || isBeingRolledBack) && !immediately && ageMs < ROLLOUT_TIMEOUT_MS.listed;
+  const lacking = peers.releases.filter(release => release.schedules && !digestOf(release, name));
+  const oldPodsLackIt = lacking.some(({ outdated }) => outdated);
+  const isBeingRolledBack = Boolean(own.outdated) && lacking.length > 0;
+  return (oldPodsLackIt || isBeingRolledBack) && !immediately && ageMs < ROLLOUT_TIMEOUT_MS;
 }
 
 /** @type {(facts: Facts, own: Release, peers: Peers) => Step} */
@@ -146,7 +143,7 @@ function rolloutRunStep({ name, addedBy, ageMs, unclaimedMs }, own, peers) {
   const ready = peers.releases.filter(
     release => digestOf(release, name) && !release.outdated && release.revision !== own.revision,
   );
-  // Pods of 0.5.0 do not record who has added a run.
+  // Outdated code leaves it to any current code, also if the framework has added it and so `addedBy` is absent.
   if (own.outdated && ready.length > 0) return 'requeue';
   if (!addedBy || !peers.revisions.includes(addedBy) || ageMs >= ROLLOUT_RUN_TIMEOUT_MS) return 'run';
   if (ready.some(({ revision }) => revision === addedBy)) return 'requeue';

@@ -97,16 +97,11 @@ class ScheduleStore {
     const read = (name, from) => this.redis.zrangebyscore(this.prefix + name, from, '+inf');
     const [seconds, micros] = await this.redis.time();
     const now = seconds * 1000 + micros / 1000;
-    const [releases, pods, outdated] = await Promise.all([
-      read('releases', 0),
-      read('pods', now - POD_TIMEOUT_MS),
-      read('outdated', now),
-    ]);
+    const [releases, pods] = await Promise.all([read('releases', 0), read('pods', now - POD_TIMEOUT_MS)]);
     const revisions = [...new Set(pods.map(member => member.split(' ')[0]))];
     return {
       releases: releases.map(text => JSON.parse(text)).filter(({ revision }) => revisions.includes(revision)),
       revisions,
-      outdated: outdated.map(text => JSON.parse(text)),
     };
   }
 

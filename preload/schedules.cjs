@@ -7,7 +7,6 @@
 
 const { AsyncResource } = require('async_hooks');
 const crypto = require('crypto');
-const os = require('os');
 const { isPodDraining } = require('./drain.cjs');
 const { attempt, log, messageOf, missing } = require('./hooks.cjs');
 const { CONFIRM_MS, nextStep } = require('./schedule-rules.cjs');
@@ -66,8 +65,8 @@ const digest = value => crypto.createHash('sha256').update(JSON.stringify(value)
 const describe = (schedule, tenant) => `schedule ${schedule}${tenant && ` of tenant ${tenant}`}`;
 
 /** @type {(desired: DesiredState) => string} Returns the fields whose change calls for a comparison. */
-const inputsOf = ({ ready, outdated, releasesChangedAt, takenOver, incarnation }) =>
-  JSON.stringify([ready, outdated, releasesChangedAt, takenOver, incarnation]);
+const inputsOf = ({ ready, outdated, releasesChangedAt, takenOver }) =>
+  JSON.stringify([ready, outdated, releasesChangedAt, takenOver]);
 
 /** @type {(tenant: Tenant, errors: Errors) => boolean} Whether no retry helps. The framework's own way may work. */
 function isStuck(tenant, errors) {
@@ -130,11 +129,9 @@ class Schedules {
     return Boolean(this.startups.link.desired.ready) && this.startups.hasBeenReady() && !isPodDraining();
   }
 
-  /**
-   * @returns {import('./schedule-rules.cjs').Release} Agents up to 0.4.0 name no release, so the pod's name stands in.
-   */
+  /** @returns {import('./schedule-rules.cjs').Release} A command has no link to the agent, and so no revision. */
   ownRelease() {
-    const { release = { revision: os.hostname().replace(/-[^-]*$/, '') }, outdated } = this.startups.link.desired;
+    const { release = { revision: '' }, outdated } = this.startups.link.desired;
     return { ...release, outdated, schedules: this.digests };
   }
 
@@ -262,9 +259,7 @@ class Schedules {
       this.follow(desired);
     }
 
-    // Agents of 0.2.0 do not say which schedules they remove on purpose, but only when Redis was emptied.
-    const comparesRegularly = Boolean(desired.takenOver) && wanted.length > 0;
-    const hasLease = comparesRegularly ? await this.takeLeaseIfDue(wanted) : false;
+    const hasLease = wanted.length > 0 ? await this.takeLeaseIfDue(wanted) : false;
     for (const tenant of this.tenants.values()) {
       const isRegularTurn = hasLease && started.has(tenant.name);
       const isDue = tenant.dueAt !== undefined && Date.now() >= tenant.dueAt;
@@ -307,7 +302,7 @@ class Schedules {
     // An outdated pod restores nothing that a newer one declares, so it must not keep that one from comparing.
     const key = `reconciler:${digest([wanted, [...started].sort()])}${link.desired.outdated ? ':outdated' : ''}`;
     const hasJustLost = lease.lostKey === key && Date.now() < Number(lease.lostAt) + STANDBY_MS;
-    if (link.desired.leads === false && hasJustLost) return false;
+    if (!link.desired.leads && hasJustLost) return false;
 
     const hasLease = await this.openStore().lock(key, INTERVAL_MS + CONFIRM_MS);
     lease.lostKey = hasLease ? undefined : key;
@@ -371,7 +366,7 @@ class Schedules {
     }
 
     const needsPeers = found.some(([, { state }]) => state !== 'same');
-    const peers = needsPeers ? await this.openStore().peers() : { releases: [], revisions: [], outdated: [] };
+    const peers = needsPeers ? await this.openStore().peers() : { releases: [], revisions: [] };
     const isTenantEmpty = found.every(([, { state }]) => state === 'missing');
     for (const [{ name, repeat }, entry] of found) {
       const { endDate, immediately = false } = repeat;

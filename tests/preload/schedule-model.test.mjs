@@ -32,8 +32,8 @@ function randomOf(seed) {
   };
 }
 
-/** The control: a pod of 0.4.0 writes once for each change of the old pods, and adds missing schedules each minute. */
-function useFormerRules(world, pod) {
+/** The control: a pod writes once for each change of the old pods, and adds missing schedules each minute. */
+function useNaiveRules(world, pod) {
   let written;
   pod.round = async () => {
     const old = world.pods.filter(({ desired }) => desired.outdated);
@@ -153,8 +153,8 @@ test('within a minute, Redis has the newest timetables of the ready pods, and no
   }
 });
 
-test('the rules of 0.4.0 break these promises', async () => {
+test('naive rules break these promises', async () => {
   const broken = new Set();
-  for (let seed = 0; seed < 20; seed += 1) (await violations(seed, useFormerRules)).forEach(promise => broken.add(promise));
+  for (let seed = 0; seed < 20; seed += 1) (await violations(seed, useNaiveRules)).forEach(promise => broken.add(promise));
   assert.deepEqual([...broken].sort(), ['a declared schedule is missing', 'a declared tick is lost', 'a schedule is in two queues', 'a wrong timetable stays', 'pods keep writing']);
 });

@@ -54,7 +54,6 @@ export class World {
       zrangebyscore: key => ({
         releases: this.releases,
         pods: this.alive().map(({ revision }) => `${revision} uid`),
-        outdated: this.alive().filter(({ outdated, schedules }) => outdated && schedules).map(({ schedules }) => JSON.stringify(Object.keys(schedules))),
       })[key.split(':').pop()],
     };
     const client = new EventEmitter();

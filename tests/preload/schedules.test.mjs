@@ -108,10 +108,10 @@ test('other code leaves the run of a rollout to the release that has added it, a
     ['the new pod is gone', outdated, [], {}, 'run'],
     ['the release is undone', old, [{ ...next, outdated: true }], {}, 'run'],
     ['a canary does not serve the tenant', old, [next], { ageMs: 60000 }, 'run'],
-    ['a pod of 0.5.0 has added it', outdated, [next], { addedBy: undefined }, 'requeue'],
+    ['the framework has added it', outdated, [next], { addedBy: undefined }, 'requeue'],
   ]) {
     const releases = [own, ...others];
-    const peers = { releases, revisions: releases.map(({ revision }) => revision), outdated: [] };
+    const peers = { releases, revisions: releases.map(({ revision }) => revision) };
     assert.equal(rules.rolloutRunStep({ name: 'rates', addedBy: next.revision, ageMs: 0, unclaimedMs: 0, ...run }, own, peers), expected, what);
   }
 });
@@ -126,8 +126,8 @@ test('a schedule that an earlier release has left in two queues stays only in th
   assert.deepEqual(world.versionsOf('bill'), [declared]);
 });
 
-test('an idle process without the lease asks for it every five minutes, unless its agent leads or does not say', async () => {
-  for (const [leads, requests] of [[false, 2], [true, 10], [undefined, 10]]) {
+test('an idle process without the lease asks for it every five minutes, unless its agent leads', async () => {
+  for (const [leads, requests] of [[false, 2], [true, 10]]) {
     const world = new World();
     world.start(release('web', 1), { bill: 1, mail: 1 });
     world.start(release('web', 1), { bill: 1, mail: 1 }).desired.leads = leads;
@@ -150,15 +150,41 @@ test('a new tenant has another lease, so it ends the standby', async () => {
   assert(world.stored.has('north/bill'));
 });
 
-test('pods of 0.4.0 keep their timetable after a rollback, and lose no tick', () => {
+test('a new schedule waits until the old pods that lack it have ended, for at most 45 s', async () => {
+  for (const [what, meanwhile, seconds] of [
+    ['they end', (world, old) => world.stop(old), 4],
+    ['they stay', () => {}, 20],
+  ]) {
+    const world = new World();
+    const old = world.start(release('web', 1), { bill: 1 });
+    await world.pass(10);
+    old.desired.outdated = true;
+    await world.pass(1);
+    const { loop } = world.start(release('web', 2), { bill: 1, mail: 1 });
+    await world.pass(30);
+    assert.deepEqual([world.stored.has('/mail'), loop.report().waitingSchedules], [false, ['mail']], what);
+    meanwhile(world, old);
+    await world.pass(seconds);
+    assert(world.stored.has('/mail'), what);
+  }
+});
+
+test('a new schedule does not wait for another workload that lacks it', async () => {
+  const world = new World();
+  world.start(release('worker', 1), { bill: 1 });
+  await world.pass(10);
+  world.start(release('web', 2), { bill: 1, mail: 1 });
+  await world.pass(1);
+  assert(world.stored.has('/mail'));
+});
+
+test('pods that list no release keep their timetable after a rollback, and lose no tick', () => {
   const own = { ...release('web', 1), schedules: { bill: 'a' } };
   const old = { ...own, outdated: true };
-  const beside = (listed, outdated = []) => [listed, { releases: [listed], revisions: ['web1', 'former'], outdated }];
+  const beside = listed => [listed, { releases: [listed], revisions: ['web1', 'unlisted'] }];
   const facts = { name: 'bill', ageMs: 60000 };
   assert.equal(rules.nextStep({ ...facts, state: 'different' }, ...beside(old)), 'keep');
   assert.equal(rules.nextStep({ ...facts, state: 'different' }, ...beside(own)), 'replace');
-  assert.equal(rules.nextStep({ ...facts, state: 'missing' }, ...beside(own, [[]])), 'wait');
-  assert.equal(rules.nextStep({ ...facts, state: 'missing', ageMs: 600000 }, ...beside(own, [[]])), 'add');
   assert.equal(rules.tickStep({ name: 'mail', unclaimedMs: 20000 }, ...beside(own)), 'offer');
   assert.equal(rules.tickStep({ name: 'mail', unclaimedMs: 30000 }, ...beside(old)), 'skip');
 });

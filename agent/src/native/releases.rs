@@ -46,7 +46,8 @@ impl Release {
         }
     }
 
-    /// Returns its member of the set `outdated`, which the preload of 0.4.0 reads and writes too.
+    /// Returns its member of the set `outdated`.
+    // Until 0.8: the preload of 0.6.0 reads that set before it adds a schedule.
     pub(crate) fn outdated_member(&self) -> Option<String> {
         if !self.outdated {
             return None;

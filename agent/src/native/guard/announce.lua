@@ -76,7 +76,8 @@ if release ~= '' and not is_listed then
   table.insert(listed, release)
 end
 
--- The permissions in the manuals of earlier releases lack some of the following commands.
+-- Users may have stored an ACL that lacks the commands after `pcall`.
+-- Until 0.8: the set `outdated`, with its key and argument. The preload of 0.6.0 reads it before it adds a schedule.
 if outdated_names ~= '' then
   redis.call('ZADD', outdated, now + timeout, outdated_names)
   redis.pcall('PEXPIRE', outdated, timeout)

@@ -220,6 +220,7 @@ impl Heartbeat<'_> {
         };
 
         let mut call = SCRIPT.prepare_invoke();
+        // Until 0.8: the key `outdated`, which the preload of 0.6.0 reads before it adds a schedule.
         call.key(&["pods", "since", "starting", "notes"].map(|name| keys.agent_key(name)))
             .key(keys.registry_key())
             .key(list)
@@ -238,6 +239,7 @@ impl Heartbeat<'_> {
             .arg(POD_TIMEOUT_MS);
         let member = |release: &Release| serde_json::json!(release).to_string();
         let release = release.as_ref();
+        // Until 0.8: the last of these arguments, which is the member of that set.
         call.arg(release.map(member).unwrap_or_default())
             .arg(self.listed.map(member).unwrap_or_default())
             .arg(
