@@ -71,7 +71,7 @@ function sendReport(report) {
       socket.destroy();
     }
   } catch {
-    /* The agent is older or down. Each report is repeated when that ends. */
+    /* The agent is down. Each report is repeated when that ends. */
   }
 }
 
@@ -99,8 +99,7 @@ const isDraining = () => hasStateFile('draining');
 /** Until then, the pod serves nobody, and each of its commands is a startup task. */
 const isGateOpen = () => hasStateFile('ready');
 
-/** Agents up to 0.4.0 write only the file of the gate. */
-const mayBoot = () => hasStateFile('boot') || isGateOpen();
+const mayBoot = () => hasStateFile('boot');
 
 /** @type {(read: () => string) => string} A process may end at any time, or belong to another user. */
 function orEmpty(read) {

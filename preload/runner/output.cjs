@@ -100,7 +100,7 @@ function openFifo(name) {
 }
 
 class Output {
-  /** @param {string[]} fifos Names of those for the standard output and error. Agents up to 0.5.0 make none. */
+  /** @param {string[]} fifos Names of those for the standard output and error. Empty if the agent could make none. */
   constructor(fifos) {
     this.fifos = [0, 1].map(index => (fifos[index] ? openFifo(fifos[index]) : undefined));
     /** @type {Buffer[]} */

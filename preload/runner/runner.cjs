@@ -63,7 +63,7 @@ const VARIABLES = {
  * @property {string} id All attempts of a run share it.
  * @property {string} deadline
  * @property {number} leftMs Time until that deadline.
- * @property {string[]} [fifos] Files in the state folder for its output.
+ * @property {string[]} fifos Files in the state folder for its output.
  */
 
 /**
@@ -214,7 +214,7 @@ async function run(attempt) {
     return { end: 'deferred', why: "the container's memory limit has no room for another command" };
   }
 
-  const command = new Command(commands[call.command], environmentOf(call), call.fifos || []);
+  const command = new Command(commands[call.command], environmentOf(call), call.fifos);
   attempt.command = command;
   memory.watch();
   publishState();
@@ -283,6 +283,11 @@ function connect() {
           const cancelled = awaited.get(number);
           if (cancelled) cancelled.isCancelled = true;
           if (cancelled && cancelled.command) cancelled.command.stop('cancel');
+          return;
+        }
+        if (order !== 'start' && order !== 'query') {
+          const error = `the runner does not know the request "${order}"`;
+          link.write(`${JSON.stringify({ number, end: 'cannotStart', error })}\n`);
           return;
         }
         const attempt = order === 'start' ? start(call) : find(call);

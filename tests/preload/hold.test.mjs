@@ -49,7 +49,7 @@ function start(context, beforeBoot, script = '', flags = [], preload = '', pause
 /** Starts the command. `exit` resolves with how the app has ended. */
 async function startCommand({ app, file, isUp, runners }) {
   const [[runner]] = await Promise.all([once(runners, 'connection'), isUp]);
-  const call = { command: COMMAND, name: COMMAND, id: 'run', deadline: 'first', leftMs: 60000 };
+  const call = { command: COMMAND, name: COMMAND, id: 'run', deadline: 'first', leftMs: 60000, fifos: [] };
   runner.resume().write(`${JSON.stringify({ order: 'start', number: 1, call })}\n`);
   await until('the command', () => fs.existsSync(file('begun')));
   return { exit: once(app, 'exit').then(([code, cause]) => ({ end: code ?? cause, isDone: fs.existsSync(file('done')) })) };
@@ -163,7 +163,7 @@ describe('the hold', { concurrency: 3, skip: process.platform !== 'linux' && 'po
     });
     context.after(() => app.kill('SIGKILL'));
     const [[second]] = await Promise.all([once(pod.runners, 'connection'), once(first.resume(), 'close')]);
-    const call = { command: 'late', name: 'late', id: 'run', deadline: 'first', leftMs: 60000 };
+    const call = { command: 'late', name: 'late', id: 'run', deadline: 'first', leftMs: 60000, fifos: [] };
     second.write(`${JSON.stringify({ order: 'start', number: 1, call })}\n`);
     assert.equal(JSON.parse(await once(second, 'data')).line, 'set');
     fs.writeFileSync(pod.file('draining'), '');

@@ -46,7 +46,7 @@ async function start(context, commands, more = {}, variables = {}) {
     pod.replies = readline.createInterface({ input: pod.socket })[Symbol.asyncIterator]();
   };
   pod.send = (order, call, number = pod.number += 1) => {
-    const whole = { name: call.command, id: 'run', deadline: 'first', leftMs: 600000, ...call };
+    const whole = { name: call.command, id: 'run', deadline: 'first', leftMs: 600000, fifos: [], ...call };
     pod.socket.write(`${JSON.stringify({ order, number, call: whole })}\n`);
   };
   pod.reply = async () => {
@@ -154,6 +154,13 @@ describe('the runner', { concurrency: true }, () => {
     assert.deepEqual(await pod.reply(), { end: 'unknownRun' });
     fs.writeFileSync(pod.file('go'), '');
     assert.deepEqual([(await pod.reply()).code, (await pod.reply()).code, fs.readFileSync(pod.file('starts'), 'utf8')], [0, 0, '\n']);
+  });
+
+  test('refuses an unknown request, also about a run that has succeeded', async context => {
+    const pod = await start(context, { migrate: ['true'] });
+    assert.equal((await pod.run({ command: 'migrate' })).code, 0);
+    pod.send('repeat', { command: 'migrate' });
+    assert.deepEqual(await pod.reply(), { end: 'cannotStart', error: 'the runner does not know the request "repeat"' });
   });
 
   test('exists once, and its successor first ends what it has left', async context => {
