@@ -110,10 +110,6 @@ function readBoot() {
     throw new StartupError(file, `${field} ${what}`, SEE_STATUS);
   };
   if (boot.format > 2) refuse('format', `is ${boot.format}: a newer version wrote it, and this script reads up to format 2`);
-  // Format 1 had other names.
-  if (boot.generation !== undefined) {
-    Object.assign(boot, { framework: boot.generation === 'v4' ? 'cabloy4' : boot.generation, configMerge: boot.mergesConfig });
-  }
   if (!strings([boot.app])) refuse('app', 'is not a name');
   if (!['cabloy4', 'vona', 'generic'].includes(boot.framework)) refuse('framework', 'is none of cabloy4, vona, generic');
   if (!strings(boot.roles)) refuse('roles', 'is not a list of names');
