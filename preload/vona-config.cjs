@@ -52,7 +52,7 @@ function vonaDatabase() {
 }
 
 const notDeclared = () => new StartupError(`environment variable ${VONA_CONFIG}`, "is not declared in the app's build",
-  'declare it in env/.env and merge it in config.ts (docs/preload.md), or take spec.app.configMerge out of the CabloyCluster');
+  'declare it in env/.env and merge it in config.ts (docs/guides/app-configuration.md), or take spec.app.configMerge out of the CabloyCluster');
 
 /** Returns the variables for an app that has one connection for all roles, and the server of that connection. */
 function vonaDefault(boot) {
