@@ -1,28 +1,37 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-/** Runs a linter on these files of agent/src. Returns its complaints. */
-function lint(script, files) {
+/** Runs a linter in a new repository with these files. Returns its complaints. */
+function lintRepository(script, files, args) {
   const root = mkdtempSync(join(tmpdir(), 'lint-'));
   try {
     for (const [name, text] of Object.entries(files)) {
-      const path = join(root, 'agent/src', name);
+      const path = join(root, name);
       mkdirSync(dirname(path), { recursive: true });
       writeFileSync(path, text);
     }
     const program = fileURLToPath(new URL(script, import.meta.url));
-    const paths = script === 'words.mjs' ? Object.keys(files).map(name => `agent/src/${name}`) : ['agent/src'];
-    const { status, stderr } = spawnSync(process.execPath, [program, ...paths], { cwd: root, encoding: 'utf8' });
+    // In a hook of Git, the variables name the real repository.
+    const options = { cwd: root, env: { PATH: process.env.PATH }, encoding: 'utf8' };
+    execFileSync('git', ['init', '--quiet'], options);
+    execFileSync('git', ['add', '.'], options);
+    const { status, stderr } = spawnSync(process.execPath, [program, ...args], options);
     assert.equal(status, stderr ? 1 : 0);
     return stderr;
   } finally {
     rmSync(root, { recursive: true });
   }
+}
+
+/** Runs a linter on these files of agent/src. */
+function lint(script, sources) {
+  const files = Object.fromEntries(Object.entries(sources).map(([name, text]) => [`agent/src/${name}`, text]));
+  return lintRepository(script, files, script === 'words.mjs' ? Object.keys(files) : ['agent/src']);
 }
 
 test('a module may import lower layers', () => {
@@ -73,4 +82,40 @@ test('a line that rustfmt would skip is refused', () => {
   const line = columns => `"${'a'.repeat(columns - 2)}"`;
   assert.equal(lint('words.mjs', { 'a.rs': line(100) }), '');
   assert.match(lint('words.mjs', { 'a.rs': line(101) }), /more than 100 columns/);
+});
+
+/** The comment is put together here, so that this file has none. */
+const until = version => `Until ${version}: the last release reads it.`;
+
+const lintUntil = (version, files) => lintRepository('until.mjs', { 'Cargo.toml': `version = "${version}"\n`, ...files }, []);
+
+test('code for a rollout is refused from the version that its comment names', () => {
+  for (const [version, end, isRefused] of [
+    ['0.7.9', '0.8', false],
+    ['0.8.0-rc.1', '0.8', true],
+    ['0.8.0', '0.8', true],
+    ['0.10.0', '0.9', true],
+    ['0.9.0', '0.10', false],
+    ['0.9.0', '1.0', false],
+    ['1.0.0', '0.8', true],
+  ]) {
+    const complaint = `a.rs:2: this code was needed until ${end}, and Cargo.toml has reached that version: delete the code and its comment\n`;
+    assert.equal(lintUntil(version, { 'a.rs': `\n// ${until(end)}` }), isRefused ? complaint : '', `${version} and ${end}`);
+  }
+});
+
+test('such a comment counts in each language, but not in Markdown or the samples of releases', () => {
+  const complaints = lintUntil('0.8.0', {
+    'a.cjs': `/**\n * ${until('0.8')}\n */`,
+    'a.lua': `call() -- ${until('0.8')}\n-- ${until('0.9')}\n-- ${until('0.7')}`,
+    'a.tpl': `{{/* ${until('0.8')} */}}`,
+    Makefile: `# ${until('0.8')}`,
+    'a.md': until('0.8'),
+    'tests/releases/a/objects.json': `"// ${until('0.8')}"`,
+  });
+  assert.deepEqual(complaints.match(/^\S+/gm), ['Makefile:1:', 'a.cjs:2:', 'a.lua:1:', 'a.lua:3:', 'a.tpl:1:']);
+});
+
+test('an unreadable version does not pass', () => {
+  assert.match(lintUntil('next', {}), /the version in Cargo.toml is invalid/);
 });

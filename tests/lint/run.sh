@@ -1,6 +1,6 @@
 #!/bin/sh
-# Checks the copies of the version, the imports, words and dependencies of Rust, and all files in other languages
-# except those in exempt.txt.
+# Checks the copies of the version, the code that a version must delete, the imports, words and dependencies of Rust,
+# and all files in other languages except those in exempt.txt.
 set -eu
 cd "$(dirname "$0")/../.."
 lint=tests/lint
@@ -30,6 +30,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work" $lint/tsconfig.files.json' EXIT
 
 node packaging/copy-version.mjs --check
+node $lint/until.mjs
 node $lint/imports.mjs crds/src plan/src operator/src redlock/src engine/src agent/src cli/src
 new '*.rs' | xargs node $lint/words.mjs
 
