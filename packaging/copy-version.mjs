@@ -16,15 +16,13 @@ const HISTORY = /^releases\/|^CHANGELOG/;
 
 /**
  * Returns the text of a file with this version in each copy.
- * @param {string} path
  * @param {string} text
  * @param {RegExp} prefix
  * @param {string} version
  */
-function withVersion(path, text, prefix, version) {
+function withVersion(text, prefix, version) {
   const copy = new RegExp(`(?<=${prefix.source})${NUMBER.source}`, 'gm');
-  // The upgrade guide explains the tag that the first three releases share.
-  return text.replace(copy, found => (path.includes('upgrad') && found.startsWith('0.1.0') ? found : version));
+  return text.replace(copy, version);
 }
 
 const version = readFileSync('Cargo.toml', 'utf8').match(new RegExp(`^version = "(${NUMBER.source})"$`, 'm'))?.[1];
@@ -36,7 +34,7 @@ for (const path of paths.split('\0')) {
   const prefix = COPIES.find(([pattern]) => pattern.test(path))?.[1];
   if (!prefix || HISTORY.test(path) || !existsSync(path)) continue;
   const text = readFileSync(path, 'utf8');
-  const updated = withVersion(path, text, prefix, version);
+  const updated = withVersion(text, prefix, version);
   if (updated === text) continue;
   if (process.argv.includes('--check')) {
     console.error(`${path} names another version than ${version} of Cargo.toml: run node packaging/copy-version.mjs`);
