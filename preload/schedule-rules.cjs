@@ -97,7 +97,11 @@ function waitsForRollout({ name, ageMs, wasStored, immediately }, own, peers) {
   const lacking = peers.releases.filter(release => release.schedules && !digestOf(release, name));
   const oldPodsLackIt = lacking.some(({ outdated }) => outdated);
   const isBeingRolledBack = Boolean(own.outdated) && lacking.length > 0;
-  return (oldPodsLackIt || isBeingRolledBack) && !immediately && ageMs < ROLLOUT_TIMEOUT_MS;
+  // Pods learn of an undo one by one, so for a moment neither revision of a workload may be outdated.
+  const otherRevisionLacksIt =
+    Boolean(own.workload) &&
+    lacking.some(({ workload, revision }) => workload === own.workload && revision !== own.revision);
+  return (oldPodsLackIt || isBeingRolledBack || otherRevisionLacksIt) && !immediately && ageMs < ROLLOUT_TIMEOUT_MS;
 }
 
 /** @type {(facts: Facts, own: Release, peers: Peers) => Step} */

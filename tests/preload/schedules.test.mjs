@@ -169,6 +169,18 @@ test('a new schedule waits until the old pods that lack it have ended, for at mo
   }
 });
 
+test('a new schedule keeps waiting if the old pod learns of an undo before the new one', async () => {
+  const world = new World();
+  const old = world.start(release('web', 1), { bill: 1 });
+  old.desired.outdated = true;
+  await world.pass(10);
+  world.start(release('web', 2), { bill: 1, mail: 1 });
+  await world.pass(10);
+  old.desired.outdated = false;
+  await world.pass(5);
+  assert(!world.stored.has('/mail'));
+});
+
 test('a new schedule does not wait for another workload that lacks it', async () => {
   const world = new World();
   world.start(release('worker', 1), { bill: 1 });
