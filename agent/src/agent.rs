@@ -18,7 +18,6 @@ pub use self::options::Options;
 use crate::app::health;
 use crate::app::signing::SigningKeys;
 use crate::config::reload::{self, ConfigState};
-use crate::former;
 use crate::http::server::{self, ListenError};
 use crate::native::{self, Native};
 use crate::pod::command_runner::CommandRunner;
@@ -54,7 +53,6 @@ pub struct Agent {
     options: Options,
     status: TcpListener,
     control: Option<DrainSocket>,
-    control_port: Option<TcpListener>,
 }
 
 impl Agent {
@@ -74,7 +72,6 @@ impl Agent {
             None => None,
         };
         Ok(Self {
-            control_port: options.control_port.listen(&options.config_dir).await?,
             options,
             status,
             control,
@@ -105,7 +102,6 @@ impl Agent {
             options,
             status,
             control,
-            control_port,
         } = self;
         let memory = &options.memory_master;
         let state_dir = options.state_dir.as_deref();
@@ -175,9 +171,6 @@ impl Agent {
         );
         if let Some(socket) = control {
             tasks.spawn("drain", socket.serve(drainer.clone()));
-        }
-        if let Some(port) = control_port {
-            tasks.spawn_graceful("control", former::serve(port, drainer.clone(), end.clone()));
         }
 
         // Schedules and startup tasks

@@ -17,7 +17,6 @@ pub mod circuit_breaker;
 pub mod clock;
 pub mod config;
 pub mod election;
-pub mod former;
 pub mod http;
 mod http_secrets;
 mod limits;

@@ -10,9 +10,9 @@ use std::time::Duration;
 use anyhow::Context;
 use cabloy_agent::agent::{Agent, Options};
 use cabloy_agent::circuit_breaker::OptionalTask;
-use cabloy_agent::former::ControlPort;
 use cabloy_agent::native::queues::job_data;
 use cabloy_agent::pod::Identity;
+use cabloy_agent::pod::drain_socket;
 use cabloy_agent::roles::probe_command::{self, Probe};
 use cabloy_crds::agent_config::HostPort;
 use cabloy_crds::names::{AGENT_PORT, CONFIG_DIR, NOTIFY_DIR, SECRETS_DIR, STATE_DIR};
@@ -39,8 +39,6 @@ enum Command {
         /// State folder of the agent (its --state-dir)
         #[arg(long, env = "CABLOY_STATE_DIR", default_value = STATE_DIR)]
         state_dir: PathBuf,
-        #[command(flatten)]
-        control_port: ControlPort,
     },
     /// Connects from this pod to the Redis servers of all roles, and prints which of them work
     Probe {
@@ -133,8 +131,6 @@ struct Run {
     /// Optional task that exhausts the memory, for tests
     #[arg(long, hide = true)]
     faulty_task: Option<OptionalTask>,
-    #[command(flatten)]
-    control_port: ControlPort,
 }
 
 fn duty_interval(text: &str) -> anyhow::Result<(String, Duration)> {
@@ -190,7 +186,6 @@ impl Run {
             name,
             duty_interval,
             faulty_task,
-            control_port,
         } = self;
         let uid = pod_uid
             .filter(|uid| !uid.is_empty())
@@ -234,7 +229,6 @@ impl Run {
             notify_dir: Some(notify_dir),
             state_dir,
             listen,
-            control_port,
             memory_master: None,
             duty_intervals: duty_interval.into_iter().collect(),
             faulty_task,
@@ -296,11 +290,7 @@ async fn print_job_data(
 async fn main() -> ExitCode {
     let done = match Cli::parse().command {
         Command::Run(run) => run.run().await,
-        Command::Drain {
-            state_dir,
-            control_port,
-        } => control_port
-            .drain(&state_dir)
+        Command::Drain { state_dir } => drain_socket::drain(&state_dir)
             .await
             .context("the agent was not drained"),
         Command::Probe {

@@ -21,7 +21,7 @@ pub use self::outdated_agents::name_missing_features;
 pub use self::resource::{Former, task_text};
 #[cfg(feature = "crd")]
 pub(crate) use self::resource::{add_to_schema, deserialize_last_result, upgrade};
-use crate::model::problem::{ConditionStatus, ConditionType, ProblemKind};
+use crate::model::problem::ProblemKind;
 use crate::model::task_id::TaskId;
 use crate::reports::agent_status::{AgentStatus, Problem, ScheduleStatus};
 
@@ -107,135 +107,6 @@ pub(crate) fn report(
         results: last.into_iter().collect(),
         ..ScheduleStatus::default()
     }
-}
-
-/// Feature of a resource.
-#[derive(Clone, Copy, Debug)]
-pub enum Needs {
-    /// It has agents.
-    Agent,
-    /// It exports traces.
-    Tracing,
-    /// It guards native schedules.
-    Guard,
-    /// It takes native schedules over.
-    Takeover,
-}
-
-/// Condition of format 1. It shows some of the problems that a current condition shows.
-pub struct Condition {
-    /// Type of the condition.
-    pub type_: &'static str,
-    /// Problems that it shows.
-    pub problems: &'static [ProblemKind],
-    /// Current condition that covers the same problems. If its state is not known, neither is that of this one.
-    pub evidence: ConditionType,
-    /// Reason if there is no problem.
-    pub reason: &'static str,
-    /// What a resource needs to have the condition.
-    pub needs: Needs,
-}
-
-const fn condition(
-    type_: &'static str,
-    reason: &'static str,
-    problems: &'static [ProblemKind],
-) -> Condition {
-    Condition {
-        type_,
-        problems,
-        evidence: ConditionType::AgentsHealthy,
-        reason,
-        needs: Needs::Agent,
-    }
-}
-
-const fn redis_condition(type_: &'static str, problems: &'static [ProblemKind]) -> Condition {
-    Condition {
-        evidence: ConditionType::RedisHealthy,
-        ..condition(type_, "Fine", problems)
-    }
-}
-
-/// Conditions of format 1 that resources with its field names still get.
-pub const CONDITIONS: &[Condition] = {
-    use ProblemKind as Kind;
-    &[
-        condition("AgentsReachable", "Reachable", &[Kind::NoAnswer]),
-        condition("CredentialsAvailable", "Fine", &[Kind::MissingSecret]),
-        condition(
-            "CallsSigned",
-            "Signed",
-            &[Kind::MissingSigningKey, Kind::InvalidSigningKey],
-        ),
-        redis_condition(
-            "RedisReachable",
-            &[
-                Kind::Unreachable,
-                Kind::Timeout,
-                Kind::Loading,
-                Kind::TlsFailed,
-                Kind::WrongPassword,
-                Kind::NoPermission,
-                Kind::ReadOnlyMaster,
-                Kind::OutOfMemory,
-                Kind::UnexpectedAnswer,
-            ],
-        ),
-        redis_condition("RedisConfigured", &[Kind::RedisConfiguration]),
-        redis_condition(
-            "StateKept",
-            &[Kind::LostMemory, Kind::StateLost, Kind::MastersMissing],
-        ),
-        Condition {
-            needs: Needs::Tracing,
-            ..condition("TracesExported", "Fine", &[Kind::SpansNotExported])
-        },
-        Condition {
-            evidence: ConditionType::SchedulesHealthy,
-            needs: Needs::Guard,
-            ..condition("NativeSchedulesGuarded", "Guarded", &[Kind::NotGuarded])
-        },
-        Condition {
-            evidence: ConditionType::SchedulesHealthy,
-            needs: Needs::Takeover,
-            // Pods that are being replaced may still run the native schedule.
-            ..condition(
-                "SchedulesTakenOver",
-                "TakenOver",
-                &[Kind::NotTakenOver, Kind::RollingOut],
-            )
-        },
-        Condition {
-            evidence: ConditionType::WorkloadsApplied,
-            ..condition("UpdateAvailable", "UpToDate", &[Kind::UpdateAvailable])
-        },
-    ]
-};
-
-impl Condition {
-    /// Returns status and reason with this problem, or without any.
-    #[must_use]
-    pub fn status_and_reason(
-        &self,
-        problem: Option<ProblemKind>,
-    ) -> (ConditionStatus, &'static str) {
-        match problem {
-            // `UpdateAvailable` is the only condition that is True when it has a problem.
-            Some(ProblemKind::UpdateAvailable) => (ConditionStatus::True, "NewVersion"),
-            None if self.problems == [ProblemKind::UpdateAvailable] => {
-                (ConditionStatus::False, self.reason)
-            }
-            Some(problem) => (ConditionStatus::False, problem.as_str()),
-            None => (ConditionStatus::True, self.reason),
-        }
-    }
-}
-
-/// Returns whether a condition belongs to format 1. It repeats what other conditions say.
-#[must_use]
-pub fn is_condition(type_: &str) -> bool {
-    CONDITIONS.iter().any(|condition| condition.type_ == type_)
 }
 
 /// Field of format 1 that has another name now.
@@ -418,17 +289,13 @@ mod resource {
 
     const OFF_HINT: &str = "write Ignore instead of Off";
 
-    const VERSION_HINT: &str = "agent.version selects no image any more. Agents get the \
-                                operator's version at once if it names that version: remove \
-                                it, and see agent.update";
+    const VERSION_HINT: &str = "agent.version has no effect: remove it, and see agent.update";
 
     /// What a resource still has of format 1 after its fields were translated.
     #[derive(Clone, Debug, Default, PartialEq, Eq)]
     pub struct Former {
         /// What to write instead of each former name that the resource uses.
         pub hints: Vec<String>,
-        /// Value of `agent.version`.
-        pub agent_version: Option<String>,
         /// Whether `app.generation` has selected the defaults of format 1.
         has_defaults: bool,
     }
@@ -476,8 +343,7 @@ mod resource {
             spec["nativeSchedules"] = json!("Ignore");
             hints.push(format!("nativeSchedules: {OFF_HINT}"));
         }
-        let agent_version = spec["agent"]["version"].as_str().map(str::to_owned);
-        if agent_version.is_some() {
+        if spec["agent"]["version"].is_string() {
             hints.push(VERSION_HINT.to_owned());
         }
 
@@ -486,7 +352,6 @@ mod resource {
         }
         Ok(Former {
             hints,
-            agent_version,
             has_defaults,
         })
     }
@@ -497,7 +362,7 @@ mod resource {
             .iter()
             .map(|(old, new)| format!(", and {new} instead of {old}"));
         let defaults = if rename.old == GENERATION.old {
-            ". That also changes some defaults: see docs/guides/upgrade.md"
+            ". That also changes some defaults: see docs/operate/older-installations.md#former-names"
         } else {
             ""
         };

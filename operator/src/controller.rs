@@ -163,9 +163,6 @@ async fn run_steps(
     )
     .await?;
     observed.over_removal_limit = workloads_over_removal_limit(context, identity, &observed);
-    observed.has_former_names = spec
-        .as_ref()
-        .is_ok_and(|spec| !spec.former.hints.is_empty());
     let before = status_writer::last_status(context, identity, resource.status.as_ref());
     let requests = Requests {
         annotations: resource.annotations(),

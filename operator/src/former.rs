@@ -1,16 +1,14 @@
-//! Converts what release 0.1.0-alpha.1 (format 1) has left in a cluster: finalizers, claims, files and conditions.
+//! Converts what release 0.1.0-alpha.1 (format 1) has left in a cluster: finalizers, claims and files.
 //!
 //! No other file of this crate knows the details of that format.
 
-use cabloy_crds::problem::ConditionStatus;
 use cabloy_crds::{
-    CabloyClusterStatus,
     agent_config::{AgentFile, MasterSet, RoleFile},
-    former::{Condition, Needs, is_format_1},
+    former::is_format_1,
     names::{AGENT_FILE, CLIENT_FILE, REDLOCK_ROLE},
     object_names::CLAIMED_BY,
 };
-use cabloy_plan::{StoredCluster, ValidatedCluster};
+use cabloy_plan::StoredCluster;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{
     Api, Client,
@@ -93,35 +91,4 @@ pub(crate) fn add_masters<'a>(
     if let Some(RoleFile::Masters(masters)) = from_role.or_else(from_boot) {
         agent_file.election.sets = vec![MasterSet { epoch: 0, masters }];
     }
-}
-
-/// Returns whether a resource has a condition of format 1.
-pub(crate) fn applies(condition: &Condition, validated: &ValidatedCluster) -> bool {
-    let agent = validated.agent.as_ref();
-    match condition.needs {
-        Needs::Agent => agent.is_some(),
-        Needs::Tracing => agent.is_some_and(|agent| agent.tracing.is_some()),
-        Needs::Guard => validated.guard.is_some(),
-        Needs::Takeover => validated.takeover.is_some(),
-    }
-}
-
-/// Returns type and reason of `Reconciling` and `Stalled` where they are False. Format 1 reported them then too.
-/// `is_true` returns which of them is True.
-pub(crate) fn false_summaries(is_true: impl Fn(&str) -> bool) -> Vec<(&'static str, &'static str)> {
-    if is_true("Reconciling") {
-        vec![("Stalled", "InProgress")]
-    } else if is_true("Stalled") {
-        vec![("Reconciling", "Blocked")]
-    } else {
-        vec![("Reconciling", "Done"), ("Stalled", "Done")]
-    }
-}
-
-/// Returns whether a status has the conditions of format 1.
-pub(crate) fn has_conditions(status: &CabloyClusterStatus) -> bool {
-    status.conditions.iter().any(|condition| {
-        matches!(&*condition.type_, "Reconciling" | "Stalled")
-            && condition.status == ConditionStatus::False
-    })
 }

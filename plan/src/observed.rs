@@ -117,8 +117,6 @@ pub struct ObservedState {
     pub terminations: Vec<Termination>,
     /// Workloads from which the injected fields were removed too often.
     pub over_removal_limit: BTreeSet<WorkloadRef>,
-    /// Whether the resource uses names of an earlier release. Then it also gets the conditions of that release.
-    pub has_former_names: bool,
 }
 
 impl ObservedState {

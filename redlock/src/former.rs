@@ -1,4 +1,4 @@
-//! Reads records and locks in format 1, which release 0.1.0-alpha.1 writes.
+//! Reads records in format 1, which release 0.1.0-alpha.1 writes.
 //!
 //! Nodes may still hold such values after an upgrade. This module translates them, so that no other file of this crate
 //! needs to know that format.
@@ -26,16 +26,8 @@ pub(crate) fn record(stored: &str) -> Option<serde_json::Result<String>> {
     stored.starts_with('{').then(translate)
 }
 
-/// Returns whether the last part of a lock's value has format 1: `<process>/<revision>`. The revision then counts as a
-/// part of the process, so that the value keeps its text.
-pub(crate) fn is_process_with_revision(text: &str) -> bool {
-    let parts = text.split_once('/');
-    parts.is_some_and(|(_, revision)| revision.parse::<u64>().is_ok())
-}
-
 #[cfg(test)]
 mod tests {
-    use crate::Owner;
     use crate::record::Record;
 
     #[test]
@@ -46,14 +38,5 @@ mod tests {
             r#"1798236387632 7 1 {"a":2,"n":"n2","d":"[]","r":{"n1":"0{}"}}"#
         );
         assert!(Record::decode("id", r#"{"a":"x"}"#).is_err());
-    }
-
-    #[test]
-    fn a_lock_of_format_1_belongs_to_an_agent_and_keeps_its_text() {
-        let value = "web-0/uid/process/3:17";
-        let owner = Owner::parse(value);
-        assert!(matches!(&owner, Owner::Agent { agent, token: 17 } if agent.pod == "web-0"));
-        assert_eq!(owner.to_string(), value);
-        assert!(matches!(Owner::parse("a/b/c/d:1"), Owner::Other(_)));
     }
 }

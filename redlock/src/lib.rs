@@ -113,7 +113,7 @@ impl Owner {
         let pod = parts.next()?;
         let uid = parts.next()?;
         let process = parts.next()?;
-        if process.contains('/') && !former::is_process_with_revision(process) {
+        if process.contains('/') {
             return None;
         }
         Some(Self::Agent {

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use crate::circuit_breaker::{CircuitBreakers, OptionalTask};
 use crate::config::reload::ConfigPaths;
-use crate::former::ControlPort;
 use crate::masters::memory::MemoryMaster;
 use crate::pod::Identity;
 
@@ -30,8 +29,6 @@ pub struct Options {
     pub state_dir: Option<PathBuf>,
     /// Address of `/status` and the other endpoints.
     pub listen: SocketAddr,
-    /// Deprecated loopback port of `POST /drain`.
-    pub control_port: ControlPort,
     /// Master in memory, in place of the Redis servers that elect the leader.
     pub memory_master: Option<MemoryMaster>,
     /// Other intervals for duties of the leader, by name. Only tests set them.

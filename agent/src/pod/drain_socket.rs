@@ -21,7 +21,7 @@ const SOCKET: &str = "agent.sock";
 const DRAINED: &[u8] = b"drained\n";
 
 /// Timeout of the client. It is longer than the agent's own limit for a drain.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reason why the agent was not drained.
 #[derive(Debug, thiserror::Error)]

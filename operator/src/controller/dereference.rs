@@ -185,7 +185,6 @@ pub async fn dereference(
         workloads,
         ungated: BTreeMap::new(),
         over_removal_limit: BTreeSet::new(),
-        has_former_names: false,
     })
 }
 

@@ -5,7 +5,6 @@
 mod agents;
 mod changes;
 mod conditions;
-mod former_conditions;
 mod lost_pods;
 mod native_schedules;
 mod outdated_leader;
@@ -24,7 +23,6 @@ use cabloy_crds::{
     CabloyClusterStatus,
     agent_config::{RedisClient, Schedule},
     diagnosis::{Finding, diagnose},
-    former::Condition as FormerCondition,
     names::REDLOCK_ROLE,
     object_names::role_config_map,
     problem::{ConditionStatus, ConditionType, ProblemKind},
@@ -171,8 +169,7 @@ impl StatusBuilder<'_> {
         let only_grows = workloads::only_grow(applied, self.identity, self.before, self.now);
         let mut drafts = self.evaluate(&types, only_grows);
         role_moves::add_evidence(&mut drafts, validated, &applied.moves);
-        let former = former_conditions::of_applied(validated);
-        self.finish(drafts, &types, &former)
+        self.finish(drafts)
     }
 
     /// The last valid configuration stays applied, so its status stays too.
@@ -188,8 +185,7 @@ impl StatusBuilder<'_> {
 
         let only_grows = false;
         let drafts = self.evaluate(&types, only_grows);
-        let former = former_conditions::of_refused(&self.status);
-        self.finish(drafts, &types, &former)
+        self.finish(drafts)
     }
 
     fn add_agent_findings(&mut self, types: &[ConditionType]) {
@@ -251,21 +247,7 @@ impl StatusBuilder<'_> {
         drafts
     }
 
-    fn finish(
-        mut self,
-        mut drafts: Vec<Draft>,
-        types: &[ConditionType],
-        former: &[&FormerCondition],
-    ) -> Computed {
-        if self.observed.has_former_names {
-            for condition in former {
-                let (findings, observed) = (&self.findings, self.observed);
-                drafts.push(former_conditions::repeat(
-                    condition, types, findings, observed,
-                ));
-            }
-            drafts.extend(former_conditions::summaries(&drafts));
-        }
+    fn finish(mut self, drafts: Vec<Draft>) -> Computed {
         let changes = drafts
             .iter()
             .filter_map(|draft| change(draft, self.before))
@@ -457,9 +439,6 @@ pub fn not_reconciled(
             reason,
             message,
         ));
-    }
-    if crate::former::has_conditions(&status) {
-        drafts.extend(former_conditions::summaries(&drafts));
     }
     let old = status.conditions.iter().find(|old| old.type_ == "Ready");
     let change = old

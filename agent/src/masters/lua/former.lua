@@ -39,31 +39,13 @@ if memory[9] and not memory[8] then
     intact = memory[1] == run
     mark = intact and memory[2] or mark
 
-    -- Its agents resign and do not campaign while the key `stand` names a revision that is newer than their own.
-    ---@param ttl integer
-    local function keep_former_agents_out(ttl)
-        local revision = '999999999999'
-        redis.call('SET', string.sub(KEYS[1], 1, -#'lock' - 1) .. 'stand', revision, 'PX', ttl)
-        redis.call('PUBLISH', channel, string.format('stand %d %s', ttl, revision))
-    end
+    local present_take = take
 
-    local present_publish, present_take = publish, take
-
-    -- They do not understand a request for the lease.
-    ---@param message string
-    publish = function(message)
-        if string.find(message, '^wanted ') then
-            keep_former_agents_out(5000)
-        end
-        present_publish(message)
-    end
-
-    -- They cannot read what is written from now on, so they must not take the lock any more.
+    -- Without this mark, the ledger would count as lost from now on.
     ---@param value string
     ---@param ttl string
     take = function(value, ttl)
         redis.call('HSET', KEYS[3], 'seed', mark)
-        keep_former_agents_out(24 * 3600 * 1000)
         present_take(value, ttl)
     end
 end

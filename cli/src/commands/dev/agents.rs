@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use cabloy_agent::agent::{Agent, Options};
-use cabloy_agent::former::ControlPort;
 use cabloy_agent::masters::memory::MemoryMaster;
 use cabloy_agent::pod::Identity;
 use cabloy_crds::agent_status::AgentStatus;
@@ -116,7 +115,6 @@ impl Agents {
             duty_intervals: BTreeMap::new(),
             faulty_task: None,
             listen: (Ipv4Addr::LOCALHOST, 0).into(),
-            control_port: ControlPort::default(),
             memory_master: self.shared.memory_master.clone(),
         };
         let runtime = Builder::new_multi_thread()

@@ -50,11 +50,10 @@ fn native_schedules_off_means_ignore() {
 }
 
 #[test]
-fn the_version_of_the_agent_is_kept_with_a_hint() {
+fn the_version_of_the_agent_is_accepted_with_a_hint() {
     let more = json!({"agent": {"version": "0.1.0"}});
     let former = spec(&json!({"framework": "vona"}), &more).unwrap().former;
-    assert_eq!(former.agent_version.as_deref(), Some("0.1.0"));
-    assert!(former.hints[0].starts_with("agent.version selects no image"));
+    assert!(former.hints[0].starts_with("agent.version has no effect"));
 }
 
 #[test]

@@ -92,11 +92,3 @@ fn only_a_run_that_finished_after_a_counted_tick_makes_up_for_it() {
         assert_eq!(missed_tick(&report, at(10)), expected);
     }
 }
-
-#[test]
-fn the_conditions_of_format_1_are_none_of_the_present_ones() {
-    assert!(is_condition("RedisReachable"));
-    for present in ConditionType::ALL {
-        assert!(!is_condition(present.as_str()), "{present:?}");
-    }
-}

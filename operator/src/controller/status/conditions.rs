@@ -263,12 +263,15 @@ pub(super) fn replace_conditions(
             }
         })
         .collect();
-    let is_summary = |type_: &str| matches!(type_, "Ready" | "Reconciling" | "Stalled");
+    // A type that this version never updates would keep its last status for good.
+    let is_known = |type_: &str| {
+        ConditionType::ALL
+            .iter()
+            .any(|known| known.as_str() == type_)
+    };
     let kept: Vec<_> = std::mem::take(&mut status.conditions)
         .into_iter()
-        .filter(|old| {
-            !is_summary(&old.type_) && !conditions.iter().any(|new| new.type_ == old.type_)
-        })
+        .filter(|old| is_known(&old.type_) && !conditions.iter().any(|new| new.type_ == old.type_))
         .collect();
     conditions.extend(kept);
     status.conditions = conditions;

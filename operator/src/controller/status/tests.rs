@@ -1078,58 +1078,16 @@ fn native_schedules_that_were_restored_are_worth_one_event() {
 }
 
 #[test]
-fn former_conditions_repeat_the_problems_and_cause_no_events() {
-    let mut troubled = leader("a");
-    troubled.problems = vec![problem(ProblemKind::WrongPassword, "redis:6379")];
-    let observed = ObservedState {
-        has_former_names: true,
-        ..observed(vec![troubled])
-    };
-    let update = WorkloadNotice::UpdateAvailable {
-        current: "agent:1".into(),
-        available: "agent:2".into(),
-    };
-    let applied = applied(WorkloadOutcome::Applied {
-        live: live(2),
-        notes: vec![update],
-    });
-    let (status, changes) = compute_from(&json!({}), &observed, &applied, None);
-    for (type_, expected) in [
-        ("RedisReachable", "False:WrongPassword"),
-        ("StateKept", "True:Fine"),
-        ("AgentsReachable", "True:Reachable"),
-        ("UpdateAvailable", "True:NewVersion"),
-        ("TracesExported", ""),
-        ("Stalled", "True:WrongPassword"),
-        ("Reconciling", "False:Blocked"),
-    ] {
-        assert_eq!(condition(&status, type_), expected, "{type_}");
-    }
-    assert!(
-        !changes
-            .iter()
-            .any(|change| cabloy_crds::former::is_condition(change.type_)),
-        "{changes:?}"
-    );
+fn a_paused_resource_loses_the_conditions_that_this_version_does_not_update() {
+    let mut status = status_of(&json!({}), &observed(vec![leader("a")]), &rolled_out());
+    let mut stale = status.conditions[0].clone();
+    stale.type_ = "RedisReachable".into();
+    status.conditions.push(stale);
 
-    let (paused, _) = not_reconciled(
-        &identity(),
-        Hold::Paused,
-        "Paused",
-        "",
-        Some(&status),
-        now(),
-    );
-    assert_eq!(condition(&paused, "Reconciling"), "False:Blocked");
-    let renamed = ObservedState {
-        has_former_names: false,
-        ..observed
-    };
-    let (status, _) = compute_from(&json!({}), &renamed, &applied, Some(&status));
-    assert_eq!(
-        ["RedisReachable", "Reconciling"].map(|type_| condition(&status, type_)),
-        ["", ""]
-    );
+    let before = Some(&status);
+    let (paused, _) = not_reconciled(&identity(), Hold::Paused, "Paused", "", before, now());
+    assert_eq!(condition(&paused, "RedisReachable"), "");
+    assert!(condition(&paused, "RedisHealthy").starts_with("True"));
 }
 
 #[test]

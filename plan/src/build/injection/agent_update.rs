@@ -25,14 +25,5 @@ pub(super) fn updates_agent_now(
     let is_restarting = pods.any(|pod| pod.restarted_at < restarted_at);
     let update = validated.agent.as_ref().map(|agent| agent.update);
     let is_replacing_pods = is_restarting || live.is_down(target.workload.reference.kind);
-    if update == Some(AgentUpdate::WithRollout) && is_replacing_pods {
-        return true;
-    }
-
-    // A resource of an earlier release can name the version.
-    let requested_version = validated.spec.former.agent_version.as_ref();
-    let has_other_image = live
-        .agent_image()
-        .is_some_and(|image| image != target.agent_image());
-    requested_version == Some(&target.settings.agent_version) && has_other_image
+    update == Some(AgentUpdate::WithRollout) && is_replacing_pods
 }

@@ -6,9 +6,9 @@ use std::process::Command;
 use anyhow::{Context as _, Result};
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::history::History;
+use cabloy_crds::object_names;
 use cabloy_crds::problem::{ConditionType, ProblemKind};
 use cabloy_crds::queue_report::QueueReport;
-use cabloy_crds::{former, object_names};
 use serde::Deserialize as _;
 use serde_json::json;
 
@@ -95,9 +95,5 @@ pub(super) fn names(programs: &Path, answers: &Answers) -> Result<Names> {
 fn conditions() -> impl Iterator<Item = &'static str> {
     let types = ConditionType::ALL.iter().map(|kind| kind.as_str());
     let reasons = ProblemKind::ALL.iter().map(|kind| kind.as_str());
-    let former = former::CONDITIONS.iter().flat_map(|condition| {
-        let (_, reason) = condition.status_and_reason(condition.problems.first().copied());
-        [condition.type_, condition.status_and_reason(None).1, reason]
-    });
-    types.chain(reasons).chain(former)
+    types.chain(reasons)
 }
